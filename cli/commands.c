@@ -181,6 +181,7 @@ static const struct example status_examples[] = {
 };
 static const struct option node_drain_options[] = {
     {"no-wait", 0, NULL, "start the reassignments without waiting for them"},
+    {"force", 0, NULL, "start them even if a log directory gets too full, or a partition needlessly loses a rack"},
     NO_OPTION,
 };
 static const struct example node_drain_examples[] = {
@@ -214,6 +215,10 @@ static const struct example leader_prefer_examples[] = {
 static const struct option reassignment_plan_options[] = {
     {"from", 0, "NODE", "move all replicas off this node"},
     {"replicas", 'r', "N", "change the replication factor to N"},
+    NO_OPTION,
+};
+static const struct option reassignment_apply_options[] = {
+    {"force", 0, NULL, "start them even if a log directory gets fuller than balance.disk.max.percent"},
     NO_OPTION,
 };
 static const struct example reassignment_plan_examples[] = {
@@ -621,7 +626,8 @@ const struct command command_table[] = {
      "After node drain, a running node is \"draining\" while it holds replicas, and then \"drained\".", NULL, NULL,
      node_ls_command},
     {"node drain", "ID", 1, 1, "Move all replicas off a storage node",
-     "The node keeps serving each partition until the new replicas are in sync. It gets no new replicas.",
+     "The node keeps serving each partition until the new replicas are in sync. It gets no new replicas.\n"
+     "Nothing starts unless all replicas fit into the other nodes' log directories.",
      node_drain_options, node_drain_examples, node_drain_command},
     {"node undrain", "ID", 1, 1, "Allow replicas on a drained storage node again", NULL, NULL, NULL,
      node_undrain_command},
@@ -637,8 +643,9 @@ const struct command command_table[] = {
      "The plan has the JSON format of kafka-reassign-partitions.sh. This command changes nothing.",
      reassignment_plan_options, reassignment_plan_examples, move_plan_command},
     {"move apply", "FILE", 1, 1, "Start the reassignments of a plan (- for standard input)",
-     "If the plan has log_dirs, each replica also moves to the named log directory of its node.", NULL, NULL,
-     move_apply_command},
+     "If the plan has log_dirs, each replica also moves to the named log directory of its node.\n"
+     "Nothing starts unless the whole plan fits into the nodes' log directories.",
+     reassignment_apply_options, NULL, move_apply_command},
     {"move status", "", 0, 0, "List reassignments in progress", NULL, NULL, NULL, move_status_command},
     {"move cancel", "[TOPIC...]", 0, ARGUMENTS_ANY, "Cancel reassignments in progress", NULL, NULL, NULL,
      move_cancel_command},

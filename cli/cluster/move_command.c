@@ -40,8 +40,9 @@ static void print_plan(struct cli *cli, const struct reassignment_plan *plan)
 }
 
 /* What the options ask for; false after an error line. */
-static bool fill_plan(struct reassignment_plan *plan, int64_t from, int64_t replicas)
+static bool fill_plan(struct reassignment_draft *draft, int64_t from, int64_t replicas)
 {
+    struct reassignment_plan *plan = &draft->plan;
     bool complete = true;
 
     if (from >= 0 && !reassignment_plan_knows(plan, (int32_t)from)) {
@@ -64,8 +65,13 @@ static bool fill_plan(struct reassignment_plan *plan, int64_t from, int64_t repl
         cli_hint("add nodes, or lower the replication factor with --replicas");
         return false;
     }
+    (void)reassignment_draft_check_racks(draft, (int32_t)from, false);
+    const char *advice = cluster_space_check(&draft->space, plan->rows, plan->row_count, NULL, 0, false)
+                             ? "; to start the reassignment: millrace move apply FILE"
+                             : "; the plan does not fit, so millrace move apply refuses it without --force";
+
     cli_note("%zu of %zu partitions would change%s", reassignment_plan_changes(plan), plan->row_count,
-             reassignment_plan_changes(plan) > 0 ? "; to start the reassignment: millrace move apply FILE" : "");
+             reassignment_plan_changes(plan) > 0 ? advice : "");
     return true;
 }
 
@@ -87,7 +93,7 @@ int move_plan_command(struct cli *cli)
                                                    cli->arguments.value_count, "plan reassignments")) {
         return EXIT_FAILED;
     }
-    if (fill_plan(&draft.plan, from, replicas)) {
+    if (fill_plan(&draft, from, replicas)) {
         print_plan(cli, &draft.plan);
         code = EXIT_DONE;
     }
@@ -209,11 +215,27 @@ static bool read_file(const char *name, struct buffer *text)
     return true;
 }
 
-static int apply_plan(struct cli *cli, struct server *server, const struct reassignment_row *rows, size_t count,
+/* Returns as reassignments_apply, and -1 also if the plan does not fit. */
+static int64_t start_reassignments(const struct cli *cli, struct server *server, struct reassignment_row *rows,
+                                   size_t count, const struct buffer *log_dirs)
+{
+    const bool forced = arguments_has(&cli->arguments, "force");
+    struct cluster_space space;
+
+    cluster_space_init(&space, server);
+    const bool fits = cluster_space_check(&space, rows, count, (const void *)log_dirs->data,
+                                          log_dirs->size / sizeof(struct log_dir_move), !forced);
+    const int64_t accepted = fits || forced ? reassignments_apply(cli, server, rows, count, &space, forced) : -1;
+
+    cluster_space_deinit(&space);
+    return accepted;
+}
+
+static int apply_plan(struct cli *cli, struct server *server, struct reassignment_row *rows, size_t count,
                       struct buffer *log_dirs)
 {
     const size_t dir_count = log_dirs->size / sizeof(struct log_dir_move);
-    const int64_t accepted = reassignments_apply(cli, server, rows, count);
+    const int64_t accepted = start_reassignments(cli, server, rows, count, log_dirs);
     size_t dirs_accepted = 0;
 
     if (accepted < 0) {

@@ -87,8 +87,11 @@ bool sees_all_topics(struct server *server)
 }
 
 /* Plans and applies the moves that empty the node; false after an error line. */
-static bool move_replicas_off(struct cli *cli, struct server *server, struct reassignment_plan *plan, int32_t id)
+static bool move_replicas_off(struct cli *cli, struct server *server, struct reassignment_draft *draft, int32_t id)
 {
+    struct reassignment_plan *plan = &draft->plan;
+    const bool forced = arguments_has(&cli->arguments, "force");
+
     if (!reassignment_plan_empty(plan, id)) {
         cli_error("not enough other nodes for the replication factor of some topics");
         cli_hint("add or undrain a node, or lower their replication factor: millrace move plan --replicas N");
@@ -97,7 +100,12 @@ static bool move_replicas_off(struct cli *cli, struct server *server, struct rea
                  "lower these in the nodes' configuration files first");
         return false;
     }
-    return reassignments_apply(cli, server, plan->rows, plan->row_count) == (int64_t)reassignment_plan_changes(plan);
+    if (!reassignment_draft_check_racks(draft, id, !forced) ||
+        (!cluster_space_check(&draft->space, plan->rows, plan->row_count, NULL, 0, !forced) && !forced)) {
+        return false;
+    }
+    return reassignments_apply(cli, server, plan->rows, plan->row_count, &draft->space, forced) ==
+           (int64_t)reassignment_plan_changes(plan);
 }
 
 /* Begins the moves; false after an error line. */
@@ -110,7 +118,7 @@ static bool empty_node(struct cli *cli, struct server *server, struct server *me
         return false;
     }
     if (reassignment_plan_knows(&draft.plan, id)) {
-        begun = move_replicas_off(cli, server, &draft.plan, id);
+        begun = move_replicas_off(cli, server, &draft, id);
     } else {
         cli_error("the cluster has no node %d", id);
         cli_hint("list the nodes: millrace node ls");

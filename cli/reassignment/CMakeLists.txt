@@ -1,2 +1,2 @@
-# Partition reassignments: the input of plans, applying, progress.
-millrace_library(cli_reassignment SOURCES apply.c log_dirs.c progress.c LINK cli_client balance wire base)
+# Partition reassignments: the input of plans, free space, applying, progress.
+millrace_library(cli_reassignment SOURCES apply.c log_dirs.c progress.c space.c LINK cli_client balance wire base)

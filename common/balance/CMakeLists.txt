@@ -1,2 +1,2 @@
 # Planning of partition reassignments.
-millrace_library(balance SOURCES even.c goals.c plan.c LINK base)
+millrace_library(balance SOURCES capacity.c even.c goals.c plan.c LINK base)

@@ -33,6 +33,7 @@ struct candidate {
 /* A usable node. */
 struct member {
     struct reassignment_node *node;
+    int64_t disk_total;           /* 0: unknown */
     double level[QUANTITIES];     /* the sum of its replicas' weights, multiplied by `scale` */
     double scale[QUANTITIES];     /* 1, except that a byte counts more on a smaller disk */
     struct candidate *candidates; /* the replicas that the present goal may move, heaviest first */
@@ -51,6 +52,7 @@ struct evening {
     bool *given_up; /* for each pair of the plan's nodes */
     enum balance_reason reason;
     enum quantity quantity;
+    const struct capacity_volume *relieved; /* for BALANCE_DISK_FULL */
 };
 
 static double weight_of(const struct reassignment_row *row, int32_t at, enum quantity quantity)
@@ -83,19 +85,21 @@ static void add_members(struct evening *evening)
     const struct reassignment_plan *plan = evening->planner->plan;
     double disks = 0;
     bool known = true;
+    int64_t used;
 
     for (size_t i = 0; i < plan->node_count; i++) {
         if (plan->nodes[i].usable) {
             evening->members[i] = (struct member){.node = &plan->nodes[i], .scale = {1, 1, 1}};
             evening->order[evening->count++] = &evening->members[i];
-            disks += (double)plan->nodes[i].disk_total;
-            known = known && plan->nodes[i].disk_total > 0;
+            capacity_node_totals(plan->nodes[i].disks, &evening->members[i].disk_total, &used);
+            disks += (double)evening->members[i].disk_total;
+            known = known && evening->members[i].disk_total > 0;
         }
     }
     for (size_t i = 0; known && i < evening->count; i++) {
         struct member *member = evening->order[i];
 
-        member->scale[QUANTITY_BYTES] = disks / (double)evening->count / (double)member->node->disk_total;
+        member->scale[QUANTITY_BYTES] = disks / (double)evening->count / (double)member->disk_total;
     }
 }
 
@@ -254,7 +258,7 @@ static bool is_allowed(const struct evening *evening, const struct candidate *ca
     if (evening->reason == BALANCE_LEADER) {
         return ids_have(row->replicas, row->count, to->node->id);
     }
-    if (!reassignment_node_accepts(to->node, row, plan->disk_limit - PLANNER_DISK_MARGIN)) {
+    if (!reassignment_node_accepts(to->node, row, PLANNER_DISK_MARGIN)) {
         return false;
     }
     for (int earlier = 0; evening->reason != BALANCE_DISK_FULL && earlier < (int)evening->quantity; earlier++) {
@@ -264,6 +268,20 @@ static bool is_allowed(const struct evening *evening, const struct candidate *ca
     }
     return string_equal(from->node->rack, to->node->rack) ||
            !reassignment_rack_taken(plan, row, candidate->at, to->node);
+}
+
+/* Only the replicas on a full volume relieve it. */
+static bool serves_goal(const struct evening *evening, const struct candidate *candidate)
+{
+    const struct reassignment_plan *plan = evening->planner->plan;
+
+    if (evening->reason != BALANCE_DISK_FULL) {
+        return true;
+    }
+    const struct capacity_directory *directory =
+        reassignment_directory(plan, &plan->rows[candidate->row], candidate->at);
+
+    return directory != NULL && directory->volume == evening->relieved;
 }
 
 /* The index of the first candidate that weighs at most `weight`. */
@@ -316,7 +334,7 @@ static bool shift(struct evening *evening, struct member *from, struct member *t
         if (candidate->weight > limit) {
             break;
         }
-        if (plan->rows[candidate->row].changed) {
+        if (plan->rows[candidate->row].changed || !serves_goal(evening, candidate)) {
             continue;
         }
         if (is_allowed(evening, candidate, from, to)) {
@@ -394,24 +412,29 @@ static void even_out(struct evening *evening, enum balance_reason reason, enum q
     }
 }
 
-/* The bytes by which the node's disks exceed the fraction `limit`; not positive if they do not. */
-static double disk_excess(const struct reassignment_node *node, double limit)
+/* The bytes by which the volume will exceed its limit, less the margin, once all moves are complete; not positive if it
+ * will not. */
+static double disk_excess(const struct capacity_volume *volume, double margin)
 {
-    return node->disk_total > 0 ? (double)node->disk_used - limit * (double)node->disk_total : 0;
+    return (double)(-capacity_room(volume, margin) - volume->leaving);
 }
 
-static void relieve_disk(struct evening *evening, struct member *from)
+static void relieve_volume(struct evening *evening, struct member *from, const struct capacity_volume *volume)
 {
-    const double limit = evening->planner->plan->disk_limit - PLANNER_DISK_MARGIN;
+    const size_t nodes = evening->planner->plan->node_count;
     bool moved = true;
 
-    while (moved && planner_wants(evening->planner, BALANCE_DISK_FULL) && disk_excess(from->node, limit) > 0) {
+    evening->relieved = volume;
+    memset(&evening->given_up[(size_t)(from - evening->members) * nodes], 0, nodes * sizeof(*evening->given_up));
+    while (moved && planner_wants(evening->planner, BALANCE_DISK_FULL) &&
+           disk_excess(volume, PLANNER_DISK_MARGIN) > 0) {
         moved = false;
         for (size_t i = 0; i < evening->count && !moved; i++) {
             struct member *to = evening->order[i];
-            const double space = -disk_excess(to->node, limit);
+            const double room = (double)capacity_node_room(to->node->disks, PLANNER_DISK_MARGIN);
 
-            moved = space > 0 && shift(evening, from, to, lesser(disk_excess(from->node, limit), space), space);
+            moved = to != from && room > 0 &&
+                    shift(evening, from, to, lesser(disk_excess(volume, PLANNER_DISK_MARGIN), room), room);
         }
     }
 }
@@ -421,11 +444,16 @@ static void relieve_disks(struct evening *evening)
     const struct reassignment_plan *plan = evening->planner->plan;
 
     for (size_t i = 0; i < plan->node_count && planner_wants(evening->planner, BALANCE_DISK_FULL); i++) {
-        if (plan->nodes[i].usable && disk_excess(&plan->nodes[i], plan->disk_limit) > 0) {
+        const struct capacity_node *disks = plan->nodes[i].usable ? plan->nodes[i].disks : NULL;
+
+        for (int32_t j = 0; disks != NULL && j < disks->count; j++) {
+            if (disk_excess(disks->directories[j].volume, 0) <= 0) {
+                continue;
+            }
             if (evening->reason != BALANCE_DISK_FULL) {
                 begin_goal(evening, BALANCE_DISK_FULL, QUANTITY_BYTES);
             }
-            relieve_disk(evening, &evening->members[i]);
+            relieve_volume(evening, &evening->members[i], disks->directories[j].volume);
         }
     }
 }

@@ -8,7 +8,7 @@ static const struct {
     [BALANCE_HEAL] = {"heal", "the node is dead"},
     [BALANCE_RETURN] = {"return", "the dead node is back in sync, so its replacement is dropped"},
     [BALANCE_RACK] = {"rack", "another replica is in the same rack"},
-    [BALANCE_DISK_FULL] = {"disk_full", "the node's disks exceed balance.disk.max.percent"},
+    [BALANCE_DISK_FULL] = {"disk_full", "its log directory exceeds balance.disk.max.percent"},
     [BALANCE_LEADER] = {"leader", "the leader's node has more load than the follower's"},
     [BALANCE_LOAD] = {"load", "the node has more load than the target"},
     [BALANCE_DISK] = {"disk", "the node stores more for the size of its disks than the target"},
@@ -46,8 +46,14 @@ void planner_step(struct planner *planner, struct reassignment_row *row, int32_t
     const struct balance_step step = {(size_t)(row - planner->plan->rows), row->replicas[at], to->id, reason};
 
     if (reason == BALANCE_LEADER) {
+        const struct reassignment_storage storage = row->storage[at];
+
         for (int32_t i = 0; i < row->count; i++) {
-            row->replicas[i] = row->replicas[i] == step.to ? step.from : row->replicas[i];
+            if (row->replicas[i] == step.to) {
+                row->replicas[i] = step.from;
+                row->storage[at] = row->storage[i];
+                row->storage[i] = storage;
+            }
         }
         row->replicas[at] = step.to;
         row->changed = true;
@@ -79,9 +85,7 @@ static int32_t count_live(const struct reassignment_plan *plan, const struct rea
 static bool has_spare_node(const struct reassignment_plan *plan, const struct reassignment_row *row)
 {
     for (size_t i = 0; i < plan->node_count; i++) {
-        const struct reassignment_node roomy = {.id = plan->nodes[i].id, .usable = plan->nodes[i].usable};
-
-        if (reassignment_node_accepts(&roomy, row, 1)) {
+        if (reassignment_node_is_spare(&plan->nodes[i], row)) {
             return true;
         }
     }
@@ -90,16 +94,22 @@ static bool has_spare_node(const struct reassignment_plan *plan, const struct re
 
 static void heal_row(struct planner *planner, struct reassignment_row *row, int32_t at)
 {
-    struct reassignment_node *to = row->may_heal ? reassignment_choose_node(planner->plan, row, at) : NULL;
+    const struct reassignment_plan *plan = planner->plan;
+    struct reassignment_node *to = row->may_heal ? reassignment_choose_node(plan, row, at) : NULL;
 
-    if (to != NULL) {
-        planner_step(planner, row, at, to, BALANCE_HEAL);
-    } else if (!row->may_heal) {
+    if (!row->may_heal) {
         planner->outcome->untouchable++;
-    } else if (has_spare_node(planner->plan, row)) {
+    } else if (to == NULL && has_spare_node(plan, row)) {
         planner->outcome->without_space++;
-    } else {
+    } else if (to == NULL) {
         planner->outcome->without_node++;
+    } else if (row->unsized) {
+        planner->outcome->without_size++;
+    } else if (row->may_wait && reassignment_rack_taken(plan, row, at, to) &&
+               reassignment_rack_expected(plan, row, at)) {
+        planner->outcome->without_rack++;
+    } else {
+        planner_step(planner, row, at, to, BALANCE_HEAL);
     }
 }
 
@@ -130,20 +140,13 @@ static void heal(struct planner *planner)
     }
 }
 
-/* Later replicas move first, so that the preferred leader stays. */
 static void spread_row(struct planner *planner, struct reassignment_row *row)
 {
-    for (int32_t at = row->count - 1; at > 0 && !row->changed; at--) {
-        const struct reassignment_node *from = reassignment_plan_node(planner->plan, row->replicas[at]);
-        struct reassignment_node *to;
+    int32_t at;
+    struct reassignment_node *to = row->changed ? NULL : reassignment_find_rack(planner->plan, row, &at);
 
-        if (from == NULL || !from->usable || !reassignment_rack_taken(planner->plan, row, at, from)) {
-            continue;
-        }
-        to = reassignment_choose_node(planner->plan, row, at);
-        if (to != NULL && to->rack.size > 0 && !reassignment_rack_taken(planner->plan, row, at, to)) {
-            planner_step(planner, row, at, to, BALANCE_RACK);
-        }
+    if (to != NULL) {
+        planner_step(planner, row, at, to, BALANCE_RACK);
     }
 }
 
@@ -156,7 +159,7 @@ void balance_plan(struct reassignment_plan *plan, const struct balance_options *
     buffer_init(&outcome->steps);
     heal(&planner);
     for (size_t i = 0; i < plan->row_count && planner_wants(&planner, BALANCE_RACK); i++) {
-        if (plan->rows[i].may_balance) {
+        if (plan->rows[i].may_spread) {
             spread_row(&planner, &plan->rows[i]);
         }
     }

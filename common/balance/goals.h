@@ -20,7 +20,7 @@ enum balance_reason {
     BALANCE_HEAL,      /* the replica is on a dead node; partitions with the fewest live replicas come first */
     BALANCE_RETURN,    /* never planned: undoes a healing move whose node has caught up again */
     BALANCE_RACK,      /* it shares a rack with another replica, and need not */
-    BALANCE_DISK_FULL, /* its node exceeds the plan's disk_limit */
+    BALANCE_DISK_FULL, /* its log directory exceeds the limit */
     BALANCE_LEADER,    /* evens out load by reordering the replicas, which copies nothing */
     BALANCE_LOAD,      /* evens out load */
     BALANCE_DISK,      /* evens out the bytes stored, in proportion to the size of the disks */
@@ -53,6 +53,8 @@ struct balance_outcome {
     /* Partitions with a dead replica that got no step, because: */
     size_t without_node;  /* no usable node is left that lacks the partition */
     size_t without_space; /* the disks of those nodes are too full */
+    size_t without_size;  /* the row is unsized */
+    size_t without_rack;  /* the row would lose a rack, and may wait for an expected node */
     size_t untouchable;   /* the row's may_heal is false */
 };
 

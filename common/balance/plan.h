@@ -1,14 +1,16 @@
 /* Plans partition reassignments. No I/O, and deterministic: ties go to the node or partition that was added first.
  *
  * A plan reassigns as few replicas as its goal needs. A new replica goes to a usable node that does not host the
- * partition yet, in a rack that does not either if there is one, and among those to the node with the fewest replicas.
+ * partition yet and has room for it (capacity.h), in a rack that the partition lacks if there is one, and among those
+ * to the node with the fewest replicas.
  *
  * To use it: init, add all nodes, add the partitions, apply one or more goals (empty, replicas, balance), and read the
- * rows that are `changed`. The balancer's goals are in goals.h; they also use the disk and load fields, which the
- * caller sets after it has added a node or a partition. */
+ * rows that are `changed`. The balancer's goals are in goals.h; they also use the load fields. The caller sets the
+ * fields that the functions do not take after it has added a node or a partition. */
 #ifndef BALANCE_PLAN_H
 #define BALANCE_PLAN_H
 
+#include "common/balance/capacity.h"
 #include "common/base/bytes.h"
 #include "common/base/map.h"
 
@@ -20,8 +22,14 @@ struct reassignment_node {
     int64_t replicas;   /* including those that the plan assigns to it */
     bool usable;        /* it may receive replicas */
     bool dead;          /* its replicas are to be replaced */
-    int64_t disk_total; /* bytes; 0: unknown, and taken to have room */
-    int64_t disk_used;  /* including the replicas that the plan assigns to it */
+    bool expected;      /* it is not usable now, but probably will be again */
+    struct capacity_node *disks; /* borrowed, and changed by the plan; NULL: unknown, and taken to have room */
+};
+
+/* Where a replica is stored on its node. */
+struct reassignment_storage {
+    uint8_t directory; /* 1 + its index in the node's `disks`; 0: unknown */
+    bool added;        /* the plan has added the replica, and reserved its size there */
 };
 
 struct reassignment_row {
@@ -29,9 +37,13 @@ struct reassignment_row {
     int32_t partition;
     int32_t count;
     int32_t replicas[REASSIGNMENT_REPLICAS_MAX]; /* the preferred leader first */
+    struct reassignment_storage storage[REASSIGNMENT_REPLICAS_MAX];
     bool changed;
     bool may_heal;    /* the balancer may replace its dead replicas */
     bool may_balance; /* the balancer may change it for any other reason */
+    bool may_spread;  /* the balancer may move a replica to a rack that the row lacks */
+    bool may_wait;    /* enough replicas are in sync for healing to wait for an expected node */
+    bool unsized;     /* `size` is 0 because it is unknown */
     int64_t size;     /* bytes of one replica */
     float bytes_in;   /* per second, from producers */
     float bytes_out;  /* per second, to consumers */
@@ -43,7 +55,6 @@ struct reassignment_plan {
     struct reassignment_row *rows; /* one for each partition */
     size_t row_count;
     struct map nodes_by_id;
-    double disk_limit; /* the fraction of a node's disks that new replicas may fill; initially 1 */
 };
 
 /* A reassignment in progress. */
@@ -75,22 +86,41 @@ struct reassignment_node *reassignment_plan_node(const struct reassignment_plan 
 /* Whether a replica other than the one at `at` is in the node's rack. */
 bool reassignment_rack_taken(const struct reassignment_plan *plan, const struct reassignment_row *row, int32_t at,
                              const struct reassignment_node *node);
-/* Whether the node is usable, has no replica of the row, and with one stays within `limit` of its disks. */
-bool reassignment_node_accepts(const struct reassignment_node *node, const struct reassignment_row *row, double limit);
-/* The best node for the replica at `at`, or for an additional one if that is -1. NULL: no node accepts it. */
+/* The number of racks that the row's replicas are in. A node without a known rack counts as a rack of its own. */
+int32_t reassignment_rack_count(const struct reassignment_plan *plan, const struct reassignment_row *row);
+/* Whether a node that is `expected` could take the replica at `at` into a rack that the other replicas lack. */
+bool reassignment_rack_expected(const struct reassignment_plan *plan, const struct reassignment_row *row, int32_t at);
+/* Whether the node is usable and has no replica of the row. */
+bool reassignment_node_is_spare(const struct reassignment_node *node, const struct reassignment_row *row);
+/* Whether the node is spare, and one of its directories has room for a replica. `margin`: as for capacity_room. */
+bool reassignment_node_accepts(const struct reassignment_node *node, const struct reassignment_row *row, double margin);
+/* The directory of the replica at `at`; NULL: unknown. */
+struct capacity_directory *reassignment_directory(const struct reassignment_plan *plan,
+                                                  const struct reassignment_row *row, int32_t at);
+/* What a row stores for a replica in `directory`, which is one of `disks` or NULL. */
+struct reassignment_storage reassignment_storage_in(const struct capacity_node *disks,
+                                                    const struct capacity_directory *directory, bool added);
+/* The best node that accepts the replica at `at`. NULL: there is none. */
 struct reassignment_node *reassignment_choose_node(const struct reassignment_plan *plan,
                                                    const struct reassignment_row *row, int32_t at);
-/* Moves the replica at `at` to `node`. */
+/* A node that adds a rack to the row if it takes the replica at *at, which this sets. NULL: there is none. */
+struct reassignment_node *reassignment_find_rack(const struct reassignment_plan *plan,
+                                                 const struct reassignment_row *row, int32_t *at);
+/* Moves the replica at `at` to `node`, and reserves its size in the directory that capacity_choose gives. */
 void reassignment_replace(const struct reassignment_plan *plan, struct reassignment_row *row, int32_t at,
                           struct reassignment_node *node);
 
 /* Whether the node was added or has replicas. */
 bool reassignment_plan_knows(const struct reassignment_plan *plan, int32_t node);
+/* The next two put racks before room. If no node of the best racks has room for a replica, they choose the one with the
+ * most, so that the caller can say what does not fit (capacity_exceeded). */
+
 /* Reassigns all replicas of the node. False if no node can take one of them; the others are still planned. */
 bool reassignment_plan_empty(struct reassignment_plan *plan, int32_t node);
 /* Gives each partition `count` replicas. False if there are too few usable nodes for one of them. */
 bool reassignment_plan_replicas(struct reassignment_plan *plan, int32_t count);
-/* Evens out the nodes' replica counts to a difference of one, as far as partitions and racks allow. */
+/* Moves replicas that share a rack to racks that their partitions lack. Then evens out the nodes' replica counts to a
+ * difference of one, as far as partitions, racks and disks allow. */
 void reassignment_plan_balance(struct reassignment_plan *plan);
 /* The number of changed rows. */
 size_t reassignment_plan_changes(const struct reassignment_plan *plan);

@@ -74,7 +74,8 @@ static const struct config_definition rows[] = {
     CONFIG_INT64("balance.cooldown.ms", MS, LIVE, "1800000", 0, INT32_MAX,
                  "Time after any reassignment of a partition during which the balancer moves it only to heal it."),
     CONFIG_INT32("balance.disk.max.percent", PLAIN, LIVE, "80", 10, 100,
-                 "The balancer fills no node's disks beyond this, and in mode full relieves those that exceed it."),
+                 "No reassignment fills a log directory beyond this unless it is forced. In mode full the balancer "
+                 "relieves those that exceed it."),
     CONFIG_INT64("balance.move.rate", BYTES, LIVE, "67108864", 16, INT64_C(1) << 40,
                  "Maximum bytes per second that a node copies for the balancer, in addition to what is being produced "
                  "to those partitions. The rate is lowered while produce latency is raised."),

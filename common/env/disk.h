@@ -43,6 +43,7 @@ enum disk_kind { DISK_FILE, DISK_DIRECTORY, DISK_OTHER };
 struct disk_space {
     uint64_t total;  /* bytes */
     uint64_t usable; /* bytes that this process may still write */
+    uint64_t volume; /* equal for all paths and processes that share this space; 0: unknown */
 };
 
 /* What is known of file_sync_below on a file system. */

@@ -3,7 +3,11 @@
  *
  * A mark is a ConfigRecord of type BROKER, which every release can replay, on a resource that no request can name. Its
  * key is "TOPIC_ID/PARTITION", and its value is the reason of the move. The balancer removes it soon after the
- * reassignment has ended; until then it has no effect. */
+ * reassignment has ended; until then it has no effect.
+ *
+ * A rack mark is stored in the same way, on another resource. It marks a partition that the balancer has healed into
+ * fewer racks than it had, and its value is the earlier number. It is removed when the partition has that many again,
+ * and by a reassignment request. */
 #ifndef METADATA_MOVE_MARKS_H
 #define METADATA_MOVE_MARKS_H
 
@@ -11,6 +15,7 @@
 #include "common/metadata/topic_partition.h"
 
 #define MOVE_MARK_RESOURCE STRING("balancer")
+#define RACK_MARK_RESOURCE STRING("balancer-racks")
 #define MOVE_MARK_KEY_SIZE (UUID_TEXT_SIZE + 14)
 
 /* The result points into `text`. */
@@ -20,5 +25,11 @@ struct string move_mark(const struct image *image, struct uuid topic_id, int32_t
 size_t move_mark_count(const struct image *image);
 /* The partition of the mark with this index, which need not exist any more. Sets *mark to its key and reason. */
 struct topic_partition move_mark_at(const struct image *image, size_t index, struct config_image *mark);
+
+/* The number of racks in the partition's rack mark; 0 if it has none. */
+int32_t rack_mark(const struct image *image, struct uuid topic_id, int32_t index);
+size_t rack_mark_count(const struct image *image);
+/* Like move_mark_at. */
+struct topic_partition rack_mark_at(const struct image *image, size_t index, struct config_image *mark);
 
 #endif

@@ -15,6 +15,8 @@ struct api_write {
     int16_t key;
     /* Decides: adds records, fills request->response. */
     void (*decide)(const struct decision *decision, struct rpc_request *request);
+    /* On the loop, before `decide`: adds what the decision needs besides the image. May be NULL. */
+    void (*prepare)(struct decision *decision, struct rpc_request *request);
     /* How much there is to look at for the decision: topics, partitions, settings. Above RPC_LOOK_AT_ONCE it is made on
      * a worker: `decide` must not touch the machine. NULL: always little. */
     size_t (*size)(const struct rpc_request *request);

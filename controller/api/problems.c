@@ -4,6 +4,7 @@
 #include "common/metadata/restore.h"
 #include "controller/api/api.h"
 #include "controller/api/quorum_problems.h"
+#include "controller/balancer/balancer.h"
 
 static void check_quorum(const struct machine *machine, struct problems *problems)
 {
@@ -89,6 +90,9 @@ void api_find_problems(const struct machine *machine, struct problems *problems)
     check_quorum(machine, problems);
     check_listed_voters(machine, problems);
     check_restore(machine, problems);
+    if (machine->balancer != NULL) {
+        balancer_find_problems(machine->balancer, problems);
+    }
     for (const char **notice = members_notices(machine->options.config, problems->arena); *notice != NULL; notice++) {
         problems_add(problems, PROBLEM_NOTICE, "members_not_verified", "%s", *notice);
     }

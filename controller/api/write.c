@@ -151,6 +151,9 @@ static void begin(struct api_pending *pending)
             .left = rpc_mutations_left(request), .strict = request->version >= pending->kind->mutation_errors_since};
         pending->decision.mutations = &pending->mutations;
     }
+    if (pending->kind->prepare != NULL) {
+        pending->kind->prepare(&pending->decision, request);
+    }
 }
 
 static void decide(struct api_pending *pending)

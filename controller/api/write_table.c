@@ -2,6 +2,7 @@
 #include "controller/api/api.h"
 
 #include "common/rpc/server/image_request.h"
+#include "controller/balancer/balancer.h"
 #include "controller/state/acl_table.h"
 #include "controller/state/broker_table.h"
 #include "controller/state/config_table.h"
@@ -11,6 +12,7 @@
 #include "controller/state/quota_table.h"
 #include "controller/state/topic_table.h"
 #include "controller/state/user_table.h"
+#include "wire/alter_partition_reassignments.h"
 #include "wire/create_partitions.h"
 #include "wire/create_topics.h"
 #include "wire/elect_leaders.h"
@@ -20,6 +22,13 @@
 static size_t request_size(const struct rpc_request *request)
 {
     return request->named;
+}
+
+static void prepare_placement(struct decision *decision, struct rpc_request *request)
+{
+    struct balancer *balancer = api_machine(request)->balancer;
+
+    decision->capacity = balancer != NULL ? balancer_capacity(balancer, decision->arena, CAPACITY_AUTOMATIC) : NULL;
 }
 
 static void create_topics(const struct decision *decision, struct rpc_request *request)
@@ -88,6 +97,33 @@ static size_t elect_leaders_size(const struct rpc_request *request)
     const struct elect_leaders_request *body = request->body;
 
     return body->topic_partitions_count < 0 ? (uint32_t)RPC_LOOK_AT_ONCE + 1 : request->named;
+}
+
+static void prepare_reassignments(struct decision *decision, struct rpc_request *request)
+{
+    const struct alter_partition_reassignments_request *body = request->body;
+    struct balancer *balancer = api_machine(request)->balancer;
+    size_t count = 0;
+
+    if (balancer == NULL) {
+        return;
+    }
+    for (int32_t i = 0; i < body->topics_count; i++) {
+        count += (size_t)body->topics[i].partitions_count;
+    }
+    int64_t *sizes = arena_need(decision->arena, count + 1, sizeof(*sizes));
+
+    decision->capacity = balancer_capacity(balancer, decision->arena, CAPACITY_MANUAL);
+    decision->partition_sizes = sizes;
+    for (int32_t i = 0; i < body->topics_count; i++) {
+        const struct topic_image *topic = image_topic_by_name(decision->image, body->topics[i].name);
+
+        for (int32_t j = 0; j < body->topics[i].partitions_count; j++) {
+            const int32_t index = body->topics[i].partitions[j].partition_index;
+
+            *sizes++ = topic != NULL ? balancer_partition_size(balancer, topic_image_id(topic), index) : -1;
+        }
+    }
 }
 
 /* AlterPartitionReassignments (KIP-455): starts, changes or cancels reassignments. */
@@ -160,10 +196,15 @@ static void unregister_broker_applied(struct machine *machine, struct rpc_reques
 }
 
 static const struct api_write writes[] = {
-    {.key = API_CREATE_TOPICS, .decide = create_topics, .size = create_topics_size, .mutation_errors_since = 6},
+    {.key = API_CREATE_TOPICS,
+     .decide = create_topics,
+     .prepare = prepare_placement,
+     .size = create_topics_size,
+     .mutation_errors_since = 6},
     {.key = API_DELETE_TOPICS, .decide = delete_topics, .size = request_size, .mutation_errors_since = 5},
     {.key = API_CREATE_PARTITIONS,
      .decide = create_partitions,
+     .prepare = prepare_placement,
      .size = create_partitions_size,
      .mutation_errors_since = 3},
     {.key = API_ALTER_CONFIGS, .decide = alter_configs, .size = request_size},
@@ -179,6 +220,7 @@ static const struct api_write writes[] = {
      .error_message = "The controllers could not commit the leader election."},
     {.key = API_ALTER_PARTITION_REASSIGNMENTS,
      .decide = alter_partition_reassignments,
+     .prepare = prepare_reassignments,
      .size = request_size,
      .error_message = "The controllers could not commit the reassignment."},
     {.key = API_ASSIGN_REPLICAS_TO_DIRS,

@@ -11,7 +11,9 @@
 /* So many bytes of samples bring the next survey forward. Beyond twice as many, samples are dropped. */
 #define SAMPLE_BYTES_DUE ((size_t)4 << 20)
 /* Bounds what a node may report for a partition, so that sums cannot overflow. */
-#define PARTITION_BYTES_MAX (INT64_C(1) << 44)
+#define PARTITION_BYTES_MAX CAPACITY_REPLICA_MAX
+/* The least time between a survey and one that changed partitions or newly reported sizes bring forward. */
+#define RESURVEY_NS (2 * NS_PER_SECOND)
 
 #define HEALING BALANCE_GOAL(BALANCE_HEAL)
 #define IMMEDIATE_GOALS (HEALING | BALANCE_GOAL(BALANCE_RACK) | BALANCE_GOAL(BALANCE_DISK_FULL))
@@ -33,6 +35,7 @@ static void follow_term(struct balancer *balancer)
         return;
     }
     roster_deinit(&term->roster);
+    space_ledger_deinit(&term->space);
     buffer_deinit(&term->samples);
     buffer_deinit(&term->changes);
     drop_plan(&term->plan);
@@ -55,7 +58,9 @@ static unsigned allowed_goals(const struct balancer *balancer)
     if (balancer->settings.mode == BALANCER_FULL && verdict->hold == HOLD_NONE) {
         return BALANCE_ALL_GOALS;
     }
-    return verdict->dead > 0 ? HEALING : 0;
+    const bool restores_racks = verdict->hold == HOLD_NONE && rack_mark_count(machine_newest(balancer->machine)) > 0;
+
+    return (verdict->dead > 0 ? HEALING : 0) | (restores_racks ? BALANCE_GOAL(BALANCE_RACK) : 0);
 }
 
 void balancer_assess(struct balancer *balancer)
@@ -64,18 +69,36 @@ void balancer_assess(struct balancer *balancer)
     struct balancer_term *term = &balancer->term;
 
     follow_term(balancer);
-    const int32_t dead = term->verdict.dead;
+    const struct roster_verdict before = term->verdict;
 
     balancer->settings = balancer_settings_read(machine_newest(machine), machine->options.config);
     term->verdict = roster_assess(&term->roster, machine_newest(machine), machine->options.config, &balancer->settings,
                                   env_now_ns(machine->env));
-    if (allowed_goals(balancer) != term->allowed || term->verdict.dead != dead) {
+    if (allowed_goals(balancer) != term->allowed || term->verdict.dead != before.dead ||
+        term->verdict.signature != before.signature) {
         term->allowed = allowed_goals(balancer);
         term->surveyed_ns = 0;
         term->evening = 0;
         memset(term->uneven_ns, 0, sizeof(term->uneven_ns));
         drop_plan(&term->plan);
     }
+}
+
+struct capacity *balancer_capacity(struct balancer *balancer, struct arena *arena, enum capacity_rule rule)
+{
+    const struct machine *machine = balancer->machine;
+    const struct image *image = machine_newest(machine);
+    struct capacity *capacity =
+        capacity_create(arena, balancer_settings_read(image, machine->options.config).disk_percent, rule);
+
+    follow_term(balancer);
+    space_ledger_fill(&balancer->term.space, image, &balancer->term.roster, capacity);
+    return capacity;
+}
+
+int64_t balancer_partition_size(const struct balancer *balancer, struct uuid topic_id, int32_t index)
+{
+    return space_ledger_size(&balancer->term.space, (struct topic_partition){topic_id, index});
 }
 
 void balancer_hurry(struct balancer *balancer)
@@ -130,13 +153,18 @@ static void take_survey(struct balancer *balancer)
             node->load = (int64_t)survey->nodes[i].load;
         }
     }
+    term->racks = survey->racks;
     if (survey->preview) {
         drop_plan(&term->preview);
         term->preview = survey->plan;
         term->previewed_ns = env_now_ns(balancer->machine->env);
         term->preview_wanted = false;
     } else if (term->surveyed_ns == 0) {
-        drop_plan(&survey->plan); /* the goals or the dead nodes have changed meanwhile */
+        /* The goals or the nodes have changed while the worker was planning. */
+        if (survey->plan.count > 0) {
+            trace_info("balancer_plan_outdated", T_INT("steps", (int64_t)survey->plan.count));
+        }
+        drop_plan(&survey->plan);
     } else {
         drop_plan(&term->plan);
         term->plan = survey->plan;
@@ -170,6 +198,9 @@ static void survey_done(struct env_job *job)
     struct survey *survey = &balancer->survey;
 
     follow_term(balancer);
+    if (machine_is_active(balancer->machine)) {
+        balancer_assess(balancer);
+    }
     if (balancer->survey_stale) {
         drop_plan(&survey->plan);
         survey_forget(&balancer->history);
@@ -180,13 +211,27 @@ static void survey_done(struct env_job *job)
     buffer_deinit(&survey->samples);
     buffer_deinit(&survey->changes);
     memory_free(survey->nodes);
+    arena_deinit(&balancer->survey_arena);
     balancer->surveying = false;
     /* At once, so that moves start even if every tick finds the next survey due. */
     if (!check_stopped(balancer) && machine_is_active(balancer->machine)) {
-        balancer_assess(balancer);
         prefer_leaders(balancer);
         start_moves(balancer);
     }
+}
+
+/* A node that has not measured its disks yet gets no replica until it has. */
+static struct survey_node survey_node_of(const struct roster_node *node, bool preview)
+{
+    const bool usable = node->state == ROSTER_UP && node->directory_count > 0;
+    const bool dead = node->state == ROSTER_DEAD || (preview && node->state == ROSTER_DOWN);
+
+    return (struct survey_node){.id = node->id,
+                                .usable = usable,
+                                .dead = dead,
+                                .overdue = node->overdue,
+                                .expected = !usable && !dead && node->state != ROSTER_DRAINED,
+                                .drained = node->state == ROSTER_DRAINED};
 }
 
 static void start_survey(struct balancer *balancer, bool preview)
@@ -196,6 +241,7 @@ static void start_survey(struct balancer *balancer, bool preview)
     struct survey *survey = &balancer->survey;
 
     balancer->surveyed_image = image_ref(machine_newest(machine));
+    arena_init(&balancer->survey_arena, SIZE_MAX / 2);
     *survey = (struct survey){
         .history = &balancer->history,
         .image = balancer->surveyed_image,
@@ -208,19 +254,14 @@ static void start_survey(struct balancer *balancer, bool preview)
         .changes = term->changes,
         .nodes = memory_alloc_zero(term->roster.count + 1, sizeof(*survey->nodes)),
         .node_count = term->roster.count,
+        .capacity = balancer_capacity(balancer, &balancer->survey_arena, CAPACITY_AUTOMATIC),
     };
     buffer_init(&term->samples);
     buffer_init(&term->changes);
     for (size_t i = 0; i < term->roster.count; i++) {
-        const struct roster_node *node = &term->roster.nodes[i];
-
-        survey->nodes[i] =
-            (struct survey_node){.id = node->id,
-                                 .usable = node->state == ROSTER_UP,
-                                 .dead = node->state == ROSTER_DEAD || (preview && node->state == ROSTER_DOWN),
-                                 .disk_total = node->disk_total,
-                                 .disk_used = node->disk_used};
+        survey->nodes[i] = survey_node_of(&term->roster.nodes[i], preview);
     }
+    term->space.changed = false;
     term->surveyed_ns = preview ? term->surveyed_ns : survey->now_ns;
     balancer->surveying = true;
     balancer->survey_stale = false;
@@ -248,8 +289,9 @@ static void start_moves(struct balancer *balancer)
     struct arena arena;
     struct record_list records;
     struct decision decision;
+    const struct image *image = machine_newest(balancer->machine);
 
-    if (balancer->term.plan.count == 0 && move_mark_count(machine_newest(balancer->machine)) == 0) {
+    if (balancer->term.plan.count == 0 && move_mark_count(image) == 0 && rack_mark_count(image) == 0) {
         return;
     }
     arena_init(&arena, SIZE_MAX / 2);
@@ -280,18 +322,43 @@ static void log_state(struct balancer *balancer)
     balancer->term.logged = state;
 }
 
+static bool has_racks(const struct image *image)
+{
+    for (size_t i = 0; i < image_broker_count(image); i++) {
+        if (image_broker_at(image, i)->rack.size > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* While no step is queued, a survey comes early for the sizes that healing waits for, and to keep the report about
+ * racks current. */
+static bool survey_is_due(const struct balancer *balancer)
+{
+    const struct balancer_term *term = &balancer->term;
+    const uint64_t age_ns = env_now_ns(balancer->machine->env) - term->surveyed_ns;
+
+    if (term->surveyed_ns == 0 || age_ns >= balancer->settings.interval_ns || term->samples.size >= SAMPLE_BYTES_DUE) {
+        return true;
+    }
+    return age_ns >= RESURVEY_NS && term->plan.count == 0 &&
+           ((term->plan.outcome.without_size > 0 && term->samples.size > 0) ||
+            (term->space.changed && has_racks(machine_newest(balancer->machine))));
+}
+
 static void tick(void *context)
 {
     struct balancer *balancer = context;
     struct machine *machine = balancer->machine;
-    const struct balancer_term *term = &balancer->term;
+    struct balancer_term *term = &balancer->term;
 
     follow_term(balancer);
     if (machine_is_active(machine) && !balancer->surveying && !balancer->writing) {
         balancer_assess(balancer);
         log_state(balancer);
-        if (term->surveyed_ns == 0 || env_now_ns(machine->env) - term->surveyed_ns >= balancer->settings.interval_ns ||
-            term->samples.size >= SAMPLE_BYTES_DUE) {
+        space_ledger_follow(&term->space, machine_newest(machine), &term->roster);
+        if (survey_is_due(balancer)) {
             start_survey(balancer, false);
         } else if (term->preview_wanted) {
             start_survey(balancer, true);
@@ -310,19 +377,27 @@ void balancer_hear(struct balancer *balancer, const struct broker_heartbeat_requ
                    struct broker_heartbeat_response *response)
 {
     struct balancer_term *term = &balancer->term;
+    const struct image *image = machine_newest(balancer->machine);
     const uint64_t now_ns = env_now_ns(balancer->machine->env);
 
     follow_term(balancer);
-    response->load_interval_ms = (int32_t)(balancer->settings.interval_ns / 2 / NS_PER_MS);
-    response->move_rate =
-        roster_hear(&term->roster, machine_newest(balancer->machine), &balancer->settings, request, now_ns);
-    for (int32_t i = 0; i < request->partition_loads_count && term->samples.size < 2 * SAMPLE_BYTES_DUE; i++) {
+    response->move_rate = roster_hear(&term->roster, image, &balancer->settings, request, now_ns);
+    /* A controller that has just become active knows no sizes, and asks for them at once. */
+    const bool urgent = !roster_find(&term->roster, request->broker_id)->listed &&
+                        image_holdings(image, request->broker_id)->leading > 0;
+
+    response->load_interval_ms = urgent ? 1 : (int32_t)(balancer->settings.interval_ns / 2 / NS_PER_MS);
+    for (int32_t i = 0; i < request->partition_loads_count; i++) {
         const struct broker_heartbeat_request_partition_loads *load = &request->partition_loads[i];
         const struct survey_sample sample = {{load->topic_id, load->partition}, (float)load->bytes_in,
                                              (float)load->bytes_out, load->size, now_ns};
 
-        if (load->size >= 0 && load->bytes_out >= 0 && load->size < PARTITION_BYTES_MAX &&
-            load->bytes_in < PARTITION_BYTES_MAX && load->bytes_out < PARTITION_BYTES_MAX) {
+        if (load->size < 0 || load->bytes_out < 0 || load->size >= PARTITION_BYTES_MAX ||
+            load->bytes_in >= PARTITION_BYTES_MAX || load->bytes_out >= PARTITION_BYTES_MAX) {
+            continue;
+        }
+        space_ledger_set_size(&term->space, image, sample.partition, load->size);
+        if (term->samples.size < 2 * SAMPLE_BYTES_DUE) {
             buffer_append(&term->samples, &sample, sizeof(sample));
         }
     }

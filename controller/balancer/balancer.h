@@ -9,7 +9,9 @@
 #ifndef BALANCER_BALANCER_H
 #define BALANCER_BALANCER_H
 
+#include "common/balance/capacity.h"
 #include "common/balance/view.h"
+#include "common/rpc/problems.h"
 #include "controller/machine/machine.h"
 
 struct balancer;
@@ -41,5 +43,13 @@ void balancer_hear(struct balancer *balancer, const struct broker_heartbeat_requ
 void balancer_describe(struct balancer *balancer, enum balancer_view view, struct arena *arena,
                        struct describe_quorum_response *response);
 struct balancer_metrics balancer_measure(const struct balancer *balancer);
+/* Reports the partitions that are in fewer racks than the cluster allows, as of the last survey. */
+void balancer_find_problems(const struct balancer *balancer, struct problems *problems);
+
+/* The free space of the active nodes' log directories, in `arena`, with all reassignments of machine_newest counted.
+ * Only if machine_is_active. */
+struct capacity *balancer_capacity(struct balancer *balancer, struct arena *arena, enum capacity_rule rule);
+/* The bytes that the partition's leader last reported; -1: unknown. */
+int64_t balancer_partition_size(const struct balancer *balancer, struct uuid topic_id, int32_t index);
 
 #endif

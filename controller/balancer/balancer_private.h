@@ -4,6 +4,7 @@
 
 #include "controller/balancer/balancer.h"
 #include "controller/balancer/roster.h"
+#include "controller/balancer/space.h"
 #include "controller/balancer/survey.h"
 
 #define BALANCER_SUMMARY_SIZE 256
@@ -13,6 +14,8 @@ struct balancer_term {
     uint64_t number; /* the quorum's term; 0: this controller is not active */
     struct roster roster;
     struct roster_verdict verdict;
+    struct space_ledger space;
+    struct survey_racks racks;
     unsigned allowed;        /* the goals that the settings and the verdict allow */
     struct buffer samples;   /* for the next survey */
     struct buffer changes;   /* for the next survey */
@@ -34,6 +37,7 @@ struct balancer {
     struct map history; /* the worker's while `surveying` */
     struct env_job job;
     struct survey survey;
+    struct arena survey_arena;    /* holds the survey's capacity while `surveying` */
     struct image *surveyed_image; /* a reference while `surveying` */
     bool surveying;
     bool survey_stale; /* the term has changed since it began */
@@ -41,6 +45,7 @@ struct balancer {
     struct buffer written; /* of struct survey_change: the moves of `write` */
     bool writing;
     uint64_t moves_started;
+    size_t rack_mark_cursor; /* the next rack mark to check for a deleted topic */
     void (*stopped)(void *context); /* not NULL: stopping */
     void *stopped_context;
 };

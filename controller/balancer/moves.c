@@ -18,6 +18,7 @@ struct batch {
     struct partition_move *moves;
     size_t count;
     size_t limit;
+    struct capacity *capacity; /* NULL until a step needs it */
 };
 
 static bool is_moving(const struct partition_image *partition)
@@ -47,13 +48,16 @@ static bool batch_has(const struct batch *batch, struct topic_partition key)
     return false;
 }
 
-/* Puts `to` in the place of `from` in the partition's target, and `from` in that of `to` if it has one. */
-static void batch_add(struct batch *batch, const struct survey_step *step, const struct partition_image *partition)
+/* Puts `to` in the place of `from` in the partition's target, and `from` in that of `to` if it has one. `directory`
+ * is where a new replica goes; zero: any. */
+static void batch_add(struct batch *batch, const struct survey_step *step, const struct partition_image *partition,
+                      struct uuid directory)
 {
     struct partition_move *move = &batch->moves[batch->count++];
 
     move->topic_id = step->partition.topic_id;
     move->partition = step->partition.index;
+    move->directory = directory;
     move->count = replicas_target(partition, move->replicas);
     /* The partition may have a second dead node that can return. */
     move->reason = string_of(balance_reason_name(step->reason == BALANCE_RETURN ? BALANCE_HEAL : step->reason));
@@ -92,7 +96,7 @@ static void undo_needless_healing(struct batch *batch, struct topic_partition ke
     const struct roster_node *back = roster_find(&batch->balancer->term.roster, step.to);
 
     if (step.from >= 0 && back != NULL && back->state == ROSTER_UP && batch->count < batch->limit) {
-        batch_add(batch, &step, partition);
+        batch_add(batch, &step, partition, UUID_ZERO);
     }
 }
 
@@ -163,6 +167,32 @@ static bool still_applies(const struct batch *batch, const struct survey_step *s
            (!is_moving(partition) || move_mark(image, step->partition.topic_id, step->partition.index).data != NULL);
 }
 
+/* Reserves room for the step's new replica, and sets *id to its directory. False: it no longer fits. A step may wait in
+ * the queue for a whole interval, while disks fill and operators start moves of their own. */
+static bool reserve_room(struct batch *batch, const struct survey_step *step, struct uuid *id)
+{
+    struct balancer_term *term = &batch->balancer->term;
+    const int64_t reported = space_ledger_size(&term->space, step->partition);
+    const int64_t size = reported > step->size ? reported : step->size;
+
+    if (batch->capacity == NULL) {
+        batch->capacity =
+            capacity_create(batch->decision->arena, batch->balancer->settings.disk_percent, CAPACITY_AUTOMATIC);
+        space_ledger_fill(&term->space, batch->decision->image, &term->roster, batch->capacity);
+    }
+    const struct capacity_node *disks = capacity_node(batch->capacity, step->to);
+    struct capacity_directory *directory = capacity_choose(disks, size);
+
+    if (capacity_node_room(disks, 0) < size) {
+        return false;
+    }
+    if (directory != NULL) {
+        capacity_reserve(directory, size);
+        *id = directory->id;
+    }
+    return true;
+}
+
 /* False: the step stays in the queue. */
 static bool try_step(struct batch *batch, const struct survey_step *step, size_t *checks)
 {
@@ -172,6 +202,7 @@ static bool try_step(struct batch *batch, const struct survey_step *step, size_t
     struct roster_node *to = roster_find(roster, step->to);
     struct roster_node *leader;
     struct partition_image partition;
+    struct uuid directory = UUID_ZERO;
 
     if (to == NULL || to->state != ROSTER_UP) {
         return true;
@@ -186,9 +217,12 @@ static bool try_step(struct batch *batch, const struct survey_step *step, size_t
     if (copies && leader->copies_out >= slots) {
         return false;
     }
+    if (copies && !reserve_room(batch, step, &directory)) {
+        return true;
+    }
     to->copies_in += copies ? 1 : 0;
     leader->copies_out += copies ? 1 : 0;
-    batch_add(batch, step, &partition);
+    batch_add(batch, step, &partition, directory);
     return true;
 }
 
@@ -222,9 +256,27 @@ static void remove_old_marks(const struct batch *batch)
     }
 }
 
+/* Rack marks can stay for long, so a tick checks only some of them. */
+static void remove_rack_marks_of_deleted_topics(const struct batch *batch)
+{
+    const struct decision *decision = batch->decision;
+    const size_t count = rack_mark_count(decision->image);
+
+    for (size_t i = 0; i < count && i < batch->limit; i++) {
+        struct config_image mark;
+        struct partition_image partition;
+        const struct topic_partition key =
+            rack_mark_at(decision->image, batch->balancer->rack_mark_cursor++ % count, &mark);
+
+        if (!find_partition(decision->image, key, &partition)) {
+            decision_set_config(decision, CONFIG_BROKER, RACK_MARK_RESOURCE, mark.name, STRING_NULL);
+        }
+    }
+}
+
 void balancer_decide_moves(struct balancer *balancer, const struct decision *decision)
 {
-    const size_t fitting = (decision->elections_max + 2) / 3; /* a move, its mark, and the removal of another mark */
+    const size_t fitting = (decision->elections_max + 4) / 5; /* a move, its two marks, and the removal of two */
     struct batch batch = {.balancer = balancer,
                           .decision = decision,
                           .moves = arena_need(decision->arena, MOVES_AT_ONCE, sizeof(struct partition_move)),
@@ -246,4 +298,5 @@ void balancer_decide_moves(struct balancer *balancer, const struct decision *dec
         }
     }
     remove_old_marks(&batch);
+    remove_rack_marks_of_deleted_topics(&batch);
 }

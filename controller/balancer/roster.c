@@ -1,6 +1,7 @@
 /* See roster.h. */
 #include "controller/balancer/roster.h"
 
+#include "common/base/hash.h"
 #include "common/base/memory.h"
 #include "common/metadata/features.h"
 #include "common/metadata/move_marks.h"
@@ -27,10 +28,16 @@ static int64_t bounded(int64_t value)
     return value < 0 ? 0 : value < REPORTED_MAX ? value : REPORTED_MAX;
 }
 
+static void node_deinit(struct roster_node *node)
+{
+    memory_free(node->moving);
+    memory_free(node->directories);
+}
+
 void roster_deinit(struct roster *roster)
 {
     for (size_t i = 0; i < roster->count; i++) {
-        memory_free(roster->nodes[i].moving);
+        node_deinit(&roster->nodes[i]);
     }
     memory_free(roster->nodes);
     *roster = (struct roster){.count = 0};
@@ -95,7 +102,7 @@ static void follow_image(struct roster *roster, const struct image *image, uint6
         if (broker != NULL || node->holds) {
             roster->nodes[kept++] = *node;
         } else {
-            memory_free(node->moving);
+            node_deinit(node);
         }
     }
     roster->count = kept;
@@ -171,8 +178,8 @@ static enum roster_state state_of(const struct roster_node *node, const struct i
 
 static void judge_node(const struct roster_node *node, uint64_t dead_at_ns, struct roster_verdict *verdict)
 {
-    if (node->active && node->sample <= 0) {
-        hold(verdict, node->sample < 0 ? HOLD_OLD_NODE : HOLD_STARTING, node->id);
+    if (node->active && (node->sample <= 0 || node->directory_count == 0)) {
+        hold(verdict, node->sample != 0 ? HOLD_OLD_NODE : HOLD_STARTING, node->id);
     }
     if (node->active || !node->holds) {
         return;
@@ -186,6 +193,15 @@ static void judge_node(const struct roster_node *node, uint64_t dead_at_ns, stru
         verdict->next = node->id;
         verdict->next_ns = dead_at_ns;
     }
+}
+
+static uint64_t sign_node(uint64_t signature, const struct roster_node *node, const struct image *image)
+{
+    const struct broker_image *broker = image_broker(image, node->id);
+    const int64_t facts[] = {node->id, node->state, node->overdue, node->directory_count,
+                             broker != NULL ? broker->epoch : -1};
+
+    return hash_u64(signature + hash_bytes(facts, sizeof(facts)));
 }
 
 struct roster_verdict roster_assess(struct roster *roster, const struct image *image, const struct config *config,
@@ -209,8 +225,10 @@ struct roster_verdict roster_assess(struct roster *roster, const struct image *i
         if (node->holds && changed_ns > 0 && now_ns - changed_ns < calm_ns) {
             restarted = node->id;
         }
-        overdue = overdue ||
-                  (node->holds && node->state == ROSTER_DEAD && silent_ns >= OVERDUE_DELAYS * settings->heal_delay_ns);
+        node->overdue =
+            node->holds && node->state == ROSTER_DEAD && silent_ns >= OVERDUE_DELAYS * settings->heal_delay_ns;
+        overdue = overdue || node->overdue;
+        verdict.signature = sign_node(verdict.signature, node, image);
     }
     if (restarted >= 0) {
         hold(&verdict, overdue ? HOLD_NODE_DOWN : HOLD_RESTART, restarted);
@@ -242,13 +260,38 @@ int64_t roster_copy_rate(const struct roster_node *node, const struct balancer_s
     return settings->move_rate >> node->slowdown;
 }
 
+/* A node of an earlier release reports only the sum of its directories, which is enough if it has just one. It measures
+ * with each sample, so after the heartbeat that brought the previous one. */
+static void take_directories(struct roster_node *node, const struct broker_image *broker,
+                             const struct broker_heartbeat_request *request)
+{
+    const bool sums = request->directories_count <= 0 && request->load_sample > 0 && broker->log_dir_count <= 1;
+    const struct broker_heartbeat_request_directories sum = {
+        .id = broker->log_dir_count > 0 ? broker->log_dirs[0] : UUID_ZERO,
+        .total = request->disk_total,
+        .used = request->disk_used};
+
+    node->directory_count = sums ? 1 : request->directories_count > 0 ? request->directories_count : 0;
+    node->directories = memory_resize(node->directories, (size_t)node->directory_count + 1, sizeof(sum));
+    for (int32_t i = 0; i < node->directory_count; i++) {
+        node->directories[i] = sums ? sum : request->directories[i];
+        node->directories[i].total = bounded(node->directories[i].total);
+        node->directories[i].used = bounded(node->directories[i].used);
+        node->directories[i].copied = bounded(node->directories[i].copied);
+    }
+    if (request->directories_count > 0) {
+        node->directories_offset = request->directories_offset;
+    } else if (request->load_sample != node->sample) {
+        node->directories_offset = node->sampled_offset;
+    }
+}
+
 static void take_sample(struct roster_node *node, const struct broker_heartbeat_request *request, bool quiet)
 {
     const double p99_us = (double)bounded(request->produce_p99_us);
 
     node->sample = request->load_sample;
-    node->disk_total = bounded(request->disk_total);
-    node->disk_used = bounded(request->disk_used);
+    node->sampled_offset = request->current_metadata_offset;
     node->moving_count = request->moving_count > 0 ? request->moving_count : 0;
     node->moving = memory_resize(node->moving, (size_t)node->moving_count + 1, sizeof(*node->moving));
     for (int32_t i = 0; i < node->moving_count; i++) {
@@ -276,6 +319,8 @@ int64_t roster_hear(struct roster *roster, const struct image *image, const stru
     if (image_broker(image, node->id)->fenced && image_holdings(image, node->id)->replicas > 0) {
         node->returned_ns = now_ns;
     }
+    node->listed = node->listed || request->partition_loads_count > 0;
+    take_directories(node, image_broker(image, node->id), request);
     if (sampled) {
         take_sample(node, request, quiet);
     }

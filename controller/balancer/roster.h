@@ -24,8 +24,13 @@ struct roster_node {
     uint64_t heard_ns;       /* its last heartbeat, or when the roster first saw it */
     uint64_t returned_ns;    /* its last heartbeat while it was fenced and held replicas; 0: none */
     int64_t sample;          /* load_sample of its last heartbeat */
-    int64_t disk_total;
-    int64_t disk_used;
+    bool overdue;            /* it is dead, and has been for so long that healing no longer waits for anything */
+    bool listed;             /* it has reported partitions that it leads to this controller */
+    /* Its log directories as it last measured them; none: it has not, or it reports only their sum. */
+    int32_t directory_count;
+    struct broker_heartbeat_request_directories *directories;
+    int64_t directories_offset; /* the measurement includes the moves that had ended at this metadata offset */
+    int64_t sampled_offset;     /* its metadata offset in the heartbeat that brought `sample` */
     double quiet_p99_us; /* its usual produce latency while no move runs; 0: unknown */
     bool suffers;        /* its produce latency is well above that */
     int32_t slowdown;    /* its move rate is halved this many times */
@@ -52,7 +57,7 @@ enum roster_hold {
     HOLD_NODE_DOWN, /* `node` has replicas, and is down but not dead */
     /* These hold up healing too. */
     HOLD_RESTART,       /* `node` stopped or returned a short time ago: a rolling restart may be in progress */
-    HOLD_OLD_NODE,      /* `node` runs a release without load reports and move rates */
+    HOLD_OLD_NODE,      /* `node` runs a release without move rates, or without reports for each directory */
     HOLD_FEATURE_LEVEL, /* metadata.version does not allow reassignments */
     HOLD_RACK_DOWN,     /* all nodes of the rack of `node`, at least two, are down */
     HOLD_MANY_DOWN,     /* more than a third of the nodes are down */
@@ -66,6 +71,7 @@ struct roster_verdict {
     int32_t dead;    /* of those, the dead ones */
     int32_t next;    /* the node that will be dead first if it stays silent; -1: none */
     uint64_t next_ns; /* when */
+    uint64_t signature; /* a hash of the nodes' states and registrations: a plan is outdated once it changes */
 };
 
 void roster_deinit(struct roster *roster);

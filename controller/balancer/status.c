@@ -94,8 +94,8 @@ static const char *unhealed_state(const struct balancer *balancer, char summary[
                    outcome->without_node == 1 ? "it" : "them");
     }
     if (outcome->without_space > 0) {
-        return say(summary, "blocked", "%zu %s a dead replica, and the other nodes' disks would be more than %d %% "
-                   "full: add a node, or raise balance.disk.max.percent", outcome->without_space,
+        return say(summary, "blocked", "%zu %s a dead replica, and the other nodes' log directories would be more "
+                   "than %d %% full: add a node, or raise balance.disk.max.percent", outcome->without_space,
                    partitions_have(outcome->without_space), balancer->settings.disk_percent);
     }
     if (outcome->untouchable > 0) {
@@ -105,6 +105,15 @@ static const char *unhealed_state(const struct balancer *balancer, char summary[
                    "reassigned by an operator: see millrace topic ls --internal --under-replicated",
                    outcome->untouchable, partitions_have(outcome->untouchable), one ? "has" : "have",
                    one ? "was" : "were");
+    }
+    if (outcome->without_rack > 0) {
+        return say(summary, "waiting", "%zu %s a dead replica, and would lose a rack: healing waits for a node that is "
+                   "down or in maintenance, for four times balance.heal.delay.ms at most", outcome->without_rack,
+                   partitions_have(outcome->without_rack));
+    }
+    if (outcome->without_size > 0) {
+        return say(summary, "waiting", "%zu %s a dead replica, and no leader has reported the size yet",
+                   outcome->without_size, partitions_have(outcome->without_size));
     }
     return say(summary, "healing", "replacing the replicas of dead nodes");
 }
@@ -199,6 +208,9 @@ const char *balancer_state(const struct balancer *balancer, char summary[BALANCE
     }
     if (term->verdict.dead > 0) {
         return unhealed_state(balancer, summary);
+    }
+    if (goals == BALANCE_GOAL(BALANCE_RACK)) {
+        return say(summary, "balancing", "moving replicas into the racks that their partitions lack");
     }
     return goals != 0 ? say(summary, "balancing", "evening out the nodes") : resting_state(balancer, summary);
 }
@@ -313,6 +325,22 @@ static void tally_steps(struct tally *tally, const struct survey_plan *plan, boo
     memory_free(tally->node_bytes);
 }
 
+/* -1: no size is known. */
+static int32_t fullest_percent(const struct roster_node *node)
+{
+    int64_t most = -1;
+
+    for (int32_t i = 0; node->active && i < node->directory_count; i++) {
+        const struct broker_heartbeat_request_directories *directory = &node->directories[i];
+        const int64_t used = directory->used < directory->total ? directory->used : directory->total;
+
+        if (directory->total > 0 && used * 100 / directory->total > most) {
+            most = used * 100 / directory->total;
+        }
+    }
+    return (int32_t)most;
+}
+
 static void list_nodes(const struct roster *roster, const struct image *image, struct arena *arena,
                        struct describe_quorum_response_balancer *answer)
 {
@@ -333,9 +361,7 @@ static void list_nodes(const struct roster *roster, const struct image *image, s
         row->state = string_of(states[node->state]);
         row->replicas = (int32_t)image_holdings(image, node->id)->replicas;
         row->load = node->active ? node->load : 0;
-        row->disk_percent = node->active && node->disk_total > 0 && node->disk_used <= node->disk_total
-                                ? (int32_t)(node->disk_used * 100 / node->disk_total)
-                                : -1;
+        row->disk_percent = fullest_percent(node);
     }
 }
 
@@ -355,6 +381,7 @@ void balancer_describe(struct balancer *balancer, enum balancer_view view, struc
     response->balancer = answer;
     describe_quorum_response_balancer_init(answer);
     answer->mode = string_of(modes[balancer->settings.mode]);
+    answer->disk_max_percent = balancer->settings.disk_percent;
     answer->state = string_of(balancer_state(balancer, summary));
     answer->summary = arena_copy_string(arena, string_of(summary));
     if (preview && (term->previewed_ns == 0 ||
@@ -375,6 +402,25 @@ void balancer_describe(struct balancer *balancer, enum balancer_view view, struc
     answer->truncated = plan->truncated;
     answer->bytes_left = tally.bytes;
     answer->seconds_left = tally.seconds;
+}
+
+void balancer_find_problems(const struct balancer *balancer, struct problems *problems)
+{
+    const struct survey_racks *racks = &balancer->term.racks;
+    const bool active = balancer->machine->active && balancer->term.number == balancer->machine->term;
+    const struct topic_image *topic =
+        active && racks->count > 0 ? image_topic_by_id(balancer->machine->image, racks->example.topic_id) : NULL;
+    const enum balancer_mode mode = balancer->settings.mode;
+
+    if (topic != NULL) {
+        problems_add(problems, PROBLEM_NOTICE, "replicas_share_rack",
+                     "%zu %s several replicas in one rack and none in another, such as %.*s-%d, so the loss of one "
+                     "rack can stop writes: %s", racks->count, partitions_have(racks->count),
+                     STRING_ARGS(topic_image_name(topic)), racks->example.index,
+                     mode == BALANCER_FULL || (mode == BALANCER_HEAL && racks->unmarked == 0)
+                         ? "the balancer repairs that when a node of the other rack is available and has room"
+                         : "repair that with millrace move plan | millrace move apply -, or set balance.mode=full");
+    }
 }
 
 struct balancer_metrics balancer_measure(const struct balancer *balancer)

@@ -1,11 +1,13 @@
 /* See survey.h. */
 #include "controller/balancer/survey.h"
 
+#include "common/balance/racks.h"
 #include "common/base/ids.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/env/env.h"
 #include "common/metadata/move_marks.h"
+#include "controller/state/eligible_leaders.h"
 
 #define STEPS_MAX THRESHOLD("balancer.steps", 10000, 2, 5)
 /* Stored bytes are evened out once a node has what balance.load.min.rate writes in this many seconds: 1 GiB. */
@@ -22,6 +24,7 @@ struct partition_history {
     float covered_ns; /* the time that the averages cover, at most the window */
     uint32_t target;  /* replicas_hash; 0: not seen yet */
     bool manual;      /* that reassignment was not the balancer's */
+    bool sized;       /* a leader has reported `size` */
 };
 
 struct topic_history {
@@ -116,6 +119,7 @@ static void add_sample(const struct survey *survey, const struct survey_sample *
         return;
     }
     history->size = sample->size;
+    history->sized = true;
     if (sample->bytes_in < 0 || sample->at_ns <= history->sampled_ns) {
         return;
     }
@@ -152,6 +156,13 @@ static void update_history(const struct survey *survey)
 
 /* --- the planner's input --- */
 
+/* What the rows of one topic have in common. */
+struct topic_rules {
+    int32_t racks;     /* that the cluster has */
+    int32_t wait_isr;  /* healing may wait for a rack while so many replicas are in sync */
+    bool excluded;
+};
+
 /* Notes whether and by whom the partition was reassigned, and sets what the balancer may do with its row. */
 static void judge_partition(struct survey *survey, struct topic_partition key, const struct partition_image *partition,
                             struct partition_history *history, struct reassignment_row *row)
@@ -170,14 +181,44 @@ static void judge_partition(struct survey *survey, struct topic_partition key, c
 
     survey->plan.cooling += unchanged_ns < survey->settings.cooldown_ns ? 1 : 0;
     row->may_heal = partition->leader >= 0 && !(history->manual && unchanged_ns < survey->settings.heal_delay_ns);
-    row->may_balance =
-        !moving && partition->isr_count == partition->replica_count && unchanged_ns >= survey->settings.cooldown_ns;
+    row->unsized = survey->capacity != NULL && !history->sized;
+    row->may_spread = !moving && partition->isr_count == partition->replica_count && !row->unsized;
+    row->may_balance = row->may_spread && unchanged_ns >= survey->settings.cooldown_ns;
 }
 
-/* Counts the running reassignment as complete. What has been copied already counts twice, which errs towards safety.
- * Operators see the nodes' load, so it follows the actual leader, whereas the planner assumes the preferred one. */
+/* Restoring the racks that healing has taken from a partition is part of healing: neither the mode nor the cooldown nor
+ * an excluded topic prevents it. */
+static void judge_racks(struct survey *survey, const struct reassignment_plan *plan, const struct topic_rules *rules,
+                        struct topic_partition key, struct reassignment_row *row)
+{
+    const int32_t possible = row->count < rules->racks ? row->count : rules->racks;
+    const bool lacks = possible > 1 && reassignment_rack_count(plan, row) < possible;
+    const bool marked = lacks && rack_mark(survey->image, key.topic_id, key.index) > 0;
+    const bool full = survey->preview || survey->settings.mode == BALANCER_FULL;
+
+    row->may_spread = lacks && (marked ? row->may_spread : full && row->may_balance);
+    if (lacks && (survey->racks.count == 0 || (!marked && survey->racks.unmarked == 0))) {
+        survey->racks.example = key;
+    }
+    survey->racks.count += lacks ? 1 : 0;
+    survey->racks.unmarked += lacks && !marked ? 1 : 0;
+}
+
+static struct capacity_directory *directory_of(const struct reassignment_node *node,
+                                               const struct partition_image *partition)
+{
+    for (int16_t i = 0; partition->directories != NULL && i < partition->replica_count; i++) {
+        if (partition->replicas[i] == node->id && !uuid_is_zero(partition->directories[i])) {
+            return capacity_directory(node->disks, partition->directories[i]);
+        }
+    }
+    return node->disks != NULL && node->disks->count == 1 ? node->disks->directories : NULL;
+}
+
+/* Counts the running reassignment as complete. Operators see the nodes' load, so it follows the actual leader,
+ * whereas the planner assumes the preferred one. */
 static void count_partition(struct survey *survey, const struct reassignment_plan *plan,
-                            const struct partition_image *partition, const struct reassignment_row *row)
+                            const struct partition_image *partition, struct reassignment_row *row)
 {
     const int32_t preferred = row->replicas[0];
     const int32_t leader = ids_have(row->replicas, row->count, partition->leader) ? partition->leader : preferred;
@@ -190,20 +231,22 @@ static void count_partition(struct survey *survey, const struct reassignment_pla
 
         if (node != NULL) {
             survey->nodes[node - plan->nodes].load += balance_replica_load(row, node->id == leader);
-            node->disk_used += ids_have(partition->adding, partition->adding_count, node->id) ? row->size : 0;
+            row->storage[at] = reassignment_storage_in(node->disks, directory_of(node, partition), false);
+            row->may_wait = row->may_wait && !survey->nodes[node - plan->nodes].overdue;
         }
     }
     for (int16_t i = 0; i < partition->removing_count; i++) {
-        struct reassignment_node *node = reassignment_plan_node(plan, partition->removing[i]);
+        const struct reassignment_node *node = reassignment_plan_node(plan, partition->removing[i]);
+        const struct capacity_directory *directory = node != NULL ? directory_of(node, partition) : NULL;
 
-        if (node != NULL) {
-            node->disk_used -= row->size;
+        if (directory != NULL) {
+            directory->volume->leaving += row->size;
         }
     }
 }
 
 static void add_topic(struct survey *survey, struct reassignment_plan *plan, const struct topic_image *topic,
-                      bool excluded)
+                      const struct topic_rules *rules)
 {
     struct topic_history *history = find_topic(survey->history, topic_image_id(topic));
     struct partition_image partition;
@@ -218,7 +261,9 @@ static void add_topic(struct survey *survey, struct reassignment_plan *plan, con
 
         row.count = replicas_target(&partition, row.replicas);
         judge_partition(survey, (struct topic_partition){history->id, i}, &partition, known, &row);
-        row.may_balance = row.may_balance && !excluded;
+        row.may_balance = row.may_balance && !rules->excluded;
+        row.may_wait = partition.isr_count >= rules->wait_isr;
+        judge_racks(survey, plan, rules, (struct topic_partition){history->id, i}, &row);
         count_partition(survey, plan, &partition, &row);
         if (survey->goals != 0) {
             reassignment_plan_add_partition(plan, row.topic, i, row.replicas, row.count);
@@ -227,25 +272,53 @@ static void add_topic(struct survey *survey, struct reassignment_plan *plan, con
     }
 }
 
+static int32_t count_racks(const struct survey *survey, const struct reassignment_plan *plan)
+{
+    struct string *racks = memory_alloc_zero(plan->node_count + 1, sizeof(*racks));
+    int32_t count = 0;
+
+    for (size_t i = 0; i < plan->node_count; i++) {
+        if (plan->nodes[i].rack.size > 0 && !survey->nodes[i].drained) {
+            racks[count++] = plan->nodes[i].rack;
+        }
+    }
+    count = racks_count(racks, count);
+    memory_free(racks);
+    return count;
+}
+
+/* Waiting is safe while the partition accepts writes and survives the loss of another disk. */
+static int32_t safe_isr(const struct survey *survey, const struct topic_image *topic)
+{
+    const struct decision decision = {.image = survey->image, .config = survey->config};
+    const int32_t minimum = eligible_leaders_minimum(&decision, topic);
+
+    return minimum > 2 ? minimum : 2;
+}
+
 static void fill_plan(struct survey *survey, struct reassignment_plan *plan)
 {
     const struct string excluded = balancer_setting(survey->image, survey->config, "balance.excluded.topics");
 
     reassignment_plan_init(plan, survey->node_count, survey->goals != 0 ? image_partition_count(survey->image) : 0);
-    plan->disk_limit = survey->settings.disk_percent / 100.0;
     for (size_t i = 0; i < survey->node_count; i++) {
         const struct survey_node *node = &survey->nodes[i];
         const struct broker_image *broker = image_broker(survey->image, node->id);
 
         reassignment_plan_add_node(plan, node->id, broker != NULL ? broker->rack : STRING_NULL, node->usable);
         plan->nodes[i].dead = node->dead;
-        plan->nodes[i].disk_total = node->disk_total;
-        plan->nodes[i].disk_used = node->disk_used;
+        plan->nodes[i].expected = node->expected;
+        plan->nodes[i].disks = capacity_node(survey->capacity, node->id);
     }
+    const int32_t racks = count_racks(survey, plan);
+
     for (size_t i = 0; i < image_topic_count(survey->image); i++) {
         const struct topic_image *topic = image_topic_at(survey->image, i);
+        const struct topic_rules rules = {.racks = racks,
+                                          .wait_isr = survey->goals != 0 ? safe_isr(survey, topic) : 0,
+                                          .excluded = balancer_list_has(excluded, topic_image_name(topic))};
 
-        add_topic(survey, plan, topic, balancer_list_has(excluded, topic_image_name(topic)));
+        add_topic(survey, plan, topic, &rules);
     }
 }
 

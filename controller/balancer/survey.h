@@ -27,8 +27,9 @@ struct survey_node {
     int32_t id;
     bool usable;
     bool dead;
-    int64_t disk_total;
-    int64_t disk_used;
+    bool overdue;  /* dead for so long that healing does not wait for a rack */
+    bool expected; /* not usable now, but probably will be again */
+    bool drained;
     /* Results: its totals once the running reassignments are complete. */
     double load;
 };
@@ -52,6 +53,13 @@ struct survey_plan {
     struct balance_outcome outcome; /* without its steps */
 };
 
+/* The partitions whose targets are in fewer racks than their replicas and the racks of the undrained nodes allow. */
+struct survey_racks {
+    size_t count;
+    size_t unmarked;                /* of those, the ones without a rack mark, which only mode full repairs */
+    struct topic_partition example; /* an unmarked one if there is one */
+};
+
 struct survey {
     struct map *history; /* begins as an empty map; release it with survey_forget */
     const struct image *image;
@@ -64,7 +72,9 @@ struct survey {
     struct buffer changes; /* of struct survey_change, oldest first */
     struct survey_node *nodes;
     size_t node_count;
-    struct survey_plan plan; /* the result */
+    struct capacity *capacity; /* changed by the survey; NULL: disks and sizes play no part */
+    struct survey_plan plan;   /* the results */
+    struct survey_racks racks;
 };
 
 void survey_run(struct survey *survey);

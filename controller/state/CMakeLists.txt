@@ -5,4 +5,4 @@ millrace_library(controller_state
         partition_elect.c partition_reassignment.c partition_table.c placement.c producer_ids.c quota_table.c
         registration.c repeats.c token_table.c topic_create.c topic_delete.c topic_grow.c topic_name.c user_table.c
         restore.c
-    LINK metadata sasl topic_config config wire base)
+    LINK balance metadata sasl topic_config config wire base)

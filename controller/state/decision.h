@@ -14,6 +14,7 @@
 #include "common/wire/error.h"
 #include "controller/state/mutation_budget.h"
 
+struct capacity;
 struct log_ends;
 
 struct decision {
@@ -32,6 +33,10 @@ struct decision {
     const struct acl_view *rights;
     struct string (*deny)(void *request, enum acl_operation operation, enum acl_resource_type type, struct string name);
     void *request;
+    /* For decisions that add replicas: the free space of the log directories, in which they reserve; NULL: unknown. */
+    struct capacity *capacity;
+    /* For a reassignment request: the bytes of each of its partitions in turn, -1 if unknown; NULL: all are unknown. */
+    const int64_t *partition_sizes;
     /* For unclean elections, which nobody has asked for. */
     bool unclean_later;          /* they are not this decision's: first the replicas tell how long their logs are */
     struct log_ends *log_ends;   /* what they have told; NULL: nothing */

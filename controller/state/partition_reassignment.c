@@ -1,6 +1,8 @@
 /* Decides AlterPartitionReassignments requests; see partition_table.h. */
 #include "controller/state/partition_table.h"
 
+#include "common/balance/capacity.h"
+#include "common/balance/racks.h"
 #include "common/base/ids.h"
 #include "common/metadata/move_marks.h"
 #include "controller/state/election.h"
@@ -14,6 +16,8 @@ struct moving {
     const struct decision *decision;
     struct placement placement;
     bool any_count; /* the request allows a change of the replication factor */
+    size_t row;     /* the number of the request's partitions before the present one */
+    bool skips_space_check;
 };
 
 static void fail(struct alter_partition_reassignments_response_responses_partitions *row, enum kafka_error error,
@@ -57,9 +61,18 @@ static bool check_target(const struct moving *moving, const struct partition_nex
     return true;
 }
 
-/* The log directory of the node's existing replica, or the one chosen for a new replica. */
-static struct uuid directory_of(struct moving *moving, const struct partition_next *before, int32_t id)
+/* -1: unknown. */
+static int64_t partition_size(const struct moving *moving)
 {
+    return moving->decision->partition_sizes != NULL ? moving->decision->partition_sizes[moving->row] : -1;
+}
+
+/* The log directory of the node's existing replica. For a new replica it is `preferred` if the node has that online,
+ * and otherwise one with room. */
+static struct uuid directory_of(struct moving *moving, const struct partition_next *before, int32_t id,
+                                struct uuid preferred)
+{
+    const struct broker_image *broker = image_broker(moving->decision->image, id);
     struct uuid directory;
 
     for (int16_t i = 0; i < before->replica_count; i++) {
@@ -67,8 +80,61 @@ static struct uuid directory_of(struct moving *moving, const struct partition_ne
             return before->directories[i];
         }
     }
+    if (placement_has_node(&moving->placement, id) && uuids_have(broker->log_dirs, broker->log_dir_count, preferred)) {
+        return preferred;
+    }
+    const int64_t size = partition_size(moving);
+    const struct capacity_directory *roomy =
+        capacity_choose(capacity_node(moving->decision->capacity, id), size > 0 ? size : 0);
+
+    if (roomy != NULL) {
+        return roomy->id;
+    }
     placement_assign(&moving->placement, 1, &id, &directory);
     return directory;
+}
+
+/* Reserves the partition's size in the directories of the replicas that `next` has and `before` lacks. False: one does
+ * not fit, nothing stays reserved, and the row has the error. */
+static bool reserve_space(const struct moving *moving, const struct partition_image *before,
+                          const struct partition_next *next,
+                          struct alter_partition_reassignments_response_responses_partitions *row)
+{
+    const struct decision *decision = moving->decision;
+    const int64_t size = partition_size(moving) > 0 ? partition_size(moving) : 0;
+    const bool checks = !moving->skips_space_check && decision->capacity != NULL;
+    struct capacity_directory *reserved[METADATA_REPLICAS_MAX];
+    size_t count = 0;
+
+    for (int16_t i = 0; i < next->replica_count; i++) {
+        const int32_t id = next->replicas[i];
+        struct capacity_directory *directory =
+            capacity_directory(capacity_node(decision->capacity, id), next->directories[i]);
+
+        if (ids_have(before->replicas, before->replica_count, id)) {
+            continue;
+        }
+        if (checks && (partition_size(moving) < 0 || directory == NULL || directory->volume->total == 0)) {
+            row->error_message = STRING("The size of the partition or the free space of a new replica's node is not "
+                                        "known, so the reassignment was started without checking that it fits.");
+        }
+        if (directory == NULL) {
+            continue;
+        }
+        capacity_reserve(directory, size);
+        reserved[count++] = directory;
+        if (checks && size > 0 && capacity_exceeded(directory->volume)) {
+            fail(row, ERROR_POLICY_VIOLATION,
+                 arena_format(decision->arena,
+                              "The partition does not fit: %.*s. Raise that setting, or use millrace move apply "
+                              "--force.", STRING_ARGS(capacity_explain(decision->capacity, id, directory))));
+            while (count > 0) {
+                capacity_release(reserved[--count], size);
+            }
+            return false;
+        }
+    }
+    return true;
 }
 
 /* Sets the replica list to the target replicas, followed by those to be removed. A target replica that an earlier
@@ -88,7 +154,8 @@ static bool set_target(struct moving *moving,
         if (!ids_have(before.replicas, before.replica_count, id) || ids_have(before.adding, before.adding_count, id)) {
             next->adding[next->adding_count++] = id;
         }
-        next->directories[next->replica_count] = directory_of(moving, &before, id);
+        next->directories[next->replica_count] =
+            directory_of(moving, &before, id, i < wanted->directories_count ? wanted->directories[i] : UUID_ZERO);
         next->replicas[next->replica_count++] = id;
     }
     for (int16_t i = 0; i < before.replica_count; i++) {
@@ -138,6 +205,35 @@ static void set_mark(const struct decision *decision, struct uuid topic_id, int3
     }
 }
 
+/* Sets the partition's rack mark to `racks`, or removes it if that is 0. */
+static void set_rack_mark(const struct decision *decision, struct uuid topic_id, int32_t index, int32_t racks)
+{
+    char text[MOVE_MARK_KEY_SIZE];
+
+    if (rack_mark(decision->image, topic_id, index) != racks) {
+        const struct string key = move_mark_key((struct topic_partition){topic_id, index}, text);
+
+        decision_set_config(decision, CONFIG_BROKER, RACK_MARK_RESOURCE, arena_copy_string(decision->arena, key),
+                            racks > 0 ? arena_format(decision->arena, "%d", racks) : STRING_NULL);
+    }
+}
+
+/* The number of racks that the partition is in once its reassignment, if any, is complete. */
+static int32_t count_target_racks(const struct image *image, const struct partition_next *next)
+{
+    struct string racks[METADATA_REPLICAS_MAX];
+    int32_t count = 0;
+
+    for (int16_t i = 0; i < next->replica_count; i++) {
+        const struct broker_image *broker = image_broker(image, next->replicas[i]);
+
+        if (!ids_have(next->removing, next->removing_count, next->replicas[i])) {
+            racks[count++] = broker != NULL ? broker->rack : STRING_NULL;
+        }
+    }
+    return racks_count(racks, count);
+}
+
 static void reassign_one(struct moving *moving, const struct topic_image *topic,
                          const struct partition_rules *topic_rules,
                          const struct alter_partition_reassignments_request_topics_partitions *wanted,
@@ -183,19 +279,26 @@ static void reassign_one(struct moving *moving, const struct topic_image *topic,
                               METADATA_REPLICAS_MAX));
             return;
         }
+        if (!reserve_space(moving, &partition, &next, row)) {
+            return;
+        }
     }
     rules.active = election_active(decision->image, NULL, &next);
     partition_change(&partition, &rules, &next);
     partition_change_add(decision, topic_image_id(topic), wanted->partition_index, &partition, &next);
     set_mark(decision, topic_image_id(topic), wanted->partition_index, STRING_NULL);
+    set_rack_mark(decision, topic_image_id(topic), wanted->partition_index, 0);
 }
 
 static bool move_one(struct moving *moving, struct partition_move *move)
 {
     const struct decision *decision = moving->decision;
     const struct topic_image *topic = image_topic_by_id(decision->image, move->topic_id);
+    struct uuid directories[METADATA_REPLICAS_MAX];
     const struct alter_partition_reassignments_request_topics_partitions wanted = {.replicas_count = move->count,
-                                                                                   .replicas = move->replicas};
+                                                                                   .replicas = move->replicas,
+                                                                                   .directories_count = move->count,
+                                                                                   .directories = directories};
     struct partition_rules rules = election_rules(decision, topic);
     struct partition_image partition;
     struct partition_next next;
@@ -203,10 +306,19 @@ static bool move_one(struct moving *moving, struct partition_move *move)
     if (topic == NULL || !topic_image_partition(topic, move->partition, &partition)) {
         return false;
     }
+    for (int32_t i = 0; i < move->count; i++) {
+        directories[i] = move->directory;
+    }
     partition_next_init(&next, &partition);
+    const int32_t marked = rack_mark(decision->image, move->topic_id, move->partition);
+    const int32_t before = count_target_racks(decision->image, &next);
+    const int32_t racks = marked > before ? marked : before;
+
     if (!set_target(moving, &wanted, &next)) {
         return false;
     }
+    set_rack_mark(decision, move->topic_id, move->partition,
+                  count_target_racks(decision->image, &next) < racks ? racks : 0);
     rules.election = next.adding_count == 0 && next.removing_count == 0 ? ELECTION_PREFERRED : ELECTION_ANY;
     rules.active = election_active(decision->image, NULL, &next);
     partition_change(&partition, &rules, &next);
@@ -259,7 +371,7 @@ static void reassign_topic(struct moving *moving, const struct alter_partition_r
     response->partitions_count = wanted->partitions_count;
     response->partitions =
         arena_need(decision->arena, (size_t)wanted->partitions_count, sizeof(*response->partitions));
-    for (int32_t i = 0; i < wanted->partitions_count; i++) {
+    for (int32_t i = 0; i < wanted->partitions_count; i++, moving->row++) {
         struct alter_partition_reassignments_response_responses_partitions *row = &response->partitions[i];
 
         alter_partition_reassignments_response_responses_partitions_init(row);
@@ -279,7 +391,9 @@ void partition_table_reassign(const struct decision *decision,
                               const struct alter_partition_reassignments_request *request,
                               struct alter_partition_reassignments_response *response)
 {
-    struct moving moving = {.decision = decision, .any_count = request->allow_replication_factor_change};
+    struct moving moving = {.decision = decision,
+                            .any_count = request->allow_replication_factor_change,
+                            .skips_space_check = request->skip_space_check};
     const enum repeat *repeats;
 
     alter_partition_reassignments_response_init(response);

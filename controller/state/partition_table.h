@@ -47,12 +47,14 @@ struct partition_move {
     int32_t partition;
     int32_t count;
     int32_t replicas[METADATA_REPLICAS_MAX]; /* the target: different nodes, of which the new ones are registered */
+    struct uuid directory;                   /* for the replica that the move adds; zero: any */
     struct string reason;                    /* borrowed until the records are encoded */
     bool started;                            /* the result */
 };
 
 /* Starts or changes the reassignments of different partitions, and marks them (common/metadata/move_marks.h). A move
- * that only reorders the replicas elects the first one if that can lead, and leaves no mark. */
+ * that only reorders the replicas elects the first one if that can lead, and leaves no mark. A move that
+ * leaves a partition in fewer racks sets its rack mark, and the one that restores them removes it. */
 void partition_table_move(const struct decision *decision, struct partition_move *moves, size_t count);
 
 /* AssignReplicasToDirs (KIP-858): records the log directories of a node's replicas, or that they have lost records. */

@@ -1,6 +1,7 @@
 /* Placement of replicas. */
 #include "controller/state/placement.h"
 
+#include "common/balance/capacity.h"
 #include "common/base/assert.h"
 #include "common/base/ids.h"
 #include "controller/state/feature_table.h"
@@ -170,6 +171,28 @@ static struct placement_node *node_choose(struct placement *placement, const int
     return best;
 }
 
+void placement_note_space(struct placement *placement, const struct capacity *capacity)
+{
+    for (size_t i = 0; i < placement->node_count; i++) {
+        struct placement_node *node = &placement->nodes[i];
+        const struct capacity_node *disks = capacity_node(capacity, node->id);
+
+        for (int32_t j = 0; j < node->log_dir_count; j++) {
+            const struct capacity_directory *directory = capacity_directory(disks, node->log_dirs[j]);
+
+            if (directory != NULL && capacity_room(directory->volume, 0) < 0) {
+                node->full_log_dirs |= UINT64_C(1) << j;
+            }
+        }
+    }
+}
+
+/* Lower is better. */
+static uint64_t directory_rank(const struct placement_node *node, int32_t index)
+{
+    return (node->full_log_dirs >> index & 1) << 32 | node->log_dir_replicas[index];
+}
+
 /* Counts the replica on the node and returns its directory there. */
 static struct uuid node_take(struct placement_node *node, int16_t position)
 {
@@ -183,7 +206,7 @@ static struct uuid node_take(struct placement_node *node, int16_t position)
         return UUID_ZERO;
     }
     for (int32_t i = 1; i < node->log_dir_count; i++) {
-        if (node->log_dir_replicas[i] < node->log_dir_replicas[best]) {
+        if (directory_rank(node, i) < directory_rank(node, best)) {
             best = i;
         }
     }

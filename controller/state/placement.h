@@ -3,7 +3,7 @@
  * The partitions of one topic are dealt out evenly over the active nodes, the less loaded nodes first; the replicas of
  * one partition go to different racks as long as there are any. (Load comes second, so that a node that joined empty
  * does not get a whole new topic, and its traffic, alone.) On each node the directory with the fewest replicas is
- * taken.
+ * taken, but one that is full only if all are.
  *
  * A node that is fenced or shutting down never gets the first replica, and gets another one only if the partition
  * would otherwise lack a replica or a rack. Ties are broken at random, so the partitions of one leader have different
@@ -14,6 +14,8 @@
 #include "common/base/arena.h"
 #include "common/base/prng.h"
 #include "common/metadata/image.h"
+
+struct capacity;
 
 struct placement_node {
     int32_t id;
@@ -28,6 +30,7 @@ struct placement_node {
     int32_t log_dir_count;
     const struct uuid *log_dirs; /* borrowed from the image */
     uint32_t *log_dir_replicas;
+    uint64_t full_log_dirs; /* a bit for each that exceeds balance.disk.max.percent */
 };
 
 struct placement {
@@ -39,6 +42,8 @@ struct placement {
 
 /* Finds the registered nodes of the image, which is borrowed, and what they hold. Memory is the arena's. */
 void placement_init(struct placement *placement, const struct image *image, uint64_t seed, struct arena *arena);
+/* Notes which directories are full. `capacity` may be NULL. */
+void placement_note_space(struct placement *placement, const struct capacity *capacity);
 /* The next partitions belong to `topic`, or to a new topic if NULL. */
 void placement_begin_topic(struct placement *placement, const struct topic_image *topic);
 /* Chooses `count` different nodes, the leader first, and a directory on each, and counts them. False if

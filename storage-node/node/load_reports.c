@@ -2,9 +2,10 @@
  *
  *     heartbeat response -> every shard walks its partitions -> a worker measures the disks -> the next heartbeats
  *
- * The partitions that the node leads are listed as often as the controller asks, and sent a slice per heartbeat. While
- * the balancer is moving partitions, a sample without that list follows every heartbeat: the move rate depends on it. A
- * slice that is lost is not sent again, because the next sample replaces it. */
+ * The partitions that the node leads are listed as often as the controller asks, or sooner if their sizes are out of
+ * date, and sent a slice per heartbeat. While partitions are being moved, a sample without that list follows every
+ * heartbeat: the move rate depends on it. Otherwise only the disks are measured. A slice that is lost is not sent
+ * again, because the next sample replaces it. */
 #include "common/base/ids.h"
 #include "common/base/memory.h"
 #include "common/env/disk.h"
@@ -18,7 +19,14 @@
 /* A percentile of fewer requests is mostly chance. */
 #define LATENCY_REQUESTS_MIN 20
 
+/* The partitions are listed again once the use of the disks has changed by their size divided by this. */
+#define RELIST_DIVISOR 100
+
 #define LOAD_SIZE sizeof(struct broker_heartbeat_request_partition_loads)
+#define DIRECTORY_SIZE sizeof(struct broker_heartbeat_request_directories)
+
+/* Each kind includes the one before. */
+enum sample_kind { SAMPLE_DISKS, SAMPLE_MOVES, SAMPLE_LEADERS };
 
 struct shard_sample {
     struct replica_walk walk;
@@ -27,17 +35,50 @@ struct shard_sample {
     struct buffer loads;
     struct buffer moving;
     struct histogram latency;
+    bool copying;
+    int64_t copied[DIRECTORIES_MAX];  /* bytes of the replicas that reassignments are adding */
+    int64_t to_copy[DIRECTORIES_MAX]; /* bytes that moves from other directories have yet to copy */
 };
 
 struct load_sample {
     struct env_job job;
     struct node *node;
-    bool lists_leaders;
+    enum sample_kind kind;
+    int64_t offset; /* of the metadata when the sample began */
     bool failed[DIRECTORIES_MAX];
     size_t directory_count;
-    struct disk_space space;
+    struct disk_space spaces[DIRECTORIES_MAX]; /* all zero: unknown */
+    uint32_t shard_count;                      /* 0 for SAMPLE_DISKS */
     struct shard_sample shards[];
 };
+
+static bool is_being_added(const struct shard *shard, const struct partition *partition)
+{
+    const struct topic_image *topic =
+        partition->role.adding_count > 0 ? image_topic_by_id(shard->image, partition->topic->id) : NULL;
+    struct partition_image row;
+
+    return topic != NULL && topic_image_partition(topic, partition->index, &row) &&
+           ids_have(row.adding, row.adding_count, shard->node_id);
+}
+
+static void sample_copies(struct shard_sample *part, const struct partition *partition)
+{
+    const bool added = is_being_added(part->shard, partition);
+    struct replica_move_progress progress;
+
+    part->copying = part->copying || added;
+    if (partition->state != PARTITION_ONLINE) {
+        return;
+    }
+    const uint64_t size = partition_log_size(partition->log);
+
+    part->copied[partition->directory] += added ? (int64_t)size : 0;
+    if (replica_move_progress(partition, &progress)) {
+        part->copying = true;
+        part->to_copy[progress.directory] += progress.size < size ? (int64_t)(size - progress.size) : 0;
+    }
+}
 
 static uint32_t sample_partition(struct replica_walk *walk, struct partition *partition)
 {
@@ -48,7 +89,11 @@ static uint32_t sample_partition(struct replica_walk *walk, struct partition *pa
     struct broker_heartbeat_request_partition_loads load;
 
     /* While the node stops a worker may have the logs. */
-    if (partition->state != PARTITION_ONLINE || walk->set->stopping || (!role->leader && role->adding_count == 0)) {
+    if (walk->set->stopping) {
+        return 1;
+    }
+    sample_copies(part, partition);
+    if (partition->state != PARTITION_ONLINE || (!role->leader && role->adding_count == 0)) {
         return 1;
     }
     broker_heartbeat_request_partition_loads_init(&load);
@@ -61,7 +106,7 @@ static uint32_t sample_partition(struct replica_walk *walk, struct partition *pa
         move_mark(part->shard->image, load.topic_id, load.partition).data != NULL) {
         buffer_append(&part->moving, &load, sizeof(load));
     }
-    if (role->leader && sample->lists_leaders) {
+    if (role->leader && sample->kind == SAMPLE_LEADERS) {
         /* The rates of a new leader include time in which the clients used another node. */
         if (partition->elected_ns > 0 && now_ns - partition->elected_ns < 2 * BYTE_RATE_WINDOW_NS) {
             load.bytes_in = -1;
@@ -99,8 +144,7 @@ static void sample_disks(struct env_job *job)
 
         if (!sample->failed[i] &&
             disk_space(node->env->disk, directories_path(node->service.directories, i), &space) == STATUS_OK) {
-            sample->space.total += space.total;
-            sample->space.usable += space.usable < space.total ? space.usable : space.total;
+            sample->spaces[i] = space;
         }
     }
 }
@@ -132,50 +176,97 @@ static void take_list(struct buffer *into, struct buffer *list)
     buffer_deinit(list);
 }
 
+static void take_disks(const struct load_sample *sample, struct load_reports *reports)
+{
+    buffer_clear(&reports->directories);
+    reports->directories_offset = sample->offset;
+    reports->disk_total = 0;
+    reports->disk_used = 0;
+    for (size_t i = 0; i < sample->directory_count; i++) {
+        const struct disk_space *space = &sample->spaces[i];
+        struct broker_heartbeat_request_directories directory;
+
+        if (sample->failed[i]) {
+            continue;
+        }
+        broker_heartbeat_request_directories_init(&directory);
+        directory.id = directories_id(sample->node->service.directories, i);
+        directory.volume = (int64_t)space->volume;
+        directory.total = (int64_t)space->total;
+        directory.used = space->usable < space->total ? (int64_t)(space->total - space->usable) : 0;
+        reports->disk_total += directory.total;
+        reports->disk_used += directory.used;
+        for (uint32_t j = 0; j < sample->shard_count; j++) {
+            directory.used += sample->shards[j].to_copy[i];
+            directory.copied += sample->shards[j].copied[i];
+        }
+        buffer_append(&reports->directories, &directory, DIRECTORY_SIZE);
+    }
+}
+
+static void take_shards(struct load_sample *sample, struct load_reports *reports)
+{
+    struct histogram latency = {.sum_ns = 0};
+
+    buffer_clear(&reports->moving);
+    reports->copying = false;
+    for (uint32_t i = 0; i < sample->shard_count; i++) {
+        take_list(&reports->loads, &sample->shards[i].loads);
+        take_list(&reports->moving, &sample->shards[i].moving);
+        histogram_merge(&latency, &sample->shards[i].latency);
+        reports->copying = reports->copying || sample->shards[i].copying;
+    }
+    reports->produce_p99_us = percentile_since(&latency, &reports->latency);
+    reports->latency = latency;
+    reports->number++;
+}
+
 static void sample_finished(struct env_job *job)
 {
     struct load_sample *sample = CONTAINER_OF(job, struct load_sample, job);
     struct load_reports *reports = &sample->node->load;
-    struct histogram latency = {.sum_ns = 0};
 
-    buffer_clear(&reports->moving);
-    for (uint32_t i = 0; i < sample->node->service.shard_count; i++) {
-        take_list(&reports->loads, &sample->shards[i].loads);
-        take_list(&reports->moving, &sample->shards[i].moving);
-        histogram_merge(&latency, &sample->shards[i].latency);
+    take_disks(sample, reports);
+    if (sample->kind != SAMPLE_DISKS) {
+        take_shards(sample, reports);
     }
-    reports->produce_p99_us = percentile_since(&latency, &reports->latency);
-    reports->latency = latency;
-    reports->disk_total = (int64_t)sample->space.total;
-    reports->disk_used = (int64_t)(sample->space.total - sample->space.usable);
-    reports->number++;
+    if (sample->kind == SAMPLE_LEADERS) {
+        reports->listed_used = reports->disk_used;
+    }
     reports->sampling = false;
     memory_free(sample);
 }
 
+/* The disks are measured after the replicas. Bytes that are copied in between then count twice, and none is missed. */
 static void sample_walked(struct broadcast *broadcast)
 {
     struct load_sample *sample = broadcast->context;
 
-    sample->job.work = sample_disks;
-    sample->job.done = sample_finished;
     env_submit(sample->node->env, ENV_LANE_BACKGROUND, &sample->job);
     broadcast_destroy(broadcast);
 }
 
-static void sample_start(struct node *node, bool lists_leaders)
+static void sample_start(struct node *node, enum sample_kind kind)
 {
-    struct load_sample *sample =
-        memory_alloc_zero(1, sizeof(*sample) + node->service.shard_count * sizeof(sample->shards[0]));
+    const uint32_t shard_count = kind != SAMPLE_DISKS ? node->service.shard_count : 0;
+    struct load_sample *sample = memory_alloc_zero(1, sizeof(*sample) + shard_count * sizeof(sample->shards[0]));
 
     node->load.sampling = true;
+    sample->job.work = sample_disks;
+    sample->job.done = sample_finished;
     sample->node = node;
-    sample->lists_leaders = lists_leaders;
+    sample->kind = kind;
+    sample->offset = image_offset(node->image);
+    sample->shard_count = shard_count;
     sample->directory_count = directories_count(node->service.directories);
     for (size_t i = 0; i < sample->directory_count; i++) {
         sample->failed[i] = directories_failed(node->service.directories, i);
     }
-    shard_broadcast(&node->service, sample_shard, sample_walked, sample);
+    if (kind == SAMPLE_DISKS) {
+        env_submit(node->env, ENV_LANE_BACKGROUND, &sample->job);
+    } else {
+        shard_broadcast(&node->service, sample_shard, sample_walked, sample);
+    }
 }
 
 void node_report_load(void *context, struct broker_heartbeat_request *request)
@@ -187,6 +278,9 @@ void node_report_load(void *context, struct broker_heartbeat_request *request)
     request->load_sample = reports->number;
     request->disk_total = reports->disk_total;
     request->disk_used = reports->disk_used;
+    request->directories = (void *)reports->directories.data;
+    request->directories_count = (int32_t)(reports->directories.size / DIRECTORY_SIZE);
+    request->directories_offset = reports->directories_offset;
     request->produce_p99_us = reports->produce_p99_us;
     request->moving = (void *)reports->moving.data;
     request->moving_count = (int32_t)(moving < MOVING_MAX ? moving : MOVING_MAX);
@@ -195,6 +289,16 @@ void node_report_load(void *context, struct broker_heartbeat_request *request)
         request->partition_loads_count = (int32_t)(unsent < LOADS_AT_ONCE ? unsent : LOADS_AT_ONCE);
         reports->sent += (size_t)request->partition_loads_count;
     }
+}
+
+/* Whether the controller may lack the size of a partition that the node leads, or have one that is far off. */
+static bool sizes_are_outdated(const struct load_reports *reports, const struct holdings_image *holdings)
+{
+    const int64_t change = reports->disk_used - reports->listed_used;
+
+    return reports->number == 0 || holdings->replicas != reports->listed_replicas ||
+           holdings->leading != reports->listed_leading ||
+           (change < 0 ? -change : change) > reports->disk_total / RELIST_DIVISOR;
 }
 
 void node_follow_balancer(void *context, const struct broker_heartbeat_response *response)
@@ -207,13 +311,20 @@ void node_follow_balancer(void *context, const struct broker_heartbeat_response 
     if (node->state != NODE_RUNNING || reports->sampling || response->load_interval_ms <= 0) {
         return;
     }
+    const struct holdings_image *holdings = image_holdings(node->image, node->id);
+
     if (reports->sent * LOAD_SIZE == reports->loads.size &&
-        (reports->number == 0 || now_ns - reports->listed_ns >= (uint64_t)response->load_interval_ms * NS_PER_MS)) {
+        (sizes_are_outdated(reports, holdings) ||
+         now_ns - reports->listed_ns >= (uint64_t)response->load_interval_ms * NS_PER_MS)) {
         buffer_clear(&reports->loads);
         reports->sent = 0;
         reports->listed_ns = now_ns;
-        sample_start(node, true);
-    } else if (reports->moving.size > 0 || move_mark_count(node->image) > 0) {
-        sample_start(node, false);
+        reports->listed_replicas = holdings->replicas;
+        reports->listed_leading = holdings->leading;
+        sample_start(node, SAMPLE_LEADERS);
+    } else if (reports->copying || reports->moving.size > 0 || move_mark_count(node->image) > 0) {
+        sample_start(node, SAMPLE_MOVES);
+    } else {
+        sample_start(node, SAMPLE_DISKS);
     }
 }

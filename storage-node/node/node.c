@@ -946,6 +946,7 @@ void node_destroy(struct node *node)
     node_drop_strays(node);
     buffer_deinit(&node->load.loads);
     buffer_deinit(&node->load.moving);
+    buffer_deinit(&node->load.directories);
     directories_close(node->service.directories);
     audit_log_destroy(node->audit);
     credentials_destroy(node->logins);

@@ -34,6 +34,12 @@ struct load_reports {
     struct buffer moving;
     int64_t disk_total;
     int64_t disk_used;
+    struct buffer directories; /* of struct broker_heartbeat_request_directories */
+    int64_t directories_offset;
+    bool copying;              /* replicas were being copied to this node or between its directories */
+    int64_t listed_used;       /* `disk_used` and the node's holdings when its partitions were last listed */
+    int32_t listed_replicas;
+    int32_t listed_leading;
     int32_t produce_p99_us;
     struct histogram latency; /* of all Produce requests up to the sample */
 };

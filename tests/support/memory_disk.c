@@ -474,7 +474,7 @@ static enum status memory_space(struct disk *base, const char *path, struct disk
 {
     (void)base;
     (void)path;
-    *space = (struct disk_space){UINT64_C(1) << 40, UINT64_C(1) << 40};
+    *space = (struct disk_space){.total = UINT64_C(1) << 40, .usable = UINT64_C(1) << 40};
     return STATUS_OK;
 }
 

@@ -122,8 +122,11 @@ void reassign_partition(struct request *request)
         .name = body_text(request, "topic", TOPIC_NAME_LENGTH_MAX, REQUIRED),
         .partitions = &partition,
         .partitions_count = 1};
-    const struct alter_partition_reassignments_request body = {
-        .timeout_ms = CHANGE_TIMEOUT_MS, .allow_replication_factor_change = true, .topics = &topic, .topics_count = 1};
+    const struct alter_partition_reassignments_request body = {.timeout_ms = CHANGE_TIMEOUT_MS,
+                                                               .allow_replication_factor_change = true,
+                                                               .topics = &topic,
+                                                               .topics_count = 1,
+                                                               .skip_space_check = body_flag(request, "force")};
 
     if (list == NULL) {
         (void)request_invalid(request, "replicas is required; null cancels a reassignment.");
@@ -135,9 +138,18 @@ void reassign_partition(struct request *request)
             replicas[i] = (int32_t)value_integer(request, item, "A replica", id, REQUIRED);
         }
     }
-    (void)request_change(
+    const void *response = request_change(
         request, &(struct kafka_call){API_ALTER_PARTITION_REASSIGNMENTS, 0, true, &body, reassignment_outcome}, false);
-    respond_done(request);
+    const struct string warning = response != NULL ? reassignment_outcome(response).message : STRING_NULL;
+
+    if (warning.size == 0) {
+        respond_done(request);
+        return;
+    }
+    json_begin_object(request->json);
+    json_member_bool(request->json, "ok", true);
+    json_member_string(request->json, "warning", warning);
+    json_end_object(request->json);
 }
 
 /* Without the active controller's report only the voters are known. */

@@ -214,11 +214,13 @@ static void log_dirs_describe(struct rpc_request *request)
 
         describe_log_dirs_response_results_init(result);
         result->log_dir = string_of(directories_path(directories, i));
+        result->directory_id = directories_id(directories, i);
         if (directories_failed(directories, i)) {
             result->error_code = ERROR_KAFKA_STORAGE_ERROR;
         } else if (disk_space(first->env->disk, directories_path(directories, i), &space) == STATUS_OK) {
             result->total_bytes = (int64_t)space.total;
             result->usable_bytes = (int64_t)space.usable;
+            result->volume = (int64_t)space.volume;
         }
     }
     rpc_request_run_on(request, request->env, log_dirs_come_home);

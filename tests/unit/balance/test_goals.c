@@ -20,9 +20,14 @@
 static const char *const RACKS[] = {"a", "b", "c", "d"};
 static const struct balance_options ALL = {BALANCE_ALL_GOALS, 10000, 1e6, 1e9};
 
+static struct arena arena;
+static struct capacity *capacity; /* of the present plan, with a limit of 80 % */
+
 /* Nodes have the ids 0, 1, ... */
 static void add_nodes(struct reassignment_plan *plan, int32_t nodes, size_t partitions, int32_t racks)
 {
+    arena_reset(&arena);
+    capacity = capacity_create(&arena, 80, CAPACITY_AUTOMATIC);
     reassignment_plan_init(plan, (size_t)nodes, partitions);
     for (int32_t i = 0; i < nodes; i++) {
         reassignment_plan_add_node(plan, i, racks > 0 ? string_of(RACKS[i % racks]) : STRING_NULL, true);
@@ -37,12 +42,47 @@ static struct reassignment_row *add_row(struct reassignment_plan *plan, const in
     reassignment_plan_add_partition(plan, STRING("t"), (int32_t)plan->row_count, replicas, count);
     row->may_heal = true;
     row->may_balance = true;
+    row->may_spread = true;
     row->bytes_in = bytes_in;
     row->size = size;
-    for (int32_t i = 0; i < count; i++) {
-        plan->nodes[replicas[i]].disk_used += size;
-    }
     return row;
+}
+
+/* Gives the node one directory, which holds its replicas and `other` bytes, and has `free` bytes left. */
+static const struct capacity_volume *add_disk(struct reassignment_plan *plan, int32_t id, int64_t other, int64_t free)
+{
+    struct capacity_report report = {.used = other};
+
+    for (size_t i = 0; i < plan->row_count; i++) {
+        for (int32_t at = 0; at < plan->rows[i].count; at++) {
+            if (plan->rows[i].replicas[at] == id) {
+                plan->rows[i].storage[at].directory = 1;
+                report.used += plan->rows[i].size;
+            }
+        }
+    }
+    report.total = report.used + free;
+    plan->nodes[id].disks = capacity_add_node(capacity, id, &report, 1);
+    return plan->nodes[id].disks->directories->volume;
+}
+
+/* The planned moves are complete. */
+static void settle_disks(struct reassignment_plan *plan)
+{
+    for (size_t i = 0; i < plan->node_count; i++) {
+        for (int32_t j = 0; plan->nodes[i].disks != NULL && j < plan->nodes[i].disks->count; j++) {
+            struct capacity_volume *volume = plan->nodes[i].disks->directories[j].volume;
+
+            volume->used += volume->planned - volume->leaving;
+            volume->planned = 0;
+            volume->leaving = 0;
+        }
+    }
+    for (size_t i = 0; i < plan->row_count; i++) {
+        for (int32_t at = 0; at < plan->rows[i].count; at++) {
+            plan->rows[i].storage[at].added = false;
+        }
+    }
 }
 
 static void kill_node(struct reassignment_plan *plan, int32_t id)
@@ -91,6 +131,7 @@ static size_t plan_once(struct reassignment_plan *plan, size_t counts[BALANCE_RE
         counts[steps[i].reason]++;
     }
     assert_int_equal(reassignment_plan_changes(plan), 0);
+    settle_disks(plan);
     buffer_deinit(&outcome.steps);
     return outcome.step_count;
 }
@@ -149,18 +190,19 @@ static void what_cannot_be_healed_is_counted_by_its_cause(void **state)
     struct balance_outcome outcome;
 
     (void)state;
-    add_nodes(&plan, 3, 3, 0);
+    add_nodes(&plan, 3, 4, 0);
     add_row(&plan, (int32_t[]){0, 1, 2}, 3, 0, 0);
     add_row(&plan, (int32_t[]){0, 1}, 2, 0, 81);
     add_row(&plan, (int32_t[]){0, 1}, 2, 0, 0)->may_heal = false;
-    plan.disk_limit = 0.8;
-    plan.nodes[2].disk_total = 100;
+    add_row(&plan, (int32_t[]){0, 1}, 2, 0, 0)->unsized = true;
+    (void)add_disk(&plan, 2, 0, 100);
     kill_node(&plan, 0);
     outcome = outcome_of(&plan, BALANCE_GOAL(BALANCE_HEAL));
     assert_int_equal(outcome.step_count, 0);
     assert_int_equal(outcome.without_node, 1);
     assert_int_equal(outcome.without_space, 1);
     assert_int_equal(outcome.untouchable, 1);
+    assert_int_equal(outcome.without_size, 1);
     reassignment_plan_deinit(&plan);
 }
 
@@ -243,16 +285,124 @@ static void a_full_disk_is_relieved_and_no_other_is_filled(void **state)
 
     (void)state;
     add_nodes(&plan, 3, 30, 0);
-    plan.disk_limit = 0.8;
     for (int32_t i = 0; i < 30; i++) {
         add_row(&plan, (int32_t[]){i % 3}, 1, 0, 1000);
-        plan.nodes[i % 3].disk_total = 100000;
     }
-    plan.nodes[0].disk_used = 81000; /* with files that are not replicas */
-    plan.nodes[1].disk_used = 74500;
+    const struct capacity_volume *full = add_disk(&plan, 0, 71000, 19000);
+    const struct capacity_volume *nearly_full = add_disk(&plan, 1, 64500, 25500);
+
+    (void)add_disk(&plan, 2, 0, 90000);
     (void)converge(&plan, counts);
     assert_int_equal(counts[BALANCE_DISK_FULL], 6);
-    assert_true(plan.nodes[0].disk_used <= 75000 && plan.nodes[1].disk_used <= 75000);
+    assert_true(full->used <= 75000 && nearly_full->used <= 75000);
+    reassignment_plan_deinit(&plan);
+}
+
+static void only_the_replicas_of_a_full_directory_relieve_it(void **state)
+{
+    const struct capacity_report disks[] = {{.total = 1000, .used = 100}, {.total = 1000, .used = 850}};
+    struct reassignment_plan plan;
+
+    (void)state;
+    add_nodes(&plan, 2, 2, 0);
+    plan.nodes[0].disks = capacity_add_node(capacity, 0, disks, 2);
+    add_row(&plan, (int32_t[]){0}, 1, 0, 100)->storage[0].directory = 1;
+    add_row(&plan, (int32_t[]){0}, 1, 0, 200)->storage[0].directory = 2;
+    assert_int_equal(outcome_of(&plan, BALANCE_GOAL(BALANCE_DISK_FULL)).step_count, 1);
+    assert_true(plan.rows[1].changed);
+    reassignment_plan_deinit(&plan);
+}
+
+/* Heals five replicas of 20 bytes onto nodes 1 and 2, and returns how many of them fit. */
+static size_t heal_onto(const struct capacity_report *first, int32_t count, struct capacity_report second)
+{
+    struct reassignment_plan plan;
+
+    add_nodes(&plan, 3, 5, 0);
+    plan.nodes[1].disks = capacity_add_node(capacity, 1, first, count);
+    plan.nodes[2].disks = capacity_add_node(capacity, 2, &second, 1);
+    for (int i = 0; i < 5; i++) {
+        add_row(&plan, (int32_t[]){0}, 1, 0, 20);
+    }
+    kill_node(&plan, 0);
+    const size_t steps = outcome_of(&plan, BALANCE_GOAL(BALANCE_HEAL)).step_count;
+
+    for (int32_t i = 0; i < count; i++) {
+        assert_false(capacity_exceeded(plan.nodes[1].disks->directories[i].volume));
+    }
+    reassignment_plan_deinit(&plan);
+    return steps;
+}
+
+static void healing_counts_each_file_system_once(void **state)
+{
+    const struct capacity_report full = {.total = 100, .used = 80};
+    const struct capacity_report shared = {.volume = 7, .total = 100, .used = 40};
+
+    (void)state;
+    assert_int_equal(heal_onto((struct capacity_report[]){{.total = 100, .used = 70}, {.total = 100}}, 2, full), 4);
+    assert_int_equal(heal_onto((struct capacity_report[]){shared, shared}, 2, full), 2);
+    assert_int_equal(heal_onto(&shared, 1, shared), 2);
+}
+
+/* Node 2 is dead. Node 5, the other one of its rack, is not usable. */
+static struct balance_outcome heal_without_rack(bool expected, bool may_wait)
+{
+    struct reassignment_plan plan;
+
+    add_nodes(&plan, 6, 1, 3);
+    add_row(&plan, (int32_t[]){0, 1, 2}, 3, 0, 0)->may_wait = may_wait;
+    kill_node(&plan, 2);
+    plan.nodes[5].usable = false;
+    plan.nodes[5].expected = expected;
+    const struct balance_outcome outcome = outcome_of(&plan, BALANCE_GOAL(BALANCE_HEAL));
+
+    reassignment_plan_deinit(&plan);
+    return outcome;
+}
+
+static void healing_waits_for_a_rack_only_if_that_is_safe_and_can_help(void **state)
+{
+    (void)state;
+    assert_int_equal(heal_without_rack(true, true).without_rack, 1);
+    assert_int_equal(heal_without_rack(true, true).step_count, 0);
+    assert_int_equal(heal_without_rack(true, false).step_count, 1);
+    assert_int_equal(heal_without_rack(false, true).step_count, 1);
+}
+
+static void a_drain_places_large_replicas_first_and_shows_what_does_not_fit(void **state)
+{
+    (void)state;
+    for (int64_t largest = 80; largest <= 81; largest++) {
+        struct reassignment_plan plan;
+
+        add_nodes(&plan, 3, 3, 0);
+        add_row(&plan, (int32_t[]){0}, 1, 0, 40);
+        add_row(&plan, (int32_t[]){0}, 1, 0, 40);
+        add_row(&plan, (int32_t[]){0}, 1, 0, largest);
+        const struct capacity_volume *first = add_disk(&plan, 1, 0, 100);
+        const struct capacity_volume *second = add_disk(&plan, 2, 0, 100);
+
+        assert_true(reassignment_plan_empty(&plan, 0));
+        assert_int_equal(capacity_exceeded(first), largest > 80);
+        assert_false(capacity_exceeded(second));
+        reassignment_plan_deinit(&plan);
+    }
+}
+
+static void manual_plans_keep_and_restore_racks(void **state)
+{
+    struct reassignment_plan plan;
+
+    (void)state;
+    add_nodes(&plan, 6, 2, 3);
+    const struct reassignment_row *row = add_row(&plan, (int32_t[]){0, 3, 1}, 3, 0, 0);
+
+    reassignment_plan_balance(&plan);
+    assert_int_equal(reassignment_rack_count(&plan, row), 3);
+    row = add_row(&plan, (int32_t[]){0, 1, 3}, 3, 0, 0);
+    assert_true(reassignment_plan_replicas(&plan, 2));
+    assert_int_equal(reassignment_rack_count(&plan, row), 2);
     reassignment_plan_deinit(&plan);
 }
 
@@ -263,11 +413,11 @@ static void a_larger_disk_gets_more(void **state)
 
     (void)state;
     add_nodes(&plan, 2, 100, 0);
-    plan.nodes[0].disk_total = 1000 * GIB;
-    plan.nodes[1].disk_total = 3000 * GIB;
     for (int32_t i = 0; i < 100; i++) {
         add_row(&plan, (int32_t[]){i % 2}, 1, 0, GIB);
     }
+    (void)add_disk(&plan, 0, 0, 950 * GIB);
+    (void)add_disk(&plan, 1, 0, 2950 * GIB);
     (void)converge(&plan, counts);
     assert_in_range(plan.nodes[0].replicas, 23, 27);
     reassignment_plan_deinit(&plan);
@@ -351,11 +501,11 @@ static void draw_cluster(struct reassignment_plan *plan, struct prng *prng)
         }
         row = add_row(plan, replicas, count, draw_rate(prng), (int64_t)draw_rate(prng) * 1000);
         row->may_balance = prng_below(prng, 10) != 0;
+        row->may_spread = row->may_balance;
         row->may_heal = prng_below(prng, 10) != 0;
     }
-    plan->disk_limit = 0.8;
     for (int32_t i = 0; i < nodes; i++) {
-        plan->nodes[i].disk_total = plan->nodes[i].disk_used + (1 + (int64_t)prng_below(prng, 20)) * GIB;
+        (void)add_disk(plan, i, 0, (1 + (int64_t)prng_below(prng, 20)) * GIB);
         plan->nodes[i].usable = prng_below(prng, 10) != 0;
         plan->nodes[i].dead = !plan->nodes[i].usable && prng_below(prng, 3) != 0;
     }
@@ -375,14 +525,15 @@ static void any_cluster_converges_within_its_limits(void **state)
         prng_init(&prng, seed);
         draw_cluster(&plan, &prng);
         for (size_t i = 0; i < plan.node_count; i++) {
-            used[i] = plan.nodes[i].disk_used;
+            used[i] = plan.nodes[i].disks->directories->volume->used;
             replicas += (size_t)plan.nodes[i].replicas;
         }
         assert_true(converge(&plan, counts) <= 2 * replicas);
         for (size_t i = 0; i < plan.node_count; i++) {
             const struct reassignment_node *node = &plan.nodes[i];
+            const struct capacity_volume *volume = node->disks->directories->volume;
 
-            assert_true(node->disk_used <= used[i] || (double)node->disk_used <= 0.8 * (double)node->disk_total);
+            assert_true(volume->used <= used[i] || (double)volume->used <= 0.8 * (double)volume->total);
             replicas -= (size_t)node->replicas;
         }
         assert_int_equal(replicas, 0);
@@ -400,10 +551,19 @@ int main(void)
         cmocka_unit_test(little_load_is_ignored),
         cmocka_unit_test(a_hot_partition_stays_and_its_neighbours_leave),
         cmocka_unit_test(a_full_disk_is_relieved_and_no_other_is_filled),
+        cmocka_unit_test(only_the_replicas_of_a_full_directory_relieve_it),
+        cmocka_unit_test(healing_counts_each_file_system_once),
+        cmocka_unit_test(healing_waits_for_a_rack_only_if_that_is_safe_and_can_help),
+        cmocka_unit_test(a_drain_places_large_replicas_first_and_shows_what_does_not_fit),
+        cmocka_unit_test(manual_plans_keep_and_restore_racks),
         cmocka_unit_test(a_larger_disk_gets_more),
         cmocka_unit_test(a_large_cluster_converges_with_few_moves_and_then_rests),
         cmocka_unit_test(any_cluster_converges_within_its_limits),
     };
 
-    return cmocka_run_group_tests_name("balancer goals", tests, NULL, NULL);
+    arena_init(&arena, SIZE_MAX / 2);
+    const int failed = cmocka_run_group_tests_name("balancer goals", tests, NULL, NULL);
+
+    arena_deinit(&arena);
+    return failed;
 }

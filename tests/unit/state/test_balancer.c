@@ -7,6 +7,8 @@
 #include "common/metadata/move_marks.h"
 #include "controller/balancer/balancer_private.h"
 #include "controller/state/partition_table.h"
+#include "controller/state/placement.h"
+#include "wire/alter_partition_reassignments.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -334,6 +336,207 @@ static void the_reported_load_follows_the_actual_leader(void **state)
     survey_forget(&history);
 }
 
+/* --- space and racks --- */
+
+/* Node 1 has the four partitions of "a". Node 2 has the directories uuid_of(1) and uuid_of(2), of 1,000 bytes each. */
+static void prepare_disks(struct fixture *fixture)
+{
+    struct uuid directories[] = {uuid_of(1), uuid_of(2)};
+
+    start_nodes(fixture, 1);
+    must_create(fixture, "a", 4);
+    (void)register_node(fixture, 2, 0);
+    (void)heartbeat(fixture, 2, false, false);
+    struct broker_registration_change_record *change =
+        record_list_add(decide(fixture)->records, METADATA_BROKER_REGISTRATION_CHANGE_RECORD);
+
+    change->broker_id = 2;
+    change->broker_epoch = image_broker(fixture->image, 2)->epoch;
+    change->log_dirs_count = 2;
+    change->log_dirs = directories;
+    commit(fixture);
+}
+
+/* Node 2 reports its first directory as 70 % full, and `copied` bytes of new replicas in the second. */
+static void report_disks(struct fixture *fixture, struct roster *roster, int64_t used, int64_t copied)
+{
+    struct broker_heartbeat_request_directories directories[] = {
+        {.id = uuid_of(1), .total = 1000, .used = 700},
+        {.id = uuid_of(2), .total = 1000, .used = used, .copied = copied}};
+
+    (void)hear(fixture, roster,
+               (struct broker_heartbeat_request){.broker_id = 2,
+                                                 .load_sample = 1,
+                                                 .directories_count = 2,
+                                                 .directories = directories,
+                                                 .directories_offset = image_offset(fixture->image)});
+}
+
+static struct capacity *capacity_of(struct fixture *fixture, struct balancer_term *term)
+{
+    struct capacity *capacity = capacity_create(&fixture->arena, 80, CAPACITY_MANUAL);
+
+    space_ledger_fill(&term->space, fixture->image, &term->roster, capacity);
+    return capacity;
+}
+
+static struct topic_partition key_of(const struct fixture *fixture, int32_t index)
+{
+    return (struct topic_partition){topic_image_id(image_topic_by_name(fixture->image, STRING("a"))), index};
+}
+
+/* An operator moves a partition of 300 bytes to `node`. Returns the error code. */
+static int16_t request_move(struct fixture *fixture, struct balancer_term *term, int32_t index, int32_t node,
+                            bool forced)
+{
+    static const int64_t size = 300;
+    struct alter_partition_reassignments_request_topics_partitions partition = {
+        .partition_index = index, .replicas_count = 1, .replicas = &node};
+    struct alter_partition_reassignments_request_topics topic = {
+        .name = STRING("a"), .partitions_count = 1, .partitions = &partition};
+    const struct alter_partition_reassignments_request request = {
+        .allow_replication_factor_change = true, .topics_count = 1, .topics = &topic, .skip_space_check = forced};
+    struct alter_partition_reassignments_response response;
+    struct decision decision = *decide(fixture);
+
+    space_ledger_set_size(&term->space, fixture->image, key_of(fixture, index), size);
+    decision.capacity = capacity_of(fixture, term);
+    decision.partition_sizes = &size;
+    partition_table_reassign(&decision, &request, &response);
+    const int16_t error = response.responses->partitions->error_code;
+
+    commit(fixture);
+    return error;
+}
+
+static int64_t room_of_second_directory(struct fixture *fixture, struct balancer_term *term)
+{
+    return capacity_room(capacity_node(capacity_of(fixture, term), 2)->directories[1].volume, 0);
+}
+
+static void a_reassignment_must_fit_beside_those_in_progress(void **state)
+{
+    struct fixture *fixture = *state;
+    struct balancer_term term = {.number = 1};
+
+    prepare_disks(fixture);
+    report_disks(fixture, &term.roster, 0, 0);
+    for (int32_t i = 0; i < 2; i++) {
+        assert_int_equal(request_move(fixture, &term, i, 2, false), ERROR_NONE);
+        assert_true(uuid_equal(partition_of(fixture, "a", i).directories[0], uuid_of(2)));
+    }
+    assert_int_equal(request_move(fixture, &term, 2, 2, false), ERROR_POLICY_VIOLATION);
+    assert_int_equal(partition_of(fixture, "a", 2).adding_count, 0);
+
+    /* Copied bytes count once. A move that has ended counts until the node has measured again. */
+    report_disks(fixture, &term.roster, 100, 100);
+    assert_int_equal(room_of_second_directory(fixture, &term), 200);
+    assert_int_equal(request_move(fixture, &term, 1, 1, false), ERROR_NONE);
+    assert_int_equal(room_of_second_directory(fixture, &term), 200);
+    report_disks(fixture, &term.roster, 100, 100);
+    assert_int_equal(room_of_second_directory(fixture, &term), 500);
+
+    report_disks(fixture, &term.roster, 700, 100);
+    assert_int_equal(request_move(fixture, &term, 2, 2, false), ERROR_POLICY_VIOLATION);
+    assert_int_equal(request_move(fixture, &term, 2, 2, true), ERROR_NONE);
+    space_ledger_deinit(&term.space);
+    roster_deinit(&term.roster);
+}
+
+static void a_queued_step_is_dropped_if_its_room_is_gone(void **state)
+{
+    struct fixture *fixture = *state;
+    struct balancer balancer = {.settings = settings_of(fixture)};
+    const int32_t first = 1;
+
+    prepare_disks(fixture);
+    (void)roster_assess(&balancer.term.roster, fixture->image, fixture->config, &balancer.settings, fixture->now_ns);
+    for (int32_t i = 0; i < 2; i++) {
+        struct survey_step step = {key_of(fixture, i), replicas_hash(&first, 1), 1, 2, BALANCE_COUNT, 500};
+
+        space_ledger_set_size(&balancer.term.space, fixture->image, step.partition, step.size);
+        report_disks(fixture, &balancer.term.roster, 0, 0);
+        balancer.term.plan = (struct survey_plan){.steps = &step, .count = 1};
+        (void)copies_to(fixture, &balancer, 2);
+        assert_int_equal(balancer.term.plan.count, 0);
+        assert_int_equal(partition_of(fixture, "a", i).adding_count, i == 0);
+    }
+    assert_true(uuid_equal(partition_of(fixture, "a", 0).directories[0], uuid_of(2)));
+    buffer_deinit(&balancer.written);
+    space_ledger_deinit(&balancer.term.space);
+    roster_deinit(&balancer.term.roster);
+}
+
+static void a_new_partition_avoids_a_full_directory(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct capacity_report disks[] = {{.id = uuid_of(1), .total = 100, .used = 81},
+                                            {.id = uuid_of(2), .total = 100}};
+    const int32_t node = 2;
+    struct placement placement;
+    struct uuid directory;
+
+    prepare_disks(fixture);
+    struct capacity *capacity = capacity_create(&fixture->arena, 80, CAPACITY_AUTOMATIC);
+
+    (void)capacity_add_node(capacity, node, disks, 2);
+    placement_init(&placement, fixture->image, 1, &fixture->arena);
+    placement_note_space(&placement, capacity);
+    for (int i = 0; i < 2; i++) {
+        placement_assign(&placement, 1, &node, &directory);
+        assert_true(uuid_equal(directory, uuid_of(2)));
+    }
+}
+
+static void a_node_that_reports_only_the_sum_of_several_directories_holds_up_everything(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct balancer_settings settings = settings_of(fixture);
+    struct roster roster = {.count = 0};
+
+    prepare_disks(fixture);
+    for (int32_t id = 1; id <= 2; id++) {
+        (void)hear(fixture, &roster,
+                   (struct broker_heartbeat_request){.broker_id = id, .load_sample = 1, .disk_total = 2000});
+    }
+    const struct roster_verdict verdict =
+        roster_assess(&roster, fixture->image, fixture->config, &settings, fixture->now_ns);
+
+    assert_true(verdict.hold == HOLD_OLD_NODE && verdict.node == 2);
+    assert_int_equal(roster_find(&roster, 1)->directories->total, 2000);
+    roster_deinit(&roster);
+}
+
+static void move_to(struct fixture *fixture, int32_t first, int32_t second)
+{
+    struct partition_move move = {
+        .topic_id = key_of(fixture, 0).topic_id, .count = 2, .replicas = {first, second}, .reason = STRING("heal")};
+
+    partition_table_move(decide(fixture), &move, 1);
+    commit(fixture);
+}
+
+static void a_partition_is_marked_while_it_lacks_a_rack_that_it_had(void **state)
+{
+    struct fixture *fixture = *state;
+    struct balancer_term term = {.number = 1};
+
+    add_nodes(fixture, 3);
+    must_create_replicated(fixture, "a", 1, 2);
+    const struct uuid id = key_of(fixture, 0).topic_id;
+
+    move_to(fixture, 1, 2);
+    assert_int_equal(rack_mark(fixture->image, id, 0), 2);
+    move_to(fixture, 2, 1);
+    assert_int_equal(rack_mark(fixture->image, id, 0), 2);
+    move_to(fixture, 2, 3);
+    assert_int_equal(rack_mark_count(fixture->image), 0);
+    move_to(fixture, 2, 1);
+    assert_int_equal(request_move(fixture, &term, 0, 1, false), ERROR_NONE);
+    assert_int_equal(rack_mark_count(fixture->image), 0);
+    space_ledger_deinit(&term.space);
+}
+
 static double ms_since(clock_t began)
 {
     return (double)(clock() - began) * 1000 / CLOCKS_PER_SEC;
@@ -406,6 +609,7 @@ static void a_tick_starts_few_moves_and_no_node_gets_more_than_two(void **state)
     }
     memory_free(balancer.term.plan.steps);
     buffer_deinit(&balancer.written);
+    space_ledger_deinit(&balancer.term.space);
     survey_forget(&balancer.history);
     roster_deinit(roster);
 }
@@ -423,6 +627,11 @@ int run_balancer_tests(void)
         TEST(the_rate_follows_produce_latency_and_stays_above_the_inflow),
         TEST(operators_reassignments_and_excluded_topics_are_left_alone),
         TEST(the_reported_load_follows_the_actual_leader),
+        TEST(a_reassignment_must_fit_beside_those_in_progress),
+        TEST(a_queued_step_is_dropped_if_its_room_is_gone),
+        TEST(a_new_partition_avoids_a_full_directory),
+        TEST(a_node_that_reports_only_the_sum_of_several_directories_holds_up_everything),
+        TEST(a_partition_is_marked_while_it_lacks_a_rack_that_it_had),
         TEST(a_tick_starts_few_moves_and_no_node_gets_more_than_two),
     };
 
