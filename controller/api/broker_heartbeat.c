@@ -52,7 +52,7 @@ void api_decide_heartbeat(const struct decision *decision, struct rpc_request *r
         api_bind_node(request, body->broker_id);
         note_log_ends(machine, body);
         if (machine->balancer != NULL) {
-            balancer_hear(machine->balancer, body, request->response);
+            balancer_hear(machine->balancer, body, decision->arena, request->response);
         }
         adopt_strays(machine, decision, body);
         API_LIST_CONTROLLERS(request, response);

@@ -373,7 +373,18 @@ static void tick(void *context)
     env_timer_start(machine->env, &balancer->timer, busy ? TICK_BUSY_NS : TICK_IDLE_NS);
 }
 
-void balancer_hear(struct balancer *balancer, const struct broker_heartbeat_request *request,
+/* -1: no node is active. */
+static int32_t first_active_node(const struct roster *roster)
+{
+    for (size_t i = 0; i < roster->count; i++) {
+        if (roster->nodes[i].active) {
+            return roster->nodes[i].id;
+        }
+    }
+    return -1;
+}
+
+void balancer_hear(struct balancer *balancer, const struct broker_heartbeat_request *request, struct arena *arena,
                    struct broker_heartbeat_response *response)
 {
     struct balancer_term *term = &balancer->term;
@@ -387,6 +398,9 @@ void balancer_hear(struct balancer *balancer, const struct broker_heartbeat_requ
                         image_holdings(image, request->broker_id)->leading > 0;
 
     response->load_interval_ms = urgent ? 1 : (int32_t)(balancer->settings.interval_ns / 2 / NS_PER_MS);
+    if (request->broker_id == first_active_node(&term->roster)) {
+        response->rack_notice = balancer_rack_notice(balancer, arena);
+    }
     for (int32_t i = 0; i < request->partition_loads_count; i++) {
         const struct broker_heartbeat_request_partition_loads *load = &request->partition_loads[i];
         const struct survey_sample sample = {{load->topic_id, load->partition}, (float)load->bytes_in,

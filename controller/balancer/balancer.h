@@ -36,8 +36,8 @@ void balancer_stop(struct balancer *balancer, void (*done)(void *context), void 
 void balancer_destroy(struct balancer *balancer);
 
 /* Takes the load report of a heartbeat that the active controller has accepted, before its records are proposed, and
- * fills in the balancer's fields of the response. */
-void balancer_hear(struct balancer *balancer, const struct broker_heartbeat_request *request,
+ * fills in the balancer's fields of the response, from `arena`. */
+void balancer_hear(struct balancer *balancer, const struct broker_heartbeat_request *request, struct arena *arena,
                    struct broker_heartbeat_response *response);
 /* Fills in response->balancer from `arena`. Only if machine_is_active. */
 void balancer_describe(struct balancer *balancer, enum balancer_view view, struct arena *arena,

@@ -63,5 +63,7 @@ bool balancer_find_moving(const struct image *image, struct topic_partition key,
 
 /* status.c: the state as in DescribeQuorum, a static word, and the clause that explains it. */
 const char *balancer_state(const struct balancer *balancer, char summary[BALANCER_SUMMARY_SIZE]);
+/* The message of the problem replicas_share_rack, in `arena`; empty if there is none. */
+struct string balancer_rack_notice(const struct balancer *balancer, struct arena *arena);
 
 #endif

@@ -404,7 +404,7 @@ void balancer_describe(struct balancer *balancer, enum balancer_view view, struc
     answer->seconds_left = tally.seconds;
 }
 
-void balancer_find_problems(const struct balancer *balancer, struct problems *problems)
+struct string balancer_rack_notice(const struct balancer *balancer, struct arena *arena)
 {
     const struct survey_racks *racks = &balancer->term.racks;
     const bool active = balancer->machine->active && balancer->term.number == balancer->machine->term;
@@ -412,14 +412,23 @@ void balancer_find_problems(const struct balancer *balancer, struct problems *pr
         active && racks->count > 0 ? image_topic_by_id(balancer->machine->image, racks->example.topic_id) : NULL;
     const enum balancer_mode mode = balancer->settings.mode;
 
-    if (topic != NULL) {
-        problems_add(problems, PROBLEM_NOTICE, "replicas_share_rack",
-                     "%zu %s several replicas in one rack and none in another, such as %.*s-%d, so the loss of one "
-                     "rack can stop writes: %s", racks->count, partitions_have(racks->count),
-                     STRING_ARGS(topic_image_name(topic)), racks->example.index,
-                     mode == BALANCER_FULL || (mode == BALANCER_HEAL && racks->unmarked == 0)
-                         ? "the balancer repairs that when a node of the other rack is available and has room"
-                         : "repair that with millrace move plan | millrace move apply -, or set balance.mode=full");
+    if (topic == NULL) {
+        return STRING("");
+    }
+    return arena_format(arena, "%zu %s several replicas in one rack and none in another, such as %.*s-%d, so the loss "
+                        "of one rack can stop writes: %s", racks->count, partitions_have(racks->count),
+                        STRING_ARGS(topic_image_name(topic)), racks->example.index,
+                        mode == BALANCER_FULL || (mode == BALANCER_HEAL && racks->unmarked == 0)
+                            ? "the balancer repairs that when a node of the other rack is available and has room"
+                            : "repair that with millrace move plan | millrace move apply -, or set balance.mode=full");
+}
+
+void balancer_find_problems(const struct balancer *balancer, struct problems *problems)
+{
+    const struct string notice = balancer_rack_notice(balancer, problems->arena);
+
+    if (notice.size > 0) {
+        problems_add(problems, PROBLEM_NOTICE, "replicas_share_rack", "%.*s", STRING_ARGS(notice));
     }
 }
 

@@ -13,6 +13,8 @@
 #include "storage-node/node/node_private.h"
 #include "wire/broker_heartbeat.h"
 
+#include <stdio.h>
+
 /* The limits of the heartbeat's lists. */
 #define LOADS_AT_ONCE THRESHOLD("reports.partition_loads", 1000, 2, 5)
 #define MOVING_MAX 64
@@ -307,6 +309,7 @@ void node_follow_balancer(void *context, const struct broker_heartbeat_response 
     struct load_reports *reports = &node->load;
     const uint64_t now_ns = env_now_ns(node->env);
 
+    (void)snprintf(reports->rack_notice, sizeof(reports->rack_notice), "%.*s", STRING_ARGS(response->rack_notice));
     throttle_set(&node->service.balance_throttle, response->move_rate);
     if (node->state != NODE_RUNNING || reports->sampling || response->load_interval_ms <= 0) {
         return;

@@ -95,6 +95,9 @@ void node_find_problems(struct service *service, struct problems *problems)
     check_controllers(node, problems);
     node_report_strays(node, problems);
     node_check_upgrade(node->image, problems);
+    if (node->load.rack_notice[0] != '\0') {
+        problems_add(problems, PROBLEM_NOTICE, "replicas_share_rack", "%s", node->load.rack_notice);
+    }
     for (const char **notice = members_notices(node->options.config, problems->arena); *notice != NULL; notice++) {
         problems_add(problems, PROBLEM_NOTICE, "members_not_verified", "%s", *notice);
     }
