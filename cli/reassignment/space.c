@@ -144,6 +144,7 @@ static struct server *ask_nodes(struct cluster_space *space, struct session *ses
 
     describe_log_dirs_request_init(&request);
     request.topics_count = -1;
+    request.include_ids = true;
     for (int32_t i = 0; i < cluster->brokers_count; i++) {
         const struct describe_cluster_response_brokers *node = &cluster->brokers[i];
 

@@ -205,6 +205,7 @@ static void log_dirs_describe(struct rpc_request *request)
     const struct directories *directories = first->service->directories;
     struct describe_log_dirs_response *response = request->response;
     const size_t count = directories_count(directories);
+    const bool include_ids = ((const struct describe_log_dirs_request *)request->body)->include_ids;
 
     response->results_count = (int32_t)count;
     response->results = arena_need(&request->arena, count, sizeof(*response->results));
@@ -214,13 +215,13 @@ static void log_dirs_describe(struct rpc_request *request)
 
         describe_log_dirs_response_results_init(result);
         result->log_dir = string_of(directories_path(directories, i));
-        result->directory_id = directories_id(directories, i);
+        result->directory_id = include_ids ? directories_id(directories, i) : UUID_ZERO;
         if (directories_failed(directories, i)) {
             result->error_code = ERROR_KAFKA_STORAGE_ERROR;
         } else if (disk_space(first->env->disk, directories_path(directories, i), &space) == STATUS_OK) {
             result->total_bytes = (int64_t)space.total;
             result->usable_bytes = (int64_t)space.usable;
-            result->volume = (int64_t)space.volume;
+            result->volume = include_ids ? (int64_t)space.volume : 0;
         }
     }
     rpc_request_run_on(request, request->env, log_dirs_come_home);
