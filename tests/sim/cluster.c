@@ -124,6 +124,9 @@ static struct settings *settings_create(const struct member *member)
     settings_add_voters(settings, member);
     if (options->racks && !member->controls) {
         settings_add(settings, "broker.rack", sim_process_name(member->process));
+    } else if (options->shared_racks > 0 && !member->controls) {
+        snprintf(text, sizeof(text), "rack-%u", (member->number - 1) % options->shared_racks);
+        settings_add(settings, "broker.rack", text);
     }
     for (; more != NULL && *more != NULL; more++) {
         ASSERT(settings->count < SETTINGS_MAX);

@@ -27,6 +27,7 @@ struct cluster_options {
     unsigned nodes;
     unsigned loops; /* of each node */
     bool racks;     /* each node is in a rack that has its name */
+    unsigned shared_racks; /* instead, the node with index i is in rack i % shared_racks; 0: no such racks */
     bool tenants;   /* each server also has the SASL_PLAINTEXT listener TENANTS, on CLUSTER_TENANT_PORT */
     /* "key=value", over what the cluster sets itself; NULL at the end; the array may be NULL. Borrowed for the
      * cluster's life. */

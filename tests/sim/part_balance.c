@@ -7,20 +7,25 @@
  *     B3 no move starts during a rolling restart, or while half of the nodes are down
  *     B4 under steady load the moves end, after a bounded number; then an empty node is filled and the load is even
  *     B5 no mark, and so no throttle, is left behind
- *     B6 the preferred leaders, on which the plan counts, lead without waiting for the periodic election */
+ *     B6 the preferred leaders, on which the plan counts, lead without waiting for the periodic election
+ *     B7 no move does harm (harm.h), while nearly full disks, a node in maintenance or pauses get in the way of healing
+ *     B8 the racks that healing has taken from partitions are restored in mode heal */
 #include "common/base/ids.h"
 #include "common/metadata/move_marks.h"
 #include "common/wire/error.h"
 #include "controller/balancer/survey.h"
 #include "controller/controller.h"
+#include "storage-node/node/node_private.h"
 #include "tests/sim/admin_plans.h"
 #include "tests/sim/bulk_producer.h"
 #include "tests/sim/copies.h"
+#include "tests/sim/harm.h"
 #include "tests/sim/peek.h"
 #include "tests/sim/situations.h"
 
 #define NODES 6
-#define LOOK_NS (100 * NS_PER_MS)
+#define RACKS 3
+#define LOOK_NS HARM_LOOK_NS
 #define SESSION_MS 2000
 #define SHORT_DELAY_S 3
 #define LONG_DELAY_S 9
@@ -29,9 +34,17 @@
 #define STILL_NS (20 * NS_PER_SECOND)
 #define CHANGES_PER_REPLICA_MOST 2
 #define WEIGHT_BYTES 300
+/* Healing waits for a rack for this many heal delays. */
+#define RACK_WAIT_DELAYS 4
+#define TIGHT_ROOM_MOST 200000
 
 SITUATIONS("balancer_move", "healing_blocked", "dead node healed", "empty node filled", "load shifted",
-           "controller killed in mid-move", "rolling restart with a dead node", "half of the nodes down");
+           "controller killed in mid-move", "rolling restart with a dead node", "half of the nodes down",
+           "balancer_plan_outdated", "racks restored");
+
+/* The settings that the admin client maintains for the cluster. */
+enum { SETTING_PAUSED, SETTING_MODE, SETTING_MAINTENANCE, SETTINGS };
+static const char *const SETTING_KEYS[SETTINGS] = {"balance.paused", "balance.mode", "balance.maintenance.nodes"};
 
 struct balance_part {
     struct scene *scene;
@@ -49,7 +62,10 @@ struct balance_part {
     unsigned kills; /* of active controllers, still to come */
     bool supervises; /* in place of the nemesis, which would not leave a node down */
     unsigned held;   /* a bit for each node that stays down */
-    bool pausing;
+    bool two_disks;
+    bool resting; /* the storm is over */
+    const char *wanted[SETTINGS]; /* static; NULL: not set */
+    struct harm harm;
 };
 
 /* --- load --- */
@@ -129,6 +145,18 @@ static void supervise(const struct balance_part *part)
     }
 }
 
+/* A directory that has failed in the storm stays offline until its node restarts. */
+static void restart_nodes_with_one_disk(const struct scene *scene)
+{
+    for (unsigned i = 0; i < NODES; i++) {
+        const struct node *node = cluster_node_running(scene->cluster, i);
+
+        if (node != NULL && directories_working(node->service.directories) == 1) {
+            sim_process_crash(cluster_node(scene->cluster, i), SIM_KILL);
+        }
+    }
+}
+
 static void kill_active_controller(struct balance_part *part)
 {
     const struct scene *scene = part->scene;
@@ -150,11 +178,15 @@ static void look(void *context)
     struct balance_part *part = context;
     const struct image *image = peek_image(part->scene->cluster);
 
+    if (part->two_disks && part->resting) {
+        restart_nodes_with_one_disk(part->scene);
+    }
     if (part->supervises) {
         supervise(part);
     }
     if (image != NULL) {
         check_targets(part, image);
+        harm_look(&part->harm, image);
     }
     if (image != NULL && part->kills > 0 && move_mark_count(image) > 0 && sim_chance(part->scene->world, 300000)) {
         kill_active_controller(part);
@@ -206,12 +238,38 @@ static bool is_in_sync(void *context)
     return image != NULL;
 }
 
+/* The first setting that does not have its wanted value; SETTINGS: there is none. */
+static int setting_to_change(const struct balance_part *part, const struct image *image)
+{
+    for (int i = 0; i < SETTINGS; i++) {
+        const struct string value = image_config(image, CONFIG_BROKER, STRING(""), string_of(SETTING_KEYS[i]));
+
+        if (part->wanted[i] != NULL ? !string_is(value, part->wanted[i]) : value.data != NULL) {
+            return i;
+        }
+    }
+    return SETTINGS;
+}
+
+static bool is_set(void *context)
+{
+    const struct balance_part *part = context;
+    const struct image *image = peek_image(part->scene->cluster);
+
+    return image != NULL && setting_to_change(part, image) == SETTINGS;
+}
+
+static bool racks_are_whole(void *scene)
+{
+    return harm_racks_are_whole(scene);
+}
+
 static bool is_unmarked(void *context)
 {
     const struct balance_part *part = context;
     const struct image *image = peek_image(part->scene->cluster);
 
-    return !part->pausing && image != NULL && move_mark_count(image) == 0;
+    return is_set(context) && move_mark_count(image) == 0;
 }
 
 static bool is_still(void *context)
@@ -303,6 +361,70 @@ static bool lose_half(struct balance_part *part)
            scene_wait(scene, cluster_ready, scene->cluster, "the lost nodes return");
 }
 
+/* --- B7 and B8 --- */
+
+static bool set(struct balance_part *part, int setting, const char *value)
+{
+    part->wanted[setting] = value;
+    return scene_wait(part->scene, is_set, part, "a setting of the balancer is changed");
+}
+
+/* Each node has one nearly full directory, and most have two. */
+static void fill_disks(struct balance_part *part)
+{
+    struct sim_world *world = part->scene->world;
+
+    for (unsigned i = 0; i < NODES; i++) {
+        const unsigned first = (unsigned)prng_below(sim_prng(world), HARM_DIRECTORIES);
+
+        harm_fill(&part->harm, i, first, sim_between(world, 0, TIGHT_ROOM_MOST));
+        if (prng_below(sim_prng(world), 3) != 0) {
+            harm_fill(&part->harm, i, 1 - first, sim_between(world, 0, TIGHT_ROOM_MOST));
+        }
+    }
+}
+
+/* The victim's rack has one other node. */
+static bool protect_rack_mate(struct balance_part *part)
+{
+    static const char *const ids[NODES] = {"101", "102", "103", "104", "105", "106"};
+
+    return scene_wait_within(part->scene, BOUND_NS, racks_are_whole, part->scene, "all partitions have their racks") &&
+           set(part, SETTING_MODE, "heal") && set(part, SETTING_MAINTENANCE, ids[(part->victim + RACKS) % NODES]);
+}
+
+static bool restore_racks(struct balance_part *part)
+{
+    struct scene *scene = part->scene;
+
+    if (!set(part, SETTING_MAINTENANCE, NULL) ||
+        !scene_wait_within(scene, BOUND_NS, racks_are_whole, scene, "mode heal restores the partitions' racks")) {
+        return false;
+    }
+    sim_reached(scene->world, "racks restored");
+    return set(part, SETTING_MODE, NULL);
+}
+
+/* Resuming starts a survey, and the next pause often comes before the slow worker has returned its plan. */
+static bool pause_repeatedly(struct balance_part *part)
+{
+    const struct scene *scene = part->scene;
+    bool well = true;
+
+    for (unsigned i = 0; i < scene->shape.controllers; i++) {
+        sim_lane_delay(cluster_controller(scene->cluster, i), ENV_LANE_BACKGROUND, 2 * NS_PER_SECOND);
+    }
+    for (int i = 0; well && i < 4; i++) {
+        well = set(part, SETTING_PAUSED, "true");
+        sim_run_for(scene->world, 2 * NS_PER_SECOND);
+        well = well && set(part, SETTING_PAUSED, NULL);
+    }
+    for (unsigned i = 0; i < scene->shape.controllers; i++) {
+        sim_lane_delay(cluster_controller(scene->cluster, i), ENV_LANE_BACKGROUND, 0);
+    }
+    return well;
+}
+
 /* --- B2 --- */
 
 static bool heal_dead_node(struct balance_part *part)
@@ -320,17 +442,37 @@ static bool heal_dead_node(struct balance_part *part)
     while (victim_is_empty(part)) {
         part->victim = (part->victim + 1) % NODES;
     }
+    const bool tight = !rolls && part->two_disks;
+    const bool protects = !rolls && scene->shape.shared_racks > 0 && scene->replicas == RACKS;
+
+    if (protects && !protect_rack_mate(part)) {
+        return false;
+    }
+    if (tight) {
+        fill_disks(part);
+    }
+    part->harm.calm = true;
+    sim_run_for(scene->world, tight ? 2 * HARM_WINDOW_NS : protects ? HARM_WINDOW_NS : 0);
+    /* The controller counts from the last heartbeat. */
+    part->harm.wait_until_ns = sim_now_ns(scene->world) + RACK_WAIT_DELAYS * part->delay_ns - NS_PER_SECOND;
     part->held = 1U << part->victim;
     sim_process_crash(cluster_node(scene->cluster, part->victim), SIM_KILL);
     if (!scene_wait(scene, victim_is_fenced, part, "a killed node is fenced") || (rolls && !restart_the_others(part))) {
         return false;
     }
+    if (!rolls && !protects && prng_below(prng, 2) == 0 && !pause_repeatedly(part)) {
+        return false;
+    }
     part->kills = (unsigned)prng_below(prng, 2);
+    if (tight) {
+        sim_run_for(scene->world, part->delay_ns + HARM_WINDOW_NS);
+        harm_clear_disks(&part->harm);
+    }
     if (!scene_wait_within(scene, BOUND_NS, victim_is_empty, part, "the replicas of a dead node are replaced")) {
         return false;
     }
     sim_reached(scene->world, "dead node healed");
-    return true;
+    return !protects || restore_racks(part);
 }
 
 /* --- B4 and B6 --- */
@@ -380,7 +522,10 @@ static bool converge(struct balance_part *part)
         CHANGES_PER_REPLICA_MOST * image_partition_count(peek_image(scene->cluster)) * (size_t)scene->replicas) {
         sim_fail(scene->world, "the balancer needs %zu rounds of moves under steady load", part->changes - before);
     }
-    check_load(part);
+    /* Racks rule out most of the moves that would even out the load. */
+    if (scene->shape.shared_racks == 0) {
+        check_load(part);
+    }
     return sim_failure(scene->world) == NULL &&
            scene_wait_within(scene, STILL_NS, preferred_leaders_lead, part, "the preferred leaders lead");
 }
@@ -405,19 +550,23 @@ static bool fill_empty_node(struct balance_part *part)
 
 /* --- the part --- */
 
-static bool plan_pause(void *context, struct admin_order *order)
+static bool plan_setting(void *context, struct admin_order *order)
 {
     const struct balance_part *part = context;
+    const struct image *image = peek_image(part->scene->cluster);
+    const int setting = image != NULL ? setting_to_change(part, image) : SETTINGS;
 
-    plan_node_setting(-1, "balance.paused", "true", order);
-    return part->pausing;
+    if (setting < SETTINGS) {
+        plan_node_setting(-1, SETTING_KEYS[setting], part->wanted[setting], order);
+    }
+    return setting < SETTINGS;
 }
 
-static void note_pause(void *context, const struct admin_order *order)
+/* The metadata shows the result. */
+static void ignore_result(void *context, const struct admin_order *order)
 {
-    struct balance_part *part = context;
-
-    part->pausing = part->pausing && order->error != ERROR_NONE;
+    (void)context;
+    (void)order;
 }
 
 /* The scene's consumers read from random offsets, which is no steady load. */
@@ -430,6 +579,14 @@ static void each_consumer(const struct scene *scene, void (*act)(struct sim_proc
     }
 }
 
+static void balance_rest(struct scene *scene, void *state)
+{
+    struct balance_part *part = state;
+
+    (void)scene;
+    part->resting = true;
+}
+
 static bool balance_quiet(struct scene *scene, void *state)
 {
     struct balance_part *part = state;
@@ -437,6 +594,9 @@ static bool balance_quiet(struct scene *scene, void *state)
 
     nemesis_leave(scene->nemesis);
     part->supervises = true;
+    if (part->two_disks) {
+        harm_clear_disks(&part->harm);
+    }
     each_consumer(scene, sim_process_pause);
     part->load_seed = 1 + prng_below(sim_prng(scene->world), UINT32_MAX);
     well = scene_wait(scene, cluster_ready, scene->cluster, "the cluster is ready") && heal_dead_node(part) &&
@@ -449,7 +609,7 @@ static bool balance_quiet(struct scene *scene, void *state)
     /* The audit reads the disks of a cluster at rest. */
     part->load_seed = 0;
     part->kills = 0;
-    part->pausing = true;
+    part->wanted[SETTING_PAUSED] = "true";
     each_consumer(scene, sim_process_resume);
     return well && scene_wait(scene, is_unmarked, part, "a paused balancer's moves end, and their marks are removed") &&
            scene_wait(scene, bulk_producer_is_idle, &part->producer, "the last batch is acknowledged") &&
@@ -462,14 +622,17 @@ static bool balance_end(struct scene *scene, void *state)
 
     (void)scene;
     part->supervises = false;
+    part->harm.calm = false;
     return true;
 }
 
 static void balance_shape(struct scene *scene, void *state)
 {
     struct prng *prng = sim_prng(scene->world);
+    const uint64_t layout = prng_below(prng, 3);
 
-    (void)state;
+    ((struct balance_part *)state)->two_disks = layout == 1;
+    scene->shape.shared_racks = layout == 2 ? RACKS : 0;
     scene->shape.nodes = NODES;
     scene->shape.loops = 1 + (unsigned)prng_below(prng, 2);
     scene->replicas = prng_below(prng, 4) == 0 ? 2 : 3;
@@ -494,6 +657,9 @@ static bool balance_configure(struct scene *scene, void *state)
     scene_set(&scene->controller_settings, "balance.moves.per.node=%d", 1 + (int)prng_below(prng, 3));
     scene_set(&scene->controller_settings, "broker.session.timeout.ms=%d", SESSION_MS);
     scene_set(&scene->node_settings, "broker.heartbeat.interval.ms=500");
+    if (part->two_disks) {
+        scene_set(&scene->node_settings, "log.dirs=/data,/data2");
+    }
     return true;
 }
 
@@ -502,11 +668,12 @@ static void balance_open(struct scene *scene, void *state)
     struct balance_part *part = state;
 
     part->scene = scene;
+    part->harm.scene = scene;
     bulk_producer_init(&part->producer, &(struct bulk_producer_options){&scene->ledger, scene->hosts, CLUSTER_NODE_PORT,
                                                                         ACKS_ALL, 0});
     part->producer.finishing = true;
     scene_add_client(scene, "steady-producer", 1, &part->producer.program);
-    admin_init(&part->admin, scene, &(struct admin_planner){plan_pause, note_pause, part}, NS_PER_SECOND);
+    admin_init(&part->admin, scene, &(struct admin_planner){plan_setting, ignore_result, part}, NS_PER_SECOND);
     scene_add_client(scene, "admin", 1, &part->admin.program);
     sim_at(scene->world, LOOK_NS, look, part);
 }
@@ -518,5 +685,6 @@ const struct scene_part part_balance = {.name = "balance",
                                         .shape = balance_shape,
                                         .configure = balance_configure,
                                         .open = balance_open,
+                                        .rest = balance_rest,
                                         .quiet = balance_quiet,
                                         .end = balance_end};

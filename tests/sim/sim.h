@@ -225,6 +225,11 @@ MUST_USE enum status sim_disk_flip(struct sim_process *process, const char *path
 /* Creating, writing and syncing files below `path`, an entry of the root such as "/data", fail with STATUS_IO. NULL:
  * they succeed again. */
 void sim_disk_fail_below(struct sim_process *process, const char *path);
+/* From now on disk_space reports `path`, an entry of the root, as a file system of its own with `total` bytes, of which
+ * other programs use `foreign`. Writes are not limited by it. A disk has at most two such paths, which are static. */
+void sim_disk_volume(struct sim_process *process, const char *path, uint64_t total, uint64_t foreign);
+/* The space that the files below `path` take. */
+uint64_t sim_disk_bytes_below(struct sim_process *process, const char *path);
 /* The disk is replaced by an empty one. The process must be down. */
 void sim_disk_replace(struct sim_process *process);
 
