@@ -52,6 +52,8 @@ foreach(library ${libraries})
     if(library STREQUAL "wire")
         list(FILTER sources EXCLUDE REGEX "/generated/wire/[^/]*$|/other_messages\\.c$")
     endif()
+    # Tests link these libraries without the console, and with a controller link of their own.
+    list(FILTER sources EXCLUDE REGEX "/(controller_monitor|controller_link)\\.c$")
     if(sources)
         string(APPEND listing "${library};${sources}\n")
         # An edit may add a name that needs other groups.

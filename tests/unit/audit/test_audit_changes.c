@@ -126,7 +126,7 @@ static void a_token_is_linked_by_a_fingerprint_and_its_hmac_is_not_shown(void **
 
 static void an_error_of_the_whole_request_applies_to_each_resource(void **state)
 {
-    struct alter_partition_reassignments_request_topics_partitions moved = {3, 2, (int32_t[]){1, 2}};
+    struct alter_partition_reassignments_request_topics_partitions moved = {3, 2, (int32_t[]){1, 2}, 0, NULL};
     struct alter_partition_reassignments_request_topics topic = {STRING("t"), 1, &moved};
     struct update_features_request_feature_updates update = {STRING("metadata.version"), 32, false, 1};
     char text[TEXT_MAX];

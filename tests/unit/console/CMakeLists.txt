@@ -1,2 +1,2 @@
-millrace_test(test_console_scan SOURCES test_scan.c LINK console)
-millrace_test(test_console_table SOURCES test_table.c LINK console)
+millrace_test(test_console_scan SOURCES test_scan.c LINK console quorum)
+millrace_test(test_console_table SOURCES test_table.c LINK console quorum)

@@ -133,7 +133,7 @@ void accept_end(void *context, struct net_accepted *accepted)
     end->open = true;
 }
 
-uint8_t *pattern_create(size_t size)
+uint8_t *pattern_allocate(size_t size)
 {
     uint8_t *data = memory_alloc(size);
     uint32_t value = 12345;

@@ -56,7 +56,7 @@ void end_init(struct end *end, struct world *world, size_t size);
 void end_deinit(struct end *end);
 /* Accepts into the end that `context` shows. */
 void accept_end(void *context, struct net_accepted *accepted);
-uint8_t *pattern_create(size_t size);
+uint8_t *pattern_allocate(size_t size);
 void pair_open(struct pair *pair, struct world *world, size_t size);
 void pair_close(struct pair *pair, struct world *world);
 /* A connected raw socket with a small receive buffer. */

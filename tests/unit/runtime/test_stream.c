@@ -12,7 +12,7 @@ static void an_echo_comes_back_byte_by_byte_the_same(void **state)
 {
     struct world *world = *state;
     const size_t size = (size_t)3 * 1024 * 1024 + 17;
-    uint8_t *data = pattern_create(size);
+    uint8_t *data = pattern_allocate(size);
     struct pair pair;
 
     pair_open(&pair, world, size);
@@ -37,7 +37,7 @@ static void without_space_reading_stops_until_it_is_resumed(void **state)
 {
     struct world *world = *state;
     const size_t size = 100000;
-    uint8_t *data = pattern_create(size);
+    uint8_t *data = pattern_allocate(size);
     struct pair pair;
 
     pair_open(&pair, world, size);
@@ -99,7 +99,7 @@ static void file_parts_and_memory_parts_arrive_in_order(void **state)
 {
     struct world *world = *state;
     const size_t size = (size_t)5 * 1024 * 1024;
-    uint8_t *data = pattern_create(size);
+    uint8_t *data = pattern_allocate(size);
     struct file *file = temporary_file(world, data, size);
     struct pair pair;
     struct message *message;
@@ -129,7 +129,7 @@ static void file_parts_and_memory_parts_arrive_in_order(void **state)
 static void a_file_and_what_surrounds_it_share_a_packet(void **state)
 {
     struct world *world = *state;
-    uint8_t *data = pattern_create(303);
+    uint8_t *data = pattern_allocate(303);
     struct file *file = temporary_file(world, data, 303);
     struct listener *listener;
     struct message *message;
@@ -167,7 +167,7 @@ static void a_file_and_what_surrounds_it_share_a_packet(void **state)
 static void a_file_shorter_than_promised_closes_the_stream(void **state)
 {
     struct world *world = *state;
-    uint8_t *data = pattern_create(100);
+    uint8_t *data = pattern_allocate(100);
     struct file *file = temporary_file(world, data, 100);
     struct pair pair;
     struct message *message;
@@ -274,7 +274,7 @@ static void drained_is_called_once_after_a_wait(void **state)
 {
     struct world *world = *state;
     const size_t size = (size_t)32 * 1024 * 1024;
-    uint8_t *data = pattern_create(size);
+    uint8_t *data = pattern_allocate(size);
     struct pair pair;
     size_t unsent;
 
@@ -544,7 +544,7 @@ static void a_reader_that_never_reads_does_not_block_others(void **state)
 {
     struct world *world = *state;
     const size_t size = (size_t)32 * 1024 * 1024;
-    uint8_t *data = pattern_create(size);
+    uint8_t *data = pattern_allocate(size);
     struct listener *listener;
     struct end stuck;
     struct pair pair;
@@ -606,7 +606,7 @@ static void one_stream_gets_a_bounded_share_of_a_turn(void **state)
     static const size_t spaces[] = {1000, 100000, (size_t)16 * 1024 * 1024};
     struct world *world = *state;
     const size_t size = (size_t)16 * 1024 * 1024;
-    uint8_t *data = pattern_create(size);
+    uint8_t *data = pattern_allocate(size);
 
     for (size_t i = 0; i < ARRAY_COUNT(spaces); i++) {
         struct stream_handler handler = end_handler;
@@ -697,7 +697,7 @@ static void streams_that_bring_much_share_a_turn(void **state)
 {
     struct world *world = *state;
     const size_t size = (size_t)8 * 1024 * 1024;
-    uint8_t *data = pattern_create(size);
+    uint8_t *data = pattern_allocate(size);
     struct end receivers[CROWD];
     struct end senders[CROWD];
 
