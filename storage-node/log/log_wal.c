@@ -52,7 +52,9 @@ void log_wal_init(struct partition_log *log)
 
 void partition_log_share_wal(struct partition_log *log, struct shared_wal *wal)
 {
-    wal_client_cancel(&log->wal.client);
+    if (log->wal.shared != NULL) {
+        shared_wal_leave(log->wal.shared, &log->wal.client);
+    }
     log->wal.shared = wal;
     log->wal.direct_end = log->written_end;
     log->wal.logged_end = 0;

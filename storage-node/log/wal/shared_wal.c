@@ -437,10 +437,15 @@ bool wal_client_waits(const struct wal_client *client)
     return !list_empty(&client->next.link) || !list_empty(&client->in_flight.link);
 }
 
-void wal_client_cancel(struct wal_client *client)
+void shared_wal_leave(struct shared_wal *wal, struct wal_client *client)
 {
     list_remove(&client->next.link);
     list_remove(&client->in_flight.link);
+    /* The log may be about to be deleted, and the open descriptor would keep the segment's blocks. */
+    if (client->pin.pin != NULL && !wal->stopping) {
+        wal->checkpoint_due = true;
+        env_at_turn_end(wal->options.env, &wal->hook);
+    }
     wal_pin_disown(&client->pin);
 }
 

@@ -71,8 +71,8 @@ void shared_wal_enable(struct shared_wal *wal, bool enabled);
 void wal_client_init(struct wal_client *client, void (*logged)(struct wal_client *, int64_t, enum status),
                      void (*released)(struct wal_pin_owner *));
 bool wal_client_waits(const struct wal_client *client);
-/* The client is not called for the entries that it has added. */
-void wal_client_cancel(struct wal_client *client);
+/* The client is not called for the entries that it has added. If it has a pin, a checkpoint begins soon. */
+void shared_wal_leave(struct shared_wal *wal, struct wal_client *client);
 
 /* Whether an entry with `size` bytes of data for this segment would be accepted now. */
 bool shared_wal_accepts(const struct shared_wal *wal, const struct wal_client *client, const struct file *segment,

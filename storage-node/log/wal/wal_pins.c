@@ -26,6 +26,7 @@ static void pin_free(struct wal_pin *pin)
 void wal_pins_init(struct wal_pins *pins, struct file_cache *cache)
 {
     pins->cache = cache;
+    pins->error_consumed = false;
     list_init(&pins->all);
     buffer_init(&pins->covered);
 }
@@ -107,12 +108,13 @@ enum status wal_pins_sync(struct wal_pins *pins, struct file *directory, bool *f
     enum status status = STATUS_OK;
 
     for (size_t i = 0; i < count; i++) {
-        if (!synced && status == STATUS_OK && file_sync(segments[i]) != STATUS_OK) {
+        if ((!synced || pins->error_consumed) && status == STATUS_OK && file_sync(segments[i]) != STATUS_OK) {
             status = STATUS_IO;
         }
         file_unref(segments[i]);
     }
     buffer_clear(&pins->covered);
+    pins->error_consumed = !synced;
     *foreign_error = !synced && status == STATUS_OK;
     return status;
 }

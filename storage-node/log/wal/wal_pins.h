@@ -26,6 +26,9 @@ struct wal_pins {
     struct file_cache *cache; /* borrowed; each pin takes one of its descriptors */
     struct list all;          /* of struct wal_pin */
     struct buffer covered;    /* struct file *, one reference each; belongs to the checkpoint in flight */
+    /* The previous checkpoint's sync of the directory failed. That error is reported only once, and may be that of a
+     * segment which was pinned after the checkpoint began. Belongs to the checkpoint in flight. */
+    bool error_consumed;
 };
 
 void wal_pins_init(struct wal_pins *pins, struct file_cache *cache);
@@ -46,7 +49,8 @@ void wal_pin_drop(struct wal_pin_owner *owner);
 /* A checkpoint takes these three steps. The first notes which segments it covers, ... */
 void wal_pins_begin_checkpoint(struct wal_pins *pins);
 /* ... the second makes them durable by a sync of `directory` (disk_hold). It blocks, and may run on a worker. If that
- * sync fails, each segment is synced: IO if one of them fails too, and otherwise *foreign_error is set. ... */
+ * sync fails, or the previous one did, each segment is synced: IO if one of them fails. *foreign_error is set if only
+ * the directory's sync fails. ... */
 MUST_USE enum status wal_pins_sync(struct wal_pins *pins, struct file *directory, bool *foreign_error);
 /* ... and the third, after a success, releases those that have had no entry since the first. */
 void wal_pins_end_checkpoint(struct wal_pins *pins);

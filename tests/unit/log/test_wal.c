@@ -449,8 +449,8 @@ static void the_error_of_another_file_is_no_failure(void **state)
 
     (void)state;
     append_rounds(node, 2);
-    wal_recreate(node, &node->partitions[1]);
     node->world->memory.losses++;
+    wal_recreate(node, &node->partitions[1]);
     wait_for_checkpoint(node);
     assert_int_equal(node->foreign_errors, 1);
     assert_int_equal(node->failures, 0);
@@ -458,6 +458,37 @@ static void the_error_of_another_file_is_no_failure(void **state)
     node->world->memory.losses++;
     wal_world_stop(node);
     assert_true(node->clean);
+    finish(node);
+}
+
+static void the_error_of_a_segment_pinned_during_a_checkpoint_is_a_failure(void **state)
+{
+    struct wal_world *node = start(2, 1 << 20, 1 << 20);
+
+    (void)state;
+    wal_append(node, &node->partitions[1], SMALL);
+    wal_world_work(node);
+    wal_world_wait(node, CHECKPOINT_MS);
+    env_run_hooks(&node->world->env); /* the checkpoint begins, and covers partition 1 alone */
+    wal_append(node, &node->partitions[0], SMALL);
+    memory_disk_fail_writeback(&node->world->memory, SEGMENT);
+    wal_world_work(node);
+    assert_int_equal(node->foreign_errors, 1);
+    wait_for_checkpoint(node);
+    assert_int_equal(node->failures, 1);
+    finish(node);
+}
+
+static void the_segment_of_a_deleted_log_is_closed_at_once(void **state)
+{
+    struct wal_world *node = start_one();
+
+    (void)state;
+    append_rounds(node, 2);
+    assert_int_equal(node->counts.checkpoints, 0);
+    wal_recreate(node, &node->partitions[0]);
+    wal_world_work(node);
+    assert_int_equal(node->counts.checkpoints, 1);
     finish(node);
 }
 
@@ -743,6 +774,8 @@ int main(void)
         cmocka_unit_test(a_truncation_after_a_failed_writeback_keeps_the_permit),
         cmocka_unit_test(a_shutdown_after_a_failed_writeback_keeps_the_files),
         cmocka_unit_test(the_error_of_another_file_is_no_failure),
+        cmocka_unit_test(the_error_of_a_segment_pinned_during_a_checkpoint_is_a_failure),
+        cmocka_unit_test(the_segment_of_a_deleted_log_is_closed_at_once),
         cmocka_unit_test(an_idle_log_of_class_memory_learns_of_a_failed_writeback),
         cmocka_unit_test(pinned_segments_are_limited_and_closed_after_a_checkpoint),
         cmocka_unit_test(truncated_records_are_not_replayed),

@@ -380,6 +380,9 @@ void wal_world_crash(struct wal_world *node, enum memory_crash how)
     node->kept = node->kept && how == MEMORY_CRASH_KILLS;
     /* Jobs in flight have not happened, but their memory must be freed. */
     world->faults.stopped = true;
+    for (size_t i = 0; i < WAL_DIRECTORIES && node->wals[i] != NULL; i++) {
+        shared_wal_stop(node->wals[i]);
+    }
     for (size_t i = 0; i < node->count; i++) {
         if (node->partitions[i].log != NULL) {
             partition_log_give_up(node->partitions[i].log);
