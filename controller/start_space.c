@@ -23,7 +23,7 @@ enum status start_space_provide(struct disk *disk, const char *directory, struct
     if (space.usable >= SPACE_MIN || (space.usable >= PIECE_BYTES && reserve_files_exist(disk, directory))) {
         return STATUS_OK;
     }
-    if (reserve_files_release(disk, string_of(directory), PIECES)) {
+    if (reserve_files_release(disk, string_of(directory), PIECES, 0)) {
         trace_warn("space_reserve_incomplete", T_TEXT("path", directory), T_STATUS("why", STATUS_NO_SPACE));
         return STATUS_OK;
     }

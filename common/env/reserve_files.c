@@ -105,11 +105,11 @@ enum status reserve_files_fill(struct disk *disk, const char *directory, int cou
 }
 
 /* From the last piece down, so that the first, which is refilled first, goes last. */
-bool reserve_files_release(struct disk *disk, struct string directory, int count)
+bool reserve_files_release(struct disk *disk, struct string directory, int count, int kept)
 {
     char path[DISK_PATH_MAX];
 
-    for (int piece = count - 1; piece >= 0; piece--) {
+    for (int piece = count - 1; piece >= kept; piece--) {
         if (piece_path(directory, piece, path) && disk_remove(disk, path) == STATUS_OK) {
             return true;
         }

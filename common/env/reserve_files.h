@@ -11,8 +11,8 @@
  * `size` bytes of the existing ones. STATUS_NO_SPACE: that would leave less than `size` free; earlier pieces stay. */
 MUST_USE enum status reserve_files_fill(struct disk *disk, const char *directory, int count, uint64_t size,
                                         bool enlarge);
-/* Deletes one of `count` pieces. False: none is left. */
-bool reserve_files_release(struct disk *disk, struct string directory, int count);
+/* Deletes one of `count` pieces, but none of the first `kept`. False: no other is left. */
+bool reserve_files_release(struct disk *disk, struct string directory, int count, int kept);
 /* Whether a piece is left. */
 bool reserve_files_exist(struct disk *disk, const char *directory);
 

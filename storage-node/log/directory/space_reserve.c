@@ -34,6 +34,13 @@ static void measure_wal_file(void *context, const char *name, enum disk_kind kin
     }
 }
 
+static uint64_t piece_size(uint64_t wanted_bytes, const struct disk_space *space)
+{
+    const uint64_t limit = space->total / DISK_FRACTION;
+
+    return (wanted_bytes < limit ? wanted_bytes : limit) / SPACE_RESERVE_PIECES;
+}
+
 enum status space_reserve_fill(struct disk *disk, const char *log_directory, uint64_t *piece_bytes)
 {
     struct wal_measure wal = {.disk = disk, .log_directory = log_directory};
@@ -45,8 +52,7 @@ enum status space_reserve_fill(struct disk *disk, const char *log_directory, uin
         return status;
     }
     (void)!disk_list(disk, log_directory, measure_wal_file, &wal); /* without it the reserve grows later */
-    size = RESERVE_BYTES + wal.bytes / GROWTH_BYTES * GROWTH_BYTES;
-    size = (size < space.total / DISK_FRACTION ? size : space.total / DISK_FRACTION) / SPACE_RESERVE_PIECES;
+    size = piece_size(RESERVE_BYTES + wal.bytes / GROWTH_BYTES * GROWTH_BYTES, &space);
     status = reserve_files_fill(disk, log_directory, SPACE_RESERVE_PIECES, size, size > *piece_bytes);
     if (status == STATUS_OK && size > *piece_bytes) {
         *piece_bytes = size;
@@ -69,14 +75,29 @@ uint64_t space_reserve_limit_wal(struct disk *disk, const char *log_directory, u
 
 bool space_reserve_release(struct disk *disk, const char *log_directory)
 {
-    return reserve_files_release(disk, string_of(log_directory), SPACE_RESERVE_PIECES);
+    return reserve_files_release(disk, string_of(log_directory), SPACE_RESERVE_PIECES, 0);
 }
 
-bool space_reserve_release_for(struct disk *disk, const char *partition_directory)
+static bool release_for_partition(struct disk *disk, const char *partition_directory, int kept)
 {
     const char *slash = strrchr(partition_directory, '/');
 
     return slash != NULL &&
            reserve_files_release(disk, (struct string){partition_directory, (size_t)(slash - partition_directory)},
-                                 SPACE_RESERVE_PIECES);
+                                 SPACE_RESERVE_PIECES, kept);
+}
+
+bool space_reserve_release_for(struct disk *disk, const char *partition_directory)
+{
+    return release_for_partition(disk, partition_directory, 0);
+}
+
+bool space_reserve_release_for_retention(struct disk *disk, const char *partition_directory, uint64_t gain_bytes)
+{
+    struct disk_space space;
+    const bool gains_a_piece = disk_space(disk, partition_directory, &space) == STATUS_OK &&
+                               gain_bytes >= piece_size(RESERVE_BYTES, &space);
+
+    return release_for_partition(disk, partition_directory,
+                                 gains_a_piece ? SPACE_RESERVE_PIECES / 2 : SPACE_RESERVE_PIECES - 1);
 }

@@ -36,5 +36,8 @@ uint64_t space_reserve_limit_wal(struct disk *disk, const char *log_directory, u
 bool space_reserve_release(struct disk *disk, const char *log_directory);
 /* The same for the log directory that contains `partition_directory`. */
 bool space_reserve_release_for(struct disk *disk, const char *partition_directory);
+/* The same for retention, which is about to free `gain_bytes`. Producers take what is released while the node serves,
+ * so half of the pieces stay for the next start, and all but one stay if less than a piece is gained. */
+bool space_reserve_release_for_retention(struct disk *disk, const char *partition_directory, uint64_t gain_bytes);
 
 #endif

@@ -239,6 +239,23 @@ static void retention_deletes_the_only_segment_of_a_full_disk(void **state)
     assert_int_equal(partition_log_start_offset(log), 2);
 }
 
+static void retention_leaves_half_of_the_reserve_for_a_start(void **state)
+{
+    struct fixture *fixture = *state;
+    struct disk *base = &fixture->disk.disk;
+    uint64_t piece_bytes = 0;
+
+    assert_int_equal(space_reserve_fill(base, "/data", &piece_bytes), STATUS_OK);
+    for (int i = 0; i < SPACE_RESERVE_PIECES; i++) {
+        assert_int_equal(space_reserve_release_for_retention(base, PARTITION_PATH, piece_bytes - 1), i == 0);
+    }
+    for (int i = 0; i < SPACE_RESERVE_PIECES; i++) {
+        space_reserve_release_for_retention(base, PARTITION_PATH, piece_bytes);
+    }
+    assert_int_equal(count_pieces(fixture), SPACE_RESERVE_PIECES / 2);
+    assert_true(space_reserve_release_for(base, PARTITION_PATH));
+}
+
 static void a_replica_that_cannot_open_resigns_while_it_is_in_the_isr(void **state)
 {
     struct fixture *fixture = *state;
@@ -375,6 +392,7 @@ int main(void)
         TEST(without_fallocate_the_reserve_is_written),
         TEST(the_reserve_covers_the_write_ahead_log),
         TEST(retention_deletes_the_only_segment_of_a_full_disk),
+        TEST(retention_leaves_half_of_the_reserve_for_a_start),
         TEST(a_replica_that_cannot_open_resigns_while_it_is_in_the_isr),
         TEST(a_leader_resigns_if_its_open_takes_long),
         TEST(a_replica_that_has_failed_for_good_resigns),
