@@ -45,8 +45,9 @@ struct followers {
     bool uncertain;       /* an earlier proposal may have been committed; only another response can settle that */
     bool apart;           /* a proposal was rejected, perhaps because of one follower: they now join one at a time */
     /* The next proposal is made even if the ISR is unchanged. It adds no follower, because the controller would reject
-     * it for a fenced one. */
+     * it for a fenced one, unless the previous proposal was such a one too: the ISR must be able to grow. */
     bool repeat;
+    bool was_bare;        /* the previous proposal added no follower because of `repeat` */
     bool has_eligible;    /* see struct partition_role */
     uint16_t turn;        /* with `apart`: index in `list` at which the search for the next candidate starts */
     uint64_t retry_ns;    /* no proposal is made before this time */

@@ -311,6 +311,20 @@ static void test_who_is_refused_keeps_nobody_else_out(void **given)
     assert_int_equal(state->wish[0].id, 5 - first);
 }
 
+static void test_repeated_proposals_keep_no_follower_out(void **given)
+{
+    struct state *state = *given;
+    const int32_t alone[] = {1};
+
+    for (int32_t i = 0; i < 2; i++) {
+        take_role(state, 2 + i, 1, alone, 20, 0);
+        hear(state, 2, 20, 20, 1);
+        state->followers->repeat = true;
+        assert_true(wishes(state, 20, 20, 1));
+        assert_int_equal(state->wished, i);
+    }
+}
+
 /* A disk of node 3 has failed: the controller has taken it out, and it has forgotten the partition. */
 static void test_nobody_asks_for_who_follows_no_more(void **given)
 {
@@ -449,6 +463,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_high_watermark_waits_a_moment_for_who_is_near, setup, teardown),
         cmocka_unit_test_setup_teardown(test_unknown_outcome_counts_until_it_is_known, setup, teardown),
         cmocka_unit_test_setup_teardown(test_who_is_refused_keeps_nobody_else_out, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_repeated_proposals_keep_no_follower_out, setup, teardown),
         cmocka_unit_test_setup_teardown(test_nobody_asks_for_who_follows_no_more, setup, teardown),
         cmocka_unit_test_setup_teardown(test_who_is_gone_is_not_waited_for_if_enough_are_left, setup, teardown),
         cmocka_unit_test_setup_teardown(test_the_same_role_again_forgets_no_wish, setup, teardown),
