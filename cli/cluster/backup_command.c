@@ -2,7 +2,9 @@
 #include "cli/client/cluster.h"
 #include "cli/client/replace_file.h"
 #include "cli/cluster/cluster_commands.h"
+#include "common/base/memory.h"
 #include "common/batch/record_batch.h"
+#include "common/env/disk.h"
 #include "common/metadata/records.h"
 #include "common/metadata/restore.h"
 #include "common/wire/error.h"
@@ -151,6 +153,35 @@ static bool read_cluster(struct server *server, struct backup *backup)
     return good;
 }
 
+/* Offsets never fall, also not through a restore. So controllers that are behind the file have lost their metadata, and
+ * a scheduled backup would destroy the only copy. Emptied controllers may have drawn a new cluster id. */
+static bool may_replace(struct disk *disk, const char *path, const struct backup *backup)
+{
+    struct backup old;
+    uint8_t *file;
+    size_t size;
+    bool ahead = false;
+
+    if (disk_read_file(disk, path, BACKUP_BYTES_MAX, &file, &size) != STATUS_OK) {
+        return true;
+    }
+    if (backup_decode(bytes_of(file, size), &old) == STATUS_OK) {
+        const bool emptied = image_topic_count(backup->image) == 0 && image_topic_count(old.image) > 0;
+        const bool same_cluster = uuid_equal(old.cluster_id, backup->cluster_id);
+
+        ahead = same_cluster ? image_offset(backup->image) < image_offset(old.image) : emptied;
+        ahead = ahead || (emptied && image_history_id(old.image) != image_history_id(backup->image));
+        if (ahead) {
+            cli_error("%s has %zu topics, and metadata that the controllers lack, so it is not replaced", path,
+                      image_topic_count(old.image));
+            cli_hint("check the controllers with millrace status; to back them up as they are, name another file");
+        }
+        image_unref(old.image);
+    }
+    memory_free(file);
+    return !ahead;
+}
+
 static void report(struct cli *cli, const char *path, const struct image *image)
 {
     cli_note("saved %zu topics with %zu partitions, up to metadata offset %" PRId64 ", in %s", image_topic_count(image),
@@ -181,7 +212,7 @@ int quorum_backup_command(struct cli *cli)
         return EXIT_FAILED;
     }
     backup.image = image_create();
-    good = read_cluster(server, &backup);
+    good = read_cluster(server, &backup) && may_replace(server->session->env->disk, path, &backup);
     if (good) {
         backup_encode(&backup, &file);
         good = cli_replace_file(path, buffer_bytes(&file), 0600);

@@ -108,6 +108,11 @@ uint64_t batch_history_id(struct bytes batch)
     return id;
 }
 
+bool image_deletion_is_paused(const struct image *image)
+{
+    return string_is(image_config(image, CONFIG_BROKER, STRING(""), STRING(RESTORE_PAUSE_KEY)), "true");
+}
+
 bool image_restore_is_pending(const struct image *image)
 {
     return image_config(image, CONFIG_BROKER, STRING(RESTORE_RESOURCE), STRING(RESTORE_PENDING)).data != NULL;

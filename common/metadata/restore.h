@@ -21,6 +21,10 @@
 #define HISTORY_ID "id" /* in decimal; a restore keeps it */
 /* The nodes' setting that a restore turns on for the whole cluster. */
 #define RESTORE_PAUSE_KEY "log.deletion.paused"
+/* The message of the notice deletion_paused, which controllers and nodes report. */
+#define RESTORE_PAUSE_NOTICE \
+    "retention and compaction are paused, so the disks fill up: check the topics' configs, then " \
+    "unset " RESTORE_PAUSE_KEY
 
 #define BACKUP_BYTES_MAX ((size_t)1024 * 1024 * 1024)
 
@@ -42,6 +46,8 @@ uint64_t image_history_id(const struct image *image);
 /* The history id that this batch of the metadata log sets, which only its first record can do; 0: none. */
 uint64_t batch_history_id(struct bytes batch);
 bool image_restore_is_pending(const struct image *image);
+/* Whether RESTORE_PAUSE_KEY is set for the cluster. */
+bool image_deletion_is_paused(const struct image *image);
 /* Whether the partition has had no leader since a restore, so that nothing is known about its replicas. */
 bool image_partition_awaits_restore(const struct image *image, const struct partition_image *partition);
 /* Moves the image to `offset`, and forgets every proof on which a node deletes files: a removed replica may have

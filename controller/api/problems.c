@@ -77,10 +77,8 @@ static void check_restore(const struct machine *machine, struct problems *proble
     } else if (image_restore_is_pending(machine->image)) {
         report_waiting_partition(machine->image, problems);
     }
-    if (string_is(image_config(machine->image, CONFIG_BROKER, STRING(""), STRING(RESTORE_PAUSE_KEY)), "true")) {
-        problems_add(problems, PROBLEM_NOTICE, "deletion_paused",
-                     "retention and compaction are paused, so the disks fill up: check the topics' configs, then "
-                     "unset " RESTORE_PAUSE_KEY);
+    if (image_deletion_is_paused(machine->image)) {
+        problems_add(problems, PROBLEM_NOTICE, "deletion_paused", RESTORE_PAUSE_NOTICE);
     }
 }
 

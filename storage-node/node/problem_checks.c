@@ -2,6 +2,7 @@
  * state on the first loop and must be cheap: it runs for every `status`. */
 #include "common/config/internal_topics.h"
 #include "common/config/members.h"
+#include "common/metadata/restore.h"
 #include "common/rpc/problems.h"
 #include "common/rpc/server/self_report.h"
 #include "common/security/keystore.h"
@@ -14,7 +15,8 @@ static void check_controllers(const struct node *node, struct problems *problems
     if (controller_link_history_differs(node->service.link)) {
         problems_add(problems, PROBLEM_UNHEALTHY, "metadata_lost",
                      "the controllers have lost metadata that the node has, or are a second quorum, so it does not "
-                     "follow them: restore their volumes, or restore the quorum and restart the node");
+                     "follow them: if you have restored the quorum, restart the node; else restore the controllers' "
+                     "volumes or the quorum");
     } else if (controller_link_active(node->service.link) == NULL) {
         problems_add(problems, PROBLEM_UNHEALTHY, "no_controller",
                      "no active controller responds, so topics cannot be changed and leaders cannot be replaced");
@@ -95,6 +97,9 @@ void node_find_problems(struct service *service, struct problems *problems)
     check_controllers(node, problems);
     node_report_strays(node, problems);
     node_check_upgrade(node->image, problems);
+    if (image_deletion_is_paused(node->image)) {
+        problems_add(problems, PROBLEM_NOTICE, "deletion_paused", RESTORE_PAUSE_NOTICE);
+    }
     if (node->load.rack_notice[0] != '\0') {
         problems_add(problems, PROBLEM_NOTICE, "replicas_share_rack", "%s", node->load.rack_notice);
     }

@@ -85,12 +85,25 @@ def the_launcher_restores(server):
     expect_in('--restore --yes', 'Done', command([*server.words, '--restore', backup, '--yes'], HANG_SECONDS))
     server.start()
     expect('the records', 'record\n', server.run('consume', 'kept', '--exit'))
+    expect_in('status through the node', 'retention and compaction are paused', server.run('status'))
+
+
+def an_empty_cluster_does_not_replace_a_backup(server):
+    backup = ['quorum', 'backup', server.data + '.backup', '--controllers', server.controller]
+    server.run(*backup)
+    server.stop()
+    shutil.rmtree(server.data)
+    server.start()
+    done = subprocess.run([MILLRACE, *backup], capture_output=True, text=True, check=False, timeout=HANG_SECONDS)
+    expect('exit code', 1, done.returncode)
+    expect_in('the refusal', 'so it is not replaced', done.stderr)
 
 
 def run(suite, folder):
     server = Server(folder)
     try:
-        for test in (blanks_in_files_are_dropped, librdkafka_gets_the_topic_that_it_creates, the_launcher_restores):
+        for test in (blanks_in_files_are_dropped, librdkafka_gets_the_topic_that_it_creates, the_launcher_restores,
+                     an_empty_cluster_does_not_replace_a_backup):
             suite.test('server_' + test.__name__, test, server)
     finally:
         server.stop()
