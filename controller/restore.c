@@ -114,7 +114,8 @@ static bool finish(void *context, const struct quorum_members *before, struct bu
     if (restoration->from_backup && before->count > 0) {
         restoration->status = config_invalid(restoration->problem,
                                              "the directory has a metadata log, which may be newer than the backup: "
-                                             "use --recover, or move the directory away");
+                                             "use --recover if that finds your topics, or else move the directory "
+                                             "away");
         return false;
     }
     if (image_offset(restoration->state.image) < 0) {

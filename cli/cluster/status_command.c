@@ -253,11 +253,30 @@ static void look_at_quorum(struct server *server, struct health *health)
     reply_deinit(&reply);
 }
 
+/* Without a node's address this asks the controllers, and waits only briefly if they were found to have no leader. */
+static struct server *find_node(struct session *session, const struct health *health)
+{
+    struct cli *cli = session->cli;
+    const uint32_t timeout_ms = cli->timeout_ms;
+
+    if (cli->nodes.count == 0 && health->controllers_up > 0 && health->leader < 0 && timeout_ms > PROBE_MS) {
+        cli->timeout_ms = PROBE_MS;
+    }
+    struct server *server = session_find_node(session);
+
+    cli->timeout_ms = timeout_ms;
+    return server;
+}
+
 static void look_at_nodes(struct session *session, struct health *health)
 {
-    struct server *server = session_find_node(session);
+    struct server *server = find_node(session, health);
     struct reply reply;
 
+    if (server == NULL && session->cli->nodes.count == 0 && health->controllers_up > 0) {
+        reason(health, "no storage node responds (the controllers name none: specify one with --bootstrap)");
+        return;
+    }
     if (server == NULL) {
         struct buffer why;
 

@@ -107,7 +107,10 @@ void problem_list_notices(const struct problem_list *list, struct buffer *text)
     for (const struct reported_problem *problem = list->first; problem != NULL; problem = problem->next) {
         if (!problem->unhealthy) {
             buffer_append_format(text, "Notice        ");
-            append_servers(problem, text);
+            /* A node only relays the notice about racks, and is not at fault. */
+            if (!string_is(problem->name, "replicas_share_rack")) {
+                append_servers(problem, text);
+            }
             text_append_shown(text, problem->message);
             buffer_append_format(text, "\n");
         }

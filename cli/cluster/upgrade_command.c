@@ -131,7 +131,8 @@ static bool query_server(struct cli *cli, const char *role, const struct describ
     if (body == NULL) {
         cli_error("%s %d at %s does not respond, so its supported feature levels are unknown", role, broker->broker_id,
                   server->name);
-        cli_hint("start it, or unregister a decommissioned node: millrace node remove %d", broker->broker_id);
+        cli_hint("start it, or if it is decommissioned: millrace %s remove %d",
+                 strcmp(role, "controller") == 0 ? "quorum" : "node", broker->broker_id);
         reply_deinit(&reply);
         return false;
     }

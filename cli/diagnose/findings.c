@@ -80,7 +80,9 @@ static const struct cause {
      "set sasl.mechanism to one of the listener's sasl.enabled.mechanisms; a listener without SASL needs "
      "security.protocol=PLAINTEXT or SSL",
      NULL},
-    {STATUS_TIMEOUT, "connection", "check firewalls and routes, and that a Kafka listener has this port",
+    {STATUS_TIMEOUT, "connection",
+     "check firewalls and routes, and that a Kafka listener has this port; a node that waits for its controllers does "
+     "not respond either, so read its log or use --controllers",
      "open the firewall for this port, or set advertised.listeners to an address that clients can reach"},
     {STATUS_UNREACHABLE, "connection", "check the address and this machine's routes",
      "set advertised.listeners to an address that clients can reach, or give them a listener of their own"},

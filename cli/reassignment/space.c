@@ -418,8 +418,8 @@ static void report_exceeded(const struct check *check, struct target *targets, s
     const struct string more =
         others > 0 ? arena_format(arena, " and %zu other replica%s", others, others == 1 ? "" : "s") : STRING("");
     const struct string text =
-        arena_format(arena, "no room for %.*s-%d%.*s: %.*s", STRING_ARGS(largest.partition->topic),
-                     largest.partition->index, STRING_ARGS(more),
+        arena_format(arena, "no room for %.*s-%d%.*s%s: %.*s", STRING_ARGS(largest.partition->topic),
+                     largest.partition->index, STRING_ARGS(more), others > 0 ? " together" : "",
                      STRING_ARGS(capacity_explain(check->space->capacity, largest.node, largest.directory)));
 
     if (refuses) {

@@ -29,6 +29,10 @@ static void print_trimmed(struct trim *trim, const struct delete_records_respons
         cli_error("cannot trim %.*s-%d: OFFSET_OUT_OF_RANGE (1) from %s: the offset is beyond the end of the partition",
                   STRING_ARGS(trim->routes.topic), answer->partition_index, where);
         cli_hint("choose a lower offset: millrace topic describe %.*s --offsets", STRING_ARGS(trim->routes.topic));
+    } else if (answer->error_code == ERROR_REQUEST_TIMED_OUT) {
+        cli_error("cannot confirm the trim of %.*s-%d: REQUEST_TIMED_OUT (7) from %s: the records may be deleted",
+                  STRING_ARGS(trim->routes.topic), answer->partition_index, where);
+        cli_hint("check the controllers and the replicas with millrace status, then repeat the command");
     } else if (answer->error_code != ERROR_NONE) {
         cli_partition_error("trim", trim->routes.topic, answer->partition_index, where, answer->error_code,
                             STRING_NULL);

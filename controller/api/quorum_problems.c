@@ -10,9 +10,9 @@ void api_find_quorum_problems(const struct machine *machine, struct problems *pr
 
     if (trouble.foreign_id != QUORUM_ID_UNKNOWN) {
         problems_add(problems, PROBLEM_UNHEALTHY, "second_quorum",
-                     "controller %d belongs to a second quorum, with another history of the metadata: stop the "
-                     "controllers that lack your topics and empty their directories, and if no majority remains, use "
-                     "--recover on a survivor",
+                     "there is a second quorum, as controller %d has another history of the metadata, and either may "
+                     "be the one to keep: stop the controllers, and count each one's topics with --recover, which "
+                     "changes nothing without --yes",
                      trouble.foreign_id);
     } else if (env_now_ns(machine->env) < machine->foreign_node.until_ns) {
         problems_add(problems, PROBLEM_UNHEALTHY, "second_quorum",

@@ -137,6 +137,7 @@ static void link_complain(struct controller_link *link, enum status why)
     const struct controller_link_listener *last = &link->current;
     const size_t count = controller_list_count(&link->controllers);
     const uint64_t now_ns = env_now_ns(link->env);
+    const char *check = "check that the controllers are running, and check controller.quorum.voters";
 
     if (link->alone_ns == 0) {
         link_begin_alone(link);
@@ -144,8 +145,9 @@ static void link_complain(struct controller_link *link, enum status why)
     if (now_ns >= link->complain_ns) {
         trace_warn("no_controller", T_UINT("seconds", (now_ns - link->alone_ns) / NS_PER_SECOND),
                    T_UINT("controllers", count), T_STRING("last", last->host),
-                   T_INT("port", last->port), T_STATUS("why", why),
-                   T_TEXT("to_do", "check that the controllers are running, and check controller.quorum.voters"));
+                   T_INT("port", last->port),
+                   T_TEXT("why", link->history_differs ? "another history of the metadata" : status_text(why)),
+                   T_TEXT("to_do", link->history_differs ? "run millrace status with --controllers" : check));
         link->complaints = (link->complaints + 1) % (count > 0 ? count : 1);
         link->complain_ns = link->complaints == 0 ? now_ns + LINK_COMPLAIN_AGAIN_NS : link->complain_ns;
     }
@@ -379,7 +381,8 @@ static void link_registered(struct rpc_call *call)
     case ERROR_INCONSISTENT_CLUSTER_ID:
         link->handler->refused(link->context,
                                "the controllers belong to a different cluster than this node's log directories: check "
-                               "controller.quorum.voters and cluster.id");
+                               "controller.quorum.voters and cluster.id; if they have lost their directories, move the "
+                               "new ones away and use --restore");
         return;
     case ERROR_OFFSET_OUT_OF_RANGE:
     case ERROR_NOT_CONTROLLER:
