@@ -559,6 +559,9 @@ static void subscription_add_ready(struct fetch_subscription *subscription, stru
         if (!followed->pending) {
             continue; /* already reported: wait for the reader's next position */
         }
+        if (followed->prefetching) {
+            continue; /* its own poll has moved the high watermark; the end of the prefetch makes it ready again */
+        }
         followed_find_partition(followed);
         if (!followed_poll(followed, subscription->bytes_max - report->bytes, &report->items[report->count].result)) {
             subscription_delay_offsets(subscription, followed);
