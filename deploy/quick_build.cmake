@@ -5,7 +5,7 @@
 set(LIGHTLY_OPTIMISED
     audit balance config http json oauth sasl security topic_config
     console controller controller_api controller_balancer controller_machine controller_state quorum
-    group_streams node_monitor server_admin
+    cluster group_classic group_consumer group_streams lag log_dirs node node_monitor server_admin
     cli cli_access cli_cluster cli_dev cli_diagnose cli_group cli_queue cli_reassignment cli_server cli_tools cli_topic
     cli_transaction)
 # Messages that carry or acknowledge records, commit offsets or run transactions.
