@@ -155,11 +155,15 @@ void refused_batches_note_producer(struct refused_batches *refused, int64_t prod
     refused_batches_note(refused, &any, ERROR_LEADER_NOT_AVAILABLE, now_ns);
 }
 
-bool refused_batches_have_producer(const struct refused_batches *refused, int64_t producer_id, uint64_t now_ns)
+bool refused_batches_have_producer(struct refused_batches *refused, int64_t producer_id, uint64_t now_ns)
 {
     const struct producer_batch_id any = {.partition = ANY_PARTITION, .producer_id = producer_id};
-    const struct refusal *refusal = refusal_find(refused, &any);
+    struct refusal *refusal = refusal_find(refused, &any);
 
+    if (refusal != NULL && refusal->refusals_left > 0) {
+        refusal->refusals_left--;
+        return true;
+    }
     return now_ns < (refusal != NULL ? refusal->hold_ns : refused->overflowed_ns);
 }
 

@@ -39,8 +39,9 @@ void refused_batches_note(struct refused_batches *refused, const struct producer
                           uint64_t now_ns);
 /* The same for a batch that was refused before it reached the loop of its partition, whose topic may be unknown. */
 void refused_batches_note_producer(struct refused_batches *refused, int64_t producer_id, uint64_t now_ns);
-/* Whether refused_batches_note_producer was called for the producer within the last seconds. */
-bool refused_batches_have_producer(const struct refused_batches *refused, int64_t producer_id, uint64_t now_ns);
+/* Whether refused_batches_note_producer was called for the producer within the last seconds, or within its last
+ * PRODUCER_WINDOW requests, which a quota may delay for longer. Call it once for each request. */
+bool refused_batches_have_producer(struct refused_batches *refused, int64_t producer_id, uint64_t now_ns);
 
 /* If true, refused_batches_check returns 0 unless it is `unsure`, and refused_batches_have_producer returns false. */
 static inline bool refused_batches_empty(const struct refused_batches *refused, uint64_t now_ns)

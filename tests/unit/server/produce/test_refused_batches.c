@@ -183,6 +183,19 @@ static void a_full_table_forgets_no_refusal_in_silence(void **state)
     refused_batches_deinit(&refused);
 }
 
+static void an_unrouted_refusal_outlasts_a_long_pause(void **state)
+{
+    struct refused_batches refused;
+
+    (void)state;
+    refused_batches_init(&refused);
+    refused_batches_note_producer(&refused, 7, 0);
+    for (int i = 0; i <= PRODUCER_WINDOW; i++) {
+        assert_int_equal(refused_batches_have_producer(&refused, 7, 60 * NS_PER_SECOND), i < PRODUCER_WINDOW);
+    }
+    refused_batches_deinit(&refused);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -197,6 +210,7 @@ int main(void)
         TEST(a_batch_that_was_given_up_leaves_a_real_gap),
         cmocka_unit_test(a_new_epoch_is_awaited_at_sequence_zero),
         cmocka_unit_test(a_full_table_forgets_no_refusal_in_silence),
+        cmocka_unit_test(an_unrouted_refusal_outlasts_a_long_pause),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
