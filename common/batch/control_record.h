@@ -44,7 +44,7 @@ struct transaction_marker {
 void transaction_marker_write(const struct transaction_marker *marker, uint8_t batch[TRANSACTION_MARKER_SIZE]);
 
 /* Likewise writes a no-op marker: a commit marker without a producer, which ends no transaction. It takes an offset and
- * is replicated, and every consumer skips it. */
+ * is replicated, and consumers treat it as they treat other markers. */
 void noop_marker_write(int64_t timestamp, uint8_t batch[TRANSACTION_MARKER_SIZE]);
 
 #endif

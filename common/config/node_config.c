@@ -44,6 +44,8 @@ static const struct config_definition rows[] = {
                  "directory. 0 turns the log off: every partition of class fsync then syncs its own segment."),
     CONFIG_INT32("num.recovery.threads.per.data.dir", PLAIN, NONE, "2", 1, 64,
                  "Number of threads per log directory that load its partitions at startup."),
+    CONFIG_BOOLEAN("log.end.marker.enable", CONFIG_FLAG_OWN, "true",
+                   "Append a marker to a compacted log whose last record an earlier release has removed."),
     CONFIG_BOOLEAN("hot.keys.enable", CONFIG_FLAG_OWN, "true",
                    "Sample produced batches, so that millrace top and the metrics can show hot keys and clients."),
     CONFIG_INT32("num.loops", PLAIN, OWN, "0", 0, 64,

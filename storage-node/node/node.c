@@ -366,6 +366,7 @@ void shard_create_replicas(struct shard *shard)
         .compaction = &shard->service->compaction,
         .node_id = node->id,
         .replica_lag_ns = (uint64_t)config_int64(config, "replica.lag.time.max.ms") * NS_PER_MS,
+        .no_end_markers = !config_boolean(config, "log.end.marker.enable"),
         .isr_proposed = shard_isr_proposed,
         .records_lost = shard_records_lost,
         .resign = shard_replica_resigns,

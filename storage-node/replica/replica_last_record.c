@@ -31,7 +31,7 @@ enum compaction_need partition_last_record_need(const struct partition *partitio
     const struct partition_log *log = partition->log;
 
     if (partition->state != PARTITION_ONLINE || !partition->role.leader || !partition->topic->log.compact ||
-        partition->role.leader_epoch < partition->last_record_epochs ||
+        partition->set->options.no_end_markers || partition->role.leader_epoch < partition->last_record_epochs ||
         partition_log_start_offset(log) == partition_log_written_end(log)) {
         return COMPACTION_NONE;
     }

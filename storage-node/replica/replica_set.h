@@ -39,6 +39,7 @@ struct replica_set_options {
     struct compaction_limits *compaction; /* shared by the node's loops */
     int32_t node_id;
     uint64_t replica_lag_ns;        /* replica.lag.time.max.ms */
+    bool no_end_markers;            /* log.end.marker.enable is false */
     size_t producers_max;           /* idempotent ones to remember; 0: REPLICA_PRODUCERS_MAX */
     /* A directory's disk failed under partition `partition`; called once or more. */
     void (*directory_failed)(void *context, uint16_t directory, enum status status);

@@ -223,6 +223,8 @@ static void a_leader_appends_one_marker_to_a_log_that_lacks_its_last_record(void
     assert_int_equal(lead_log_with_record_at(*state, 0, -1), 4);
     assert_int_equal(lead_log_with_record_at(*state, 1, 1), 4);
     assert_int_equal(lead_log_with_record_at(*state, 2, 2), 3);
+    ((struct fixture *)*state)->set.options.no_end_markers = true;
+    assert_int_equal(lead_log_with_record_at(*state, 3, -1), 3);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup_compacted, teardown)
