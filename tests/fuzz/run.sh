@@ -105,21 +105,18 @@ tell() {
     fi
 }
 
-running=
-count=0
-for target in $targets; do
-    run_target "$target" &
-    running="$running $target"
-    count=$((count + 1))
-    if [ "$count" -ge "$jobs" ]; then
-        wait
-        for done in $running; do tell "$done"; done
-        running=
-        count=0
-    fi
-done
+# Each worker takes the next target that no other has claimed, so that a slow target leaves no core idle.
+work() {
+    for name in $targets; do
+        if mkdir "$out/claims/$name" 2>/dev/null; then run_target "$name"; fi
+    done
+}
+
+rm -rf "$out/claims" "$out"/*.code
+mkdir "$out/claims" || exit 1
+for _ in $(seq "$jobs"); do work & done
 wait
-for done in $running; do tell "$done"; done
+for name in $targets; do tell "$name"; done
 
 echo "$passed passed, $failed failed"
 [ "$failed" -eq 0 ] && [ "$passed" -gt 0 ]
