@@ -72,7 +72,8 @@ class Release:
 
         def is_new(name):
             pod = self.kubelet.pods.get(name)
-            return pod and pod["metadata"]["uid"] != old[name] and pod["reported"] and pod["container"].log()
+            log = pod["container"].log() if pod and pod["metadata"]["uid"] != old[name] and pod["reported"] else ""
+            return "the server waits" in log or "event=" in log
         wait_for("the new pods", lambda: all(map(is_new, old)), 0.3)
 
     def waits(self, name):
