@@ -23,6 +23,9 @@
 /* The counter of producer ids jumps by multiples of this. A node discards a block that is so far below the counter. */
 #define PRODUCER_ID_JUMP_UNIT (INT64_C(1) << 32)
 
+/* Level 1: the files and records by which servers detect damage (docs/damage.md). Kafka has no such feature. */
+#define FEATURE_INTEGRITY "millrace.integrity.version"
+
 /* Level 1: share groups (KIP-932). Level 2: their dead-letter queues (KIP-1191). */
 #define FEATURE_SHARE_GROUPS "share.version"
 #define SHARE_VERSION_WITH_GROUPS 1

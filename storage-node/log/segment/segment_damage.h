@@ -1,0 +1,46 @@
+/* The parts of a segment that are known to be damaged. Only segment_verify.h finds them. */
+#ifndef LOG_SEGMENT_DAMAGE_H
+#define LOG_SEGMENT_DAMAGE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Beyond this many ranges, the last one is extended over the intact batches between them. */
+#define SEGMENT_DAMAGE_MAX 256
+
+enum damage_kind {
+    DAMAGE_CORRUPT,    /* a checksum, length, offset or leader epoch is wrong */
+    DAMAGE_MISSING,    /* the file is missing or too short, or the following segments are missing */
+    DAMAGE_UNREADABLE, /* the device reports a read error */
+};
+
+/* The bytes [position, end_position) of a .log should hold the offsets [from, to). Either range may be empty. Intact
+ * batches end at `position` and begin at `end_position`. */
+struct damaged_range {
+    int64_t from;
+    int64_t to;
+    uint32_t position;
+    uint32_t end_position;
+    enum damage_kind kind;
+};
+
+/* All zero: no damage is known. */
+struct segment_damage {
+    struct damaged_range *ranges; /* ascending and disjoint */
+    uint32_t count;
+    bool suspect; /* a reader has met bad bytes outside the ranges, and no verification has begun since */
+};
+
+/* Adds a range that lies after all others. */
+void segment_damage_add(struct segment_damage *damage, struct damaged_range range);
+/* Replaces the ranges that touch the bytes [position, end_position) with those of `found`, which lie within them.
+ * Returns whether anything has changed. */
+bool segment_damage_update(struct segment_damage *damage, const struct segment_damage *found, uint32_t position,
+                           uint32_t end_position);
+/* The first range that has an offset at or after `offset`, or that lies after it; NULL: none. */
+const struct damaged_range *segment_damage_from(const struct segment_damage *damage, int64_t offset);
+void segment_damage_clear(struct segment_damage *damage);
+/* "corrupt", "missing" or "unreadable". */
+const char *damage_kind_name(enum damage_kind kind);
+
+#endif
