@@ -161,7 +161,6 @@ struct partition {
         int64_t leader_watermark; /* as the leader told it: a follower's own is that as far as its log reaches */
         int64_t told_end;         /* the log was written so far when readers were told last, ... */
         uint64_t told_starts;     /* ... and this was the sum of its local and its first offset */
-        int64_t deleted_end;      /* partition_delete_before has deleted all below, in this leader epoch */
         bool yielding;            /* see partition_is_elected */
         bool syncing;
         bool adopting; /* partition_adopt_copy has work to do */
@@ -266,8 +265,10 @@ int64_t partition_start_offset(const struct partition *partition);
  * the log start offset and the high watermark. */
 int64_t partition_stable_end(const struct partition *partition);
 
-/* Leading: deletes the records below `offset`, wherever they are stored. Uploaded ones are hidden at once, and leave
- * the store later. Statuses as partition_log_delete_before. The start moves even if no file can be deleted now. */
+/* Leading: false until the metadata has `offset` as the log start of a tiered partition, in this leader epoch. To the
+ * next leader a local deletion alone looks like local retention: it would serve the uploaded records, then a gap. */
+bool partition_may_delete_before(const struct partition *partition, int64_t offset);
+/* Requires that. Statuses as partition_log_delete_before. The start moves even if no file can be deleted now. */
 MUST_USE enum status partition_delete_before(struct partition *partition, int64_t offset);
 
 /* --- tiered storage: remote_log.h --- */

@@ -41,13 +41,12 @@ struct remote_log *remote_log_copy(const struct remote_log *remote)
     return copy;
 }
 
-int64_t remote_log_start_offset(const struct remote_log *remote, struct log_start recorded, int64_t deleted_end,
-                                int64_t local_start)
+int64_t remote_log_start_offset(const struct remote_log *remote, struct log_start recorded, int64_t local_start)
 {
     if (!remote_log_exists(remote)) {
         return local_start;
     }
-    int64_t start = remote->pointer.start_offset > deleted_end ? remote->pointer.start_offset : deleted_end;
+    int64_t start = remote->pointer.start_offset;
 
     /* A manifest of a later epoch includes the deletion. After an unclean election it may also have other records at
      * the deleted offsets. */

@@ -38,10 +38,9 @@ static inline bool remote_log_exists(const struct remote_log *remote)
     return remote != NULL && remote->enabled && remote->manifest.text[0] != '\0';
 }
 
-/* The partition's first offset, given the local log's. `recorded` is what DeleteRecords has committed, and
- * `deleted_end` what the present leader has deleted; the next manifest includes both. */
-int64_t remote_log_start_offset(const struct remote_log *remote, struct log_start recorded, int64_t deleted_end,
-                                int64_t local_start);
+/* The partition's first offset, given the local log's. `recorded` is the log start in the metadata, which the next
+ * manifest includes. */
+int64_t remote_log_start_offset(const struct remote_log *remote, struct log_start recorded, int64_t local_start);
 /* Whether `log` does not continue the uploaded records: it ends before they do, or has another leader epoch there. */
 bool remote_log_contradicts(const struct remote_log *remote, const struct partition_log *log);
 

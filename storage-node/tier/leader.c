@@ -130,6 +130,9 @@ void tier_leader_visit(struct tier_leader *leader)
     if (leader->proposal != NULL && now_ns >= leader->resend_ns) {
         tier_proposals_add(leader);
     }
+    if (!partition_may_delete_before(partition, leader->proposed_start)) {
+        tier_proposals_add_start(leader);
+    }
     if (leader->work != NULL && !leader->work->task.running && !leader->cold_wait) {
         tier_work_continue(leader);
     }
@@ -151,6 +154,16 @@ void tier_leader_visit(struct tier_leader *leader)
         }
     }
     leader_begin_work(leader, false);
+}
+
+void tier_propose_start(const struct partition *partition, int64_t offset)
+{
+    struct tier_leader *leader = tier_leader_find(partition);
+
+    if (leader != NULL && offset > leader->proposed_start) {
+        leader->proposed_start = offset;
+        tier_proposals_add_start(leader);
+    }
 }
 
 /* --- life cycle --- */
@@ -202,6 +215,7 @@ static struct tier_leader *leader_create(struct tier *tier, struct partition *pa
     leader->sweep_ns = erase ? 0 : env_now_ns(tier->env) + (env_random(tier->env) % tier->settings.orphan_ns);
     list_init(&leader->waiting_link);
     list_init(&leader->proposal_link);
+    list_init(&leader->start_link);
     list_append(&tier->leaders, &leader->link);
     leader->changes = (struct partition_wait){.event = WAIT_CHANGES, .done = leader_partition_changed};
     partition_wait(partition, &leader->changes);
@@ -244,6 +258,7 @@ void tier_leader_retire(struct tier_leader *leader)
         list_remove(&leader->link);
         list_remove(&leader->waiting_link);
         list_remove(&leader->proposal_link);
+        list_remove(&leader->start_link);
         tier->retired++;
     }
     if (leader->work == NULL && !leader->cold_wait) {

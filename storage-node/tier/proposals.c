@@ -1,5 +1,5 @@
-/* Sends a shard's proposed pointers to the active controller, one AlterPartition request at a time. The first shard
- * makes the call, on the connection for forwarded requests, so that no ISR change ever waits for a pointer. */
+/* Sends a shard's proposed pointers and log starts to the active controller, one AlterPartition request at a time. The
+ * first shard makes the call, on the connection for forwarded requests, so that no ISR change ever waits for it. */
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "storage-node/cluster/controller_link.h"
@@ -17,14 +17,22 @@ struct proposal_call {
     struct tier_proposal *proposals;
     int16_t *errors;
     int32_t count;
+    struct alter_partition_request_log_starts *starts;
+    int32_t start_count;
 };
+
+static bool proposals_are_queued(const struct tier *tier)
+{
+    return !list_empty(&tier->proposals.queue) || !list_empty(&tier->proposals.starts);
+}
 
 static void proposal_call_answered(struct rpc_call *rpc)
 {
     struct proposal_call *call = rpc->context;
     const struct alter_partition_response *response = rpc->response;
 
-    if (rpc->status == STATUS_OK && response->error_code == ERROR_NONE && response->tier_errors_count == call->count) {
+    if (rpc->status == STATUS_OK && response->error_code == ERROR_NONE && call->count > 0 &&
+        response->tier_errors_count == call->count) {
         memcpy(call->errors, response->tier_errors, (size_t)call->count * sizeof(*call->errors));
     }
     rpc_call_deinit(rpc);
@@ -47,6 +55,8 @@ static void proposal_call_run(struct shard_call *base)
     request.broker_epoch = controller_link_broker_epoch(link);
     request.tier_proposals = call->proposals;
     request.tier_proposals_count = call->count;
+    request.log_starts = call->starts;
+    request.log_starts_count = call->start_count;
     rpc_call_init(&call->rpc, proposal_call_answered, call);
     rpc_client_call(client, &call->rpc, API_ALTER_PARTITION, PROPOSALS_VERSION, &request, TIER_CALL_TIMEOUT_MS);
 }
@@ -70,7 +80,7 @@ static void proposal_call_done(struct shard_call *base)
     arena_deinit(&call->arena);
     memory_free(call);
     tier->proposals.call = NULL;
-    if (!list_empty(&tier->proposals.queue)) {
+    if (proposals_are_queued(tier)) {
         env_at_turn_end(tier->env, &tier->proposals.hook);
     }
 }
@@ -79,7 +89,7 @@ static void proposals_send(void *context)
 {
     struct tier *tier = context;
 
-    if (tier->proposals.call != NULL || list_empty(&tier->proposals.queue)) {
+    if (tier->proposals.call != NULL || !proposals_are_queued(tier)) {
         return;
     }
     struct proposal_call *call = memory_alloc_zero(1, sizeof(*call));
@@ -100,6 +110,17 @@ static void proposals_send(void *context)
         proposal->pointer.manifest = arena_copy_string(&call->arena, proposal->pointer.manifest);
         call->errors[call->count] = ERROR_NOT_CONTROLLER;
     }
+    call->starts = arena_need(&call->arena, (size_t)PROPOSALS_AT_ONCE, sizeof(*call->starts));
+    while (call->start_count < PROPOSALS_AT_ONCE && !list_empty(&tier->proposals.starts)) {
+        const struct tier_leader *leader =
+            LIST_ENTRY(list_take_first(&tier->proposals.starts), struct tier_leader, start_link);
+
+        call->starts[call->start_count++] =
+            (struct alter_partition_request_log_starts){.topic_id = leader->partition->topic->id,
+                                                        .partition_index = leader->partition->index,
+                                                        .leader_epoch = leader->epoch,
+                                                        .offset = leader->proposed_start};
+    }
     call->call = (struct shard_call){
         .home = tier->shard, .shard = shard_at(tier->shard, 0), .run = proposal_call_run, .done = proposal_call_done};
     tier->proposals.call = call;
@@ -116,8 +137,19 @@ void tier_proposals_add(struct tier_leader *leader)
     env_at_turn_end(tier->env, &tier->proposals.hook);
 }
 
+void tier_proposals_add_start(struct tier_leader *leader)
+{
+    struct tier *tier = leader->tier;
+
+    if (list_empty(&leader->start_link)) {
+        list_append(&tier->proposals.starts, &leader->start_link);
+        env_at_turn_end(tier->env, &tier->proposals.hook);
+    }
+}
+
 void tier_proposals_init(struct tier *tier)
 {
     list_init(&tier->proposals.queue);
+    list_init(&tier->proposals.starts);
     env_hook_init(&tier->proposals.hook, proposals_send, tier);
 }

@@ -18,6 +18,10 @@ void tier_destroy(struct shard *shard);
 void tier_on_image(struct shard *shard);
 void tier_on_partition(struct shard *shard, struct partition *partition, bool opened); /* PARTITION_EVENT_OPENED */
 
+/* Leading: has the controllers commit `offset` as the log start of a tiered partition. The proposal is repeated until
+ * partition_may_delete_before holds, which wakes WAIT_CHANGES, or the leader epoch ends. The store may be down. */
+void tier_propose_start(const struct partition *partition, int64_t offset);
+
 /* --- the store --- */
 
 /* service->store, once the shard has found the cluster's marker in it; otherwise NULL. Nothing may be written to the

@@ -67,7 +67,8 @@ struct tier {
     uint32_t retired; /* leaders without a partition, which wait for a worker */
 
     struct tier_proposals {
-        struct list queue; /* of leaders */
+        struct list queue;  /* of leaders with a pointer to propose */
+        struct list starts; /* of leaders with a log start to propose */
         struct env_hook hook;
         struct proposal_call *call; /* NULL: none is in flight */
     } proposals;
@@ -114,6 +115,8 @@ struct tier_leader {
     uint64_t check_ns; /* when retention is due */
     bool check_due;
     uint64_t sweep_ns;
+    int64_t proposed_start; /* of tier_propose_start */
+    struct list start_link;
 
     /* leader_work.c */
     struct tier_work *work; /* NULL: none */
@@ -193,6 +196,8 @@ void tier_work_answered(struct tier_leader *leader, int16_t error);
 /* proposals.c */
 void tier_proposals_init(struct tier *tier);
 void tier_proposals_add(struct tier_leader *leader);
+/* Sends `proposed_start` once. Only the metadata shows the result. */
+void tier_proposals_add_start(struct tier_leader *leader);
 
 /* eraser.c */
 struct tier_eraser *tier_eraser_create(struct tier *tier);

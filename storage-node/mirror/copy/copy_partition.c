@@ -10,6 +10,7 @@
 #include "storage-node/mirror/copy/copier_private.h"
 #include "storage-node/replica/partition_read.h"
 #include "storage-node/replica/remote_log.h"
+#include "storage-node/tier/tier.h"
 #include "wire/fetch.h"
 
 #define COPY_BACKOFF_MIN_NS (20 * NS_PER_MS)
@@ -282,12 +283,31 @@ static void copy_read_last(struct copy *copy, int64_t offset)
     }
 }
 
+/* Deletes the records below `offset`. False: a tiered partition has to commit that first, and is reviewed then. */
+static bool copy_delete_before(struct partition *partition, int64_t offset)
+{
+    if (!partition_may_delete_before(partition, offset)) {
+        tier_propose_start(partition, offset);
+        return false;
+    }
+    /* The start moves even if the files cannot be deleted now, unless the log is offline. */
+    (void)!partition_delete_before(partition, offset);
+    return true;
+}
+
 /* The followers notice the cut as they notice any leader with another log. */
 static void copy_cut(struct copy *copy, const struct copy_plan *plan, const struct copy_log *log)
 {
     struct partition *partition = copy->partition;
     const struct replica_cut cut = {.offset = plan->offset, .restart = plan->action == COPY_RESTART};
+    const bool overtaken = cut.restart && cut.offset > log->end && log->end > 0;
+    /* Including an upload that is in flight. A new leader's high watermark may be below the remote end. */
+    const int64_t uploaded_end = log->high_watermark > log->remote_end ? log->high_watermark : log->remote_end;
 
+    if (overtaken && partition_is_tiered(partition) && partition_start_offset(partition) < uploaded_end &&
+        !copy_delete_before(partition, uploaded_end)) {
+        return;
+    }
     if (!replica_set_cut(partition->set, partition, &cut)) {
         env_timer_start(copy->copier->env, &copy->retry, CUT_RETRY_NS);
         return;
@@ -297,7 +317,7 @@ static void copy_cut(struct copy *copy, const struct copy_plan *plan, const stru
     if (!cut.restart) {
         trace_warn("mirror_log_cut", T_TEXT("topic", partition->topic->name), T_INT("partition", partition->index),
                    T_INT("from", cut.offset), T_INT("end", log->end));
-    } else if (!log->blank) {
+    } else if (!log->blank || overtaken) {
         trace_warn("mirror_overtaken", T_TEXT("topic", partition->topic->name), T_INT("partition", partition->index),
                    T_INT("end", log->end), T_INT("source_start", cut.offset));
     }
@@ -315,8 +335,7 @@ static void copy_carry_out(struct copy *copy, const struct copy_plan *plan, cons
     } else if (plan->action == COPY_TRUNCATE || plan->action == COPY_RESTART) {
         copy_cut(copy, plan, log);
     } else if (plan->start > partition_start_offset(copy->partition) && !copy->partition->topic->log.deletion_paused) {
-        /* The start moves even if the files cannot be deleted now, unless the log is offline. */
-        (void)!partition_delete_before(copy->partition, plan->start);
+        (void)copy_delete_before(copy->partition, plan->start);
     }
 }
 

@@ -4,7 +4,8 @@
  *     deletes the records, which needs neither free disk space nor a controller
  *     waits until the live followers have deleted them too, as Kafka does
  *
- * Before the response the controllers commit the new offsets, so that no crash or election brings the records back. */
+ * Before the response the controllers commit the new offsets, so that no crash or election brings the records back.
+ * A tiered partition takes the last two steps after that commit, in a second round (partition_may_delete_before). */
 #include "common/metadata/topic_name.h"
 #include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
@@ -25,10 +26,12 @@
 /* One partition of the request, in its arena. */
 struct deletion {
     struct log_start_change change;
+    const struct delete_records_request_topics_partitions *wanted;
     struct delete_records_response_topics_partitions *answer;
     int64_t offset; /* the first record to keep */
     bool latest;    /* the request has OFFSET_LATEST */
     bool begun;     /* `offset` and the leader epoch in `change` are set */
+    bool deferred;  /* it is left to the second round */
 };
 
 static uint64_t timeout_ns_of(const struct rpc_request *request)
@@ -85,25 +88,27 @@ static int16_t deletion_await_commit(const struct shard *shard, const struct rpc
     return stuck ? ERROR_OFFSET_OUT_OF_RANGE : ERROR_REQUEST_TIMED_OUT;
 }
 
+/* Does nothing while a committed offset has yet to arrive with the metadata. */
 static int16_t deletion_apply(struct partition *partition, int64_t offset)
 {
-    if (offset <= partition_start_offset(partition)) {
+    if (offset <= partition_start_offset(partition) || !partition_may_delete_before(partition, offset)) {
         return ERROR_NONE;
     }
     return shard_error_of(partition_delete_before(partition, offset));
 }
 
-/* Adds the leader's log start offset to the changes that the controllers have to commit, unless they have it. */
-static void deletion_finish(const struct shard *shard, struct scatter *scatter, struct deletion *deletion,
-                            const struct partition *partition)
+/* Adds the new log start offset to the changes that the controllers have to commit, unless they have it. */
+static void deletion_propose(const struct shard *shard, struct scatter *scatter, struct deletion *deletion,
+                             const struct partition *partition)
 {
     struct log_start_change *change = &deletion->change;
     struct log_start committed;
 
     change->partition = (struct topic_partition){partition->topic->id, partition->index};
-    change->start.offset = partition_start_offset(partition);
+    change->start.offset = deletion->deferred ? deletion->offset : partition_start_offset(partition);
     committed = image_log_start(shard->image, change->partition);
-    if (change->start.offset > (committed.leader_epoch == change->start.leader_epoch ? committed.offset : 0)) {
+    if (deletion->deferred ||
+        change->start.offset > (committed.leader_epoch == change->start.leader_epoch ? committed.offset : 0)) {
         change->next = scatter->context;
         scatter->context = change;
     }
@@ -128,6 +133,12 @@ static int16_t deletion_continue(struct shard *shard, struct scatter *scatter, s
     if (error != ERROR_NONE || item->retry_ns > 0) {
         return error;
     }
+    if (!deletion->deferred && deletion->offset > partition_start_offset(partition) &&
+        !partition_may_delete_before(partition, deletion->offset)) {
+        deletion->deferred = true;
+        deletion_propose(shard, scatter, deletion, partition);
+        return ERROR_NONE;
+    }
     error = deletion_apply(partition, deletion->offset);
     if (error != ERROR_NONE) {
         return error;
@@ -137,7 +148,9 @@ static int16_t deletion_continue(struct shard *shard, struct scatter *scatter, s
                                                                                              : ERROR_REQUEST_TIMED_OUT;
     }
     deletion->answer->low_watermark = partition_low_watermark(partition);
-    deletion_finish(shard, scatter, deletion, partition);
+    if (!deletion->deferred) {
+        deletion_propose(shard, scatter, deletion, partition);
+    }
     return ERROR_NONE;
 }
 
@@ -149,24 +162,30 @@ static void delete_records_visit(struct shard *shard, struct scatter *scatter, s
     deletion->answer->error_code = deletion_continue(shard, scatter, item);
 }
 
-static void delete_records_respond(struct rpc_request *request, struct log_start_change *changes)
+/* The second round, which completes the request. */
+static void delete_records_committed(struct rpc_request *request, struct log_start_change *changes)
 {
+    struct scatter *scatter = scatter_create_serial(request, delete_records_visit);
+
     for (struct log_start_change *change = changes; change != NULL; change = change->next) {
-        const struct deletion *deletion = CONTAINER_OF(change, struct deletion, change);
+        struct deletion *deletion = CONTAINER_OF(change, struct deletion, change);
 
         if (change->error != ERROR_NONE) {
             deletion->answer->error_code = change->error;
             deletion->answer->low_watermark = -1;
+        } else if (deletion->deferred) {
+            scatter_add_replica(scatter, change->partition.topic_id, change->partition.index, deletion->wanted,
+                                deletion);
         }
     }
-    rpc_request_complete(request);
+    shard_scatter(request, scatter);
 }
 
 static void delete_records_commit(struct scatter *scatter)
 {
     struct rpc_request *request = scatter->request;
 
-    log_starts_send(request, scatter->context, request->received_ns + timeout_ns_of(request), delete_records_respond);
+    log_starts_send(request, scatter->context, request->received_ns + timeout_ns_of(request), delete_records_committed);
 }
 
 static void delete_records_plan(struct rpc_request *request, const struct image *image)
@@ -193,7 +212,7 @@ static void delete_records_plan(struct rpc_request *request, const struct image 
             const struct delete_records_request_topics_partitions *wanted = &topic->partitions[j];
             struct deletion *deletion = arena_need(&request->arena, 1, sizeof(*deletion));
 
-            *deletion = (struct deletion){.answer = &answer->partitions[j]};
+            *deletion = (struct deletion){.wanted = wanted, .answer = &answer->partitions[j]};
             delete_records_response_topics_partitions_init(deletion->answer);
             deletion->answer->partition_index = wanted->partition_index;
             deletion->answer->low_watermark = -1;

@@ -95,14 +95,6 @@ bool ledger_name_is_stable(const struct ledger_topic *topic)
     return !topic->deleting && strcmp(topic->name, "churn") != 0;
 }
 
-bool ledger_may_have_hole(const struct ledger *ledger, const struct ledger_topic *topic, int32_t partition,
-                          int64_t offset)
-{
-    const struct ledger_partition *known = &topic->partitions[partition];
-
-    return ledger->tiered && topic->trims && (offset < known->delete_asked || !ledger_name_is_stable(topic));
-}
-
 void ledger_leader(struct ledger *ledger, struct ledger_topic *topic, int32_t partition, int32_t epoch, int32_t leader)
 {
     struct ledger_partition *known = &topic->partitions[partition];
@@ -409,13 +401,6 @@ static bool ledger_may_lack_head(const struct ledger *ledger, const struct ledge
     return !ledger->replicated;
 }
 
-/* Whether `start` may be that of a DeleteRecords that was never committed. A deposed leader of a tiered partition shows
- * it until it learns of the election, and then the uploaded records return (decision 65). */
-static bool ledger_start_is_tentative(const struct ledger *ledger, const struct ledger_partition *known, int64_t start)
-{
-    return ledger->tiered && start == known->delete_asked && start > known->deleted;
-}
-
 static void ledger_start(struct ledger *ledger, struct ledger_topic *topic, int32_t partition,
                          const struct ledger_floor *floor, int64_t start)
 {
@@ -430,8 +415,7 @@ static void ledger_start(struct ledger *ledger, struct ledger_topic *topic, int3
     if (start < floor->deleted) {
         sim_fail(ledger->world, "%s-%d: the records below %" PRId64 " were deleted, but the log starts at %" PRId64,
                  topic->name, partition, floor->deleted, start);
-    } else if (start < floor->start && floor->life == ledger_life(ledger) &&
-               !ledger_start_is_tentative(ledger, known, floor->start)) {
+    } else if (start < floor->start && floor->life == ledger_life(ledger)) {
         sim_fail(ledger->world, "%s-%d: the log start went back, from %" PRId64 " to %" PRId64, topic->name, partition,
                  floor->start, start);
     } else if (start > 0 && !topic->trims && !ledger_may_lack_head(ledger, known, start)) {
@@ -478,8 +462,7 @@ void ledger_audit(struct ledger *ledger, struct ledger_topic *topic, int32_t par
     for (int64_t offset = start; offset < known->place_count; offset++) {
         const struct ledger_place *place = &known->places[offset];
 
-        if (place->acknowledged && (place->read != reading || offset >= end) &&
-            !ledger_may_have_hole(ledger, topic, partition, offset)) {
+        if (place->acknowledged && (place->read != reading || offset >= end)) {
             sim_fail(ledger->world, "%s-%d: acknowledged record %" PRIu64 " at offset %" PRId64 " is lost", topic->name,
                      partition, place->number - 1, offset);
             return;

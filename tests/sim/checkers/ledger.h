@@ -53,7 +53,7 @@ struct ledger_partition {
     int32_t start_epoch;         /* ... by the leader of this epoch: the next one may hear of it too late */
     int64_t deleted;             /* DeleteRecords has returned this start, in the life `deleted_life` */
     uint64_t deleted_life;
-    int64_t delete_asked;        /* the highest offset of a DeleteRecords, or start of a former source */
+    int64_t delete_asked;        /* the highest offset of a DeleteRecords */
     int64_t acknowledged_end;
     int32_t leader;              /* newest known; -1: unknown */
     int32_t leader_epoch;
@@ -130,10 +130,6 @@ struct ledger_topic *ledger_find(struct ledger *ledger, struct uuid id);
 struct ledger_topic *ledger_find_name(struct ledger *ledger, const char *name);
 /* False for a topic that is deleted and created again: a request by name may reach its successor. */
 bool ledger_name_is_stable(const struct ledger_topic *topic);
-/* Whether the offset may be missing above the partition's start. A DeleteRecords that fails may have deleted records of
- * a tiered partition that were not uploaded yet, while the older ones in the store stay. */
-bool ledger_may_have_hole(const struct ledger *ledger, const struct ledger_topic *topic, int32_t partition,
-                          int64_t offset);
 /* Metadata says so. */
 void ledger_leader(struct ledger *ledger, struct ledger_topic *topic, int32_t partition, int32_t epoch, int32_t leader);
 

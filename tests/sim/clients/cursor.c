@@ -30,8 +30,7 @@ static bool cursor_take_records(struct cursor *cursor, const struct batch_header
         if (record.offset < cursor->offset) {
             continue;
         }
-        if (record.offset != cursor->offset && !ledger->rot && !cursor->topic->compacts &&
-            !ledger_may_have_hole(ledger, cursor->topic, cursor->partition, record.offset - 1)) {
+        if (record.offset != cursor->offset && !ledger->rot && !cursor->topic->compacts) {
             sim_fail(cursor->ledger->world, "%s-%d: offset %" PRId64 " follows %" PRId64, cursor->topic->name,
                      cursor->partition, record.offset, cursor->offset - 1);
             return false;

@@ -201,11 +201,6 @@ bool application_move(struct application *application, unsigned site)
         return false;
     }
     for (int i = 0; (topic = application_topic(application, i)) != NULL; i++) {
-        /* The source's start may have overtaken a tiered mirror, which is promoted before its manifest says so. */
-        for (int32_t j = 0; pair->plan.tiered && j < topic->partition_count; j++) {
-            topic->partitions[j].delete_asked =
-                int64_max(topic->partitions[j].delete_asked, history_bounds(pair->history, topic->id, j).start);
-        }
         ledger_move(topic, topic_image_id(pair_topic(pair, site, topic->name)));
     }
     memcpy(application->hosts, pair->sites[site].hosts, sizeof(application->hosts));

@@ -199,16 +199,6 @@ static void visit_batch(void *context, const struct batch_header *header, struct
     const bool copied =
         mirror_is_read_only(visit->mirror.state) || header->partition_leader_epoch < visit->mirror.own_epoch;
 
-    /* A tiered mirror that the source's start has overtaken shows its uploaded records until it follows that start.
-     * If it is promoted before that, the gap stays (decision 65), and a reversal copies it. */
-    if (visit->history->pair->plan.tiered && copied && header->base_offset > visit->next) {
-        const struct history_bounds source =
-            history_bounds(visit->history, visit->mirror.source_id, visit->log->partition);
-
-        if (header->base_offset <= source.start || header->base_offset <= source.gap_end) {
-            visit->next = header->base_offset;
-        }
-    }
     if (copied && header->base_offset > visit->next && !visit->compacted) {
         visit_fail(visit, "M2: the mirror lacks a record", visit->next);
     } else if (copied && header->base_offset > visit->next && visit->next >= bounds->copied_end) {
@@ -283,9 +273,6 @@ static void history_visit(struct history *history, const struct scene *site, uns
         return; /* the replica's topic is deleted, and another has its name */
     }
     visit_start(&visit, start);
-    if (history->pair->plan.tiered && mirror_is_read_only(visit.mirror.state)) {
-        log->bounds.gap_end = history_bounds(history, visit.mirror.source_id, log->partition).start;
-    }
     stored_range_walk(site->cluster, CLUSTER_NODE_ID_FIRST + (int32_t)node, leader, visit.next, leader->high_watermark,
                       visit_batch, &visit);
     reading->start = start;

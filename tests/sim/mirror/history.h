@@ -16,7 +16,6 @@ struct history_bounds {
     int64_t start;
     int64_t end;        /* the high watermark; since the last cut-over to this topic, if there was one */
     int64_t copied_end; /* after the last batch that was copied from the other site */
-    int64_t gap_end;    /* a tiered mirror may have gaps below it: its source's start, when it was last copying */
     bool truncated;     /* a leader has lacked records that an earlier one had committed */
 };
 

@@ -538,6 +538,30 @@ static void delete_records_needs_no_store(void **state)
     (void)expect_records(22, 25);
 }
 
+static void a_deletion_that_is_not_committed_deletes_nothing(void **state)
+{
+    struct delete_records_request_topics_partitions wanted = {.offset = 22};
+    struct delete_records_request_topics topic = {.name = STRING(TOPIC), .partitions = &wanted, .partitions_count = 1};
+    const struct delete_records_request request = {.topics = &topic, .topics_count = 1, .timeout_ms = 1000};
+
+    (void)state;
+    send_records(20);
+    wait_ns(SETTLE_NS);
+    set_store_down(true);
+    send_records(5);
+    const unsigned leader = leader_index();
+
+    sim_process_crash(cluster_controller(site.cluster, 0), SIM_POWER_CUT);
+    assert_int_equal(delete_records_error(ask(&site.rig, to_leader(), API_DELETE_RECORDS, 2, &request, no_error)),
+                     ERROR_REQUEST_TIMED_OUT);
+    expect_starts(0, 20);
+    sim_process_start(cluster_controller(site.cluster, 0));
+    restart(leader, SIM_POWER_CUT);
+    set_store_down(false);
+    wait_ns(SETTLE_NS);
+    (void)expect_records(0, 25);
+}
+
 static void a_new_replica_knows_open_transactions_and_recent_batches(void **state)
 {
     (void)state;
@@ -787,6 +811,7 @@ int main(int count, char **arguments)
         TEST(a_store_without_the_marker_is_not_used),
         TEST(uploads_keep_to_the_rate_limit),
         TEST(delete_records_needs_no_store),
+        TEST(a_deletion_that_is_not_committed_deletes_nothing),
         TEST(a_new_replica_knows_open_transactions_and_recent_batches),
         TEST(the_store_wins_an_unclean_election),
         TEST(a_producer_continues_on_a_replica_that_has_only_its_marker),
