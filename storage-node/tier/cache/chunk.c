@@ -1,6 +1,7 @@
 /* See chunk.h. */
 #include "storage-node/tier/cache/chunk.h"
 
+#include "common/base/crc32c.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/batch/record_batch.h"
@@ -15,12 +16,14 @@
 #define MARK_BYTES THRESHOLD("tier.mark_bytes", (uint32_t)CURSOR_BUFFER_SMALL - RECORD_BATCH_HEADER_SIZE, 1, 500)
 /* With less free space than this, the disk is left to the logs. */
 #define FREE_BYTES_MIN THRESHOLD("tier.cache_free_bytes", UINT64_C(1) << 30, 0, 100000)
+#define VERIFY_READ_BYTES ((size_t)256 << 10)
 
 /* Describes the batches from `position` up to the next mark. */
 struct chunk_mark {
     int64_t base_offset;
     int64_t max_timestamp;
     uint32_t position;
+    uint32_t crc_before; /* CRC-32C of the bytes below `position`; only for a file on a disk */
 };
 
 bool span_search_passes(struct span_search *search, int64_t base_offset, int64_t end_offset, int64_t max_timestamp)
@@ -105,6 +108,11 @@ enum status cached_chunk_create(struct cached_chunk *chunk, struct buffer *batch
     chunk->in_memory = chunk->file == NULL;
     if (chunk->in_memory) {
         chunk->file = heap_file_create(batches);
+        return STATUS_OK;
+    }
+    for (struct chunk_mark *mark = chunk->marks; mark < chunk->marks + chunk->mark_count; mark++) {
+        mark[1].crc_before =
+            crc32c_extend(mark->crc_before, batches->data + mark->position, mark[1].position - mark->position);
     }
     return STATUS_OK;
 }
@@ -114,6 +122,38 @@ void cached_chunk_deinit(struct cached_chunk *chunk)
     file_unref(chunk->file);
     memory_free(chunk->marks);
     *chunk = (struct cached_chunk){0};
+}
+
+/* Compares the file with what was downloaded, from the mark `first` up to the first mark at or after `end`. The
+ * batches' own checksums would leave out their offsets and lengths. */
+static enum status chunk_verify(const struct cached_chunk *chunk, const struct chunk_mark *first, uint64_t end,
+                                struct cold_reads *cold)
+{
+    const struct chunk_mark *last = first;
+    enum status status = STATUS_OK;
+    uint32_t crc = first->crc_before;
+
+    if (chunk->in_memory || end <= first->position) {
+        return STATUS_OK;
+    }
+    while (last->position < end) {
+        last++;
+    }
+    const struct cold_file file = {chunk->file, chunk->id, chunk->marks[chunk->mark_count].position};
+    const size_t total = last->position - first->position;
+    const size_t capacity = total < VERIFY_READ_BYTES ? total : VERIFY_READ_BYTES;
+    uint8_t *buffer = memory_alloc(capacity);
+
+    for (size_t done = 0; done < total && status == STATUS_OK; done += capacity) {
+        const size_t size = total - done < capacity ? total - done : capacity;
+        size_t got = 0;
+
+        status = cold_read(cold, file, first->position + done, buffer, size, &got);
+        status = status == STATUS_OK && got < size ? STATUS_TRUNCATED : status;
+        crc = status == STATUS_OK ? crc32c_extend(crc, buffer, size) : crc;
+    }
+    memory_free(buffer);
+    return status == STATUS_OK && crc != last->crc_before ? STATUS_CORRUPT : status;
 }
 
 static struct batch_cursor chunk_cursor(const struct cached_chunk *chunk, struct space buffer, uint64_t position,
@@ -133,10 +173,13 @@ enum status cached_chunk_find(const struct cached_chunk *chunk, struct span_sear
     UNINITIALIZED uint8_t buffer[CURSOR_BUFFER_SMALL];
 
     for (const struct chunk_mark *mark = chunk->marks; mark < chunk->marks + chunk->mark_count; mark++) {
-        enum status status;
-
         if (span_search_passes(search, mark->base_offset, mark[1].base_offset, mark->max_timestamp)) {
             continue;
+        }
+        enum status status = chunk_verify(chunk, mark, mark[1].position, cold);
+
+        if (status != STATUS_OK) {
+            return status;
         }
         struct batch_cursor cursor =
             chunk_cursor(chunk, (struct space){buffer, sizeof(buffer)}, mark->position, mark[1].position, cold);
@@ -187,8 +230,14 @@ enum status cached_chunk_extend(const struct cached_chunk *chunk, const struct p
     if (status != STATUS_OK && status != STATUS_END) {
         return status;
     }
-    if (read->kind != READ_RECORDS || !chunk->has_empty_batches) {
-        return STATUS_OK;
+    const struct chunk_mark *unverified = chunk->marks; /* cached_chunk_find has verified the first batch's span */
+
+    while (unverified->position <= slice->position) {
+        unverified++;
+    }
+    status = chunk_verify(chunk, unverified, slice->position + slice->size, cold);
+    if (status != STATUS_OK || read->kind != READ_RECORDS || !chunk->has_empty_batches) {
+        return status;
     }
     int budget = INT_MAX; /* the chunk's size limits the walk */
     bool found = false;

@@ -46,7 +46,8 @@ MUST_USE enum status cached_chunk_create(struct cached_chunk *chunk, struct buff
                                          const struct chunk_target *target);
 void cached_chunk_deinit(struct cached_chunk *chunk);
 
-/* The functions below do not wait for the disk: they return COLD (log/segment/cold_read.h). */
+/* The functions below do not wait for the disk: they return COLD (log/segment/cold_read.h). They verify the bytes
+ * that they return from a disk. CORRUPT or TRUNCATED: the file differs from the download. */
 
 /* The first batch that the search does not pass. NOT_FOUND: there is none. `*slice` gets no reference to the file. */
 MUST_USE enum status cached_chunk_find(const struct cached_chunk *chunk, struct span_search *search,

@@ -581,7 +581,7 @@ void downloads_discard(struct downloads *downloads, const struct download_result
 
     download_fail(map_find(&downloads->all, download_hash(key), download_has_key, key),
                   status == STATUS_CORRUPT || status == STATUS_TRUNCATED ? STATUS_IO : status,
-                  "the downloaded copy cannot be read from the local disk");
+                  "the downloaded copy on the local disk is damaged or unreadable");
 }
 
 /* --- life cycle --- */

@@ -74,7 +74,7 @@ MUST_USE enum status downloads_get(struct downloads *downloads, const struct dow
 /* Notes that a reader has finished with the partition's chunk that ends at `end_offset`, and with the footer
  * of an object that ends there. False: there is no such chunk. */
 bool downloads_spend(struct downloads *downloads, const struct partition *partition, int64_t end_offset);
-/* The file of a chunk that downloads_get has returned cannot be read. It is downloaded again after a pause. */
+/* The file of a chunk that downloads_get has returned is damaged or unreadable. A later read downloads it again. */
 void downloads_discard(struct downloads *downloads, const struct download_result *result, enum status status);
 
 #endif

@@ -609,6 +609,35 @@ static void a_chunk_that_has_left_the_page_cache_is_read_by_a_worker(void **stat
     assert_true(fixture->box.disk.cold_looks > 0);
 }
 
+static void a_damaged_or_shortened_chunk_file_is_downloaded_again(void **state)
+{
+    struct fixture *fixture = tier(state, (struct oddities){0});
+    const struct partition *partition = replica_set_find(&shard_of_first(fixture)->replicas, maker_topic_id(1), 0);
+    const struct partition_read read = {.end = REMOTE_END, .bytes_max = CHUNK_BYTES, .remote = true};
+    const struct bytes wrong = bytes_of("\1", 1);
+
+    bucket.on_disk = true;
+    assert_int_equal(batches_from(fetch_at(fixture, 0, CHUNK_BYTES), 0), 3 * BATCH_OFFSETS);
+    for (int kind = 0; kind < 3; kind++) {
+        struct cold_reads cold = {0};
+        struct log_slice slice;
+
+        assert_int_equal(partition_read(partition, &read, &cold, &slice), STATUS_OK);
+        /* The first base offset, the last record, and the length. */
+        assert_int_equal(kind < 2 ? file_write(slice.file, kind == 0 ? 7 : slice.size - 2, &wrong, 1)
+                                  : file_truncate(slice.file, slice.size - 1),
+                         STATUS_OK);
+        file_unref(slice.file);
+        assert_int_equal(fetch_at(fixture, 0, CHUNK_BYTES)->error_code, ERROR_KAFKA_STORAGE_ERROR);
+        world_sleep(&fixture->box.world, 4 * NS_PER_SECOND);
+        const struct fetch_response_responses_partitions *row = fetch_at(fixture, 0, CHUNK_BYTES);
+
+        assert_int_equal(row->records.size, slice.size);
+        assert_memory_equal(row->records.data, bucket.objects[0].data, slice.size);
+    }
+    assert_int_equal(counts(fixture).damaged, 0); /* that counts objects */
+}
+
 static void a_full_disk_stops_no_reader_and_gets_its_space_back(void **state)
 {
     struct fixture *fixture = tier(state, (struct oddities){0});
@@ -773,6 +802,7 @@ int main(void)
         TEST(more_readers_than_the_cache_holds_take_turns),
         TEST(downloads_keep_to_the_rate_limit),
         TEST(a_chunk_that_has_left_the_page_cache_is_read_by_a_worker),
+        TEST(a_damaged_or_shortened_chunk_file_is_downloaded_again),
         TEST(a_full_disk_stops_no_reader_and_gets_its_space_back),
         TEST(a_client_that_stops_reading_keeps_its_chunk_and_blocks_nobody),
         TEST(offsets_are_listed_across_the_store_and_the_log),
