@@ -87,14 +87,14 @@ static void full_disk_rest(struct scene *scene, void *state)
 
 /* --- the checks --- */
 
-static int count_pieces(const struct full_disk *part)
+static int count_pieces(const struct full_disk *part, const char *directory)
 {
     char path[64];
     uint64_t size;
     int count = 0;
 
     for (int piece = 0; piece < SPACE_RESERVE_PIECES; piece++) {
-        snprintf(path, sizeof(path), "/data/.millrace_reserve.%d", piece);
+        snprintf(path, sizeof(path), "%s/.millrace_reserve.%d", directory, piece);
         count += disk_file_size(sim_disk(full_node(part)), path, &size) == STATUS_OK ? 1 : 0;
     }
     return count;
@@ -102,7 +102,7 @@ static int count_pieces(const struct full_disk *part)
 
 static bool reserve_is_complete(void *part)
 {
-    return count_pieces(part) == SPACE_RESERVE_PIECES;
+    return count_pieces(part, "/data") == SPACE_RESERVE_PIECES;
 }
 
 static bool others_may_lead(const struct partition_image *row, int32_t id)
@@ -151,12 +151,22 @@ static bool others_have_left(void *context)
     return image != NULL && survey_take(part, image).other_isr == 0;
 }
 
+/* Each log directory has a reserve of its own. Other parts may add the second directory. */
+static bool a_reserve_is_used_up(const struct full_disk *part)
+{
+    uint64_t size;
+
+    return count_pieces(part, "/data") == 0 ||
+           (disk_file_size(sim_disk(full_node(part)), "/data2/meta.properties", &size) == STATUS_OK &&
+            count_pieces(part, "/data2") == 0);
+}
+
 static bool opens_or_has_no_reserve(void *context)
 {
     const struct full_disk *part = context;
     const struct image *image = peek_image(part->scene->cluster);
 
-    return image != NULL && (survey_take(part, image).closed == 0 || count_pieces(part) == 0);
+    return image != NULL && (survey_take(part, image).closed == 0 || a_reserve_is_used_up(part));
 }
 
 static bool all_are_served(void *context)
