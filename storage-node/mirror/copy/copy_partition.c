@@ -90,6 +90,7 @@ bool copy_read_log(const struct copy *copy, struct copy_log *log)
                              .compact = partition->topic->log.compact,
                              .delete_retention_ms = partition->topic->log.delete_retention_ms,
                              .batch_bytes_max = copy->copier->batch_bytes_max};
+    log->has_remote = partition_start_offset(partition) < log->start;
     return true;
 }
 
@@ -255,7 +256,7 @@ static void copy_read_last(struct copy *copy, int64_t offset)
 {
     struct mirror_copier *copier = copy->copier;
     struct batch_header header = {.base_offset = offset, .max_timestamp = TIMESTAMP_NONE};
-    const struct partition_read wanted = {.offset = offset, .end = offset + 1, .header = &header};
+    const struct partition_read wanted = {.offset = offset, .end = offset + 1, .header = &header, .remote = true};
     struct log_slice slice;
 
     if ((copy->read != NULL && copy->read->waiting) || partition_log_written_end(copy->partition->log) <= offset) {
@@ -278,6 +279,8 @@ static void copy_read_last(struct copy *copy, int64_t offset)
     if (status == STATUS_OK && batch_last_offset(&header) == offset) {
         copy->rules.last = header;
         copier_wake(copy);
+    } else if (status == STATUS_PENDING) {
+        copy_pause(copy, "the last copied batch is being downloaded from the store");
     } else {
         copy_pause(copy, "the last copied batch cannot be read");
     }

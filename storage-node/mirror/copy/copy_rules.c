@@ -168,7 +168,7 @@ static int64_t wanted_start(const struct copy_rules *rules)
 /* Whether the log has a last batch that the source should have too. */
 static bool can_verify(const struct copy_rules *rules, const struct copy_log *log)
 {
-    return log->start < log->end && wanted_start(rules) < log->end;
+    return (log->start < log->end || log->has_remote) && wanted_start(rules) < log->end;
 }
 
 /* Whether the next fetch must begin with the log's last batch. */

@@ -727,6 +727,20 @@ static void a_reversal_cuts_only_what_was_confirmed(void **state)
     assert_stops(scene, MIRROR_STOP_UNCONFIRMED_CUT, 10);
 }
 
+static void a_last_batch_that_is_only_in_the_store_is_verified(void **state)
+{
+    struct scene *scene = *state;
+
+    copy_ten(scene);
+    scene->log.start = scene->log.remote_end = 10;
+    scene->log.blank = scene->log.has_remote = true;
+    elect(scene);
+    assert_int_equal(plan(scene).offset, 9);
+    add_batch(scene, 5, 10, 3, 2);
+    assert_true(respond(scene, 20));
+    assert_stops(scene, MIRROR_STOP_DIVERGED, 5);
+}
+
 static void a_reversal_never_cuts_uploaded_records(void **state)
 {
     struct scene *scene = *state;
@@ -824,6 +838,7 @@ int main(void)
         TEST(responses_shrink_until_they_fit_into_the_quota_of_the_source),
         TEST(lag_is_the_time_since_the_copy_was_complete),
         TEST(a_reversal_cuts_only_what_was_confirmed),
+        TEST(a_last_batch_that_is_only_in_the_store_is_verified),
         TEST(a_reversal_never_cuts_uploaded_records),
         TEST(a_tail_that_compaction_has_used_is_cut_only_by_force),
         TEST(a_copy_that_cannot_be_verified_goes_on_only_by_force),
