@@ -120,13 +120,17 @@ static void fetch_state_truncate_now(struct fetch_state *follow)
 static void fetch_state_truncate(struct fetch_state *follow, int64_t offset, bool restart)
 {
     const struct partition *partition = follow->partition;
+    /* A high watermark at the log start offset covers no record. A log that lacks its head gets all records again. */
+    const bool loses_committed = offset < partition->high_watermark &&
+                                 partition_log_start_offset(partition->log) < partition->high_watermark &&
+                                 !(restart && partition_log_head_is_doubtful(partition->log));
 
-    if (offset < partition->high_watermark) {
+    if (loses_committed) {
         trace_warn("committed_records_cut", T_TEXT("topic", partition->topic->name),
                    T_INT("partition", partition->index), T_INT("from", offset),
                    T_INT("high_watermark", partition->high_watermark),
-                   T_TEXT("why", "the leader does not have these records: it deleted them, or a leader election was "
-                                 "unclean"));
+                   T_TEXT("why", "the leader does not have these records: its election was unclean, or a mirror was "
+                                 "reversed"));
     } else {
         trace_info("log_cut", T_TEXT("topic", partition->topic->name), T_INT("partition", partition->index),
                    T_INT("from", offset), T_INT("end", partition_log_end_offset(partition->log)));

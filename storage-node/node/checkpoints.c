@@ -1,6 +1,7 @@
 /* What a node does beside serving: checkpoints of recovery points and log starts. Every loop writes down its
  * partitions, a worker writes the files. */
 #include "common/base/buffer.h"
+#include "common/base/ids.h"
 #include "common/base/memory.h"
 #include "common/env/disk.h"
 #include "common/trace/trace.h"
@@ -76,6 +77,19 @@ static void checkpoint_add_unasked(void *context, uint16_t directory, struct str
                    high_watermark);
 }
 
+/* 0: the next start is to expect no committed records. An empty follower that has restarted at its leader's log start
+ * offset restarts again, lower, if that offset lies inside a batch. A crash after that must not look like a loss. */
+static int64_t checkpoint_high_watermark(const struct partition *partition)
+{
+    const struct partition_role *role = &partition->role;
+    const bool empty = partition->state == PARTITION_ONLINE &&
+                       partition_log_start_offset(partition->log) == partition_log_end_offset(partition->log);
+
+    return role->replica_count <= 1 || (empty && !ids_have(role->isr, role->isr_count, partition->host->node_id))
+               ? 0
+               : partition->high_watermark;
+}
+
 static uint32_t checkpoint_add_partition(struct replica_walk *base, struct partition *partition)
 {
     struct checkpoint_walk *walk = CONTAINER_OF(base, struct checkpoint_walk, walk);
@@ -84,7 +98,7 @@ static uint32_t checkpoint_add_partition(struct replica_walk *base, struct parti
     struct checkpoint_entry entry = {.topic = string_of(partition->topic->name),
                                      .partition = partition->index,
                                      .owner = partition->topic->id};
-    const int64_t high_watermark = partition->role.replica_count > 1 ? partition->high_watermark : 0;
+    const int64_t high_watermark = checkpoint_high_watermark(partition);
 
     lines->unsettled = lines->unsettled || partition->state != PARTITION_ONLINE;
     if (partition->log == NULL) {

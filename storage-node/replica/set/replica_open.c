@@ -626,6 +626,7 @@ bool replica_set_cut(struct replica_set *set, struct partition *partition, const
     }
     if (cut->restart) {
         partition->log_start_offset = cut->offset;
+        partition->high_watermark = partition->high_watermark < cut->offset ? partition->high_watermark : cut->offset;
     }
     job = replica_job_take_log(partition, (struct replica_options){.recovery_point = partition->recovery_point,
                                                                    .log_start_offset = partition->log_start_offset,

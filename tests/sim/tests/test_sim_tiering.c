@@ -7,6 +7,7 @@
 #include "storage-node/tier/tier.h"
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/tests/client_rig.h"
+#include "tests/sim/world/narration.h"
 #include "tests/sim/world/store.h"
 #include "wire/delete_records.h"
 #include "wire/delete_topics.h"
@@ -36,6 +37,7 @@ static struct {
     struct sim_store *store;
     struct cluster *cluster;
     struct rig rig;
+    struct narration_ring ring;
     struct uuid id;
     size_t batch_size;
     struct transaction_marker marker; /* the last one that expect_records has read */
@@ -92,7 +94,8 @@ static int set_up_local(void **state)
 
     (void)state;
     memset(&site, 0, sizeof(site));
-    site.world = sim_world_create(&(struct sim_options){.seed = 1, .narrate = getenv("SIM_NARRATE") != NULL});
+    site.world = sim_world_create(
+        &(struct sim_options){.seed = 1, .ring = &site.ring, .narrate = getenv("SIM_NARRATE") != NULL});
     site.store = sim_store_create(site.world);
     site.cluster = cluster_create(site.world, &(struct cluster_options){
         .controllers = 1, .nodes = NODES, .loops = 2, .store = site.store, .node_settings = NODE_SETTINGS});
@@ -214,6 +217,16 @@ static void expect_starts(int64_t start, int64_t local_start)
         assert_int_equal(partition_start_offset(replica(i)), start);
         assert_int_equal(partition_log_start_offset(replica(i)->log), local_start);
     }
+}
+
+static bool was_logged(const char *event)
+{
+    for (size_t i = 0; i < site.ring.event_count; i++) {
+        if (strcmp(site.ring.events[i].name, event) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static void set_store_down(bool down)
@@ -562,6 +575,63 @@ static void a_deletion_that_is_not_committed_deletes_nothing(void **state)
     (void)expect_records(0, 25);
 }
 
+/* Leaves the node after the leader stopped, with a log that ends below the leader's start. Returns that start, which
+ * lies inside a batch. */
+static int64_t trim_past_follower(void)
+{
+    cluster_stop(site.cluster, node(leader_index() + 1));
+    wait_ns(FAILOVER_NS);
+    const int64_t start = send_record(0, 0) + 5;
+
+    produce(&site.rig, 0, 10, 0);
+    delete_before(start);
+    return start;
+}
+
+static bool follower_starts_at(void *offset)
+{
+    const struct partition *follower =
+        peek_replica(site.cluster, CLUSTER_NODE_ID_FIRST + (int32_t)((leader_index() + 1) % NODES), site.id, 0);
+
+    return follower != NULL && partition_log_start_offset(follower->log) == *(const int64_t *)offset;
+}
+
+static void checkpoint_follower(void *context)
+{
+    (void)context;
+    node_checkpoint_start(cluster_node_running(site.cluster, (leader_index() + 1) % NODES), NULL);
+}
+
+static void expect_follower_to_rejoin_without_alarm(int64_t start)
+{
+    sim_process_start(node(leader_index() + 1));
+    wait_ns(FAILOVER_NS);
+    assert_int_equal(row().isr_count, NODES);
+    expect_starts(start, start);
+    assert_true(was_logged("log_cut"));
+    assert_false(was_logged("committed_records_cut"));
+    assert_false(was_logged("records_lost"));
+}
+
+static void a_follower_that_restarts_inside_a_batch_raises_no_alarm(void **state)
+{
+    (void)state;
+    send_records(3);
+    struct sim_process *follower = node(leader_index() + 1);
+    int64_t start = trim_past_follower();
+    int64_t batch_start = start - 4;
+
+    sim_process_start(follower);
+    assert_true(sim_run_until(site.world, follower_starts_at, &start, FAILOVER_NS));
+    sim_process_pause(node(leader_index()));
+    sim_process_run(follower, 0, checkpoint_follower, NULL);
+    wait_ns(NS_PER_SECOND / 2);
+    sim_process_resume(node(leader_index()));
+    assert_true(sim_run_until(site.world, follower_starts_at, &batch_start, FAILOVER_NS));
+    sim_process_crash(follower, SIM_KILL);
+    expect_follower_to_rejoin_without_alarm(start);
+}
+
 static void a_new_replica_knows_open_transactions_and_recent_batches(void **state)
 {
     (void)state;
@@ -812,6 +882,8 @@ int main(int count, char **arguments)
         TEST(uploads_keep_to_the_rate_limit),
         TEST(delete_records_needs_no_store),
         TEST(a_deletion_that_is_not_committed_deletes_nothing),
+        cmocka_unit_test_setup_teardown(a_follower_that_restarts_inside_a_batch_raises_no_alarm, set_up_local,
+                                        tear_down),
         TEST(a_new_replica_knows_open_transactions_and_recent_batches),
         TEST(the_store_wins_an_unclean_election),
         TEST(a_producer_continues_on_a_replica_that_has_only_its_marker),
