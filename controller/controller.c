@@ -108,11 +108,13 @@ static void on_fatal(void *context, const char *what, enum status why)
 {
     struct controller *controller = context;
 
-    if (controller->creating != NULL) {
+    if (controller->creating == NULL) {
+        controller->options.fatal(controller->options.context, what, why);
+    } else if (strstr(what, controller->quorum_directory) != NULL) {
+        config_problem_set(controller->creating, "%s", what);
+    } else {
         config_problem_set(controller->creating, "%s: %s", controller->quorum_directory, what);
-        return;
     }
-    controller->options.fatal(controller->options.context, what, why);
 }
 
 static void on_role(void *context)

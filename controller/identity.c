@@ -6,6 +6,7 @@
 #include "common/config/properties.h"
 #include "common/env/disk.h"
 #include "common/trace/trace.h"
+#include "controller/quorum/quorum.h"
 
 #include <stdio.h>
 
@@ -108,6 +109,22 @@ static enum status read_file(const char *path, const uint8_t *data, size_t size,
     return status;
 }
 
+/* The log repeats both ids under a checksum. If they fit the configuration, the directory is this controller's,
+ * whatever meta.properties says. */
+static bool take_from_log(const char *directory, struct identity *identity)
+{
+    char path[DISK_PATH_MAX];
+    struct uuid found;
+
+    snprintf(path, sizeof(path), "%s/quorum", directory);
+    if (!quorum_stored_cluster(identity->env, path, identity->node_id, &found) ||
+        (!uuid_is_zero(identity->cluster_id) && !uuid_equal(identity->cluster_id, found))) {
+        return false;
+    }
+    identity->cluster_id = found;
+    return true;
+}
+
 enum status identity_settle(struct env *env, const char *directory, bool sole_voter, struct identity *identity,
                             struct config_problem *problem)
 {
@@ -119,15 +136,21 @@ enum status identity_settle(struct env *env, const char *directory, bool sole_vo
     identity->env = env;
     identity->is_new = false;
     snprintf(identity->path, sizeof(identity->path), "%s/meta.properties", directory);
+    const bool proven = take_from_log(directory, identity);
+
     status = disk_read_file(env->disk, path, IDENTITY_FILE_MAX, &data, &size);
     if (status == STATUS_OK) {
         status = read_file(path, data, size, identity, problem);
         memory_free(data);
-        return status == STATUS_OK && uuid_is_zero(identity->directory_id) ? write_file(identity, problem) : status;
+    } else if (status != STATUS_NOT_FOUND) {
+        config_problem_set(problem, "cannot read %s: %s", path, status_text(status));
+    }
+    if (status != STATUS_OK && proven) {
+        trace_warn("controller_identity_rewritten", T_TEXT("file", path), T_STATUS("why", status));
+        return write_file(identity, problem);
     }
     if (status != STATUS_NOT_FOUND) {
-        config_problem_set(problem, "cannot read %s: %s", path, status_text(status));
-        return status;
+        return status == STATUS_OK && uuid_is_zero(identity->directory_id) ? write_file(identity, problem) : status;
     }
     if (uuid_is_zero(identity->cluster_id)) {
         const struct uuid made_up = uuid_random(next_random, env);

@@ -20,7 +20,7 @@ struct identity {
 /* Finds out which cluster the directory belongs to, or makes it one of identity->cluster_id. A zero cluster id takes
  * what is found; where nothing is, it is made up if `sole_voter`, else refused. Sets the directory id, which is made up
  * and stored if the directory has none. STATUS_INVALID if the directory is another node's or cluster's; all failures
- * set `problem`. */
+ * set `problem`. A damaged or missing file is rewritten from the log. */
 MUST_USE enum status identity_settle(struct env *env, const char *directory, bool sole_voter, struct identity *identity,
                                      struct config_problem *problem);
 /* The quorum's renew_directory_id, with a settled struct identity as its context. Fails with the disk's status. */

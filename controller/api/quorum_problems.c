@@ -20,7 +20,11 @@ void api_find_quorum_problems(const struct machine *machine, struct problems *pr
                      "metadata: restore the controllers' volumes, or the quorum from a survivor or a backup",
                      machine->foreign_node.id);
     }
-    if (trouble.survivor_id != QUORUM_ID_UNKNOWN && machine->orphaned) {
+    if (trouble.refilling) {
+        problems_add(problems, PROBLEM_UNHEALTHY, "controller_damaged",
+                     "the controller's log was damaged, and it waits for a copy from the active controller: keep all "
+                     "others running, or if half of the controllers or more are damaged or lost, use --recover");
+    } else if (trouble.survivor_id != QUORUM_ID_UNKNOWN && machine->orphaned) {
         problems_add(problems, PROBLEM_UNHEALTHY, "controller_empty",
                      "the controller's directory is empty and controller %d has the metadata: start the controllers "
                      "that are down, or if half of the volumes or more are lost, use --recover on a survivor",

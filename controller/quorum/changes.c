@@ -367,6 +367,7 @@ void changes_tend(void *context)
     }
     peers_prune(quorum);
     peers_greet(quorum, true);
+    refill_tend(quorum);
     guard_tend(quorum);
     if (core_may_change(&quorum->core) && quorum_allows_changes(quorum)) {
         tend_members(quorum);

@@ -514,6 +514,38 @@ void core_meet_peer(struct core *core, uint64_t now_ms)
     }
 }
 
+static bool core_committed_term_differs(const struct core *core, uint64_t committed, uint64_t index, uint64_t term)
+{
+    return index <= committed && log_term(&core->log, index) != 0 && log_term(&core->log, index) != term;
+}
+
+/* A voter that runs on an older copy of its directory can elect a leader that lacks committed entries. Rule Q1 misses
+ * that after a restart, which resets the commit index, and if the leader repeats a term that its voters forgot. */
+static bool core_is_contradicted(const struct core *core, const struct edge_message *message)
+{
+    const uint64_t committed =
+        core->commit_index > core->stored_commit_index ? core->commit_index : core->stored_commit_index;
+    const struct edge_append *append = &message->append;
+
+    if (message->term < raft_current_term(&core->raft)) {
+        return false;
+    }
+    if (message->kind != EDGE_APPEND) {
+        return message->kind == EDGE_SNAPSHOT_CHUNK &&
+               core_committed_term_differs(core, committed, message->chunk.last_index, message->chunk.last_term);
+    }
+    for (uint32_t i = 0; i < append->count && append->previous_index + i < committed; i++) {
+        const struct log_entry *own = log_get(&core->log, append->previous_index + 1 + i);
+        const struct edge_entry *sent = &append->entries[i];
+
+        if (own != NULL && (own->term != sent->term ||
+                            (own->kind == LOG_COMMAND && !bytes_equal(log_entry_bytes(own), sent->data)))) {
+            return true;
+        }
+    }
+    return core_committed_term_differs(core, committed, append->previous_index, append->previous_term);
+}
+
 bool core_receive(struct core *core, uint64_t now_ms, struct edge_message *message)
 {
     const uint64_t chunk_index = message->kind == EDGE_SNAPSHOT_CHUNK ? message->chunk.last_index : 0;
@@ -529,7 +561,7 @@ bool core_receive(struct core *core, uint64_t now_ms, struct edge_message *messa
         return true;
     }
     core_note_refusal(core, message);
-    verdict = edge_judge(&core->options.rules, &view, message);
+    verdict = core_is_contradicted(core, message) ? EDGE_BROKEN : edge_judge(&core->options.rules, &view, message);
     switch (verdict) {
     case EDGE_DROP:
         return true;

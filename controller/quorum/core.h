@@ -137,6 +137,7 @@ struct core {
     struct core_founding founding;
     uint64_t refusal_ms;         /* when a fresh voter first refused a vote since a leader was heard; 0: none did */
     uint64_t commit_index;       /* highest seen */
+    uint64_t stored_commit_index; /* known to be committed before this start; the library does not learn it */
     uint64_t applied_index;
     bool started;
     bool failed;                 /* after CORE_FATAL */

@@ -3,8 +3,7 @@
  *
  *     DIRECTORY/history     u64 id, u32 CRC-32C of the id; big-endian
  *
- * The file exists because the commit index is not stored: after a restart, the log alone does not show whether its id
- * is committed. */
+ * The file exists because after a restart the log alone does not show whether its id is committed. */
 #include "controller/quorum/quorum_state.h"
 
 #include "common/base/crc32c.h"
@@ -17,6 +16,9 @@
 #define FILE_SIZE (sizeof(uint64_t) + sizeof(uint32_t))
 /* In election timeouts: how long after its start an empty controller waits for voters that it has not heard from. */
 #define FIRST_ELECTION_WAIT UINT64_C(3)
+/* In election timeouts: a damaged controller has forgotten its term, so it could acknowledge entries of a leader that
+ * it has helped to replace. After this long without answers, such a leader has stepped down. */
+#define REFILL_SILENCE UINT64_C(2)
 /* A refused controller reconnects within a second, or is noticed again within an election timeout. */
 #define FOREIGN_MEMORY_NS (3 * NS_PER_SECOND)
 
@@ -61,7 +63,7 @@ static void track_entry(struct quorum *quorum, uint64_t index, const struct log_
 }
 
 /* A damaged file counts as none: the id is stored again when the log is applied. */
-static enum status read_file(struct quorum *quorum, const char *path)
+static enum status read_file(struct quorum *quorum, const char *path, uint64_t *id)
 {
     uint8_t *data;
     size_t size;
@@ -70,20 +72,24 @@ static enum status read_file(struct quorum *quorum, const char *path)
     if (status == STATUS_OK) {
         if (size == FILE_SIZE && load_u32(data + sizeof(uint64_t)) == crc32c(data, sizeof(uint64_t)) &&
             load_u64(data) < EDGE_INDEX_MAX) {
-            quorum->guard.committed_id = load_u64(data);
+            *id = load_u64(data);
         }
         memory_free(data);
     }
-    return status == STATUS_TOO_LARGE ? STATUS_OK : status;
+    return status == STATUS_TOO_LARGE || status == STATUS_IO ? STATUS_OK : status;
 }
 
 enum status guard_load(struct quorum *quorum, const struct wal_load *load)
 {
     char path[DISK_PATH_MAX];
     /* The id must not outlive its log. The creation of the log's first segment syncs the directory. */
-    const enum status status = load->term == 0 ? disk_remove(quorum->env->disk, file_path(quorum, path))
-                                               : read_file(quorum, file_path(quorum, path));
+    enum status status = load->term == 0 ? disk_remove(quorum->env->disk, file_path(quorum, path))
+                                         : read_file(quorum, file_path(quorum, path), &quorum->guard.committed_id);
 
+    if (quorum->refilling && (status == STATUS_OK || status == STATUS_NOT_FOUND)) {
+        (void)snprintf(path, sizeof(path), "%s.damaged/history", quorum->options.directory);
+        status = read_file(quorum, path, &quorum->guard.damaged_id);
+    }
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
         (void)snprintf(quorum->error, sizeof(quorum->error), "cannot use %.400s: %s", path, status_text(status));
         return status;
@@ -180,7 +186,7 @@ void guard_update(struct quorum *quorum)
             founding.not_before_ms = quorum->guard.started_ms + FIRST_ELECTION_WAIT * options->election_timeout_ms;
         }
     }
-    if (find_survivor(quorum) != QUORUM_ID_UNKNOWN) {
+    if (quorum->refilling || find_survivor(quorum) != QUORUM_ID_UNKNOWN) {
         founding.not_before_ms = UINT64_MAX;
     }
     quorum->core.founding = founding;
@@ -212,9 +218,17 @@ void guard_report_foreign(struct quorum *quorum, int32_t id)
     }
 }
 
+/* A damaged controller announces an empty log, but stays in its history: its files may be the last copy of that. */
+static struct history binding_history(const struct quorum *quorum)
+{
+    const uint64_t id = quorum->guard.damaged_id;
+
+    return quorum->refilling && id != 0 ? (struct history){HISTORY_COMMITTED, id} : guard_history(quorum);
+}
+
 bool guard_is_foreign(const struct quorum *quorum, const struct quorum_peer *peer)
 {
-    return peer->announces && history_conflicts(guard_history(quorum), peer->announcement.history);
+    return peer->announces && history_conflicts(binding_history(quorum), peer->announcement.history);
 }
 
 void guard_hear(struct quorum *quorum, struct quorum_peer *peer, struct history_announcement announcement)
@@ -249,6 +263,10 @@ bool guard_admits(struct quorum *quorum, struct quorum_peer *peer, const struct 
 {
     const struct history theirs = peer->announcement.history;
 
+    if (quorum->refilling &&
+        quorum_now_ms(quorum) - quorum->guard.started_ms < REFILL_SILENCE * quorum->options.election_timeout_ms) {
+        return false;
+    }
     if (!peer->announces) {
         if (message->kind == EDGE_VOTE) {
             infer_stage(quorum, peer, &message->vote);
@@ -265,7 +283,7 @@ bool guard_admits(struct quorum *quorum, struct quorum_peer *peer, const struct 
     if (message->kind == EDGE_VOTE && theirs.stage < HISTORY_USED && guard_delays_election(quorum)) {
         return false;
     }
-    return history_may_follow(guard_history(quorum), theirs);
+    return history_may_follow(binding_history(quorum), theirs);
 }
 
 void guard_tend(struct quorum *quorum)
@@ -297,5 +315,6 @@ struct quorum_trouble quorum_find_trouble(const struct quorum *quorum)
 
     return (struct quorum_trouble){.foreign_id = foreign ? quorum->guard.foreign_id : QUORUM_ID_UNKNOWN,
                                    .survivor_id = leaderless ? find_survivor(quorum) : QUORUM_ID_UNKNOWN,
-                                   .moved_id = peers_find_moved(quorum)};
+                                   .moved_id = peers_find_moved(quorum),
+                                   .refilling = quorum->refilling};
 }

@@ -148,6 +148,7 @@ static bool quorum_inbound_frame(struct quorum_inbound *inbound, struct bytes fr
     if (!good) {
         trace_error("committed_entry_contradicted", T_INT("controller", message.sender), T_UINT("term", message.term),
                     T_UINT("committed", core->commit_index));
+        guard_report_foreign(quorum, message.sender);
     }
     if (core->leading && core_match_index(core, message.sender) == log_last(&core->log)) {
         peer->last_caught_up_ns = env_now_ns(quorum->env);

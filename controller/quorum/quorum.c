@@ -157,6 +157,7 @@ static void quorum_perform_one(struct quorum *quorum, struct core_effect *effect
         quorum_restore(quorum);
         break;
     case CORE_APPLY:
+        wal_commit(&quorum->wal, effect->index);
         quorum->handler->apply(quorum->context, effect->index, effect->term, log_entry_bytes(effect->entry));
         quorum_check_history_stored(quorum, guard_applied(quorum));
         break;
@@ -510,6 +511,11 @@ static enum status quorum_load(struct quorum *quorum, struct wal_load *load)
         load->log.snapshot_index = about->index;
         load->log.snapshot_term = about->term;
     }
+    quorum->core.stored_commit_index = quorum->wal.committed_index;
+    if (damaged > 0) {
+        trace_warn("controller_snapshot_damaged", T_TEXT("path", options->directory));
+        quorum->wal.bytes += options->snapshot_bytes; /* makes a new one due at once */
+    }
     /* What the log holds already counts towards the next snapshot, or restarts would put it off for ever. */
     for (uint64_t i = load->log.snapshot_index + 1; i <= log_last(&load->log); i++) {
         quorum->wal.bytes += wal_record_size(log_get(&load->log, i)->size);
@@ -545,7 +551,7 @@ static void quorum_core_init(struct quorum *quorum)
     core_init(&quorum->core, &core);
 }
 
-static enum status quorum_lock(struct quorum *quorum)
+enum status quorum_open_directory(struct quorum *quorum, struct wal_load *load)
 {
     struct disk *disk = quorum->env->disk;
     char path[DISK_PATH_MAX];
@@ -555,18 +561,18 @@ static enum status quorum_lock(struct quorum *quorum)
         snprintf(path, sizeof(path), "%s/.lock", quorum->options.directory);
         status = disk_lock(disk, path, &quorum->lock);
     }
+    status = status == STATUS_OK ? refill_detect(quorum) : status;
     if (status != STATUS_OK) {
         snprintf(quorum->error, sizeof(quorum->error), "cannot use %.400s: %s", quorum->options.directory,
                  status_text(status));
     }
-    return status;
+    return status == STATUS_OK ? quorum_load(quorum, load) : status;
 }
 
 enum status quorum_open(struct env *env, const struct quorum_options *options, struct quorum **out,
                         struct wal_load *load)
 {
     struct quorum *quorum = memory_alloc_zero(1, sizeof(*quorum));
-    enum status status;
 
     ASSERT(options->voter_count >= 0 && options->voter_count <= QUORUM_VOTERS_MAX);
     ASSERT(options->heartbeat_ms > 0 && options->heartbeat_ms < options->election_timeout_ms);
@@ -578,8 +584,7 @@ enum status quorum_open(struct env *env, const struct quorum_options *options, s
     env_timer_init(&quorum->tend_timer, changes_tend, quorum);
     env_hook_init(&quorum->hook, quorum_turn_end, quorum);
     quorum_core_init(quorum);
-    status = quorum_lock(quorum);
-    return status == STATUS_OK ? quorum_load(quorum, load) : status;
+    return quorum_open_directory(quorum, load);
 }
 
 void quorum_free(struct quorum *quorum)
@@ -643,6 +648,7 @@ enum status quorum_create(struct env *env, const struct quorum_options *options,
     quorum->context = context;
     quorum->core.options.accept = handler->accept;
     quorum->core.options.context = context;
+    status = refill_if_damaged(quorum, status, &load);
     status = status == STATUS_OK ? quorum_prepare(quorum, &load) : status;
     if (status != STATUS_OK) {
         quorum_fail(quorum, quorum->error, status);

@@ -173,10 +173,13 @@ void quorum_options_init(struct quorum_options *options);
 /* Opens `directory`: loads snapshot and log, restores the state (`restore` is called if there is a snapshot), formats a
  * pristine directory. Blocks on the disk. A sole voter will lead without an election, others start as followers. On
  * failure handler->fatal was called with a sentence, and the status is returned. STATUS_CORRUPT: acknowledged data is
- * damaged. STATUS_INVALID: the directory belongs to another node, cluster or voter set. STATUS_LOCKED: another process
+ * damaged and no other controller is configured; with one, the start succeeds and the leader refills the directory.
+ * STATUS_INVALID: the directory belongs to another node, cluster or voter set. STATUS_LOCKED: another process
  * has it. Else what the disk said. Borrows env, handler and context for the quorum's life. */
 MUST_USE enum status quorum_create(struct env *env, const struct quorum_options *options,
                                    const struct quorum_handler *handler, void *context, struct quorum **out);
+/* Reads the cluster id from the log in `directory`. False: there is no readable log of controller `id`. Blocks. */
+MUST_USE bool quorum_stored_cluster(struct env *env, const char *directory, int32_t id, struct uuid *cluster_id);
 /* Calls back what is in flight with STATUS_CLOSED (from inside this call) and closes connections and files. Open
  * inbound links are closed through their callback. */
 void quorum_destroy(struct quorum *quorum);
@@ -243,7 +246,8 @@ struct quorum_rebuilder {
 
 #define QUORUM_ERROR_MAX 512
 /* Offline: makes the directory that of a quorum of a new lineage whose only member is this controller. The step is
- * atomic. STATUS_REFUSED: a callback returned false. Other failures are those of quorum_create, and set `error`. */
+ * atomic. STATUS_REFUSED: a callback returned false. Other failures are those of quorum_create, and set `error`.
+ * Of a damaged directory it uses what is intact, and keeps the files. */
 MUST_USE enum status quorum_rebuild(struct env *env, const struct quorum_options *options,
                                     const struct quorum_rebuilder *rebuilder, void *context,
                                     char error[QUORUM_ERROR_MAX]);
@@ -297,6 +301,7 @@ struct quorum_trouble {
     int32_t foreign_id;  /* it runs with another history, and is ignored */
     int32_t survivor_id; /* it has a log, while this controller has neither a log nor a leader */
     int32_t moved_id;    /* a voter of a static quorum whose address is not the one in this controller's list */
+    bool refilling;      /* this controller's files were damaged, and it has not caught up since */
 };
 
 struct quorum_trouble quorum_find_trouble(const struct quorum *quorum);

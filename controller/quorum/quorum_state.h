@@ -1,5 +1,5 @@
 /* What the files of the wiring share: quorum.c, inbound.c, peers.c, changes.c, history_guard.c, rebuild.c,
- * quorum_check.c. */
+ * quorum_check.c, damage.c. */
 #ifndef QUORUM_QUORUM_STATE_H
 #define QUORUM_QUORUM_STATE_H
 
@@ -39,6 +39,7 @@ struct history_guard {
     uint64_t command_index; /* of the log's first command; 0: it has none */
     uint64_t logged_id;     /* the newest id in the log; 0: none */
     uint64_t logged_index;
+    uint64_t damaged_id;    /* while refilling: committed_id of the damaged directory; 0: none */
     struct history announced;
     uint64_t started_ms;
     int32_t foreign_id; /* a controller of another history, which is reported until foreign_until_ns */
@@ -101,6 +102,7 @@ struct quorum {
     uint64_t hard_ticket;           /* of the last term and vote */
     uint64_t warn_ns;               /* the log warns of withheld votes no sooner than this */
     bool fresh;                     /* the core's, as last performed */
+    bool refilling;                 /* see damage.c */
     bool has_caught_up;             /* see struct quorum_status */
 };
 
@@ -109,6 +111,8 @@ uint64_t quorum_now_ms(struct quorum *quorum);
  * to do. */
 MUST_USE enum status quorum_open(struct env *env, const struct quorum_options *options, struct quorum **out,
                                  struct wal_load *load);
+/* The locking and loading of quorum_open. On failure the log is closed and `load` owns nothing. */
+MUST_USE enum status quorum_open_directory(struct quorum *quorum, struct wal_load *load);
 void quorum_free(struct quorum *quorum);
 /* Another controller can be reached. */
 void quorum_met(void *context);
@@ -158,6 +162,22 @@ bool guard_is_foreign(const struct quorum *quorum, const struct quorum_peer *pee
 void guard_report_foreign(struct quorum *quorum, int32_t id);
 /* Once in each election timeout: repeats the reports. */
 void guard_tend(struct quorum *quorum);
+
+/* damage.c. These block on the disk. */
+const char *refill_damaged_path(const struct quorum *quorum, char path[DISK_PATH_MAX]);
+/* Sets quorum->refilling. */
+MUST_USE enum status refill_detect(struct quorum *quorum);
+/* Takes the result of quorum_open and returns one of the same meaning: begins a refill if that can repair the failure,
+ * and otherwise adds the repair to quorum->error. */
+MUST_USE enum status refill_if_damaged(struct quorum *quorum, enum status opened, struct wal_load *load);
+/* Sets the directory aside, whose log is closed, and opens an empty one. Failures of both set quorum->error. */
+MUST_USE enum status refill_begin(struct quorum *quorum, struct wal_load *load);
+MUST_USE enum status refill_end(struct quorum *quorum);
+/* Once in each election timeout: ends a refill that has caught up. */
+void refill_tend(struct quorum *quorum);
+/* Replaces quorum->snapshot by the newest intact one in `directory`, and appends the entries that follow it
+ * without a gap to the empty `log`. A failure sets quorum->error. Blocks. */
+MUST_USE enum status quorum_salvage(struct quorum *quorum, const char *directory, struct log *log);
 
 /* changes.c: the callback of tend_timer. */
 void changes_tend(void *context);

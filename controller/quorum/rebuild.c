@@ -46,21 +46,52 @@ static enum status store(struct quorum *quorum, const struct wal_load *load, str
     return status;
 }
 
+static enum status build_state(const struct quorum *quorum, const struct log *log,
+                               const struct quorum_rebuilder *rebuilder, void *context, struct buffer *state)
+{
+    struct quorum_members before;
+    const bool wanted = core_stored_members(log, quorum->snapshot != NULL ? &quorum->snapshot->about : NULL, &before) &&
+                        replay(quorum, log, rebuilder, context) && rebuilder->finish(context, &before, state);
+
+    return wanted ? STATUS_OK : STATUS_REFUSED;
+}
+
+static enum status salvage_state(struct quorum *quorum, const struct quorum_rebuilder *rebuilder, void *context,
+                                 struct buffer *state)
+{
+    char path[DISK_PATH_MAX];
+    const char *directory = quorum->refilling ? refill_damaged_path(quorum, path) : quorum->options.directory;
+    struct log log;
+
+    log_init(&log);
+    enum status status = quorum_salvage(quorum, directory, &log);
+
+    status = status == STATUS_OK ? build_state(quorum, &log, rebuilder, context, state) : status;
+    log_deinit(&log);
+    return status;
+}
+
 enum status quorum_rebuild(struct env *env, const struct quorum_options *options,
                            const struct quorum_rebuilder *rebuilder, void *context, char error[QUORUM_ERROR_MAX])
 {
-    struct quorum_members before;
     struct buffer state = {0};
     struct wal_load load;
     struct quorum *quorum;
     enum status status = quorum_open(env, options, &quorum, &load);
+    bool open = status == STATUS_OK;
 
-    if (status == STATUS_OK) {
-        const bool wanted =
-            core_stored_members(&load.log, quorum->snapshot != NULL ? &quorum->snapshot->about : NULL, &before) &&
-            replay(quorum, &load.log, rebuilder, context) && rebuilder->finish(context, &before, &state);
-
-        status = wanted ? store(quorum, &load, &state) : STATUS_REFUSED;
+    if (open && quorum->refilling && (load.fresh || load.term == 0)) {
+        status = salvage_state(quorum, rebuilder, context, &state);
+    } else if (open) {
+        status = build_state(quorum, &load.log, rebuilder, context, &state);
+    } else if (quorum->lock != NULL && (status == STATUS_CORRUPT || status == STATUS_IO)) {
+        status = salvage_state(quorum, rebuilder, context, &state);
+        status = status == STATUS_OK ? refill_begin(quorum, &load) : status;
+        open = status == STATUS_OK;
+    }
+    if (open) {
+        status = status == STATUS_OK ? store(quorum, &load, &state) : status;
+        status = status == STATUS_OK && quorum->refilling ? refill_end(quorum) : status;
         log_deinit(&load.log);
         wal_close(&quorum->wal);
     }

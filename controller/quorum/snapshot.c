@@ -375,8 +375,9 @@ enum status snapshot_load(struct disk *disk, const char *directory, uint32_t ide
     qsort(names.indexes, names.count, sizeof(uint64_t), snapshot_compare);
     for (i = 0; i < names.count && status == STATUS_OK && *snapshot == NULL; i++) {
         status = snapshot_read(disk, directory, identity, size_max, names.indexes[i], snapshot);
-        if (status == STATUS_OK && *snapshot == NULL) {
+        if (*snapshot == NULL && (status == STATUS_OK || status == STATUS_IO)) {
             (*damaged)++;
+            status = i + 1 < names.count ? STATUS_OK : status; /* an older one may be readable */
         }
     }
     if (status == STATUS_OK && *snapshot != NULL && i < names.count) {

@@ -7,6 +7,7 @@
 #include "common/base/memory.h"
 #include "common/trace/trace.h"
 #include "controller/quorum/disk_reserve.h"
+#include "controller/quorum/wal_checkpoint.h"
 
 #include <stdio.h>
 
@@ -38,6 +39,8 @@ struct wal_flush {
     size_t part_count;
     uint64_t ticket;   /* of the last item */
     uint64_t sequence; /* of the last record */
+    uint64_t committed_index;
+    bool sync_checkpoint; /* not for plain entries, whose latency a second sync would double */
     enum status status;
 };
 
@@ -160,6 +163,11 @@ static void wal_flush_work(struct env_job *job)
             flush->status = file_sync(flush->file);
         }
     }
+    if (flush->status == STATUS_OK) {
+        const struct wal_checkpoint checkpoint = {flush->sequence, flush->committed_index};
+
+        flush->status = wal_checkpoint_store(flush->disk, flush->directory, checkpoint, flush->sync_checkpoint);
+    }
 }
 
 static void wal_flush_free(struct wal_flush *flush)
@@ -220,6 +228,7 @@ static void wal_begin_segment(struct wal *wal, struct wal_flush *flush, size_t n
     wal_part_add(flush, (struct wal_part){.number = number, .create = true, .size = size, .offset = flush->data.size});
     wal->position = 0;
     wal->segment_size = size;
+    flush->sync_checkpoint = true;
     store_u64(body, wal->term);
     store_u64(body + 8, wal->vote);
     memcpy(body + 16, wal->options.identity.cluster_id.data, 16);
@@ -274,9 +283,13 @@ static struct wal_flush *wal_flush_create(struct wal *wal)
                                               .position = wal->position});
     }
     wal->marked = true;
+    wal->checkpoint_due = false;
+    flush->committed_index = wal->committed_index;
+    flush->sync_checkpoint = wal->item_count == 0;
     for (size_t i = 0; i < wal->item_count; i++) {
         wal_encode_item(wal, flush, &wal->items[i]);
         wal->marked = wal->marked && wal->items[i].kind == WAL_MARK;
+        flush->sync_checkpoint = flush->sync_checkpoint || wal->items[i].kind != WAL_ENTRY;
         if (wal->items[i].ticket > flush->ticket) {
             flush->ticket = wal->items[i].ticket;
         }
@@ -331,7 +344,7 @@ static void wal_flush_done(struct env_job *job)
     }
     if (wal->item_count > 0) {
         env_at_turn_end(wal->options.env, &wal->hook);
-    } else if (!wal->marked) {
+    } else if (!wal->marked || wal->checkpoint_due) {
         env_timer_start(wal->options.env, &wal->idle, WAL_IDLE_MS * NS_PER_MS);
     }
     if (ticket > 0) {
@@ -343,7 +356,7 @@ static void wal_flush_start(void *context)
 {
     struct wal *wal = context;
 
-    if (wal->flush != NULL || wal->item_count == 0 || wal->stopped) {
+    if (wal->flush != NULL || (wal->item_count == 0 && !wal->checkpoint_due) || wal->stopped) {
         return;
     }
     env_timer_stop(wal->options.env, &wal->idle);
@@ -399,10 +412,27 @@ void wal_reset(struct wal *wal, uint64_t ticket, uint64_t index, uint64_t term)
     wal_queue(wal, (struct wal_item){.kind = WAL_RESET, .ticket = ticket, .index = index, .term = term});
 }
 
+void wal_commit(struct wal *wal, uint64_t index)
+{
+    if (index > wal->committed_index) {
+        wal->committed_index = index;
+        wal->checkpoint_due = true;
+        if (wal->flush == NULL && !env_timer_active(&wal->idle)) {
+            env_timer_start(wal->options.env, &wal->idle, WAL_IDLE_MS * NS_PER_MS);
+        }
+    }
+}
+
 /* Nothing was written for a while: a mark tells a later start that the last flush was durable. */
 static void wal_idle(void *context)
 {
-    wal_queue(context, (struct wal_item){.kind = WAL_MARK});
+    struct wal *wal = context;
+
+    if (wal->marked) {
+        wal_flush_start(wal); /* only the checkpoint is due */
+    } else {
+        wal_queue(wal, (struct wal_item){.kind = WAL_MARK});
+    }
 }
 
 static void wal_removal_work(struct env_job *job)

@@ -12,8 +12,9 @@
  *
  * Torn or damaged? Every record carries the sequence number of the last record that was known to be durable when it was
  * written. While loading, a record that does not verify is a torn tail if nothing behind it knows its sequence number
- * to be durable: it is cut, nobody was told about it. Otherwise acknowledged data is damaged, and the node refuses to
- * start. When the log falls idle a mark record follows, so that the last flush is covered too.
+ * to be durable: it is cut, nobody was told about it. Otherwise acknowledged data is damaged, and the log does not
+ * open. When the log falls idle a mark record follows, so that the last flush is covered too. The loss of the log's
+ * whole end shows in wal_checkpoint.h.
  *
  * Records are chained: each carries the checksum of the one before it, across segments. A start that finds a torn
  * tail begins a new segment, so what was cut is never written over in place. Any other start continues the last
@@ -99,6 +100,8 @@ struct wal {
     struct wal_chain chain;  /* of what was encoded */
     uint64_t durable_sequence;
     uint64_t durable_ticket;
+    uint64_t committed_index; /* for the next checkpoint; after wal_open, that of the last one */
+    bool checkpoint_due;      /* committed_index has risen since the last flush began */
     uint64_t bytes;          /* encoded since the start */
     /* As of what was encoded, for the first record of the next segment. */
     uint64_t term;
@@ -130,12 +133,16 @@ void wal_hard_state(struct wal *wal, uint64_t ticket, uint64_t term, uint64_t vo
 /* `previous_term`: of the entry before it. Shares `entry`. */
 void wal_entry(struct wal *wal, uint64_t ticket, uint64_t index, uint64_t previous_term, struct log_entry *entry);
 void wal_reset(struct wal *wal, uint64_t ticket, uint64_t index, uint64_t term);
+/* The entry at `index`, which is queued or durable, is committed. Stored with the next flush, or when idle. */
+void wal_commit(struct wal *wal, uint64_t index);
 /* Writes and syncs what is queued, on this thread; only before anything is in flight. Calls nobody back. */
 MUST_USE enum status wal_flush_now(struct wal *wal);
 /* Segments that hold only entries up to `index` may go; they are removed in the background. */
 void wal_trim(struct wal *wal, uint64_t index);
 
-/* For wal_load.c. */
+/* For wal_load.c and damage.c. */
+/* Fills wal->segments from the directory. */
+MUST_USE enum status wal_list(struct wal *wal);
 void wal_segment_path(const struct wal *wal, uint64_t number, char path[DISK_PATH_MAX]);
 void wal_segment_add(struct wal *wal, uint64_t number);
 /* `segment` holds this entry. */

@@ -9,12 +9,10 @@
 #include "common/base/assert.h"
 #include "common/base/endian.h"
 #include "common/base/memory.h"
+#include "controller/quorum/wal_checkpoint.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-
-/* An entry may make its segment larger than the option says; anything above this is not ours. */
-#define WAL_SEGMENT_READ_MAX ((size_t)1 << 30)
 
 /* The walk over all segments. */
 struct wal_walk {
@@ -56,7 +54,7 @@ static int wal_compare(const void *a, const void *b)
     return (left > right) - (left < right);
 }
 
-static enum status wal_list(struct wal *wal)
+enum status wal_list(struct wal *wal)
 {
     const enum status status = disk_list(wal->options.env->disk, wal->options.directory, wal_name, wal);
 
@@ -305,11 +303,25 @@ static enum status wal_check_tail(struct wal_walk *walk)
 
         wal_segment_path(wal, wal->segments[walk->segment].number, path);
         snprintf(walk->error, WAL_ERROR_MAX,
-                 "%.300s is corrupt at byte %zu: record %llu was acknowledged but fails verification; restore the disk "
-                 "or replace this controller",
+                 "%.300s is corrupt at byte %zu: record %llu was acknowledged but fails verification",
                  path, walk->position, (unsigned long long)wal->chain.sequence + 1);
         return STATUS_CORRUPT;
     }
+    return STATUS_OK;
+}
+
+static enum status wal_check_end(const struct wal_walk *walk)
+{
+    struct wal *wal = walk->wal;
+    const struct wal_checkpoint checkpoint = wal_checkpoint_load(wal->options.env->disk, wal->options.directory);
+
+    if (wal->chain.sequence < checkpoint.sequence) {
+        snprintf(walk->error, WAL_ERROR_MAX, "the log in %.300s ends at record %llu, but record %llu was acknowledged",
+                 wal->options.directory, (unsigned long long)wal->chain.sequence,
+                 (unsigned long long)checkpoint.sequence);
+        return STATUS_CORRUPT;
+    }
+    wal->committed_index = checkpoint.committed_index;
     return STATUS_OK;
 }
 
@@ -406,11 +418,14 @@ enum status wal_load(struct wal *wal, struct wal_load *load, char error[WAL_ERRO
                  (unsigned long long)wal->chain.sequence);
         status = STATUS_CORRUPT;
     }
+    if (status == STATUS_OK && walk.size == 0) {
+        status = wal_check_tail(&walk);
+    }
+    status = status == STATUS_OK ? wal_check_end(&walk) : status;
     if (status == STATUS_OK && walk.size > 0) {
         status = wal_resume(&walk);
     } else if (status == STATUS_OK && wal->segment_count > 0) {
-        status = wal_check_tail(&walk);
-        status = status == STATUS_OK ? wal_cut_tail(&walk) : status;
+        status = wal_cut_tail(&walk);
     }
     if (status != STATUS_OK) {
         log_deinit(&load->log);

@@ -23,6 +23,8 @@
 /* A log that has more records than this does not start; whatever it appends until its next start is read again. */
 #define WAL_SEQUENCE_MAX (UINT64_C(1) << 62)
 #define WAL_ENTRY_PREFIX_SIZE 8
+/* An entry may make its segment larger than the option says; anything above this is not ours. */
+#define WAL_SEGMENT_READ_MAX ((size_t)1 << 30)
 
 struct wal_record {
     enum wal_item_kind kind;
