@@ -25,6 +25,9 @@ struct example {
     const char *meaning;
 };
 
+#define NO_OPTION {NULL, 0, NULL, NULL}
+#define NO_EXAMPLE {NULL, NULL}
+#define YES_OPTION {"yes", 'y', NULL, "do not ask for confirmation"}
 #define ARGUMENTS_ANY 1000000
 
 struct command {
