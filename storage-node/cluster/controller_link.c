@@ -356,6 +356,17 @@ static void link_follow(struct controller_link *link, int16_t error)
     }
 }
 
+static void link_log_outdated(const struct broker_registration_response *response)
+{
+    char id[UUID_TEXT_SIZE + 1];
+
+    for (int32_t i = 0; response->error_code == ERROR_NONE && i < response->outdated_log_dirs_count; i++) {
+        trace_error("log_directory_outdated", T_TEXT("directory_id", uuid_format(response->outdated_log_dirs[i], id)),
+                    T_TEXT("why", "the log directory is an older copy: replicated partitions fetch what it lacks, and "
+                                  "partitions with one replica have lost the records written since"));
+    }
+}
+
 static void link_registered(struct rpc_call *call)
 {
     struct controller_link *link = call->context;
@@ -367,6 +378,7 @@ static void link_registered(struct rpc_call *call)
     link->calling = false;
     if (call->status == STATUS_OK) {
         READ_CONTROLLERS(response, &places)
+        link_log_outdated(response);
     }
     rpc_call_deinit(call);
     if (!link->control_open) {
@@ -418,6 +430,25 @@ static bool link_dir_failed(const struct controller_link *link, struct uuid dir)
         }
     }
     return false;
+}
+
+static int64_t link_dir_epoch(const struct controller_link *link, size_t index)
+{
+    return link->options.log_dir_epochs != NULL ? link->options.log_dir_epochs[index] : -1;
+}
+
+static void link_add_directories(const struct controller_link *link, struct arena *arena,
+                                 struct broker_registration_request *request)
+{
+    request->log_dirs = arena_need(arena, link->options.log_dir_count, sizeof(*request->log_dirs));
+    request->log_dir_epochs = arena_need(arena, link->options.log_dir_count, sizeof(*request->log_dir_epochs));
+    for (size_t i = 0; i < link->options.log_dir_count; i++) {
+        /* Another active controller would take a failed one for good, and elect leaders in it, until the heartbeat. */
+        if (!link_dir_failed(link, link->options.log_dirs[i])) {
+            request->log_dirs[request->log_dirs_count++] = link->options.log_dirs[i];
+            request->log_dir_epochs[request->log_dir_epochs_count++] = link_dir_epoch(link, i);
+        }
+    }
 }
 
 static void link_add_settings(const struct config *config, struct arena *arena,
@@ -481,13 +512,7 @@ static void link_register(struct controller_link *link)
         request.features[i].min_supported_version = link->options.features[i].level_min;
         request.features[i].max_supported_version = link->options.features[i].level_max;
     }
-    request.log_dirs = arena_need(&arena, link->options.log_dir_count, sizeof(*request.log_dirs));
-    for (size_t i = 0; i < link->options.log_dir_count; i++) {
-        /* Another active controller would take a failed one for good, and elect leaders in it, until the heartbeat. */
-        if (!link_dir_failed(link, link->options.log_dirs[i])) {
-            request.log_dirs[request.log_dirs_count++] = link->options.log_dirs[i];
-        }
-    }
+    link_add_directories(link, &arena, &request);
     request.previous_broker_epoch = link->options.previous_broker_epoch;
     if (link->options.config != NULL) {
         link_add_settings(link->options.config, &arena, &request);
@@ -639,6 +664,12 @@ static void link_heartbeat(struct controller_link *link)
     if (link->strays != NULL && !link->brief && image_restore_is_pending(metadata_fetcher_image(link->feed))) {
         request.strays = link->strays;
         request.strays_count = link->stray_count;
+    }
+    request.current_log_dirs = arena_need(&arena, link->options.log_dir_count, sizeof(*request.current_log_dirs));
+    for (size_t i = 0; i < link->options.log_dir_count; i++) {
+        if (link_dir_epoch(link, i) == link->broker_epoch) {
+            request.current_log_dirs[request.current_log_dirs_count++] = link->options.log_dirs[i];
+        }
     }
     link->offline_news = false;
     log_end_reports_fill(&link->ends, &arena, &request);

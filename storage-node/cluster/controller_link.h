@@ -55,6 +55,7 @@ struct controller_link_options {
     const struct controller_link_listener *listeners; /* advertised */
     size_t listener_count;
     const struct uuid *log_dirs;
+    const int64_t *log_dir_epochs; /* incarnation.directory_epochs, which `registered` updates; NULL: unknown */
     size_t log_dir_count;
     int64_t previous_broker_epoch; /* of a clean stop, -1: none */
     int64_t restored_offset;       /* of the newest restore of the metadata before this process; -1: none */

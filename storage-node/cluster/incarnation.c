@@ -1,6 +1,8 @@
 /* See incarnation.h. */
 #include "storage-node/cluster/incarnation.h"
 
+#include "common/trace/trace.h"
+
 enum status incarnation_begin(struct incarnation *incarnation, struct disk *disk, struct directories *directories,
                               struct uuid fresh_id)
 {
@@ -14,6 +16,9 @@ enum status incarnation_begin(struct incarnation *incarnation, struct disk *disk
                                         .disk = disk,
                                         .directories = directories,
                                         .pending = !directories_failed(directories, 0)};
+    for (size_t i = 0; i < directories_count(directories); i++) {
+        incarnation->directory_epochs[i] = log_directory_epoch_read(disk, directories_path(directories, i));
+    }
     /* If all directories have a newer epoch, the pending registration or a later one has completed, and it is
      * outdated. That does not hold for one that reports a loss: the epoch may then be left from before the power cut,
      * and the directories count as intact as soon as the process that found the loss has recovered them. */
@@ -34,13 +39,35 @@ enum status incarnation_begin(struct incarnation *incarnation, struct disk *disk
     return log_directory_registration_remove(disk, path);
 }
 
+static void write_epochs(struct incarnation *incarnation, int64_t broker_epoch)
+{
+    for (size_t i = 0; i < directories_count(incarnation->directories); i++) {
+        const char *path = directories_path(incarnation->directories, i);
+        int64_t *epoch = &incarnation->directory_epochs[i];
+
+        /* A node registers again after each reconnect. A kill during a rewrite would leave the file empty, and the next
+         * start would count as one after a power failure. What a predecessor wrote may not be durable yet. */
+        if (directories_failed(incarnation->directories, i)) {
+            *epoch = -1;
+        } else if (!incarnation->registered || *epoch != broker_epoch) {
+            const enum status status = log_directory_epoch_write(incarnation->disk, path, broker_epoch);
+
+            *epoch = status == STATUS_OK ? broker_epoch : -1;
+            if (status != STATUS_OK) {
+                trace_warn("broker_epoch_not_noted", T_TEXT("path", path), T_STATUS("why", status));
+            }
+        }
+    }
+    incarnation->registered = true;
+}
+
 enum status incarnation_registered(struct incarnation *incarnation, int64_t broker_epoch)
 {
     struct directories *directories = incarnation->directories;
     /* The file may stay in a failed directory: a successor will not find the directories intact, and will ignore it. */
     const bool removes = incarnation->pending && !directories_failed(directories, 0);
 
-    directories_set_epoch(directories, broker_epoch);
+    write_epochs(incarnation, broker_epoch);
     incarnation->pending = false;
     return removes ? log_directory_registration_remove(incarnation->disk, directories_path(directories, 0)) : STATUS_OK;
 }

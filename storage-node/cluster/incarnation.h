@@ -17,10 +17,13 @@
 
 struct incarnation {
     struct pending_registration registration;
+    /* For each log directory, the broker epoch found in it; once registered, the one that is durable. -1: unknown. */
+    int64_t directory_epochs[DIRECTORIES_MAX];
     /* Private. */
     struct disk *disk;
     struct directories *directories;
     bool pending; /* the registration file may exist */
+    bool registered;
 };
 
 /* Call between directories_open and directories_begin. Borrows `disk` and `directories`. Takes over a pending

@@ -46,7 +46,6 @@ struct directory {
     struct uuid id;
     struct file *lock;
     int64_t last_epoch; /* of the node that used it last, if it left all that it had written; else -1 */
-    int64_t noted_epoch; /* that this process has written there; -1: none */
     bool new;           /* nobody has used it */
     bool clean;
     bool kept;  /* nothing that was written has been lost since */
@@ -431,7 +430,6 @@ enum status directories_open(const struct directories_options *options, struct d
     for (size_t i = 0; i < options->count; i++) {
         directories->items[i].path = memory_copy_text(options->paths[i].data, options->paths[i].size);
         directories->items[i].last_epoch = -1;
-        directories->items[i].noted_epoch = -1;
     }
     for (size_t i = 0; i < options->count && status == STATUS_OK; i++) {
         status = directory_open(directories, (uint16_t)i, options, problem);
@@ -565,24 +563,6 @@ bool directories_intact(const struct directories *directories, int64_t broker_ep
                  (at->last_epoch < 0 || at->last_epoch >= broker_epoch);
     }
     return intact;
-}
-
-void directories_set_epoch(struct directories *directories, int64_t broker_epoch)
-{
-    for (size_t i = 0; i < directories->count; i++) {
-        struct directory *directory = &directories->items[i];
-
-        /* A node registers again after each reconnect. A kill during a rewrite would leave the file empty, and the next
-         * start would count as one after a power failure. */
-        if (!directory->failed && directory->noted_epoch != broker_epoch) {
-            const enum status status = log_directory_epoch_write(directories->disk, directory->path, broker_epoch);
-
-            directory->noted_epoch = status == STATUS_OK ? broker_epoch : -1;
-            if (status != STATUS_OK) {
-                trace_warn("broker_epoch_not_noted", T_TEXT("path", directory->path), T_STATUS("why", status));
-            }
-        }
-    }
 }
 
 void directories_say_alive(struct directories *directories, size_t index)

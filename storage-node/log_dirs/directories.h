@@ -69,8 +69,6 @@ const struct uuid *directories_ids(const struct directories *directories);
 int64_t directories_previous_epoch(const struct directories *directories);
 /* Every directory was used before and has all that was written to it; none is from before `broker_epoch`. */
 bool directories_intact(const struct directories *directories, int64_t broker_epoch);
-/* The node is registered in this epoch. */
-void directories_set_epoch(struct directories *directories, int64_t broker_epoch);
 /* Removes the marks of the clean stop, from now on a crash is a crash, and log journals that no partition will be
  * opened with. Replays the write-ahead log of each directory that was not shut down cleanly. */
 MUST_USE enum status directories_begin(struct directories *directories);

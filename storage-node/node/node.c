@@ -696,6 +696,7 @@ enum status node_start(struct node *node, char problem[NODE_PROBLEM_MAX])
         .incarnation_id = node->incarnation.registration.incarnation_id,
         .rack = config_string(config, "broker.rack"),
         .log_dirs = directories_ids(node->service.directories),
+        .log_dir_epochs = node->incarnation.directory_epochs,
         .log_dir_count = directories_count(node->service.directories),
         .previous_broker_epoch = node->incarnation.registration.previous_epoch,
         .restored_offset = node->restore_seen,

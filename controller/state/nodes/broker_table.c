@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/ids.h"
+#include "controller/state/nodes/directory_epochs.h"
 #include "controller/state/nodes/node_settings.h"
 #include "controller/state/partitions/election.h"
 
@@ -126,6 +127,9 @@ static void change(const struct decision *decision, const struct broker_image *b
     if (dir_count != broker->log_dir_count) {
         record->log_dirs_count = dir_count;
         record->log_dirs = dirs;
+    }
+    if (broker->fenced && !fenced) {
+        directory_epochs_record(decision, request);
     }
     election_for_node(decision, &(struct election_node){.id = broker->id,
                                                         .active = !fenced && !leaving,

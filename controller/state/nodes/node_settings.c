@@ -7,6 +7,7 @@
 #include "common/config/cluster/topic_config.h"
 #include "common/config/members.h"
 #include "common/config/node_config.h"
+#include "controller/state/nodes/directory_epochs.h"
 #include "controller/state/partitions/eligible_leaders.h"
 
 #include "wire/broker_registration.h"
@@ -101,6 +102,7 @@ void node_settings_unregister(const struct decision *decision, int32_t node)
         return;
     }
     record_value(decision, node, REPORTED_PRESENT, STRING_NULL);
+    record_value(decision, node, DIRECTORY_EPOCHS_KEY, STRING_NULL);
     record_value(decision, node, REPORTED_UNSYNCED_MARK, STRING_NULL);
     for (size_t i = 0; i < REPORTED_KEY_COUNT; i++) {
         record_value(decision, node, reported_keys[i], STRING_NULL);

@@ -4,6 +4,7 @@
 #include "common/base/hash.h"
 #include "common/base/ids.h"
 #include "common/config/addresses.h"
+#include "controller/state/nodes/directory_epochs.h"
 #include "controller/state/nodes/node_settings.h"
 #include "controller/state/partitions/election.h"
 
@@ -218,12 +219,12 @@ static bool has_lost(const struct broker_registration_request *request, const st
 
 /* Who has lost records must not count as in sync or eligible anywhere once it is registered. If there are more
  * partitions than one decision changes, these go first and the node has to ask again: false. */
-static bool leave_first(const struct decision *decision, const struct broker_registration_request *request,
+static bool leave_first(const struct decision *decision, const struct election_node *node,
                         const struct broker_image *before)
 {
     const size_t count = decision->records->count;
 
-    if (!has_lost(request, before)) {
+    if (!node->lost) {
         return true;
     }
     if (before != NULL && !before->fenced) {
@@ -234,12 +235,7 @@ static bool leave_first(const struct decision *decision, const struct broker_reg
         record->broker_epoch = before->epoch;
         record->fenced = 1;
     }
-    if (election_for_node(decision, &(struct election_node){.id = request->broker_id,
-                                                            .lost = true,
-                                                            .unsynced = node_settings_unsynced(decision, request),
-                                                            .log_dirs = request->log_dirs,
-                                                            .log_dir_count = request->log_dirs_count}) >=
-        decision->elections_max) {
+    if (election_for_node(decision, node) >= decision->elections_max) {
         return false;
     }
     record_list_truncate(decision->records, count);
@@ -261,23 +257,28 @@ void broker_table_register(const struct decision *decision, struct string cluste
     }
     same = before != NULL && uuid_equal(before->incarnation_id, request->incarnation_id) ? before : NULL;
     response->broker_epoch = same != NULL ? same->epoch : -1;
+    response->outdated_log_dirs_count = directory_epochs_find_outdated(decision, request, &response->outdated_log_dirs);
     if (same != NULL && is_known(same, request)) {
         /* All nodes do this after each change of the active controller: they lead what they led. The last
          * controller may have been of a release that ignores their settings. */
         node_settings_register(decision, request);
         return;
     }
-    if (same == NULL && !leave_first(decision, request, before)) {
+    const struct election_node node = {
+        .id = request->broker_id,
+        .active = same != NULL && !same->fenced && !same->in_controlled_shutdown,
+        .lost = same == NULL && (has_lost(request, before) || response->outdated_log_dirs_count > 0),
+        .unsynced = node_settings_unsynced(decision, request),
+        .log_dirs = request->log_dirs,
+        .log_dir_count = request->log_dirs_count,
+        .outdated_dirs = response->outdated_log_dirs,
+        .outdated_dir_count = response->outdated_log_dirs_count};
+
+    if (!leave_first(decision, &node, before)) {
         response->error_code = ERROR_REQUEST_TIMED_OUT;
         return;
     }
     add_register(decision, request, same);
     node_settings_register(decision, request);
-    election_for_node(decision,
-                      &(struct election_node){.id = request->broker_id,
-                                              .active = same != NULL && !same->fenced && !same->in_controlled_shutdown,
-                                              .lost = same == NULL && has_lost(request, before),
-                                              .unsynced = node_settings_unsynced(decision, request),
-                                              .log_dirs = request->log_dirs,
-                                              .log_dir_count = request->log_dirs_count});
+    election_for_node(decision, &node);
 }

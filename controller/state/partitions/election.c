@@ -82,7 +82,8 @@ static struct partition_rules rules_for(const struct decision *decision, const s
 static bool concerns(const struct election_node *node, const struct partition_rules *rules,
                      const struct partition_image *partition)
 {
-    return partition->leader == node->id || (partition->leader < 0 && node->active) ||
+    return partition->leader == node->id ||
+           (partition->leader < 0 && (node->active || node->outdated_dir_count > 0)) ||
            ((partition->isr_count > 1 || rules->eligible) &&
             ids_have(partition->isr, partition->isr_count, node->id)) ||
            (node->lost && ids_have(partition->elr, partition->elr_count, node->id));
@@ -110,6 +111,30 @@ static bool replica_is_gone(const struct decision *decision, const struct electi
         }
     }
     return false;
+}
+
+/* Whether the node's replica is in a log directory that is an older copy, or may be because it is unassigned. */
+static bool replica_is_outdated(const struct election_node *node, const struct partition_next *partition)
+{
+    for (int16_t i = 0; i < partition->replica_count && node->lost && node->outdated_dir_count > 0; i++) {
+        if (partition->replicas[i] == node->id) {
+            return directory_online(node->outdated_dirs, node->outdated_dir_count, partition->directories[i]);
+        }
+    }
+    return false;
+}
+
+/* Whether the last leader's log is an older copy, no replica is eligible, and all can now report their log ends. */
+static bool logs_can_be_compared(const struct image *image, const struct partition_image *partition)
+{
+    bool can = partition->last_known_elr_count > 1 && partition->isr_count == 0 && partition->elr_count == 0;
+
+    for (int16_t i = 0; i < partition->replica_count && can; i++) {
+        const struct broker_image *broker = image_broker(image, partition->replicas[i]);
+
+        can = broker == NULL || node_active(broker);
+    }
+    return can;
 }
 
 bool election_knows_longest(const struct decision *decision, struct uuid topic_id, int32_t index,
@@ -150,16 +175,27 @@ static void elect(const struct decision *decision, const struct election_node *n
     }
     partition_next_init(&next, partition);
     rules.active = election_active(decision->image, node, &next);
-    if (next.replica_count > 1 && replica_is_gone(decision, node, &next)) {
+    const bool outdated = next.replica_count > 1 && replica_is_outdated(node, &next);
+
+    if (outdated || (next.replica_count > 1 && replica_is_gone(decision, node, &next))) {
         rules.lost = node->id; /* of whatever class the topic is; a sole replica begins anew, nobody has more */
     }
     if (!partition_next_active(&next, &rules, node->id)) {
         next.isr_count = ids_without(next.isr, next.isr_count, node->id);
     }
+    if (decision->log_ends != NULL && logs_can_be_compared(decision->image, partition) &&
+        log_ends_are_complete(decision->log_ends, topic_image_id(topic), index, partition, rules.active)) {
+        rules.election = ELECTION_UNCLEAN;
+    }
     if (!election_knows_longest(decision, topic_image_id(topic), index, partition, &next, &rules)) {
         return;
     }
     partition_change(partition, &rules, &next);
+    if (outdated && next.last_known_elr_count == 1 && next.last_known_elr[0] == node->id) {
+        /* Having led last no longer makes this replica the best guess: any may have the longest log. */
+        memcpy(next.last_known_elr, next.replicas, (size_t)next.replica_count * sizeof(*next.replicas));
+        next.last_known_elr_count = next.replica_count;
+    }
     partition_change_add(decision, topic_image_id(topic), index, partition, &next);
 }
 

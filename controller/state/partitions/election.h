@@ -15,6 +15,8 @@ struct election_node {
     bool unsynced;               /* with `lost`: so may the logs whose class is fsync now */
     const struct uuid *log_dirs; /* the directories that are online, or `lost`: that it has now; borrowed */
     int32_t log_dir_count;
+    int32_t outdated_dir_count;
+    const struct uuid *outdated_dirs; /* with `lost`: older copies, which lack records of every class; borrowed */
 };
 
 /* The replicas that could lead, as bits of partition_rules.active. `node` may be NULL. */

@@ -198,6 +198,18 @@ bool log_ends_has_records(const struct log_ends *ends, struct uuid topic_id, int
     return end != NULL && end->offset > 0;
 }
 
+bool log_ends_are_complete(const struct log_ends *ends, struct uuid topic_id, int32_t index,
+                           const struct partition_image *partition, uint32_t active)
+{
+    const struct topic_partition key = {topic_id, index};
+    const struct ended_partition *ended =
+        map_find(&ends->partitions, topic_partition_hash(topic_id, index), ended_is, &key);
+    bool all = false;
+
+    return ended != NULL && ended->leader_epoch == partition->leader_epoch &&
+           longest_of(ended, partition, active, &all) != NULL && all;
+}
+
 bool log_ends_take_longest(struct log_ends *ends, struct uuid topic_id, int32_t index,
                            const struct partition_image *partition, uint32_t active, struct log_end *longest)
 {

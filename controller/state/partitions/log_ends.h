@@ -46,6 +46,9 @@ int32_t log_ends_longest(struct log_ends *ends, struct uuid topic_id, int32_t in
 /* Whether that node has reported a log with records for the partition's current leader epoch. */
 bool log_ends_has_records(const struct log_ends *ends, struct uuid topic_id, int32_t index,
                           const struct partition_image *partition, int32_t broker_id);
+/* Whether all replicas whose bits are set in `active` have reported for the partition's current leader epoch. */
+bool log_ends_are_complete(const struct log_ends *ends, struct uuid topic_id, int32_t index,
+                           const struct partition_image *partition, uint32_t active);
 /* The longest log, if all replicas whose bits are set in `active` have reported; the partition is then forgotten. */
 MUST_USE bool log_ends_take_longest(struct log_ends *ends, struct uuid topic_id, int32_t index,
                                     const struct partition_image *partition, uint32_t active, struct log_end *longest);

@@ -216,7 +216,8 @@ static void admit_leader(const struct partition_rules *rules, struct partition_n
         next->unclean || minimum_of(rules, next) <= 1 ? 0 : ids_without(next->elr, next->elr_count, next->leader);
 }
 
-/* While the partition has no leader, last_known_elr holds its last leader. */
+/* While the partition has no leader, last_known_elr holds its last leader, or all replicas if that one's log
+ * directory is an older copy (election.c). */
 static void choose_last_known(const struct partition_image *partition, const struct partition_rules *rules,
                               struct partition_next *next)
 {

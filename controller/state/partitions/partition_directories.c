@@ -29,7 +29,7 @@ static bool others_have_it(const struct partition_image *partition, int32_t id)
 static bool stays_ineligible(const struct partition_image *partition, struct uuid directory, int32_t id)
 {
     return uuid_equal(directory, DIRECTORY_LOST) && !ids_have(partition->isr, partition->isr_count, id) &&
-           !ids_have(partition->last_known_elr, partition->last_known_elr_count, id);
+           !(partition->last_known_elr_count == 1 && partition->last_known_elr[0] == id);
 }
 
 /* After a restore the longest log leads, so an empty replica harms nobody. Its disk may have been replaced in the

@@ -334,7 +334,9 @@ int64_t log_directory_epoch_read(struct disk *disk, const char *directory)
     int64_t epoch = -1;
 
     buffer_init(&text);
-    if (small_file_read(disk, directory, EPOCH_NAME, &text) != STATUS_OK ||
+    /* Without its own newline the number may have lost digits. */
+    if (small_file_read(disk, directory, EPOCH_NAME, &text) != STATUS_OK || text.size < 2 ||
+        text.data[text.size - 2] != '\n' ||
         !text_number(text_trim((struct string){(const char *)text.data, text.size}), INT64_MAX, &epoch)) {
         epoch = -1;
     }
@@ -344,10 +346,15 @@ int64_t log_directory_epoch_read(struct disk *disk, const char *directory)
 
 enum status log_directory_epoch_write(struct disk *disk, const char *directory, int64_t broker_epoch)
 {
+    char path[DISK_PATH_MAX];
     char text[32];
+    enum status status = path_join(directory, EPOCH_NAME, path);
 
     snprintf(text, sizeof(text), "%" PRId64 "\n", broker_epoch);
-    return small_file_write(disk, directory, EPOCH_NAME, text);
+    /* In place, which also works on a full disk. */
+    status = status == STATUS_OK ? small_file_write(disk, directory, EPOCH_NAME, text) : status;
+    status = status == STATUS_OK ? disk_sync_file(disk, path) : status;
+    return status == STATUS_OK ? disk_sync_directory(disk, directory) : status;
 }
 
 enum status log_directory_life_forget(struct disk *disk, const char *directory)

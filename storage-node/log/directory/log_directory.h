@@ -52,14 +52,14 @@ bool log_directory_life_goes_on(struct disk *disk, const char *directory);
 /* Says that from now on it is so. Needs no sync: a power cut ends the life that it names. */
 MUST_USE enum status log_directory_life_write(struct disk *disk, const char *directory);
 
-/* The broker epoch in which a node has used the directory last; -1: nobody knows. Needs no sync, as the above: where
- * life has not gone on it tells nothing. */
+/* The broker epoch in which a node has used the directory last; -1: nobody knows. The write is durable but not atomic:
+ * after a crash in between, the epoch is the old one, the new one or unknown. */
 int64_t log_directory_epoch_read(struct disk *disk, const char *directory);
 MUST_USE enum status log_directory_epoch_write(struct disk *disk, const char *directory, int64_t broker_epoch);
 /* STATUS_OK also if there is none. */
 MUST_USE enum status log_directory_epoch_remove(struct disk *disk, const char *directory);
 
-/* A registration whose broker epoch has not been written yet. Like the epoch it needs no sync. */
+/* A registration whose broker epoch has not been written yet. It is not synced: a power cut outdates it. */
 struct pending_registration {
     struct uuid incarnation_id;
     int64_t previous_epoch; /* -1: none */
