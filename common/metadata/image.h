@@ -22,6 +22,8 @@
 /* In AssignReplicasToDirs only, never in the metadata: the replica has its records but cannot open its log, and leaves
  * the ISR if another replica can lead. The last of the ids that Kafka reserves. */
 #define DIRECTORY_RESIGNED ((struct uuid){{[15] = 99}})
+/* Likewise: the replica has records that the leader may have lost, and leads if it is in the ISR or the ELR. */
+#define DIRECTORY_TAKEOVER ((struct uuid){{[15] = 98}})
 
 struct image;
 

@@ -54,20 +54,20 @@ static bool assignment_is(const void *value, const void *key)
     return report->partition == wanted->partition && uuid_equal(report->topic_id, wanted->topic_id);
 }
 
-static bool is_resignation(struct uuid directory)
+static bool is_election(struct uuid directory)
 {
-    return uuid_equal(directory, DIRECTORY_RESIGNED);
+    return uuid_equal(directory, DIRECTORY_RESIGNED) || uuid_equal(directory, DIRECTORY_TAKEOVER);
 }
 
 /* Appends the report to `waiting` or `refused`, or frees it if one for its partition is already queued, because that
- * one is newer. A resignation yields to any other report, since its replica repeats it. */
+ * one is newer. A resignation or takeover yields to any other report, since its replica repeats it. */
 static void queue_append(struct directory_assignments *reports, struct assignment *report, struct list *list)
 {
     const uint64_t hash = topic_partition_hash(report->topic_id, report->partition);
     struct assignment *queued = map_find(&reports->known, hash, assignment_is, report);
 
     if (queued != NULL) {
-        if (is_resignation(queued->directory) && !is_resignation(report->directory)) {
+        if (is_election(queued->directory) && !is_election(report->directory)) {
             queued->directory = report->directory;
             queued->leader_epoch = report->leader_epoch;
         }
@@ -269,7 +269,7 @@ void directory_assignments_add(struct directory_assignments *reports, struct uui
     const uint64_t hash = topic_partition_hash(topic_id, partition);
     struct assignment *report = map_find(&reports->known, hash, assignment_is, &key);
 
-    if (report != NULL && is_resignation(directory) && !is_resignation(report->directory)) {
+    if (report != NULL && is_election(directory) && !is_election(report->directory)) {
         return;
     }
     if (report == NULL) {

@@ -31,7 +31,8 @@ struct directory_assignments *directory_assignments_create(const struct director
  * `leader_epoch` is the partition's current one for a loss, else -1: the controller ignores a loss if a reassignment
  * has removed the replica since.
  *
- * DIRECTORY_RESIGNED, also with the current leader epoch, replaces no other kind of report and may be dropped. */
+ * DIRECTORY_RESIGNED and DIRECTORY_TAKEOVER, also with the current leader epoch, replace no other kind of report and
+ * may be dropped. */
 void directory_assignments_add(struct directory_assignments *reports, struct uuid topic_id, int32_t partition,
                                struct uuid directory, int32_t leader_epoch);
 /* Call before alter_partition_sender_stop, which ends the request in flight. */

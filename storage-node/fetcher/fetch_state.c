@@ -143,8 +143,11 @@ static void fetch_state_truncate(struct fetch_state *follow, int64_t offset, boo
 
 /* Handles a diverging epoch (KIP-595): `epoch` ends at `end_offset` in the leader's log. The two logs can agree only up
  * to the smaller of their end offsets for that epoch, so this one is truncated there. */
-static void fetch_state_diverged(struct fetch_state *follow, int32_t epoch, int64_t end_offset, int64_t leader_start)
+static void fetch_state_diverged(struct fetch_state *follow, const struct fetch_response_responses_partitions *result)
 {
+    const int32_t epoch = result->diverging_epoch.epoch;
+    const int64_t end_offset = result->diverging_epoch.end_offset;
+    const int64_t leader_start = result->log_start_offset;
     const struct partition_log *log = follow->partition->log;
     int64_t cut = partition_log_end_offset(log);
     int32_t own_epoch;
@@ -156,6 +159,11 @@ static void fetch_state_diverged(struct fetch_state *follow, int32_t epoch, int6
     }
     if (end_offset < cut) {
         cut = end_offset;
+    }
+    if (takeover_keeps_tail(follow, result, cut, own_epoch == epoch)) {
+        follow->leader_start = leader_start;
+        fetch_state_pause(follow);
+        return;
     }
     /* The leader does not know where an epoch ended below its local start, so the logs may differ below `cut` too.
      * Those offsets are still valid in a tiered partition. */
@@ -471,8 +479,7 @@ void fetch_state_on_response(struct fetch_state *follow, const struct fetch_resp
     }
     follow->rejections = 0;
     if (result->diverging_epoch.end_offset >= 0) {
-        fetch_state_diverged(follow, result->diverging_epoch.epoch, result->diverging_epoch.end_offset,
-                             result->log_start_offset);
+        fetch_state_diverged(follow, result);
         return;
     }
     follow->leader_start = result->log_start_offset;

@@ -8,6 +8,7 @@
 #include "common/base/buffer.h"
 #include "common/rpc/client/channel.h"
 #include "storage-node/fetcher/replica_fetcher.h"
+#include "storage-node/fetcher/takeover.h"
 #include "storage-node/replica/replica_purge.h"
 
 #define FETCHER_ORPHAN_BITS 4096
@@ -37,6 +38,7 @@ struct fetch_state {
     struct env_timer timer;   /* ends a pause, or retries a truncation */
     struct replica_cut cut;
     struct purge_baseline baseline;
+    struct takeover takeover;
     int64_t leader_start;     /* the leader's log start offset in the last response; -1: not known yet */
     int64_t inner_start;      /* the leader's start, if the log was restarted at the batch that contains it; else 0 */
     int64_t sent_start;       /* the log start offset in the last fetch request that listed the partition */

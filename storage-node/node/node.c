@@ -374,6 +374,7 @@ void shard_create_replicas(struct shard *shard)
         .isr_proposed = shard_isr_proposed,
         .records_lost = shard_records_lost,
         .resign = shard_replica_resigns,
+        .take_over = shard_replica_takes_over,
         .moved = shard_replica_moved,
         .move_throttle = &shard->service->move_throttle,
         .producers_max = replica_producers_max(node->options.memory_limit, shard->count),

@@ -253,11 +253,12 @@ void shard_replica_moved(void *context, struct partition *partition, uint16_t so
     shard_report(context, partition, (struct replica_report){.moved = true, .source = source, .twice = !retired});
 }
 
-/* --- resignations --- */
+/* --- resignations and takeovers --- */
 
 struct resignation {
     struct env_message message;
     struct node *node;
+    struct uuid kind; /* DIRECTORY_RESIGNED, or DIRECTORY_TAKEOVER to make the leader resign */
     struct uuid topic_id;
     int32_t partition;
     int32_t leader_epoch;
@@ -271,21 +272,32 @@ static void node_on_resignation(struct env_message *message)
 
     if (node->ready && !node->stop_round_started) {
         directory_assignments_add(node->place_reports, resignation->topic_id, resignation->partition,
-                                  DIRECTORY_RESIGNED, resignation->leader_epoch);
+                                  resignation->kind, resignation->leader_epoch);
     }
     memory_free(resignation);
 }
 
-void shard_replica_resigns(void *context, struct partition *partition)
+static void shard_request_election(void *context, const struct partition *partition, struct uuid kind)
 {
     struct resignation *resignation = memory_alloc(sizeof(*resignation));
 
     *resignation = (struct resignation){.message.deliver = node_on_resignation,
                                         .node = node_of_shard(context),
+                                        .kind = kind,
                                         .topic_id = partition->topic->id,
                                         .partition = partition->index,
                                         .leader_epoch = partition->role.leader_epoch};
     env_post(resignation->node->env, &resignation->message);
+}
+
+void shard_replica_resigns(void *context, struct partition *partition)
+{
+    shard_request_election(context, partition, DIRECTORY_RESIGNED);
+}
+
+void shard_replica_takes_over(void *context, struct partition *partition)
+{
+    shard_request_election(context, partition, DIRECTORY_TAKEOVER);
 }
 
 /* --- log end offsets of leaderless partitions --- */

@@ -162,6 +162,7 @@ struct partition {
         int64_t told_end;         /* the log was written so far when readers were told last, ... */
         uint64_t told_starts;     /* ... and this was the sum of its local and its first offset */
         bool yielding;            /* see partition_is_elected */
+        bool confirmed;           /* see partition_is_confirmed */
         bool syncing;
         bool adopting; /* partition_adopt_copy has work to do */
     } progress;
@@ -353,6 +354,11 @@ void partition_tell_readers(struct partition *partition);
 static inline int64_t partition_replicated_end(const struct partition *partition)
 {
     return partition->purge.replicated_end;
+}
+/* Whether this process has seen the log reach another leader's high watermark. If not, its tail may have been lost. */
+static inline bool partition_is_confirmed(const struct partition *partition)
+{
+    return partition->progress.confirmed;
 }
 /* Counts bytes that were read for a consumer. */
 static inline void partition_count_consumed(struct partition *partition, size_t size, uint64_t now_ns)

@@ -133,6 +133,37 @@ static enum kafka_error resign_one(const struct decision *decision, int32_t brok
     return ERROR_ELIGIBLE_LEADERS_NOT_AVAILABLE;
 }
 
+/* A clean election of this replica, so a mistaken or delayed request loses nothing. */
+static enum kafka_error take_over_one(const struct decision *decision, int32_t broker_id,
+                                      const struct topic_image *topic, int32_t index, int32_t leader_epoch)
+{
+    struct partition_rules rules = election_rules(decision, topic);
+    struct partition_image partition;
+    struct partition_next next;
+
+    if (!topic_image_partition(topic, index, &partition)) {
+        return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+    }
+    if (leader_epoch != partition.leader_epoch) {
+        return ERROR_FENCED_LEADER_EPOCH;
+    }
+    partition_next_init(&next, &partition);
+    for (int16_t i = 0; i < partition.replica_count; i++) {
+        rules.active |= (uint32_t)(partition.replicas[i] == broker_id) << i;
+    }
+    rules.active &= election_active(decision->image, NULL, &next);
+    rules.election = ELECTION_ANY;
+    if (ids_have(partition.elr, partition.elr_count, broker_id)) {
+        next.isr_count = 0; /* its members stay eligible */
+    }
+    partition_change(&partition, &rules, &next);
+    if (next.leader != broker_id || next.unclean) {
+        return ERROR_ELIGIBLE_LEADERS_NOT_AVAILABLE;
+    }
+    partition_change_add(decision, topic_image_id(topic), index, &partition, &next);
+    return ERROR_NONE;
+}
+
 /* Finds partitions that the request lists more than once: a replica can be in only one directory. */
 static const enum repeat *find_repeats(const struct decision *decision,
                                        const struct assign_replicas_to_dirs_request *request)
@@ -170,6 +201,7 @@ static const enum repeat *assign_topic(const struct decision *decision, const st
 {
     const struct topic_image *topic = image_topic_by_id(decision->image, wanted->topic_id);
     const bool resigns = uuid_equal(directory, DIRECTORY_RESIGNED);
+    const bool takes_over = uuid_equal(directory, DIRECTORY_TAKEOVER);
 
     assign_replicas_to_dirs_response_directories_topics_init(row);
     row->topic_id = wanted->topic_id;
@@ -183,7 +215,8 @@ static const enum repeat *assign_topic(const struct decision *decision, const st
 
         if (*repeats++ != REPEAT_NONE) {
             error = ERROR_INVALID_REQUEST;
-        } else if (!has_directory(broker, directory) && !uuid_equal(directory, DIRECTORY_LOST) && !resigns) {
+        } else if (!has_directory(broker, directory) && !uuid_equal(directory, DIRECTORY_LOST) && !resigns &&
+                   !takes_over) {
             error = ERROR_LOG_DIR_NOT_FOUND;
         } else if (topic == NULL) {
             error = ERROR_UNKNOWN_TOPIC_ID;
@@ -191,6 +224,8 @@ static const enum repeat *assign_topic(const struct decision *decision, const st
             /* The loss was that of a replica which a reassignment has removed since. The node's new replica may be the
              * only one in sync. */
             error = ERROR_FENCED_LEADER_EPOCH;
+        } else if (takes_over) {
+            error = take_over_one(decision, broker->id, topic, index, epoch);
         } else if (resigns) {
             error = resign_one(decision, broker->id, topic, index, epoch);
         } else {

@@ -204,10 +204,15 @@ static bool followed_wants_producers(const struct followed *followed)
 static void followed_accept_position(struct followed *followed)
 {
     const struct partition_fetch read = followed_arguments(followed);
-    struct read_result unused;
+    struct fetch_position *position = &followed->position;
+    struct read_result result = read_result_of(ERROR_NONE);
 
     followed->applied = false;
-    if (!followed_wants_producers(followed) && partition_fetch_check(&read, &unused) == READ_OK) {
+    if (!followed_wants_producers(followed) && partition_fetch_check(&read, &result) == READ_OK) {
+        (void)update_follower_state(followed);
+    } else if (result.required_end >= 0 && position->matched_end >= result.required_end &&
+               position->matched_end <= result.diverging_end && position->matched_end <= position->durable_end) {
+        position->durable_end = position->matched_end;
         (void)update_follower_state(followed);
     }
     followed_mark_ready(followed);

@@ -24,6 +24,7 @@ struct fetch_position fetch_position_of(struct uuid topic_id, const struct fetch
                                    .offset = wanted->fetch_offset,
                                    .durable_end = behind ? wanted->durable_offset : wanted->fetch_offset,
                                    .log_start = wanted->log_start_offset,
+                                   .matched_end = wanted->matched_offset,
                                    .durable_only = wanted->durable_only,
                                    .preferred_replica = -1};
 }
@@ -34,6 +35,7 @@ struct read_result read_result_of(int16_t error)
                                 .last_stable_offset = -1,
                                 .log_start_offset = -1,
                                 .diverging_end = -1,
+                                .required_end = -1,
                                 .diverging_epoch = -1,
                                 .preferred_replica = -1,
                                 .error = error};
@@ -132,6 +134,12 @@ static enum read_status read_check_divergence(const struct partition_fetch *read
     result->diverging_end = end.offset;
     if (read->isolation == READ_REPLICA) {
         result->log_start_offset = read_start(read); /* the follower of a tiered partition may have to restart there */
+    }
+    if (read->isolation == READ_REPLICA && read->partition->followers != NULL) {
+        const struct partition *leader = read->partition;
+
+        result->required_end = partition_end_is_known(leader) ? leader->high_watermark : leader->followers->epoch_start;
+        result->unconfirmed = !partition_is_confirmed(leader) && end.offset == partition_log_end_offset(leader->log);
     }
     return READ_REJECTED;
 }

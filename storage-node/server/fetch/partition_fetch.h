@@ -21,6 +21,7 @@ struct fetch_position {
     int64_t offset;       /* the fetch offset */
     int64_t durable_end;  /* a follower has made everything below it durable; at most `offset` */
     int64_t log_start;    /* the follower's log start offset */
+    int64_t matched_end;  /* replaces `durable_end` if the follower's log diverges (fetcher/takeover.h); -1: none */
     bool forget;          /* remove the partition from the subscription */
     bool durable_only;    /* only `durable_end` is new, and no result is requested */
     /* For a consumer's subscription, which reports a high watermark above `known_watermark`, or a log start offset
@@ -70,11 +71,13 @@ struct read_result {
     int64_t replicated_end; /* for followers (replica_purge.h); else 0 */
     int64_t purged_end;     /* sent to followers, and to mirrors that ask for it */
     int64_t diverging_end; /* KIP-320: with diverging_epoch, where the reader must truncate */
+    int64_t required_end;  /* with diverging_epoch, for followers: what a replica needs to join the ISR */
     int32_t diverging_epoch;
     int32_t first_batch_epoch; /* for followers: the slice's first epoch, if known to exceed the leader epoch; else 0 */
     int32_t preferred_replica;
     int32_t aborted_count;
     int16_t error;
+    bool unconfirmed; /* with required_end: the log ends at diverging_end, and is not partition_is_confirmed */
     bool has_more; /* readable records follow a slice that is not empty */
 };
 

@@ -69,6 +69,8 @@ void response_builder_add(struct response_builder *builder, struct string topic,
     entry->log_start_offset = result->log_start_offset;
     entry->diverging_epoch.epoch = result->diverging_epoch;
     entry->diverging_epoch.end_offset = result->diverging_end;
+    entry->diverging_epoch.required_offset = result->required_end;
+    entry->diverging_epoch.unconfirmed = result->unconfirmed;
     entry->aborted_transactions_count = builder->committed ? result->aborted_count : -1;
     entry->aborted_transactions = result->aborted;
     entry->preferred_read_replica = result->preferred_replica;
