@@ -11,6 +11,7 @@ millrace_library(partition_log
         recovery/recovery_kept.c recovery/wal_replay.c segment/backfill.c segment/batch_cursor.c segment/cold_read.c
         segment/file_cache.c segment/index_file.c segment/offset_index.c segment/segment.c segment/segment_name.c
         segment/time_index.c segment/txn_index.c wal/shared_wal.c wal/wal_format.c wal/wal_pins.c
+        wal/wal_witness.c
         directory/space_reserve.c
         earlier_producers.c log_due.c due/due_run.c due/due_scan.c
     LINK metadata env batch base)

@@ -60,8 +60,8 @@ enum status directory_recover_wal(struct disk *disk, const char *directory, cons
     }
     if (result.damaged) {
         trace_error("wal_damaged", T_TEXT("path", directory),
-                    T_TEXT("why", "part of the write-ahead log is unreadable, so the newest records of some partitions "
-                                  "may be missing on this node: check the disk"));
+                    T_TEXT("why", "part of the write-ahead log is unreadable or gone, so the newest records of some "
+                                  "partitions may be missing on this node: check the disk"));
     }
     return status;
 }

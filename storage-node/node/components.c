@@ -83,6 +83,9 @@ static void replication_on_image(struct shard *shard)
 {
     replica_set_enable_wals(&shard->replicas,
                             image_feature(shard->image, STRING(FEATURE_METADATA_VERSION)) >= METADATA_VERSION_WITH_WAL);
+    if (image_feature(shard->image, STRING(FEATURE_INTEGRITY)) > 0) {
+        replica_set_each_wal(&shard->replicas, shared_wal_use_witnesses);
+    }
     if (replica_fetchers_set_image(shard->fetchers, shard->image)) {
         shard->replicas.unregistered = false;
     }

@@ -5,6 +5,7 @@
 #include "common/base/memory.h"
 #include "storage-node/log/directory/log_directory.h"
 #include "storage-node/log/log_state.h"
+#include "storage-node/log/wal/wal_witness.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -359,8 +360,9 @@ static void distrust_partition(void *context, const struct log_directory_entry *
 /* Durably: recovery may cut bytes that these files have. */
 static enum status remove_all(struct replay *replay)
 {
-    const enum status status = each_file(replay, remove_file);
+    enum status status = wal_witness_remove(replay->disk, replay->directory, WAL_WITNESS_ALL);
 
+    status = status == STATUS_OK ? each_file(replay, remove_file) : status;
     return status == STATUS_OK ? disk_sync_directory(replay->disk, replay->directory) : status;
 }
 
@@ -418,7 +420,7 @@ static enum status with_files(struct replay replay, enum status (*action)(struct
     buffer_init(&replay.pending);
     buffer_init(&replay.window);
     status = disk_list(replay.disk, replay.directory, note_file, &replay.names);
-    if (status == STATUS_OK && replay.names.size > 0) {
+    if (status == STATUS_OK && (replay.names.size > 0 || (replay.result != NULL && replay.result->damaged))) {
         status = action(&replay);
     }
     buffer_deinit(&replay.names);
@@ -431,6 +433,11 @@ enum status wal_replay(struct disk *disk, const char *directory, const char *con
                        struct wal_replay_result *result)
 {
     *result = (struct wal_replay_result){0};
+    const enum status status = wal_witness_check(disk, directory, &result->damaged);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
     return with_files((struct replay){.disk = disk, .directory = directory, .others = others, .result = result},
                       replay_all);
 }

@@ -8,7 +8,7 @@
 struct wal_replay_result {
     uint32_t files;
     uint64_t bytes; /* written to segments */
-    /* Frames that had been synced are unreadable, so acknowledged records may be missing. Every partition that used the
+    /* Synced frames are unreadable or gone, so acknowledged records may be missing. Every partition that used the
      * log has been marked, so that its recovery verifies the affected segment and reports a possible loss. */
     bool damaged;
 };

@@ -7,6 +7,7 @@
 #include "common/base/hash.h"
 #include "common/base/memory.h"
 #include "common/env/durable_write.h"
+#include "storage-node/log/wal/wal_witness.h"
 
 /* Bounds the time for which a quiet partition's segment stays open. */
 #define CHECKPOINT_INTERVAL_NS (THRESHOLD("wal.checkpoint_ms", UINT64_C(30000), 20, 3000) * NS_PER_MS)
@@ -52,6 +53,8 @@ struct wal_file {
     uint64_t salt;
     uint64_t end;  /* of its frames; 0: the file and its name are not durable yet */
     uint64_t size; /* with zeros and outdated frames */
+    struct wal_witness witness;
+    bool witnessed; /* it is to have a witness, and may have one */
 };
 
 /* One of the two jobs writes the frame. */
@@ -64,6 +67,7 @@ struct flush {
     struct wal_file *file; /* NULL: none is in flight */
     struct frame frame;
     struct list clients; /* of struct wal_wait */
+    bool witness_due;    /* the file's witness has changed, and needs a sync */
     enum status status;
 };
 
@@ -88,6 +92,13 @@ struct writeback {
     uint64_t logged; /* bytes of frames since the last one began */
 };
 
+/* Makes the witnesses durable. No client waits for it. */
+struct name_sync {
+    struct env_job job;
+    bool due;
+    bool working;
+};
+
 struct shared_wal {
     struct shared_wal_options options;
     char *directory;
@@ -100,10 +111,12 @@ struct shared_wal {
     struct flush flush;
     struct checkpoint checkpoint;
     struct writeback writeback;
+    struct name_sync names;
     struct env_hook hook;
     struct env_timer timer;
     enum status failure;
     bool enabled;
+    bool witnesses;
     bool checkpoint_due;
     bool urgent;  /* the checkpoint that is due gives disk space back, so it and the one before it must not rest */
     bool overdue; /* the current file has reached twice its limit */
@@ -129,6 +142,20 @@ static enum status wal_path(const struct shared_wal *wal, uint64_t id, char path
     return path_join(wal->directory, name, path);
 }
 
+static void file_update_witness(const struct shared_wal *wal, struct wal_file *file)
+{
+    wal_witness_update(wal->options.env->disk, wal->directory, &file->witness,
+                       (struct wal_witness){.id = file->id, .salt = file->salt, .size = file->size});
+}
+
+/* False: a witness may remain, so the file must stay as it is. */
+static bool file_remove_witness(const struct shared_wal *wal, struct wal_file *file)
+{
+    file->witness.size = 0;
+    return !file->witnessed || file->end == 0 ||
+           wal_witness_remove(wal->options.env->disk, wal->directory, file->id) == STATUS_OK;
+}
+
 /* A file that remains does no harm (wal_format.h), unless an earlier release uses the directory next. */
 static void file_remove(const struct shared_wal *wal, struct wal_file *file)
 {
@@ -136,7 +163,8 @@ static void file_remove(const struct shared_wal *wal, struct wal_file *file)
 
     if (file->file != NULL) {
         file_unref(file->file);
-        if (wal_path(wal, file->id, path) == STATUS_OK && disk_remove(wal->options.env->disk, path) == STATUS_OK) {
+        if (file_remove_witness(wal, file) && wal_path(wal, file->id, path) == STATUS_OK &&
+            disk_remove(wal->options.env->disk, path) == STATUS_OK) {
             (void)!disk_sync_directory(wal->options.env->disk, wal->directory);
         }
     }
@@ -199,7 +227,18 @@ static void flush_work(struct env_job *job)
     }
     if (flush->file->end == 0) {
         file_remove(wal, flush->file);
+    } else if (flush->file->witnessed && flush->file->witness.size < flush->file->size) {
+        /* Without zeros ahead every frame extends the file, and the next one commits the file system's journal. */
+        flush->witness_due = flush->file->witness.size == 0 || flush->file->end < flush->file->size;
+        file_update_witness(wal, flush->file);
     }
+}
+
+static void name_sync_work(struct env_job *job)
+{
+    const struct shared_wal *wal = CONTAINER_OF(job, struct shared_wal, names.job);
+
+    (void)!disk_sync_directory(wal->options.env->disk, wal->directory); /* an older witness is still true */
 }
 
 static void checkpoint_step_work(struct env_job *job)
@@ -220,9 +259,13 @@ static void checkpoint_work(struct env_job *job)
         return;
     }
     /* The new salt is synced before a frame is overwritten, or a replay would take the old frames for damaged. */
-    if (checkpoint->salt != 0 && file_write_header(file, checkpoint->salt) == STATUS_OK &&
-        file_sync(file->file) == STATUS_OK) {
+    if (checkpoint->salt != 0 && file_remove_witness(wal, file) &&
+        file_write_header(file, checkpoint->salt) == STATUS_OK && file_sync(file->file) == STATUS_OK) {
         file->end = WAL_BLOCK;
+        if (file->witnessed) {
+            file_update_witness(wal, file);
+            name_sync_work(&wal->names.job);
+        }
     } else {
         file_remove(wal, file);
     }
@@ -335,7 +378,17 @@ static void flush_done(struct env_job *job)
 {
     struct shared_wal *wal = CONTAINER_OF(job, struct shared_wal, flush.job);
 
+    wal->names.due |= wal->flush.witness_due;
+    wal->flush.witness_due = false;
     flush_end(wal, wal->flush.status);
+}
+
+static void name_sync_done(struct env_job *job)
+{
+    struct shared_wal *wal = CONTAINER_OF(job, struct shared_wal, names.job);
+
+    wal->names.working = false;
+    env_at_turn_end(wal->options.env, &wal->hook);
 }
 
 static void overwrite_done(struct env_job *job)
@@ -379,6 +432,7 @@ static void flush_start(struct shared_wal *wal)
     flush->frame = wal->next;
     wal->next = empty;
     flush->file = &wal->files[wal->current];
+    flush->file->witnessed = wal->witnesses;
     if (flush->file->end == 0) {
         flush->file->id = wal_random(wal);
         flush->file->salt = wal_random(wal);
@@ -488,6 +542,10 @@ static void wal_run(void *context)
 {
     struct shared_wal *wal = context;
 
+    if (wal->names.due && !wal->names.working && !wal->stopping) {
+        wal->names = (struct name_sync){.job = {.work = name_sync_work, .done = name_sync_done}, .working = true};
+        env_submit_to(wal->options.env, ENV_LANE_BACKGROUND, wal->options.drive, &wal->names.job);
+    }
     if (wal->flush.file != NULL) {
         return;
     }
@@ -556,6 +614,11 @@ void shared_wal_enable(struct shared_wal *wal, bool enabled)
         wal->urgent = true;
     }
     wal->enabled = enabled && wal->held != NULL && wal->options.file_bytes > 0;
+}
+
+void shared_wal_use_witnesses(struct shared_wal *wal)
+{
+    wal->witnesses = true;
 }
 
 bool shared_wal_available(const struct shared_wal *wal)
@@ -662,7 +725,7 @@ void shared_wal_stop(struct shared_wal *wal)
 bool shared_wal_idle(const struct shared_wal *wal)
 {
     return wal->flush.file == NULL && !wal->checkpoint.working && wal->writeback.segment == NULL &&
-           wal->next.size == 0;
+           !wal->names.working && wal->next.size == 0;
 }
 
 enum status shared_wal_shutdown(struct shared_wal *wal)

@@ -67,6 +67,8 @@ void shared_wal_destroy(struct shared_wal *wal);
 bool shared_wal_available(const struct shared_wal *wal);
 /* Disabling it starts a checkpoint. */
 void shared_wal_enable(struct shared_wal *wal, bool enabled);
+/* From now on files get a witness (wal_witness.h). An earlier release would remove the files and leave those. */
+void shared_wal_use_witnesses(struct shared_wal *wal);
 
 void wal_client_init(struct wal_client *client, void (*logged)(struct wal_client *, int64_t, enum status),
                      void (*released)(struct wal_pin_owner *));
