@@ -16,6 +16,7 @@
 #include "storage-node/log/partition_log.h"
 #include "storage-node/log_dirs/directory_start.h"
 #include "storage-node/log_dirs/future_logs.h"
+#include "storage-node/log_dirs/identity_copy.h"
 #include "storage-node/log_dirs/missing_logs.h"
 #include "storage-node/log_dirs/partition_paths.h"
 
@@ -36,6 +37,7 @@ struct place {
     int64_t recovery_point;
     int64_t log_start_offset;
     int64_t high_watermark;
+    int64_t checked_watermark; /* of CHECKPOINT_CHECKED_WATERMARK */
     struct uuid owner; /* the topic that these are of; zero: whoever has the name */
     bool owned;        /* the file of owners knows */
     const struct future_log *move; /* it was on its way when the node stopped; NULL: it was not, or was told */
@@ -175,6 +177,7 @@ static void directory_entry(void *context, const struct log_directory_entry *ent
 struct checkpoint_scan {
     struct directories *directories;
     struct directory *directory;
+    bool checked; /* the places have their checked_watermark */
 };
 
 static struct string checkpoint_name(char name[DISK_PATH_MAX], const struct checkpoint_entry *entry)
@@ -222,20 +225,30 @@ static void directory_start_offset(void *context, const struct checkpoint_entry 
     }
 }
 
-static void directory_high_watermark(void *context, const struct checkpoint_entry *entry)
+static int64_t lower_of(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
+
+static void directory_checked_watermark(void *context, const struct checkpoint_entry *entry)
 {
     struct place *place = checkpoint_place(context, entry);
 
     if (place != NULL) {
-        place->high_watermark = entry->offset;
-    } else {
-        checkpoint_miss(context, entry, UUID_ZERO);
+        place->checked_watermark = entry->offset;
     }
 }
 
-static int64_t lower_of(int64_t a, int64_t b)
+static void directory_high_watermark(void *context, const struct checkpoint_entry *entry)
 {
-    return a < b ? a : b;
+    const struct checkpoint_scan *scan = context;
+    struct place *place = checkpoint_place(context, entry);
+
+    if (place != NULL) {
+        place->high_watermark = scan->checked ? lower_of(entry->offset, place->checked_watermark) : entry->offset;
+    } else {
+        checkpoint_miss(context, entry, UUID_ZERO);
+    }
 }
 
 static void directory_owner(void *context, const struct checkpoint_entry *entry)
@@ -272,7 +285,7 @@ static void directory_drop_unowned(struct directories *directories, const struct
 /* Damaged or missing: recovery reads more. */
 static void directory_read_checkpoints(struct directories *directories, struct directory *directory)
 {
-    struct checkpoint_scan scan = {directories, directory};
+    struct checkpoint_scan scan = {directories, directory, false};
     char path[DISK_PATH_MAX];
     bool any;
     enum status status;
@@ -281,6 +294,8 @@ static void directory_read_checkpoints(struct directories *directories, struct d
     any = checkpoint_read(directories->disk, path, directory_recovery_point, &scan) == STATUS_OK;
     snprintf(path, sizeof(path), "%s/%s", directory->path, CHECKPOINT_LOG_START);
     any = checkpoint_read(directories->disk, path, directory_start_offset, &scan) == STATUS_OK || any;
+    snprintf(path, sizeof(path), "%s/%s", directory->path, CHECKPOINT_CHECKED_WATERMARK);
+    scan.checked = checkpoint_read_owners(directories->disk, path, directory_checked_watermark, &scan) == STATUS_OK;
     snprintf(path, sizeof(path), "%s/%s", directory->path, CHECKPOINT_HIGH_WATERMARK);
     any = checkpoint_read(directories->disk, path, directory_high_watermark, &scan) == STATUS_OK || any;
     snprintf(path, sizeof(path), "%s/%s", directory->path, CHECKPOINT_OWNERS);
@@ -353,12 +368,15 @@ static enum status directory_open(struct directories *directories, uint16_t inde
     if (status != STATUS_OK) {
         return status;
     }
-    status = log_directory_meta_read(directories->disk, directory->path, &meta);
+    status = identity_load(directories->disk, directory->path, options->node_id, options->cluster_id, &meta);
     if (status == STATUS_OK) {
         status = directory_check_identity(directories, directory, &meta, options->cluster_id, problem);
     } else if (status == STATUS_NOT_FOUND) {
         directory->new = true;
         status = STATUS_OK;
+    } else if (status == STATUS_CORRUPT) {
+        directories_say(problem, "%s/meta.properties cannot be used: it is damaged and has no copy; to use the "
+                        "directory like a replaced disk, run: rm %s/meta.properties", directory->path, directory->path);
     } else {
         directories_say(problem, "%s/meta.properties cannot be used: %s", directory->path, status_text(status));
     }
@@ -386,6 +404,10 @@ static enum status directory_open(struct directories *directories, uint16_t inde
         directory->last_epoch = directory->kept ? log_directory_epoch_read(directories->disk, directory->path) : -1;
     }
     directory_read_checkpoints(directories, directory);
+    /* If only meta.properties is gone, a new id would leave the partitions with one replica without a leader. */
+    if (directory->new && directory->partitions > 0 && !directory->stale) {
+        directory->new = !identity_recall_id(directories->disk, directory->path, options->node_id, &directory->id);
+    }
     return STATUS_OK;
 }
 
@@ -495,15 +517,10 @@ enum status directories_set_cluster_id(struct directories *directories, struct s
     }
     for (size_t i = 0; i < directories->count; i++) {
         struct log_directory_meta meta = {.node_id = directories->node_id, .directory_id = directories->items[i].id};
-        struct log_directory_meta there;
         enum status status;
 
         memcpy(meta.cluster_id, cluster_id.data, cluster_id.size);
-        if (log_directory_meta_read(directories->disk, directories->items[i].path, &there) == STATUS_OK &&
-            uuid_equal(there.directory_id, meta.directory_id)) {
-            continue;
-        }
-        status = log_directory_meta_write(directories->disk, directories->items[i].path, &meta);
+        status = identity_store(directories->disk, directories->items[i].path, &meta);
         if (status != STATUS_OK) {
             return status;
         }

@@ -17,6 +17,7 @@ struct checkpoint_lines {
     struct checkpoint_draft recovery;
     struct checkpoint_draft start;
     struct checkpoint_draft committed; /* of partitions with followers: others have committed all that they have */
+    struct checkpoint_draft checked;   /* the same, for CHECKPOINT_CHECKED_WATERMARK */
     struct checkpoint_draft owners; /* of which topics the lines of both speak, and these once more */
     bool unsettled; /* a partition is not open yet, or could not be opened */
 };
@@ -63,6 +64,7 @@ static void checkpoint_add(struct checkpoint_lines *lines, struct checkpoint_ent
     entry->offset = high_watermark;
     if (entry->offset > 0) {
         checkpoint_draft_add(&lines->committed, entry);
+        checkpoint_draft_add_owner(&lines->checked, entry);
     }
 }
 
@@ -155,6 +157,7 @@ static enum status checkpoint_write_directory(struct checkpoint *checkpoint, siz
         checkpoint_merge(&all->recovery, &lines->recovery);
         checkpoint_merge(&all->start, &lines->start);
         checkpoint_merge(&all->committed, &lines->committed);
+        checkpoint_merge(&all->checked, &lines->checked);
         checkpoint_merge(&all->owners, &lines->owners);
     }
     snprintf(path, sizeof(path), "%s/%s", directory_path, CHECKPOINT_RECOVERY_POINT);
@@ -162,6 +165,10 @@ static enum status checkpoint_write_directory(struct checkpoint *checkpoint, siz
     if (status == STATUS_OK) {
         snprintf(path, sizeof(path), "%s/%s", directory_path, CHECKPOINT_LOG_START);
         status = checkpoint_draft_write(&all->start, disk, path);
+    }
+    if (status == STATUS_OK && all->checked.count > 0) {
+        snprintf(path, sizeof(path), "%s/%s", directory_path, CHECKPOINT_CHECKED_WATERMARK);
+        status = checkpoint_draft_write_owners(&all->checked, disk, path);
     }
     if (status == STATUS_OK) {
         snprintf(path, sizeof(path), "%s/%s", directory_path, CHECKPOINT_HIGH_WATERMARK);
@@ -226,6 +233,7 @@ static void checkpoint_finished(struct env_job *job)
         checkpoint_draft_deinit(&checkpoint->lines[i].recovery);
         checkpoint_draft_deinit(&checkpoint->lines[i].start);
         checkpoint_draft_deinit(&checkpoint->lines[i].committed);
+        checkpoint_draft_deinit(&checkpoint->lines[i].checked);
         checkpoint_draft_deinit(&checkpoint->lines[i].owners);
     }
     memory_free(checkpoint->lines);
@@ -277,6 +285,7 @@ void node_checkpoint_start(struct node *node, void (*done)(struct node *node))
         checkpoint_draft_init(&checkpoint->lines[i].recovery);
         checkpoint_draft_init(&checkpoint->lines[i].start);
         checkpoint_draft_init(&checkpoint->lines[i].committed);
+        checkpoint_draft_init(&checkpoint->lines[i].checked);
         checkpoint_draft_init(&checkpoint->lines[i].owners);
     }
     directories_unasked(node->service.directories, checkpoint_add_unasked, checkpoint);

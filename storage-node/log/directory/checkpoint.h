@@ -31,6 +31,9 @@ struct disk;
 #define CHECKPOINT_LOG_START "log-start-offset-checkpoint"
 #define CHECKPOINT_HIGH_WATERMARK "replication-offset-checkpoint"
 #define CHECKPOINT_OWNERS ".millrace_checkpoint_owners"
+/* In the format of the owners, with the high watermark as the first offset. The lower of the two high watermarks
+ * counts, so that a flipped digit shows no uncommitted record. */
+#define CHECKPOINT_CHECKED_WATERMARK ".millrace_high_watermarks"
 #define CHECKPOINT_SIZE_MAX (64U << 20)
 
 struct checkpoint_entry {

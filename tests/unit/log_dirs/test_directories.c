@@ -71,6 +71,7 @@ static void directories_of_others_are_refused_with_a_sentence(void **state)
     write_file(fixture, "/b/data/meta.properties",
                "version=1\ncluster.id=two\nnode.id=7\ndirectory.id=AAAAAAAAAAAAAAAAAAAAEg\n");
     assert_refused(fixture, STATUS_INVALID, "/b/data belongs to cluster two, not cluster-one");
+    write_file(fixture, "/b/data/.millrace_identity", "");
     write_file(fixture, "/b/data/meta.properties", "version=9\ncluster.id=two\nnode.id=7\n");
     assert_refused(fixture, STATUS_UNSUPPORTED, "/b/data/meta.properties cannot be used");
     write_file(fixture, "/b/data/meta.properties", "garbage");
@@ -765,6 +766,13 @@ static void a_registration_is_not_repeated_after_a_loss(void **state)
     assert_int_equal(incarnation.registration.previous_epoch, -1);
 }
 
+static void register_in(struct fixture *fixture, int64_t broker_epoch)
+{
+    struct incarnation incarnation = {.disk = &fixture->disk.disk, .directories = fixture->directories};
+
+    assert_int_equal(incarnation_registered(&incarnation, broker_epoch), STATUS_OK);
+}
+
 /* What the controllers are told: who may have lost records must not lead. */
 static void only_who_has_lost_nothing_knows_his_last_epoch(void **state)
 {
@@ -773,13 +781,13 @@ static void only_who_has_lost_nothing_knows_his_last_epoch(void **state)
     must_open(fixture);
     assert_int_equal(directories_previous_epoch(fixture->directories), -1);
     assert_int_equal(directories_begin(fixture->directories), STATUS_OK);
-    directories_set_epoch(fixture->directories, 40);
+    register_in(fixture, 40);
     close_all(fixture);
     memory_disk_crash(&fixture->disk, MEMORY_CRASH_KILLS);
     must_open(fixture);
     assert_int_equal(directories_previous_epoch(fixture->directories), 40);
     assert_int_equal(directories_begin(fixture->directories), STATUS_OK);
-    directories_set_epoch(fixture->directories, 41);
+    register_in(fixture, 41);
     close_all(fixture);
     memory_disk_crash(&fixture->disk, MEMORY_CRASH_KEEPS);
     must_open(fixture);
@@ -787,7 +795,7 @@ static void only_who_has_lost_nothing_knows_his_last_epoch(void **state)
     /* One that is out of service does not learn the epoch. */
     assert_int_equal(directories_begin(fixture->directories), STATUS_OK);
     assert_true(directories_fail(fixture->directories, 1));
-    directories_set_epoch(fixture->directories, 42);
+    register_in(fixture, 42);
     close_all(fixture);
     memory_disk_crash(&fixture->disk, MEMORY_CRASH_KILLS);
     must_open(fixture);
