@@ -893,6 +893,31 @@ static void damage_to_padding_costs_nothing(void **state)
     check_damage((size_t)3 * WAL_BLOCK - 1, 5, false);
 }
 
+static void a_missing_or_shortened_file_is_reported(void **state)
+{
+    struct wal_world *node = crash_with_four_frames();
+    char path[DISK_PATH_MAX];
+
+    (void)state;
+    assert_int_equal(wal_world_files(node, DATA, WAL_FILE_PREFIX, path), 1);
+    assert_int_equal(disk_remove(&node->world->memory.disk, path), STATUS_OK);
+    expect_recovery(node, 1, true);
+    for (int64_t blocks = 0; blocks <= 4; blocks++) {
+        node = crash_with_four_frames();
+        only_wal_file(node)->size = (size_t)blocks * WAL_BLOCK;
+        expect_recovery(node, blocks > 0 ? blocks : 1, true);
+    }
+}
+
+static void a_file_from_before_its_reuse_is_reported(void **state)
+{
+    struct wal_world *node = crash_with_four_frames();
+
+    (void)state;
+    wal_header_write(only_wal_file(node)->data, 1);
+    expect_recovery(node, 1, true);
+}
+
 static void a_replay_that_fails_keeps_the_files(void **state)
 {
     uint64_t at = 0;
@@ -961,6 +986,8 @@ int main(void)
         cmocka_unit_test(damage_to_both_the_header_and_the_first_frame_is_reported),
         cmocka_unit_test(zeros_over_the_header_and_the_first_frame_are_reported),
         cmocka_unit_test(damage_to_padding_costs_nothing),
+        cmocka_unit_test(a_missing_or_shortened_file_is_reported),
+        cmocka_unit_test(a_file_from_before_its_reuse_is_reported),
         cmocka_unit_test(a_replay_that_fails_keeps_the_files),
     };
 

@@ -362,6 +362,7 @@ bool wal_world_start(struct wal_world *node)
     }
     for (size_t i = 0; i < WAL_DIRECTORIES && good; i++) {
         shared_wal_enable(node->wals[i], true);
+        shared_wal_use_witnesses(node->wals[i]);
     }
     for (size_t i = 0; i < node->count && good; i++) {
         good = open_partition(node, &node->partitions[i], false);

@@ -77,6 +77,7 @@ int run_election_tests(void);
 int run_feature_tests(void);
 int run_log_end_tests(void);
 int run_log_start_tests(void);
+int run_lost_tail_tests(void);
 int run_mirror_tests(void);
 int run_model_tests(void);
 int run_move_tests(void);

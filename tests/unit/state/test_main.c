@@ -228,6 +228,7 @@ int main(void)
     failed += run_election_tests();
     failed += run_log_end_tests();
     failed += run_log_start_tests();
+    failed += run_lost_tail_tests();
     failed += run_mirror_tests();
     failed += run_tier_tests();
     failed += run_partition_tests();
