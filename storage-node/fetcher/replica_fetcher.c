@@ -243,13 +243,13 @@ static void fetch_add_partition(struct fetch_state *follow, struct fetch_request
     follow->sent_offset = fetch_state_offset(follow);
     partition->fetch_offset = follow->sent_offset;
     partition->durable_offset = fetch_durable_offset(follow);
-    partition->matched_offset = takeover_matched_offset(follow);
     partition->last_fetched_epoch = partition_log_latest_epoch(follow->partition->log);
     follow->sent_start = partition_log_start_offset(follow->partition->log);
     if (follow->sent_start == partition_log_end_offset(follow->partition->log)) {
         follow->sent_start = partition->fetch_offset; /* an empty log starts at its fetch offset */
     }
     partition->log_start_offset = follow->sent_start;
+    partition->matched_offset = takeover_matched_offset(follow);
     if (fetch_state_wants_producers(follow)) {
         partition->producers_max_bytes = (int32_t)options->batch_bytes_max;
     }

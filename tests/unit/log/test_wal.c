@@ -432,7 +432,7 @@ static void two_files_take_turns(void **state)
     append_rounds(node, 10);
     assert_int_equal(node->counts.checkpoints, 5);
     assert_int_equal(wal_files(node), 2);
-    assert_true(node->world->faults.opened_to_write - opened <= 2); /* the segment's indexes at most */
+    assert_true(node->world->faults.opened_to_write - opened <= 2 + 4); /* the indexes, and a witness per reuse */
     cut_power(node);
     assert_int_equal(node->replayed.bytes, partition_log_size(node->partitions[0].log) / 17); /* no outdated frame */
     assert_false(node->replayed.damaged);
@@ -539,7 +539,7 @@ static void a_replay_survives_a_failed_sync_of_the_file_system(void **state)
 
     wal_world_destroy(node);
     node = crash_with_many_partitions(2);
-    fail_call(node, calls - 2, STATUS_IO); /* only the file's removal and the sync of the directory follow */
+    fail_call(node, calls - 5, STATUS_IO); /* only the durable removals of the witness and the file follow */
     replay_and_cut_power(node);
 }
 

@@ -256,7 +256,6 @@ static void an_obsolete_copy_yields_to_its_successor(void **state)
         snprintf(path, sizeof(path), "/a/t-%d", way);
         make_partition(fixture, path);
         must_open(fixture);
-        assert_int_equal(directories_set_cluster_id(fixture->directories, STRING("cluster")), STATUS_OK);
         assert_true(way > 0 || directories_fail(fixture->directories, 0));
         directories_forget(fixture->directories, STRING("t"), way);
         for (int step = 1; step < 4; step++) {
