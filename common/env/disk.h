@@ -32,8 +32,8 @@ enum file_flags {
     FILE_CREATE = 2,    /* create if missing */
     FILE_EXCLUSIVE = 4, /* with FILE_CREATE: STATUS_EXISTS if it is there */
     FILE_TRUNCATE = 8,
-    /* Writes bypass the page cache, if the file system allows that. Their offsets, and the addresses and sizes of their
-     * parts, must be multiples of FILE_DIRECT_ALIGNMENT. */
+    /* Reads and writes bypass the page cache, if the file system allows that. Their offsets, addresses and sizes
+     * must be multiples of FILE_DIRECT_ALIGNMENT. */
     FILE_DIRECT = 16,
 };
 
@@ -108,6 +108,7 @@ struct file {
     const struct file_ops *ops;
     int references;
     uint16_t drive; /* for env_submit_to; 0 unless who has opened it says otherwise, before he shares it */
+    bool suspect;   /* atomic: see file_suspect */
     void *backfill; /* one allocation, freed with the file, for whoever tracks its cached pages; NULL at first */
 };
 
@@ -211,6 +212,19 @@ struct file *file_ref(struct file *file);
 void file_unref(struct file *file);
 /* True if there are references beside the caller's. If not, nobody else can make one. */
 bool file_is_shared(const struct file *file);
+
+/* Tells the file's owner, from any thread, that a read has failed or has returned too few or wrong bytes. */
+static inline void file_suspect(struct file *file)
+{
+    __atomic_store_n(&file->suspect, true, __ATOMIC_RELAXED);
+}
+
+/* Whether that has happened since the last call. */
+static inline bool file_take_suspicion(struct file *file)
+{
+    return __atomic_load_n(&file->suspect, __ATOMIC_RELAXED) &&
+           __atomic_exchange_n(&file->suspect, false, __ATOMIC_RELAXED);
+}
 
 /* Writes all parts one after the other at `offset`, or fails: then any prefix may be there. */
 MUST_USE static inline enum status file_write(struct file *file, uint64_t offset, const struct bytes *parts,

@@ -420,6 +420,9 @@ static enum status secure_take(const struct send_part *part, uint8_t *plain, siz
         const enum status status = file_read_cached(part->file, part->offset, plain + *size, wanted, &got);
 
         if (status != STATUS_OK || got < wanted) {
+            if (status != STATUS_COLD) {
+                file_suspect(part->file);
+            }
             /* The file is shorter than the size announced to the peer, so the connection has to be closed. */
             return status != STATUS_OK ? status : STATUS_IO;
         }

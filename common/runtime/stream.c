@@ -393,6 +393,9 @@ static enum write_result stream_write_file(struct tcp_stream *stream, struct sen
     ssize_t count;
 
     count = TEMP_FAILURE_RETRY(sendfile(stream->descriptor, disk_file_descriptor(part->file), &offset, size));
+    if (count == 0 || (count < 0 && errno == EIO)) {
+        file_suspect(part->file);
+    }
     if (count < 0) {
         return errno == EAGAIN ? WRITE_WAITS : WRITE_FAILED;
     }

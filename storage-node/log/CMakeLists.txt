@@ -13,5 +13,7 @@ millrace_library(partition_log
         segment/time_index.c segment/txn_index.c wal/shared_wal.c wal/wal_format.c wal/wal_pins.c
         wal/wal_witness.c
         directory/space_reserve.c
+        log_damage.c log_read_check.c log_start_mark.c recovery/recovery_damage.c segment/device_reader.c
+        segment/segment_damage.c segment/segment_sizes.c segment/segment_verify.c
         earlier_producers.c log_due.c due/due_run.c due/due_scan.c
     LINK metadata env batch base)

@@ -52,17 +52,20 @@ enum status log_load_earlier_producers(struct partition_log *log)
         }
         memory_free(contents);
     }
-    log->earlier.missing = status == STATUS_NOT_FOUND || status == STATUS_CORRUPT || status == STATUS_TOO_LARGE;
+    log->earlier.missing =
+        status == STATUS_NOT_FOUND || status == STATUS_CORRUPT || status == STATUS_TOO_LARGE || status == STATUS_IO;
     return log->earlier.missing ? STATUS_OK : status;
 }
 
 enum status partition_log_adopt_producers(struct partition_log *log, struct bytes contents)
 {
     ASSERT(log->env == NULL && partition_log_lacks_producers(log));
-    enum status status = segment_write_part(&log->files, log->log_end, SEGMENT_PRODUCERS, contents);
+    enum status status = STATUS_OK;
 
-    if (status == STATUS_OK) {
-        status = log_sync_part(&log->files, log->log_end, SEGMENT_PRODUCERS);
+    /* No batch can restore this state, so the snapshot is a second copy against damage. */
+    for (enum segment_part part = SEGMENT_PRODUCERS; part <= SEGMENT_SNAPSHOT && status == STATUS_OK; part++) {
+        status = segment_write_part(&log->files, log->log_end, part, contents);
+        status = status == STATUS_OK ? log_sync_part(&log->files, log->log_end, part) : status;
     }
     if (status == STATUS_OK) {
         status = log_sync_names(&log->files);

@@ -6,6 +6,7 @@
 #include "storage-node/log/directory/partition_directory.h"
 #include "storage-node/log/directory/partition_metadata.h"
 #include "storage-node/log/directory/space_reserve.h"
+#include "storage-node/log/log_damage.h"
 #include "storage-node/log/log_state.h"
 
 #include <stdio.h>
@@ -20,6 +21,7 @@ struct copied {
     uint32_t copied; /* bytes of the .log that are copied */
     bool sealed;     /* the segment's files no longer change */
     bool whole;      /* all files of the sealed segment are copied and synced */
+    bool suspect;    /* its .log may be missing, too short or unreadable */
 };
 
 struct log_copy {
@@ -110,10 +112,16 @@ static void copy_take_extents(struct log_copy *copy, const struct partition_log 
     copy->count = log->segment_count;
 }
 
-bool log_copy_note(struct log_copy *copy, const struct partition_log *log)
+bool log_copy_note(struct log_copy *copy, struct partition_log *log)
 {
     if (log->compaction.job != NULL) {
         return false;
+    }
+    /* The segment that the last run could not copy. */
+    for (size_t i = 0; i < copy->count; i++) {
+        if (copy->segments[i].suspect) {
+            partition_log_suspect(log, copy->segments[i].base_offset);
+        }
     }
     if (copy->source == NULL) {
         copy->source = memory_copy_text(log->files.directory, strlen(log->files.directory));
@@ -229,10 +237,12 @@ static enum status copy_segment(const struct log_copy *copy, struct copied *segm
 
     part_name(segment->base_offset, SEGMENT_LOG, name);
     status = copy_open(copy, name, &file);
+    segment->suspect = status == STATUS_NOT_FOUND;
     if (status != STATUS_OK) {
         return status;
     }
     status = segment_copy_bytes(file.from, file.to, &position, end);
+    segment->suspect = status == STATUS_IO || (status == STATUS_OK && position < end);
     segment->copied = (uint32_t)position;
     if (status == STATUS_OK && position < end) {
         status = STATUS_TRUNCATED;
@@ -326,13 +336,16 @@ static void copy_remaining_file(void *context, const char *name, enum disk_kind 
     }
     if (segment_name_parse(name, &offset, &part)) {
         segment = copy_find(remainder->copy, offset);
-        /* A closed segment gets its .producers file only when the segment before it is deleted. */
-        if (part == SEGMENT_LOG || (segment != NULL && segment->whole && part != SEGMENT_PRODUCERS)) {
+        /* A closed segment gets its .producers file only when the segment before it is deleted, and the
+         * files that describe damage at any time. */
+        if (part == SEGMENT_LOG ||
+            (segment != NULL && segment->whole && (part < SEGMENT_TXN_CHECK || part > SEGMENT_PRODUCERS))) {
             return;
         }
     } else if (strcmp(name, EPOCH_FILE_NAME) != 0 && strcmp(name, PARTITION_METADATA_NAME) != 0 &&
                strcmp(name, CUT_FILE_NAME) != 0 && strcmp(name, COMPACTED_FILE_NAME) != 0 &&
-               strcmp(name, TRIMMED_FILE_NAME) != 0) {
+               strcmp(name, TRIMMED_FILE_NAME) != 0 && strcmp(name, SIZES_FILE_NAME) != 0 &&
+               !start_mark_parse(name, &offset)) {
         return;
     }
     remainder->trimmed = remainder->trimmed || strcmp(name, TRIMMED_FILE_NAME) == 0;

@@ -30,7 +30,7 @@ void log_copy_destroy(struct log_copy *copy);
 
 /* Records the log's current segments and their sizes. Call on the log's loop while log_copy_run is not running. False:
  * a compaction is in progress; try again later. */
-MUST_USE bool log_copy_note(struct log_copy *copy, const struct partition_log *log);
+MUST_USE bool log_copy_note(struct log_copy *copy, struct partition_log *log);
 /* Makes log_copy_destroy leave the "-future" directory, so that the next start knows that the move is still wanted. */
 void log_copy_leave(struct log_copy *copy);
 /* The bytes and the offsets that remain to be copied, as of the last log_copy_note. */

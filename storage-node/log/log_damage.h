@@ -21,7 +21,7 @@ void partition_log_watch_damage(struct partition_log *log, void (*changed)(void 
 struct log_damage {
     int64_t from;          /* the first offset of the first range */
     int64_t to;            /* the offset after the last range */
-    int64_t segment;       /* the base offset of the first range's segment */
+    int64_t segment;       /* the base offset of the first range's segment; -1 in a report of a lost end */
     uint32_t ranges;       /* intact records lie between two of them */
     enum damage_kind kind; /* of the first range */
 };
@@ -32,7 +32,7 @@ bool partition_log_damage(const struct partition_log *log, struct log_damage *da
 int64_t partition_log_repair_offset(const struct partition_log *log);
 /* Whether an aborted transaction index is damaged. Reads that depend on it fail until partition_log_reindex. */
 bool partition_log_needs_reindex(const struct partition_log *log);
-/* Rebuilds those indexes from the markers. On a worker, for a detached log, which after a failure can only be closed. */
+/* Rebuilds those indexes from the markers. On a worker, for a detached log. After a failure, close the log. */
 MUST_USE enum status partition_log_reindex(struct partition_log *log);
 /* Returns how many indexes that call or the open has rebuilt since the last call of this one. */
 uint32_t partition_log_take_reindexed(struct partition_log *log);
@@ -52,6 +52,7 @@ struct log_check {
 
     /* Private: where the last step ended. */
     uint64_t file_id;
+    int64_t resume_offset;
     uint32_t position;
     int32_t epoch;
 };

@@ -333,6 +333,9 @@ static void index_adopt_scan(struct due_index *index, const struct due_scan_job 
     if (segment->base_offset == scan->position.segment && scan->latest_due_ms > segment->latest_due_ms) {
         segment->latest_due_ms = scan->latest_due_ms;
     }
+    if (segment->base_offset == scan->position.segment && segment->damage.count == 0) {
+        (void)log_read_failed(index->log, segment, job->status);
+    }
     if (scan->position.offset > index->dated.offset) {
         index->dated = scan->position;
     }
@@ -389,6 +392,9 @@ static enum status index_start_scan(struct due_index *index, bool collects)
 
     if (position->offset >= index->wanted_end) {
         return STATUS_OK;
+    }
+    if (collects && segment_damage_from(&log->segments[at]->damage, position->offset) != NULL) {
+        return STATUS_CORRUPT; /* the scan would take missing records for a gap */
     }
     status = segment_open(&log->files, log->segments[at], FILE_READ, &file);
     if (status != STATUS_OK) {

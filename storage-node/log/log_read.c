@@ -63,6 +63,7 @@ struct slice_draft {
     struct batch_place after; /* the batch at `end`, which the limits left out; of size 0 if nobody looked at it */
     struct read_hint *hint;   /* what told the start; NULL: none did */
     uint32_t near;            /* where the offset index was looked at */
+    bool recent;              /* it was found in the tail */
 };
 
 /* The tail with more room, in order from place 0 on. */
@@ -172,6 +173,7 @@ static bool slice_from_tail(const struct partition_log *log, int64_t offset, con
     if (i == tail->count) {
         return false;
     }
+    draft->recent = true;
     draft->start = tail_at(tail, i)->position;
     draft->end = draft->start;
     draft->first_offset = segment->base_offset + tail_at(tail, i)->base_offset;
@@ -243,7 +245,11 @@ static enum status slice_first(struct partition_log *log, struct segment *segmen
     } else if (offset > segment->base_offset) {
         status = segment_seek(&log->files, segment, offset, &position);
     }
-    return status == STATUS_OK ? segment_find_from(&log->files, segment, position, offset, first) : status;
+    status = status == STATUS_OK ? segment_find_from(&log->files, segment, position, offset, first) : status;
+    /* The batch at a hint can be passed over only if its header claims too low offsets. */
+    return status == STATUS_OK && hint != NULL && first->position != position && segment->damage.count == 0
+               ? STATUS_CORRUPT
+               : status;
 }
 
 /* A batch whose damaged header claims too high offsets would look like the end of a gap, or like a batch beyond the
@@ -261,6 +267,9 @@ static enum status slice_check_first(struct partition_log *log, struct segment *
         return STATUS_OK;
     }
     status = segment_read_header(&log->files, segment, first->position + first->size, &next);
+    if (status == STATUS_END) {
+        return STATUS_OK; /* only damaged batches follow */
+    }
     return status == STATUS_OK && first->last_offset >= next.base_offset ? STATUS_CORRUPT : status;
 }
 
@@ -312,7 +321,7 @@ static enum status slice_leap(struct partition_log *log, struct segment *segment
     return status;
 }
 
-/* The slice of `segment` from the batch of `offset` on; empty if that batch is not in this segment. */
+/* The slice of `segment` from the batch of `offset` on, which is below its end offset. */
 static enum status slice_from_file(struct partition_log *log, struct segment *segment, int64_t offset,
                                    const struct slice_limits *limits, struct slice_draft *draft)
 {
@@ -323,8 +332,7 @@ static enum status slice_from_file(struct partition_log *log, struct segment *se
     draft->near = draft->hint != NULL ? draft->hint->near : 0;
     status = slice_first(log, segment, offset, draft->hint, &place);
     if (status == STATUS_NOT_FOUND) {
-        draft->start = draft->end = segment->size;
-        return STATUS_OK;
+        return STATUS_CORRUPT; /* the segment's last batch has lost offsets */
     }
     status = status == STATUS_OK ? slice_check_first(log, segment, offset, &place) : status;
     if (status != STATUS_OK) {
@@ -356,8 +364,14 @@ static enum status slice_finish(struct partition_log *log, struct segment *segme
                                 .size = draft->end - draft->start,
                                 .first_offset = draft->first_offset,
                                 .next_offset = draft->next_offset};
-    log_remember(log, segment, draft);
-    return STATUS_OK;
+    status = log_check_slice(log, segment, slice, draft->recent);
+    if (status != STATUS_OK) {
+        file_unref(slice->file);
+        *slice = (struct log_slice){0};
+    } else if (slice->size == draft->end - draft->start) {
+        log_remember(log, segment, draft);
+    }
+    return status;
 }
 
 void partition_log_avoid_disk(struct partition_log *log, struct cold_reads *cold)
@@ -383,24 +397,24 @@ static enum status log_read(struct partition_log *log, int64_t offset, const str
     for (size_t i = log_segment_at(log, offset); i < log->segment_count; i++) {
         struct segment *segment = log->segments[i];
         struct slice_draft draft = {0};
+        const struct damaged_range *damaged = segment_damage_from(&segment->damage, offset);
+        enum status status = STATUS_OK;
 
+        if (damaged != NULL && (damaged->from <= offset || damaged->position == 0) && damaged->from < damaged->to) {
+            return STATUS_CORRUPT;
+        }
         if (segment->size == 0 || segment->end_offset <= offset) {
             continue;
         }
         if (i + 1 < log->segment_count || !slice_from_tail(log, offset, limits, &draft)) {
-            const enum status status = slice_from_file(log, segment, offset, limits, &draft);
-
-            if (status != STATUS_OK) {
-                return status;
-            }
+            status = slice_from_file(log, segment, offset, limits, &draft);
         }
-        if (draft.end > draft.start) {
-            *from = segment;
-            return slice_finish(log, segment, &draft, slice);
+        /* An empty draft: there is a batch, but the limits do not allow it. */
+        if (status == STATUS_OK && draft.end > draft.start) {
+            status = slice_finish(log, segment, &draft, slice);
+            *from = status == STATUS_OK ? segment : NULL;
         }
-        if (draft.start < segment->size) {
-            return STATUS_OK; /* there is a batch, but the limits do not allow it */
-        }
+        return log_read_failed(log, segment, status);
     }
     return STATUS_OK;
 }
@@ -562,7 +576,7 @@ static enum status slice_of_batch(struct partition_log *log, struct segment *seg
                                       .end = place->position + place->size};
 
     segment->sent = true;
-    return slice_finish(log, segment, &draft, slice);
+    return log_read_failed(log, segment, slice_finish(log, segment, &draft, slice));
 }
 
 /* A walk over headers looks at so many that count: it holds up everybody whom the loop serves. */
@@ -653,10 +667,19 @@ static enum status segment_seek_search(struct log_files *files, struct segment *
     if (status == STATUS_OK) {
         status = segment_seek_time(files, segment, &entry, position);
     }
-    if (status == STATUS_OK || status == STATUS_NOT_FOUND) {
+    if (status == STATUS_OK || status == STATUS_NOT_FOUND || status == STATUS_CORRUPT) {
         status = segment_skip_below(files, segment, search->offset_min, position);
     }
     return status;
+}
+
+/* Whether the record before `offset` is damaged, so that a search by time from `offset_min` on may have passed its
+ * result. Earlier damage is taken to be older than the intact records that the search has rejected since. */
+static bool log_damage_precedes(const struct partition_log *log, int64_t offset_min, int64_t offset)
+{
+    const struct damaged_range *range = offset > offset_min ? log_damage_from(log, offset - 1) : NULL;
+
+    return range != NULL && range->from < offset;
 }
 
 enum status partition_log_find_time(struct partition_log *log, int64_t timestamp_ms, int64_t offset_min,
@@ -687,13 +710,15 @@ enum status partition_log_find_time(struct partition_log *log, int64_t timestamp
             status = segment_search_time(&log->files, segment, position, &search, &place, &slice->next_offset);
         }
         if (status == STATUS_OK) {
-            return slice_of_batch(log, segment, &place, slice);
+            return log_damage_precedes(log, search.offset_min, place.base_offset)
+                       ? STATUS_CORRUPT
+                       : slice_of_batch(log, segment, &place, slice);
         }
         if (status != STATUS_NOT_FOUND) {
-            return status;
+            return log_read_failed(log, segment, status);
         }
     }
-    return STATUS_NOT_FOUND;
+    return log_damage_precedes(log, search.offset_min, search.offset_max) ? STATUS_CORRUPT : STATUS_NOT_FOUND;
 }
 
 /* The batch with the segment's largest timestamp within the limits. BUSY: as for segment_search_time. */
@@ -716,7 +741,7 @@ static enum status segment_find_max_time(struct log_files *files, struct segment
     if (status == STATUS_OK && entry.offset >= offset_min) {
         status = segment_seek_time(files, segment, &entry, &position);
     }
-    if (status == STATUS_OK || status == STATUS_NOT_FOUND) {
+    if (status == STATUS_OK || status == STATUS_NOT_FOUND || status == STATUS_CORRUPT) {
         status = segment_skip_below(files, segment, offset_min, &position);
     }
     if (status != STATUS_OK) {
@@ -796,7 +821,7 @@ enum status partition_log_find_max_time(struct partition_log *log, int64_t offse
         }
         status = segment_find_max_time(&log->files, segment, from, end, &place, &search->next_offset);
         if (status != STATUS_OK && status != STATUS_BUSY && status != STATUS_NOT_FOUND) {
-            return status;
+            return log_read_failed(log, segment, status);
         }
         if (place.max_timestamp > best.max_timestamp) {
             best = place;

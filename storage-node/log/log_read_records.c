@@ -18,11 +18,12 @@ static enum status slice_narrow(struct partition_log *log, struct log_slice *sli
 {
     UNINITIALIZED uint8_t buffer[CURSOR_BUFFER_SMALL];
     struct batch_cursor cursor;
-    const enum status status = segment_cursor(&log->files, log_segment_of(log, slice),
-                                              (struct space){buffer, sizeof(buffer)}, (uint32_t)slice->position,
-                                              &cursor);
+    struct segment *segment = log_segment_of(log, slice);
+    const enum status status = segment_cursor(&log->files, segment, (struct space){buffer, sizeof(buffer)},
+                                              (uint32_t)slice->position, &cursor);
 
-    return status == STATUS_OK ? batch_cursor_narrow(&cursor, slice, budget, found) : status;
+    return log_read_failed(log, segment, status == STATUS_OK ? batch_cursor_narrow(&cursor, slice, budget, found)
+                                                             : status);
 }
 
 /* One look-up, narrowed. Leaves `slice` empty on failure. */

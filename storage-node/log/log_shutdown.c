@@ -21,7 +21,7 @@ static enum status log_sync_all(struct partition_log *log)
         }
         status = segment_sync(&log->files, segment);
         if (status == STATUS_OK) {
-            status = log_sync_part(&log->files, segment->base_offset, SEGMENT_TXN_INDEX);
+            status = log_sync_aborted(&log->files, segment->base_offset);
         }
         if (status == STATUS_OK) {
             status = log_sync_part(&log->files, segment->base_offset, SEGMENT_SNAPSHOT);

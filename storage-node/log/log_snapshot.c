@@ -171,7 +171,7 @@ static enum status log_read_snapshot(struct partition_log *log, int64_t offset)
         status = log_decode_snapshot(log, bytes_of(contents, size), offset);
         memory_free(contents);
     }
-    return status;
+    return status == STATUS_IO ? STATUS_CORRUPT : status;
 }
 
 /* Notes the producers of all batches at and behind `offset`. */
@@ -205,10 +205,14 @@ static enum status log_scan_producers(struct partition_log *log, int64_t offset,
             if (header.control && batch_cursor_bytes(&cursor, &batch) == STATUS_IO) {
                 return STATUS_IO;
             }
+            /* One bit turns an abort marker into a commit marker. */
+            if (batch.size > 0 && !batch_crc_matches(batch)) {
+                segment->damage.suspect = true;
+                return STATUS_CORRUPT;
+            }
             log_note_producer(log, &header, batch, header.base_offset, PRODUCER_UNSEEN);
         }
-        /* What is damaged in a segment that is trusted is left out, as for epochs. */
-        if (status != STATUS_END && status != STATUS_CORRUPT && status != STATUS_TRUNCATED) {
+        if (status != STATUS_END) {
             return status;
         }
     }

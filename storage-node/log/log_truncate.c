@@ -32,6 +32,9 @@ static enum status log_begin_cut(struct partition_log *log)
     if (status == STATUS_OK) {
         status = log_revoke_permit(log);
     }
+    if (status == STATUS_OK && log->compacted.state.compacted_end > 0) {
+        status = log_file_remove(&log->files, SIZES_FILE_NAME);
+    }
     log_file_path(&log->files, CUT_FILE_NAME, path);
     return status == STATUS_OK ? path_probe(log->files.disk, path, FILE_WRITE | FILE_CREATE) : status;
 }
@@ -111,7 +114,12 @@ static enum status log_find_cut(struct partition_log *log, int64_t offset, struc
     size_t i = log_segment_at(log, offset);
     struct segment *segment = log->segments[i];
     struct batch_place place;
-    enum status status = segment_find(&log->files, segment, offset, &place);
+
+    *cut = (struct cut_place){.segment = i, .offset = segment->base_offset};
+    if (offset == segment->base_offset || segment->damage.count > 0) {
+        return STATUS_OK; /* a damaged segment goes as a whole */
+    }
+    const enum status status = segment_find(&log->files, segment, offset, &place);
 
     *cut = (struct cut_place){.segment = i, .position = segment->size, .offset = offset};
     if (status == STATUS_OK) {
@@ -170,13 +178,26 @@ static void log_protect_responses(struct partition_log *log, struct segment *seg
 {
     const bool consumed = segment->sent_end > position;
 
-    if (position >= segment->size || (!consumed && segment->lent == 0)) {
+    /* A damaged file is replaced too: the log may hold a descriptor of one that has lost its name. */
+    if (segment->damage.count == 0 && (position >= segment->size || (!consumed && segment->lent == 0))) {
         return;
     }
     if ((consumed || position == 0) && segment_replace_with_prefix(&log->files, segment, position) == STATUS_OK) {
         return;
     }
     segment->retired = true; /* also if the copy failed: a full disk must not prevent the truncation */
+}
+
+/* Deletes the segments after the one at index `last`. Durably, or a power failure could bring them back after a
+ * segment that was truncated since. */
+static enum status log_delete_after(struct partition_log *log, size_t last)
+{
+    if (last + 1 == log->segment_count) {
+        return STATUS_OK;
+    }
+    const enum status status = log_delete_segments(log, last + 1, log->segment_count - last - 1, log_now(log), false);
+
+    return status == STATUS_OK ? disk_sync_directory(log->files.disk, log->files.directory) : status;
 }
 
 static enum status log_cut(struct partition_log *log, int64_t offset)
@@ -192,12 +213,8 @@ static enum status log_cut(struct partition_log *log, int64_t offset)
     if (status == STATUS_OK) {
         status = log_uncompact_from(log, cut.offset);
     }
-    if (status == STATUS_OK && cut.segment + 1 < log->segment_count) {
-        status = log_delete_segments(log, cut.segment + 1, log->segment_count - cut.segment - 1, log_now(log), false);
-        /* Else a power cut could bring them back behind a segment that was cut already: a log with a hole. */
-        if (status == STATUS_OK) {
-            status = disk_sync_directory(log->files.disk, log->files.directory);
-        }
+    if (status == STATUS_OK) {
+        status = log_delete_after(log, cut.segment);
     }
     if (status != STATUS_OK) {
         return status;
@@ -206,8 +223,11 @@ static enum status log_cut(struct partition_log *log, int64_t offset)
     log_protect_responses(log, segment, cut.position);
     status = segment_truncate(&log->files, segment, cut.position, cut.offset);
     if (status == STATUS_OK) {
-        status = txn_index_truncate(&log->files, segment->base_offset, cut.offset);
-        segment->aborted = TXN_INDEX_UNSEEN;
+        status = txn_index_truncate(&log->files, &segment->aborted, cut.offset);
+    }
+    if (status == STATUS_OK && segment->damage.count > 0) {
+        segment_damage_clear(&segment->damage);
+        log_note_damage(log, segment);
     }
     if (status == STATUS_OK && segment->end_offset < log->log_start) {
         return partition_log_restart(log, cut.offset); /* the start lies in a gap, and nothing behind it stays */
@@ -262,7 +282,11 @@ enum status partition_log_restart(struct partition_log *log, int64_t offset)
     log_spare_drop(log, log_now(log));
     status = log_uncompact_from(log, offset);
     if (status == STATUS_OK) {
-        status = log_delete_segments(log, 0, log->segment_count, log_now(log), false);
+        /* The first segment goes last: a log without it would look as if retention had deleted its oldest records. */
+        status = log_delete_after(log, 0);
+    }
+    if (status == STATUS_OK) {
+        status = log_delete_segments(log, 0, 1, log_now(log), false);
     }
     if (status == STATUS_OK) {
         status = log_remove_snapshots(log);
@@ -304,6 +328,7 @@ enum status partition_log_cut(struct partition_log *log, int64_t offset, bool re
     log->cut.now_ms = now_ms;
     log->files.cache = file_cache_create(log->files.disk, CUT_OPEN_MAX);
     status = restart ? partition_log_restart(log, offset) : partition_log_truncate(log, offset);
+    status = log_leave_suspects(log, status);
     log_destroy_cache(log);
     log->cut.now_ms = 0;
     return status;

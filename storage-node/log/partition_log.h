@@ -57,6 +57,7 @@ struct partition_log_options {
     /* The checkpoints on the disk may describe an earlier log of this partition, which was deleted. The open creates
      * the directory and marks it, so that no recovery applies that log's recovery point to this one. Not `fresh`. */
     bool successor;
+    bool mirrored;  /* it has or had a source in another cluster, whose offsets may have gaps */
     int64_t now_ms; /* wall clock */
     /* What the log journal says of the log, if it was stopped `clean` or is `kept`; NULL: nothing. Borrowed for
      * the call. */
@@ -64,7 +65,7 @@ struct partition_log_options {
 };
 
 /* Opens or creates, recovering what a crash left: segments at or behind the recovery point are scanned batch by batch,
- * a bad batch and everything behind it is cut, missing or wrong indexes are rebuilt, producer windows are restored from
+ * a torn write is cut and damage is recorded (log_damage.h), wrong indexes are rebuilt, producers are restored from
  * the newest usable .snapshot and the batches behind it. If what was written is `kept`, it is as after a clean stop,
  * but for the end that the last write may have left torn; what was not durable before is not made so, except for logs
  * of class fsync. STATUS_EXISTS (the directory is of another topic id), STATUS_UNSUPPORTED (it has messages of a format
@@ -172,7 +173,7 @@ void partition_log_avoid_disk(struct partition_log *log, struct cold_reads *cold
 
 /* Batches from the one that holds `offset` on, as many as end at or below `offset_max` (exclusive) and fit into
  * `size_max` bytes; if `first_whole` the first batch is given even if it alone is larger. Empty slice at offset_max.
- * STATUS_OUT_OF_RANGE: offset < log_start_offset or > log_end_offset. */
+ * STATUS_OUT_OF_RANGE: offset < log_start_offset or > log_end_offset. STATUS_CORRUPT: see log_damage.h. */
 MUST_USE enum status partition_log_read(struct partition_log *log, int64_t offset, int64_t offset_max, size_t size_max,
                                         bool first_whole, struct log_slice *slice);
 /* partition_log_read for consumers, with the first batch whole: the slice never has two empty batches in a row, and

@@ -108,8 +108,8 @@ enum status log_write_aborted(struct partition_log *log, int64_t end)
     enum status status = log_fit_aborted(log);
 
     if (status == STATUS_OK && count > 0) {
-        status = txn_index_append(&log->files, log_active(log)->base_offset, entries, count);
-        log_active(log)->aborted = TXN_INDEX_THERE;
+        status = txn_index_append(&log->files, &log_active(log)->aborted, entries, count);
+        txn_index_save(&log->files, &log_active(log)->aborted, log->config.integrity);
         log_mark_dirty(log, DIRTY_NAMES);
     }
     memory_free(entries);
@@ -120,12 +120,19 @@ enum status log_renew_aborted(struct partition_log *log, struct segment *segment
 {
     size_t count;
     struct txn_index_entry *entries = log_aborted_entries(log, segment->base_offset, segment->end_offset, &count);
-    const enum status status = txn_index_replace(&log->files, segment->base_offset, entries, count);
+    enum status status = txn_index_write_beside(&log->files, &segment->aborted, RENEWED_ENDING, entries, count);
 
-    if (count > 0) {
-        segment->aborted = TXN_INDEX_THERE;
-        log_mark_dirty(log, DIRTY_NAMES);
+    if (status == STATUS_OK) {
+        status = txn_index_swap(&log->files, &segment->aborted, RENEWED_ENDING);
     }
+    if (status == STATUS_OK) {
+        segment->aborted.state = segment->damage.count > 0 ? TXN_INDEX_PARTIAL : TXN_INDEX_INTACT;
+        txn_index_save(&log->files, &segment->aborted, log->config.integrity || segment->damage.count > 0);
+    }
+    if (status == STATUS_OK && segment->aborted.has_check) {
+        status = log_sync_part(&log->files, segment->base_offset, SEGMENT_TXN_CHECK);
+    }
+    log_mark_dirty(log, count > 0 ? DIRTY_NAMES : 0);
     memory_free(entries);
     return status;
 }
@@ -140,7 +147,8 @@ enum status log_fit_aborted(struct partition_log *log)
     enum status status = STATUS_OK;
 
     if (log->transactions.index_ahead) {
-        status = txn_index_truncate(&log->files, log_active(log)->base_offset, log->written_end);
+        status = txn_index_truncate(&log->files, &log_active(log)->aborted, log->written_end);
+        log_active(log)->check_id = 0;
         log_active(log)->slot.id = 0; /* invalidates readers' copies of the index */
         log->transactions.index_ahead = status != STATUS_OK;
     }
@@ -254,6 +262,39 @@ static bool aborted_found(void *context, const struct txn_index_entry *entry)
     return !search->complete;
 }
 
+/* Whether the segment's index may lack abort markers from `from` on: they lie in a damaged range from which it was
+ * rebuilt, or in later segments that are missing. */
+static bool segment_may_hide_aborts(const struct segment *segment, int64_t from)
+{
+    const struct segment_damage *damage = &segment->damage;
+
+    return segment_damage_from(damage, from) != NULL &&
+           (segment->aborted.state == TXN_INDEX_PARTIAL || damage->ranges[damage->count - 1].kind == DAMAGE_MISSING);
+}
+
+/* CORRUPT if a batch in [from, to) belongs to a transaction, because its outcome is unknown. */
+static enum status log_refuse_transactions(struct partition_log *log, int64_t from, int64_t to)
+{
+    UNINITIALIZED uint8_t buffer[CURSOR_BUFFER_SMALL];
+    struct segment *segment = log->segments[log_segment_at(log, from)];
+    struct batch_cursor cursor;
+    struct batch_header header;
+    uint32_t position;
+    enum status status = to <= segment->end_offset ? segment_seek(&log->files, segment, from, &position)
+                                                   : STATUS_CORRUPT;
+
+    if (status == STATUS_OK) {
+        status = segment_cursor(&log->files, segment, (struct space){buffer, sizeof(buffer)}, position, &cursor);
+    }
+    while (status == STATUS_OK && (status = batch_cursor_next(&cursor, &header)) == STATUS_OK &&
+           header.base_offset < to) {
+        if (header.transactional && !header.control && batch_last_offset(&header) >= from) {
+            return STATUS_CORRUPT;
+        }
+    }
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
 static enum status log_search_aborted(struct partition_log *log, int64_t from, struct aborted_search search)
 {
     if (log->failure != STATUS_OK) {
@@ -261,19 +302,20 @@ static enum status log_search_aborted(struct partition_log *log, int64_t from, s
     }
     for (size_t i = log_segment_at(log, from); i < log->segment_count && !search.complete; i++) {
         struct segment *segment = log->segments[i];
-        enum status status;
 
-        if (segment->aborted == TXN_INDEX_MISSING) {
-            continue;
-        }
-        /* The index has no slot of its own, so its id follows that of the segment. */
-        const uint64_t id = log->files.cold != NULL ? file_slot_id(log->files.cache, &segment->slot) + 1 : 0;
+        if (segment->aborted.count > 0 || segment->aborted.state == TXN_INDEX_DAMAGED) {
+            /* The index has no slot of its own, so its id follows that of the segment. */
+            const uint64_t id = log->files.cold != NULL ? file_slot_id(log->files.cache, &segment->slot) + 1 : 0;
+            const enum status status = txn_index_walk(&log->files, &segment->aborted, id, from, aborted_found, &search);
 
-        status = txn_index_walk(&log->files, segment->base_offset, id, from, aborted_found, &search);
-        if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
-            return status;
+            if (status != STATUS_OK) {
+                return log_read_failed(log, segment, status);
+            }
         }
-        segment->aborted = status == STATUS_OK ? TXN_INDEX_THERE : TXN_INDEX_MISSING;
+        if (segment->damage.count > 0 && segment_may_hide_aborts(segment, from) &&
+            (!search.complete || segment->aborted.state == TXN_INDEX_PARTIAL)) {
+            return log_refuse_transactions(log, from, search.to);
+        }
     }
     return STATUS_OK;
 }

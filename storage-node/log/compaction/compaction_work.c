@@ -7,6 +7,7 @@
 #include "common/env/disk.h"
 #include "storage-node/log/directory/join_file.h"
 #include "storage-node/log/log_state.h"
+#include "storage-node/log/segment/segment_sizes.h"
 
 #include <stdlib.h>
 
@@ -68,8 +69,7 @@ struct compaction_job *compaction_job_create(struct partition_log *log, size_t c
     for (size_t i = 0; i < count; i++) {
         job->sources[i] = (struct compaction_source){.base_offset = log->segments[i]->base_offset,
                                                      .end_offset = log->segments[i]->end_offset,
-                                                     .size = log->segments[i]->size,
-                                                     .aborted = log->segments[i]->aborted != TXN_INDEX_MISSING};
+                                                     .size = log->segments[i]->size};
     }
     while (job->at + 1 < count && job->sources[job->at].end_offset <= compacted_end) {
         job->at++;
@@ -78,10 +78,17 @@ struct compaction_job *compaction_job_create(struct partition_log *log, size_t c
     /* Read the indexes of all segments: a transaction may have been aborted after the range that is compacted. */
     job->indexes = memory_alloc_zero(log->segment_count, sizeof(*job->indexes));
     for (size_t i = 0; i < log->segment_count; i++) {
-        if (log->segments[i]->aborted != TXN_INDEX_MISSING) {
-            job->indexes[job->index_count++] = log->segments[i]->base_offset;
+        const struct txn_index *aborted = &log->segments[i]->aborted;
+
+        if (aborted->count > 0 || aborted->state != TXN_INDEX_INTACT) {
+            if (i < count) {
+                job->sources[i].aborted = &job->indexes[job->index_count];
+            }
+            job->indexes[job->index_count++] = txn_index_copy(aborted);
         }
     }
+    job->records_sizes = log->config.integrity;
+    buffer_init(&job->sizes);
     job_copy_producers(job, &log->producers);
     transaction_outcomes_init(&job->outcomes);
     job->rules.outcomes = &job->outcomes;
@@ -107,7 +114,9 @@ static enum status job_begin(struct compaction_job *job)
         job->replaced = memory_alloc_zero(JOINED_MAX, sizeof(struct file *));
         batch_compactor_init(&job->compactor);
         (void)buffer_reserve(&job->window, WINDOW_SIZE);
-        return disk_sync_directory(job->files.disk, job->files.directory);
+        const enum status status = log_file_remove(&job->files, SIZES_FILE_NAME);
+
+        return status == STATUS_OK ? disk_sync_directory(job->files.disk, job->files.directory) : status;
     }
     return STATUS_OK;
 }
@@ -134,6 +143,10 @@ void compaction_job_destroy(struct compaction_job *job)
     buffer_deinit(&job->unwritten);
     transaction_outcomes_deinit(&job->outcomes);
     memory_free(job->producers);
+    for (size_t i = 0; i < job->index_count; i++) {
+        txn_index_clear(&job->indexes[i]);
+    }
+    buffer_deinit(&job->sizes);
     memory_free(job->indexes);
     memory_free(job->sources);
     memory_free(job->files.directory);
@@ -249,6 +262,9 @@ static void job_record_end(struct compaction_job *job)
     job->state.held_end = job->compactor.held_end;
     if (disk_sync_directory(job->files.disk, job->files.directory) == STATUS_OK) {
         (void)!compaction_file_write(&job->files, &job->state);
+        if (job->records_sizes) {
+            segment_sizes_write(&job->files, &job->sizes);
+        }
     }
 }
 
@@ -298,6 +314,7 @@ static enum status source_open(struct compaction_job *job)
     char path[DISK_PATH_MAX];
     enum status status;
 
+    job->reading = source->base_offset;
     segment_path(&job->files, source->base_offset, SEGMENT_LOG, "", path);
     status = disk_open(job->files.disk, path, FILE_READ, &job->file);
     if (status != STATUS_OK) {
@@ -311,6 +328,7 @@ static enum status source_open(struct compaction_job *job)
     if (job->target == NULL) {
         job->first = job->at;
         job->changed = false;
+        job->shrunk_aborted = false;
         job->target = segment_create(source->base_offset, 0);
         status = segment_begin_beside(&job->files, job->target, SEGMENT_COMPACTED);
     }
@@ -416,14 +434,26 @@ static enum status job_rewrite(struct compaction_job *job, struct bytes batch, c
     return left.size > 0 ? target_add(job, left) : STATUS_OK;
 }
 
+/* As txn_index_read, but the index of a segment that retention has deleted meanwhile is empty. */
+static enum status job_read_index(struct compaction_job *job, const struct txn_index *index,
+                                  struct txn_index_entry **entries, size_t *count)
+{
+    const enum status status = txn_index_read(&job->files, index, entries, count);
+    char path[DISK_PATH_MAX];
+
+    job->reading = index->base_offset;
+    segment_path(&job->files, index->base_offset, SEGMENT_LOG, "", path);
+    return status == STATUS_CORRUPT && path_probe(job->files.disk, path, FILE_READ) == STATUS_NOT_FOUND ? STATUS_OK
+                                                                                                        : status;
+}
+
 /* Rewrites the current segment's aborted transaction index without the transactions that have no records left. */
 static enum status source_shrink_aborted(struct compaction_job *job)
 {
-    const int64_t base_offset = job->sources[job->at].base_offset;
     struct txn_index_entry *entries;
     size_t count;
     size_t kept = 0;
-    enum status status = txn_index_read(&job->files, base_offset, &entries, &count);
+    enum status status = job_read_index(job, job->sources[job->at].aborted, &entries, &count);
 
     for (size_t i = 0; i < count; i++) {
         if (!transaction_outcomes_forgotten(&job->outcomes, entries[i].producer_id, entries[i].last_offset)) {
@@ -432,9 +462,8 @@ static enum status source_shrink_aborted(struct compaction_job *job)
     }
     if (status == STATUS_OK && kept < count) {
         job->changed = true;
-        job->target->aborted = kept > 0 ? TXN_INDEX_THERE : TXN_INDEX_MISSING;
-        status = kept > 0 ? txn_index_write_beside(&job->files, base_offset, SEGMENT_COMPACTED, entries, kept)
-                          : STATUS_OK;
+        job->shrunk_aborted = true;
+        status = txn_index_write_beside(&job->files, &job->target->aborted, SEGMENT_COMPACTED, entries, kept);
     }
     memory_free(entries);
     return status;
@@ -448,6 +477,9 @@ static enum status job_end_source(struct compaction_job *job)
 
     if (status != STATUS_OK) {
         return status;
+    }
+    if (!job->learning && !job->joins_next) {
+        segment_sizes_add(&job->sizes, job->target->base_offset, job->target->end_offset, job->target->size);
     }
     if (job->learning) {
         job->rules.keys_end = job->sources[job->at].end_offset;
@@ -468,28 +500,17 @@ static enum status job_end_source(struct compaction_job *job)
     return status;
 }
 
-/* Records whether a source has aborted transactions. Calls come in ascending order of base offset. */
-static void job_note_index(struct compaction_job *job, int64_t base_offset, bool aborted)
-{
-    while (job->noted < job->source_count && job->sources[job->noted].base_offset < base_offset) {
-        job->noted++;
-    }
-    if (job->noted < job->source_count && job->sources[job->noted].base_offset == base_offset) {
-        job->sources[job->noted].aborted = aborted;
-    }
-}
-
 /* Reads the next segment's aborted transaction index. */
 static enum status job_read_outcomes(struct compaction_job *job, uint64_t *spent)
 {
     struct txn_index_entry *entries;
     size_t count;
-    const enum status status = txn_index_read(&job->files, job->indexes[job->index_at], &entries, &count);
+    const enum status status = job_read_index(job, &job->indexes[job->index_at], &entries, &count);
 
     if (status != STATUS_OK) {
+        memory_free(entries);
         return status;
     }
-    job_note_index(job, job->indexes[job->index_at], count > 0);
     job->index_at = transaction_outcomes_add(&job->outcomes, entries, count) ? job->index_at + 1 : job->index_count;
     if (job->index_at == job->index_count) {
         transaction_outcomes_sort(&job->outcomes);
@@ -515,6 +536,7 @@ static enum status job_step(struct compaction_job *job, uint64_t *spent)
     if (job->file == NULL && (status = source_open(job)) != STATUS_OK) {
         return status;
     }
+    job->cursor.damage = &job->source_damage;
     status = batch_cursor_next(&job->cursor, &header);
     if (status == STATUS_END) {
         return job_end_source(job);
@@ -522,8 +544,8 @@ static enum status job_step(struct compaction_job *job, uint64_t *spent)
     if (status == STATUS_OK) {
         status = source_has(job, &header) ? source_batch(job, &header, &batch) : STATUS_CORRUPT;
     }
-    if (status != STATUS_OK) {
-        return status;
+    if (status != STATUS_OK || !batch_crc_matches(batch)) {
+        return status != STATUS_OK ? status : STATUS_CORRUPT;
     }
     *spent += batch.size;
     status = job->learning ? job_learn(job, batch, &header) : job_rewrite(job, batch, &header);

@@ -16,7 +16,7 @@ struct compaction_source {
     int64_t base_offset;
     int64_t end_offset;
     uint32_t size;
-    bool aborted; /* the segment may have an aborted transaction index, so it is not joined with others */
+    const struct txn_index *aborted; /* in the job's `indexes`, or NULL; with one, it is not joined with others */
 };
 
 struct compaction_job {
@@ -28,10 +28,13 @@ struct compaction_job {
     struct compact_rules rules;
     struct transaction_outcomes outcomes;
     struct producer_window *producers;
-    int64_t *indexes; /* base offsets of the segments that may have an aborted transaction index */
+    struct txn_index *indexes; /* copies of the log's aborted transaction indexes that are not empty */
     size_t index_count;
     size_t index_at;
-    size_t noted;     /* sources[].aborted has been checked against the index files up to here */
+    struct segment_damage source_damage; /* empty; makes the cursor check the order of offsets */
+    int64_t reading;                     /* the base offset of the segment whose file or index was read last */
+    struct buffer sizes;                 /* of the finished targets: segment_sizes.h */
+    bool records_sizes;
     struct batch_compactor compactor;
     uint32_t index_interval;
     struct compaction_state state; /* the log's state, as the job has written it to the file */
@@ -56,9 +59,9 @@ struct compaction_job {
     uint64_t bytes_after;
     uint64_t moved;         /* bytes that the last slice read and wrote, until they are charged to the throttle */
     struct env_timer pause; /* the throttle's delay between slices */
-    /* A segment that this slice has completed, for the loop to swap in; or NULL. Its `aborted` is UNSEEN if the aborted
-     * transaction index stays, MISSING if that is to be removed, and THERE if a new one waits beside the new .log. */
+    /* A segment that this slice has completed, for the loop to swap in; or NULL. */
     struct segment *rewritten;
+    bool shrunk_aborted; /* it has a new aborted transaction index, which waits beside the new .log */
     bool joined; /* .millrace_joined exists: the next slice first completes that join */
     enum status status; /* of the last slice. BUSY: another one is needed; END: finished; otherwise the failure */
 };

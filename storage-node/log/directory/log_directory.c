@@ -490,6 +490,7 @@ static bool name_is_partitions(const char *name)
            strcmp(start, CUT_FILE_NAME) == 0 || strcmp(start, COMPACTED_FILE_NAME) == 0 ||
            strcmp(start, JOINED_FILE_NAME) == 0 || strcmp(start, TRIMMED_FILE_NAME) == 0 ||
            strcmp(start, PARTITION_METADATA_NAME) == 0 || strcmp(start, LOST_FILE_NAME) == 0 ||
+           strcmp(start, SIZES_FILE_NAME) == 0 || start_mark_parse(name, &offset) ||
            wal_permit_name_parse(name, &permit);
 }
 

@@ -10,7 +10,7 @@
  * used if their last entries make sense, else made anew as well.
  *
  * A hole between two segments behind the recovery point also ends the log: rolls leave none, so a piece was lost. What
- * is missing in front of it was synced and has rotted since: that says nothing of later segments, and they stay.
+ * is bad or missing before the recovery point is damage (recovery_damage.c), and the batches after it stay.
  *
  * So does a log go that was being cut when its process was killed, though the page cache is still there: the end of the
  * cut was not on the disk, and a later power cut could bring the old records back behind new ones.
@@ -29,6 +29,7 @@
 #include "storage-node/log/directory/space_reserve.h"
 #include "storage-node/log/log_copy.h"
 #include "storage-node/log/recovery/recovery.h"
+#include "storage-node/log/segment/segment_verify.h"
 
 #define RECOVERY_BUFFER_SIZE THRESHOLD("recovery.buffer_bytes", 256U << 10, 128, 4000)
 #define RECOVERY_OPEN_MAX 8
@@ -54,12 +55,18 @@ static void recovery_name(void *context, const char *name, enum disk_kind kind)
     }
     if (wal_permit_name_parse(name, &permit)) {
         buffer_append(&recovery->permits, &permit, sizeof(permit));
+    } else if (start_mark_parse(name, &offset)) {
+        int64_t *mark = &recovery->log->integrity.start_mark;
+
+        *mark = offset > *mark ? offset : *mark;
     } else if (!segment_name_parse(name, &offset, &part)) {
+        if (segment_name_parse_deleted(name, &offset)) {
+            offset_list_add(&recovery->hidden, offset);
+        }
         recovery->epochs_there = recovery->epochs_there || strcmp(name, EPOCH_FILE_NAME) == 0;
         recovery->cutting = recovery->cutting || strcmp(name, CUT_FILE_NAME) == 0;
         recovery->compacted = recovery->compacted || strcmp(name, COMPACTED_FILE_NAME) == 0;
         recovery->joined = recovery->joined || strcmp(name, JOINED_FILE_NAME) == 0;
-        recovery->deleted = recovery->deleted || name_ends(name, ".log" SEGMENT_DELETED);
         recovery->log->may_lack = recovery->log->may_lack || strcmp(name, LOST_FILE_NAME) == 0;
         recovery->trimmed = recovery->trimmed || strcmp(name, TRIMMED_FILE_NAME) == 0;
         if (name_ends(name, ".deleted") || name_ends(name, ".tmp") || name_ends(name, ".cleaned") ||
@@ -72,8 +79,10 @@ static void recovery_name(void *context, const char *name, enum disk_kind kind)
         offset_list_add(&recovery->snapshots, offset);
     } else {
         offset_list_add(&recovery->others, offset);
-        if (part == SEGMENT_TXN_INDEX && offset > recovery->last_aborted) {
-            recovery->last_aborted = offset;
+        if (part == SEGMENT_TXN_INDEX || part == SEGMENT_TXN_CHECK) {
+            offset_list_add(&recovery->aborted, offset);
+        } else if (part == SEGMENT_DAMAGED) {
+            offset_list_add(&recovery->damaged, offset);
         }
     }
 }
@@ -84,14 +93,21 @@ static enum status recovery_remove_leftovers(struct recovery *recovery)
     const struct log_files *files = &recovery->log->files;
     enum status status = STATUS_OK;
 
-    if (recovery->deleted && !recovery->trimmed && recovery->log->config.durability == DURABILITY_FSYNC) {
+    if (recovery->hidden.count > 0 && !recovery->trimmed && recovery->log->config.durability == DURABILITY_FSYNC) {
         log_note_trimmed(files);
+    }
+    if (recovery->hidden.count > 0) {
+        status = log_sync_names(files); /* see log_start_mark.c */
     }
     for (size_t at = 0; status == STATUS_OK && at < recovery->leftovers.size;) {
         const char *name = (const char *)recovery->leftovers.data + at;
+        int64_t offset;
 
         at += strlen(name) + 1;
-        if (strlen(name) < SEGMENT_NAME_ROOM) {
+        if (segment_name_parse_deleted(name, &offset) && recovery->segments.count > 0 &&
+            offset > recovery->segments.offsets[0]) {
+            log_deleted_push(recovery->log, offset, 0, false); /* removed last: the name may explain a hole */
+        } else if (strlen(name) < SEGMENT_NAME_ROOM) {
             status = log_file_remove(files, name); /* may be missing: one of these was written again since */
         }
     }
@@ -102,7 +118,7 @@ static enum status recovery_remove_leftovers(struct recovery *recovery)
 static enum status recovery_remove_dropped(struct recovery *recovery)
 {
     struct partition_log *log = recovery->log;
-    enum status status = STATUS_OK;
+    enum status status = log->deleted.count > 0 ? log_sync_names(&log->files) : STATUS_OK;
 
     for (size_t i = 0; i < log->deleted.count; i++) {
         const int64_t offset = log->deleted.segments[i].base_offset;
@@ -163,6 +179,9 @@ void log_note_epoch(struct partition_log *log, const struct batch_header *header
 {
     const int32_t epoch = header->partition_leader_epoch;
 
+    if (epoch != EPOCH_NONE && epoch < epoch_cache_of(&log->epochs, header->base_offset - 1)) {
+        log->segments[log_segment_at(log, header->base_offset)]->damage.suspect = true;
+    }
     if (epoch >= 0 && epoch_cache_of(&log->epochs, header->base_offset) != epoch &&
         epoch_cache_start(&log->epochs, epoch, header->base_offset)) {
         log_mark_dirty(log, DIRTY_EPOCHS);
@@ -180,8 +199,20 @@ struct space recovery_buffer(struct recovery *recovery)
 /* Bytes of a segment. */
 struct extent {
     uint32_t unproven; /* from here on batches may be in the cache only */
-    uint32_t sound;    /* here is the first batch that is not whole and sound, or the end */
+    uint32_t sound;    /* the walk ends here at the latest; then: the first batch that is not whole and sound */
+    bool after_gap;    /* the last batch before that follows a gap in the offsets */
 };
+
+/* Extends the segment over a damaged range at its end. */
+static void recovery_pass_damage(struct segment *segment)
+{
+    for (uint32_t i = 0; i < segment->damage.count; i++) {
+        if (segment->damage.ranges[i].position == segment->size) {
+            segment->size = segment->damage.ranges[i].end_position;
+            segment->end_offset = segment->damage.ranges[i].to;
+        }
+    }
+}
 
 /* Walks a segment from its start and makes its indexes anew. Checksums are computed of batches that end behind
  * `check_from`. UNSUPPORTED: it has messages of an old format, which are no damage. */
@@ -192,6 +223,7 @@ static enum status recovery_walk(struct recovery *recovery, struct segment *segm
     const uint32_t size = segment->size;
     const size_t next = log_segment_at(log, segment->base_offset) + 1;
     const int64_t end_max = next < log->segment_count ? log->segments[next]->base_offset : INT64_MAX;
+    struct segment_damage known = segment->damage; /* a copy, because a torn write makes no segment suspect */
     struct batch_cursor cursor;
     struct batch_header header;
     struct file *file;
@@ -202,9 +234,11 @@ static enum status recovery_walk(struct recovery *recovery, struct segment *segm
     }
     file = file_ref(file);
     extent->unproven = size;
-    batch_cursor_init(&cursor, file, recovery_buffer(recovery), 0, size);
+    batch_cursor_init(&cursor, file, recovery_buffer(recovery), 0, extent->sound);
     /* Before anything of it is touched. */
     status = batch_cursor_at_old_message(&cursor) ? STATUS_UNSUPPORTED : segment_reset(&log->files, segment);
+    cursor.damage = &known;
+    recovery_pass_damage(segment);
     while (status == STATUS_OK && (status = batch_cursor_next(&cursor, &header)) == STATUS_OK) {
         const struct batch_place place = batch_place_of(cursor.position, &header);
 
@@ -217,9 +251,14 @@ static enum status recovery_walk(struct recovery *recovery, struct segment *segm
         }
         if (status == STATUS_OK) {
             log_note_epoch(log, &header);
+            extent->after_gap = place.base_offset > segment->end_offset;
+            recovery_note_batch(recovery, segment, &place);
+            recovery->last_epoch = next == log->segment_count ? header.partition_leader_epoch : EPOCH_NONE;
             status = segment_note(&log->files, segment, &place, log->config.index_interval_bytes, INDEX_WAITING_DUE);
+            recovery_pass_damage(segment);
         }
     }
+    segment->damage.read_failed = known.read_failed;
     if ((status == STATUS_CORRUPT || status == STATUS_TRUNCATED) && batch_cursor_at_old_message(&cursor)) {
         status = STATUS_UNSUPPORTED;
     }
@@ -258,12 +297,37 @@ static enum status recovery_write_again(struct recovery *recovery, struct segmen
     return status;
 }
 
-/* Walks a segment whose indexes cannot be used but whose batches are trusted. What is not whole is cut all the same. */
+/* Walks a segment. It is verified first if it is suspect, or if a walk ends where no crash explains that. */
+static enum status recovery_examine(struct recovery *recovery, struct segment *segment, int64_t check_from,
+                                    struct extent *extent)
+{
+    struct partition_log *log = recovery->log;
+    const size_t next = log_segment_at(log, segment->base_offset) + 1;
+    /* Only a power failure or an interrupted truncation leaves bad bytes before intact ones. */
+    const bool all_written = (recovery->options->clean || recovery->options->kept) && !recovery->cutting;
+    const int64_t whole_end = all_written ? INT64_MAX : check_from;
+    enum status status;
+
+    if (!recovery_must_verify(recovery, segment)) {
+        status = recovery_walk(recovery, segment, check_from, extent);
+        const bool early = extent->sound < segment->size ||
+                           (next < log->segment_count && segment->end_offset != log->segments[next]->base_offset);
+
+        /* After a gap, the last batch of the walk may itself be the one with wrong offsets. */
+        if (status != STATUS_OK || !early || (segment->end_offset >= whole_end && !extent->after_gap)) {
+            return status;
+        }
+    }
+    status = recovery_verify(recovery, segment, whole_end, &extent->sound);
+    return status == STATUS_OK ? recovery_walk(recovery, segment, check_from, extent) : status;
+}
+
+/* Walks a segment whose indexes cannot be used, and truncates what a crash has left at its end. */
 static enum status recovery_repair(struct recovery *recovery, struct segment *segment, int64_t check_from, bool *cut)
 {
     struct partition_log *log = recovery->log;
-    struct extent extent = {0};
-    enum status status = recovery_walk(recovery, segment, check_from, &extent);
+    struct extent extent = {.sound = segment->size};
+    enum status status = recovery_examine(recovery, segment, check_from, &extent);
 
     *cut = false;
     if (status != STATUS_OK) {
@@ -278,7 +342,7 @@ static enum status recovery_repair(struct recovery *recovery, struct segment *se
         segment->size = extent.sound;
         status = segment_cut(&log->files, segment);
     }
-    if (status == STATUS_OK) {
+    if (status == STATUS_OK && segment->damage.count == 0) {
         status = recovery_write_again(recovery, segment, &extent);
     }
     if (status == STATUS_OK) {
@@ -315,19 +379,19 @@ enum status recovery_load(struct recovery *recovery, size_t i)
     struct segment *segment = log->segments[i];
     const bool active = i + 1 == log->segment_count;
     bool cut;
-    enum status status = active ? recovery_resume_active(recovery)
-                                : segment_load_sealed(&log->files, segment, log->segments[i + 1]->base_offset);
+    enum status status = STATUS_CORRUPT;
 
+    if (active) {
+        status = recovery_resume_active(recovery);
+    } else if (!recovery_must_verify(recovery, segment)) {
+        status = segment_load_sealed(&log->files, segment, log->segments[i + 1]->base_offset);
+    }
     if (status != STATUS_CORRUPT) {
         return status;
     }
     /* A clean stop's tail is whole, so if something is wrong with it nothing is taken on trust. */
     recovery->last_epoch = EPOCH_NONE;
-    status = recovery_repair(recovery, segment, active ? segment->base_offset : INT64_MAX, &cut);
-    if (!active) {
-        segment->end_offset = log->segments[i + 1]->base_offset;
-    }
-    return status;
+    return recovery_repair(recovery, segment, active ? segment->base_offset : INT64_MAX, &cut);
 }
 
 static enum status recovery_segments(struct recovery *recovery)
@@ -373,8 +437,6 @@ static enum status recovery_segments(struct recovery *recovery)
             /* A cut without a hole took only what was in the file before: recycle.c. */
             if (hole < 0 || (segment->end_offset >= point && hole > 0 && (cut || hole <= INT32_MAX))) {
                 status = recovery_drop_behind(recovery, i + 1);
-            } else {
-                segment->end_offset = log->segments[i + 1]->base_offset;
             }
         }
         if (status != STATUS_OK) {
@@ -393,7 +455,6 @@ static enum status recovery_load_epochs(struct recovery *recovery)
     enum status status;
 
     if (!recovery->epochs_there) {
-        recovery->epochs_lost = true;
         return STATUS_OK;
     }
     log_file_path(&log->files, EPOCH_FILE_NAME, path);
@@ -402,8 +463,7 @@ static enum status recovery_load_epochs(struct recovery *recovery)
         status = epoch_cache_decode(bytes_of(text, size), &log->epochs);
         memory_free(text);
     }
-    recovery->epochs_lost = status != STATUS_OK;
-    if (status == STATUS_NOT_FOUND || status == STATUS_CORRUPT || status == STATUS_TOO_LARGE) {
+    if (status == STATUS_NOT_FOUND || status == STATUS_CORRUPT || status == STATUS_TOO_LARGE || status == STATUS_IO) {
         status = STATUS_OK;
     }
     return status;
@@ -437,16 +497,16 @@ static bool recovery_may_lack_tail(const struct recovery *recovery)
  * recovery point above the checkpointed start proves such a sync. So does a deleted segment: only synced records are
  * committed, and only committed ones expire. The distinction matters because such a replica stays in the ISR over a
  * power cut, and a follower discards a log that lacks its head. */
-static bool recovery_may_lack_head(const struct recovery *recovery, int64_t start)
+bool recovery_may_lack_head(const struct recovery *recovery, int64_t first, int64_t start)
 {
     const struct partition_log_options *options = recovery->options;
     const struct partition_log *log = recovery->log;
 
     if (log->config.durability == DURABILITY_FSYNC &&
-        (options->recovery_point > start || recovery->deleted || recovery->trimmed)) {
+        (options->recovery_point > start || recovery->hidden.count > 0 || recovery->trimmed)) {
         return false;
     }
-    return !options->clean && !options->kept && log->log_start > start && log->log_start > options->recovery_point;
+    return !options->clean && !options->kept && first > start && first > options->recovery_point;
 }
 
 /* The log's start and end from segments and the checkpointed start. */
@@ -475,7 +535,7 @@ static enum status recovery_set_bounds(struct recovery *recovery)
     }
     log_measure(log); /* files may have been longer than what was found in them */
     log->log_start = log->segments[0]->base_offset > start ? log->segments[0]->base_offset : start;
-    log->head_doubtful = recovery_may_lack_head(recovery, start);
+    log->head_doubtful = log->head_doubtful || recovery_may_lack_head(recovery, log->log_start, start);
     log->log_end = log_active(log)->end_offset;
     log->written_end = log->log_end;
     if (recovery->resumed) {
@@ -487,54 +547,16 @@ static enum status recovery_set_bounds(struct recovery *recovery)
         log_note_empty_batches(log, log->log_end);
     }
     /* The process may have ended between an entry and its marker. */
-    log_doubt_aborted(log, recovery->last_aborted == log_active(log)->base_offset);
+    log_doubt_aborted(log, offset_list_has(&recovery->aborted, log_active(log)->base_offset));
     return log_fit_aborted(log);
 }
 
-/* Makes all epochs anew from the batches. */
-static enum status recovery_rebuild_epochs(struct recovery *recovery)
-{
-    struct partition_log *log = recovery->log;
-
-    epoch_cache_clear(&log->epochs);
-    log_mark_dirty(log, DIRTY_EPOCHS);
-    for (size_t i = 0; i < log->segment_count; i++) {
-        struct segment *segment = log->segments[i];
-        struct batch_cursor cursor;
-        struct batch_header header;
-        enum status status;
-
-        if (segment->size == 0) {
-            continue;
-        }
-        status = segment_cursor(&log->files, segment, recovery_buffer(recovery), 0, &cursor);
-        if (status != STATUS_OK) {
-            return status;
-        }
-        while ((status = batch_cursor_next(&cursor, &header)) == STATUS_OK) {
-            log_note_epoch(log, &header);
-        }
-        if (status == STATUS_IO) {
-            return status;
-        }
-    }
-    return STATUS_OK;
-}
-
-/* Epochs fit the log that was found. The file may be gone, or begin behind the log: then the log's start was moved, and
- * only that was not on disk yet. */
+/* Fits the epochs to the log that was found. Their file has no checksum and may be outdated, so the batches decide. */
 static enum status recovery_fit_epochs(struct recovery *recovery)
 {
     struct partition_log *log = recovery->log;
-    const bool late = log->epochs.count > 0 && log->log_start < log->log_end &&
-                      epoch_cache_of(&log->epochs, log->log_start) == EPOCH_NONE;
-    enum status status = STATUS_OK;
+    const enum status status = recovery_resume_epochs(recovery);
 
-    if (recovery->resumed || recovery->options->clean) {
-        status = recovery_resume_epochs(recovery);
-    } else if (recovery->epochs_lost || late) {
-        status = recovery_rebuild_epochs(recovery);
-    }
     log_truncate_epochs(log, log->log_end + 1);
     log_trim_epochs(log);
     return status;
@@ -561,7 +583,7 @@ static enum status recovery_producers(struct recovery *recovery)
     for (size_t i = recovery->first_walked; i < log->segment_count && status == STATUS_OK; i++) {
         status = log_renew_aborted(log, log->segments[i]);
     }
-    return status;
+    return status == STATUS_OK ? log_reindex(log) : status;
 }
 
 /* When the active segment was begun is not on disk; its first batch tells about it. */
@@ -612,8 +634,8 @@ static enum status recovery_settle(struct recovery *recovery)
     return status == STATUS_OK ? log_sync_complete(log, recovery->repaired) : status;
 }
 
-/* The steps of an open, in order. */
-static enum status recovery_run(struct recovery *recovery)
+/* The first steps of an open, which find the segments and their ends. */
+static enum status recovery_find(struct recovery *recovery)
 {
     struct partition_log *log = recovery->log;
     enum status status = disk_list(log->files.disk, log->files.directory, recovery_name, recovery);
@@ -627,10 +649,16 @@ static enum status recovery_run(struct recovery *recovery)
     if (status == STATUS_OK && recovery->joined) {
         status = recovery_end_join(recovery);
     }
+    offset_list_sort(&recovery->segments);
+    offset_list_sort(&recovery->aborted);
+    offset_list_sort(&recovery->damaged);
+    offset_list_sort(&recovery->hidden);
+    if (status == STATUS_OK) {
+        status = recovery_check_head(recovery);
+    }
     if (status == STATUS_OK) {
         status = recovery_remove_leftovers(recovery);
     }
-    offset_list_sort(&recovery->segments);
     if (status == STATUS_OK) {
         status = recovery_remove_strays(recovery);
     }
@@ -641,8 +669,20 @@ static enum status recovery_run(struct recovery *recovery)
         status = recovery_load_epochs(recovery);
     }
     if (status == STATUS_OK) {
+        status = recovery_load_aborted(recovery);
+    }
+    if (status == STATUS_OK) {
         status = recovery_segments(recovery);
     }
+    return status == STATUS_OK ? recovery_finish_deletion(recovery) : status;
+}
+
+/* The steps of an open, in order. */
+static enum status recovery_run(struct recovery *recovery)
+{
+    struct partition_log *log = recovery->log;
+    enum status status = recovery_find(recovery);
+
     if (status == STATUS_OK) {
         status = recovery_set_bounds(recovery);
     }
@@ -662,7 +702,11 @@ static enum status recovery_run(struct recovery *recovery)
     if (status == STATUS_OK) {
         status = recovery_guess_age(recovery);
     }
+    if (recovery_add_suspects(recovery, status)) {
+        return STATUS_CORRUPT;
+    }
     if (status == STATUS_OK) {
+        recovery_record_damage(recovery);
         status = recovery_remove_dropped(recovery);
     }
     if (status == STATUS_OK) {
@@ -677,9 +721,9 @@ static enum status recovery_run(struct recovery *recovery)
 }
 
 static enum status recovery_open(struct disk *disk, const struct partition_log_options *options,
-                                 struct partition_log **result)
+                                 struct recovery_suspects *suspects, struct partition_log **result)
 {
-    struct recovery recovery = {.options = options, .last_epoch = EPOCH_NONE, .last_aborted = OFFSET_NONE};
+    struct recovery recovery = {.suspects = suspects, .options = options, .last_epoch = EPOCH_NONE};
     struct partition_log *log = log_create(disk, options);
     enum status status;
 
@@ -693,6 +737,9 @@ static enum status recovery_open(struct disk *disk, const struct partition_log_o
     offset_list_free(&recovery.segments);
     offset_list_free(&recovery.others);
     offset_list_free(&recovery.snapshots);
+    offset_list_free(&recovery.aborted);
+    offset_list_free(&recovery.damaged);
+    offset_list_free(&recovery.hidden);
     buffer_deinit(&recovery.leftovers);
     buffer_deinit(&recovery.permits);
     log_destroy_cache(log);
@@ -707,6 +754,7 @@ static enum status recovery_open(struct disk *disk, const struct partition_log_o
 enum status partition_log_open(struct disk *disk, const struct partition_log_options *options,
                                struct partition_log **result)
 {
+    struct recovery_suspects suspects = {.log_end = SEGMENT_END_UNKNOWN};
     enum status status;
 
     ASSERT(options->recovery_point >= 0);
@@ -721,7 +769,10 @@ enum status partition_log_open(struct disk *disk, const struct partition_log_opt
     }
     /* A successor has no records yet, so it waits for space like a producer. */
     do {
-        status = recovery_open(disk, options, result);
-    } while (status == STATUS_NO_SPACE && !options->successor && space_reserve_release_for(disk, options->directory));
+        suspects.added = false;
+        status = recovery_open(disk, options, &suspects, result);
+    } while (suspects.added ||
+             (status == STATUS_NO_SPACE && !options->successor && space_reserve_release_for(disk, options->directory)));
+    offset_list_free(&suspects.segments);
     return status;
 }

@@ -8,27 +8,36 @@
 #include "storage-node/log/directory/offset_list.h"
 #include "storage-node/log/log_state.h"
 
+/* What an attempt to open a log has met, for the next attempt to verify before it relies on it. */
+struct recovery_suspects {
+    struct offset_list segments; /* sorted */
+    int64_t log_end;             /* where the last batch should end; SEGMENT_END_UNKNOWN: where it says */
+    bool added;                  /* by the current attempt */
+};
+
 struct recovery {
+    struct recovery_suspects *suspects;
     struct partition_log *log;
     const struct partition_log_options *options;
     struct offset_list segments;
     struct offset_list others; /* base offsets of index files */
     struct offset_list snapshots;
+    struct offset_list aborted; /* base offsets of .txnindex and .txncheck files */
+    struct offset_list damaged; /* ... of .damaged files */
+    struct offset_list hidden;  /* ... of .log files that were renamed for deletion */
+    int64_t unflipped_end;      /* see recovery_note_batch; 0: the last batch is not in doubt */
     struct buffer leftovers; /* names to be removed, each with its zero byte */
     struct buffer permits;   /* array of struct wal_permit */
     struct space buffer;     /* allocated when it is needed */
     size_t first_walked;     /* segments from here on were walked after a crash */
     bool repaired;           /* something has to be synced */
-    int64_t last_aborted;    /* base offset of the last index of aborted transactions; OFFSET_NONE: there is none */
     bool resumed;            /* recovery_resume has done it */
     bool shortened;          /* a segment was cut, if only by zeros */
     bool cutting;            /* the process was killed while it cut the log */
     bool epochs_there;       /* the file of epochs */
     bool compacted;          /* the file that says up to where */
     bool joined;             /* the process ended while segments were made one */
-    bool deleted;            /* a .log that was renamed for deletion was found */
-    bool trimmed;            /* TRIMMED_FILE_NAME: there has been such a file */
-    bool epochs_lost;        /* it has told nothing */
+    bool trimmed;            /* TRIMMED_FILE_NAME: there has been a .log that was renamed for deletion */
     int32_t last_epoch;      /* of the last batch that recovery_resume has seen; EPOCH_NONE: it has seen none */
     bool saved;              /* the log journal's entry speaks of this log: up to there it knows all epochs */
 };
@@ -39,6 +48,28 @@ struct space recovery_buffer(struct recovery *recovery);
 void log_note_epoch(struct partition_log *log, const struct batch_header *header);
 /* Loads a segment whose batches are trusted, the last one's end too. */
 MUST_USE enum status recovery_load(struct recovery *recovery, size_t i);
+
+/* Whether a power failure may have taken the segments before the one at `first`; the checkpoints say `start`. */
+bool recovery_may_lack_head(const struct recovery *recovery, int64_t first, int64_t start);
+
+/* recovery_damage.c. Compares the first segment's name with the start mark, and adds an empty segment for lost ones. */
+MUST_USE enum status recovery_check_head(struct recovery *recovery);
+MUST_USE enum status recovery_load_aborted(struct recovery *recovery);
+/* Whether an earlier process or attempt has met damage in the segment. */
+bool recovery_must_verify(const struct recovery *recovery, const struct segment *segment);
+/* Verifies the segment and records its damage. The offsets below `whole_end` were written completely. From *torn on,
+ * the file holds only what a crash has left. */
+MUST_USE enum status recovery_verify(struct recovery *recovery, struct segment *segment, int64_t whole_end,
+                                     uint32_t *torn);
+/* Call before a walk adds a batch to its segment. No successor confirms the base offset of the log's last batch, so one
+ * flipped bit there is recognized by the gap that it leaves. */
+void recovery_note_batch(struct recovery *recovery, const struct segment *segment, const struct batch_place *place);
+/* Completes a deletion of segments of which a power failure has left a hole. */
+MUST_USE enum status recovery_finish_deletion(struct recovery *recovery);
+/* Adds what this attempt, whose status is `status` so far, has met. Returns whether another attempt is needed. */
+bool recovery_add_suspects(struct recovery *recovery, enum status status);
+/* The last check, after which the files that describe damage and check others are brought up to date. */
+void recovery_record_damage(struct recovery *recovery);
 
 /* recovery_identity.c: EXISTS if the directory is another topic's, or has records that nobody can say the topic of. */
 MUST_USE enum status recovery_check_identity(struct recovery *recovery);

@@ -18,6 +18,7 @@
 #include "common/env/disk.h"
 #include "storage-node/log/directory/log_journal.h"
 #include "storage-node/log/directory/text_fields.h"
+#include "storage-node/log/segment/segment_verify.h"
 
 #define CHECKED_TAIL (64U << 10)
 #define HEADER_BUFFER_SIZE 4096
@@ -93,6 +94,7 @@ static enum status resume_walk(struct recovery *recovery, struct segment *segmen
     struct partition_log *log = recovery->log;
     uint8_t buffer[HEADER_BUFFER_SIZE];
     struct batch_cursor cursor;
+    struct segment_damage met = {0}; /* not the segment's own, because a torn write makes no segment suspect */
     struct batch_header header;
     struct file *file;
     enum status status = segment_open(&log->files, segment, FILE_READ, &file);
@@ -102,6 +104,7 @@ static enum status resume_walk(struct recovery *recovery, struct segment *segmen
     }
     file = file_ref(file);
     batch_cursor_init(&cursor, file, (struct space){buffer, sizeof(buffer)}, segment->size, size);
+    cursor.damage = &met;
     cursor.sparse = true;
     while ((status = batch_cursor_next(&cursor, &header)) == STATUS_OK) {
         const struct batch_place place = batch_place_of(cursor.position, &header);
@@ -114,12 +117,14 @@ static enum status resume_walk(struct recovery *recovery, struct segment *segmen
         }
         if (status == STATUS_OK) {
             recovery->last_epoch = header.partition_leader_epoch;
+            recovery_note_batch(recovery, segment, &place);
             status = segment_note(&log->files, segment, &place, log->config.index_interval_bytes, INDEX_WAITING_DUE);
         }
         if (status != STATUS_OK) {
             break;
         }
     }
+    segment->damage.read_failed = met.read_failed;
     file_unref(file);
     return status == STATUS_END ? STATUS_OK : status;
 }
@@ -194,12 +199,34 @@ static bool resume_rest(struct recovery *recovery, struct segment *segment)
     return true;
 }
 
+/* A damaged length also makes a batch reach beyond the end of the file, but intact batches follow it. */
+static bool resume_is_torn(struct recovery *recovery, struct segment *segment, uint32_t size)
+{
+    struct log_files *files = &recovery->log->files;
+    struct segment_verify verify = {.base_offset = segment->base_offset,
+                                    .end_offset = SEGMENT_END_UNKNOWN,
+                                    .size = size,
+                                    .position = segment->size,
+                                    .next_offset = segment->end_offset};
+
+    if (segment_is_marked(files, segment, segment->size)) {
+        return true;
+    }
+    const bool torn = segment_verify(files, &verify, 1) == STATUS_END && verify.next_offset == segment->end_offset;
+
+    segment_damage_clear(&verify.found);
+    return torn;
+}
+
 enum status recovery_resume_active(struct recovery *recovery)
 {
     struct segment *segment = log_active(recovery->log);
     const uint32_t size = segment->size;
     enum status status;
 
+    if (recovery_must_verify(recovery, segment)) {
+        return STATUS_CORRUPT;
+    }
     if (resume_rest(recovery, segment)) {
         return STATUS_OK;
     }
@@ -217,7 +244,7 @@ enum status recovery_resume_active(struct recovery *recovery)
         segment->max_timestamp_offset >= segment->end_offset) {
         status = STATUS_CORRUPT;
     }
-    if (status == STATUS_TRUNCATED && !recovery->options->clean) {
+    if (status == STATUS_TRUNCATED && !recovery->options->clean && resume_is_torn(recovery, segment, size)) {
         return resume_cut(recovery, segment, size);
     }
     if (status == STATUS_TRUNCATED || status == STATUS_CORRUPT) {
@@ -389,7 +416,7 @@ static enum status resume_take_epochs(struct recovery *recovery)
     enum status status;
 
     if (saved == NULL || saved->offset > log->log_end || saved->offset <= log->segments[0]->base_offset ||
-        saved->offset <= log->log_start) {
+        saved->offset <= log->log_start || !(recovery->resumed || recovery->options->clean)) {
         return STATUS_OK;
     }
     status = resume_epoch_before(recovery, saved->offset, &epoch);
@@ -417,8 +444,11 @@ static enum status resume_segment_epochs(struct recovery *recovery, size_t i, ui
     struct segment *segment = log->segments[i];
     struct batch_header first;
     int32_t last = recovery->last_epoch;
-    enum status status = resume_header(&log->files, segment, position, &first);
+    enum status status = segment_read_header(&log->files, segment, position, &first);
 
+    if (status == STATUS_END) {
+        return STATUS_OK; /* all batches from there on are damaged */
+    }
     if (status == STATUS_OK && i + 1 < log->segment_count) {
         status = resume_last_epoch(recovery, segment, &last);
     }
@@ -458,7 +488,7 @@ static enum status resume_sync_sealed(struct partition_log *log, struct segment 
 {
     enum status status = segment_sync(&log->files, segment);
 
-    return status == STATUS_OK ? log_sync_part(&log->files, segment->base_offset, SEGMENT_TXN_INDEX) : status;
+    return status == STATUS_OK ? log_sync_aborted(&log->files, segment->base_offset) : status;
 }
 
 /* The segments' bytes; of sealed ones that were not settled the other files too. */

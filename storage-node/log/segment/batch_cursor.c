@@ -9,6 +9,7 @@
 #include "common/env/disk.h"
 #include "storage-node/log/segment/cold_read.h"
 #include "storage-node/log/segment/log_slice.h"
+#include "storage-node/log/segment/segment_damage.h"
 
 #include <zlib.h>
 
@@ -48,12 +49,23 @@ static size_t batch_cursor_ahead(const struct batch_cursor *cursor, size_t size)
     return ahead > size ? ahead : size;
 }
 
+/* The end of the bytes from `position` on that are not known to be damaged. */
+static uint64_t batch_cursor_intact_end(const struct batch_cursor *cursor, uint64_t position)
+{
+    for (uint32_t i = 0; cursor->damage != NULL && i < cursor->damage->count; i++) {
+        if (cursor->damage->ranges[i].position > position && cursor->damage->ranges[i].position < cursor->end) {
+            return cursor->damage->ranges[i].position;
+        }
+    }
+    return cursor->end;
+}
+
 /* Makes [position, position + size) part of the buffer; `*at` is its first byte. `size` fits the buffer and the
  * file. */
 static enum status batch_cursor_load(struct batch_cursor *cursor, uint64_t position, size_t size, const uint8_t **at)
 {
     if (position < cursor->loaded_from || position + size > cursor->loaded_from + cursor->loaded_size) {
-        const uint64_t left = cursor->end - position;
+        const uint64_t left = batch_cursor_intact_end(cursor, position) - position;
         const size_t ahead = batch_cursor_ahead(cursor, size);
         const size_t wanted = left < ahead ? (size_t)left : ahead;
         const struct cold_file from = {cursor->file, cursor->file_id, cursor->end};
@@ -64,6 +76,9 @@ static enum status batch_cursor_load(struct batch_cursor *cursor, uint64_t posit
         status = cold_read(cursor->cold, from, position, cursor->buffer.data, wanted, &cursor->loaded_size);
         if (status != STATUS_OK) {
             cursor->loaded_size = 0;
+            if (status == STATUS_IO && cursor->damage != NULL) {
+                cursor->damage->read_failed = true;
+            }
             return status;
         }
         if (cursor->loaded_size < size) {
@@ -74,7 +89,7 @@ static enum status batch_cursor_load(struct batch_cursor *cursor, uint64_t posit
     return STATUS_OK;
 }
 
-enum status batch_cursor_next(struct batch_cursor *cursor, struct batch_header *header)
+static enum status batch_cursor_read(struct batch_cursor *cursor, struct batch_header *header)
 {
     const uint64_t left = cursor->end - cursor->next;
     const uint8_t *at;
@@ -98,12 +113,34 @@ enum status batch_cursor_next(struct batch_cursor *cursor, struct batch_header *
         header->base_offset > LOG_OFFSET_MAX - 1 - header->last_offset_delta) {
         return STATUS_CORRUPT;
     }
+    if (cursor->damage != NULL &&
+        (header->base_offset < cursor->offset_min || header->record_count - INT64_C(1) > header->last_offset_delta)) {
+        return STATUS_CORRUPT;
+    }
     if (batch_size(header) > left) {
         return STATUS_TRUNCATED;
     }
     cursor->position = cursor->next;
     cursor->next += batch_size(header);
+    cursor->offset_min = batch_last_offset(header) + 1;
     return STATUS_OK;
+}
+
+enum status batch_cursor_next(struct batch_cursor *cursor, struct batch_header *header)
+{
+    struct segment_damage *damage = cursor->damage;
+
+    for (uint32_t i = 0; damage != NULL && i < damage->count; i++) {
+        if (cursor->next >= damage->ranges[i].position && cursor->next < damage->ranges[i].end_position) {
+            cursor->next = damage->ranges[i].end_position < cursor->end ? damage->ranges[i].end_position : cursor->end;
+        }
+    }
+    const enum status status = batch_cursor_read(cursor, header);
+
+    if (damage != NULL && (status == STATUS_CORRUPT || status == STATUS_TRUNCATED || status == STATUS_IO)) {
+        damage->suspect = true;
+    }
+    return status;
 }
 
 enum status batch_cursor_bytes(struct batch_cursor *cursor, struct bytes *batch)

@@ -10,6 +10,7 @@
 
 struct file;
 struct log_slice;
+struct segment_damage;
 
 /* What a look-up on a loop puts on its stack. */
 #define CURSOR_BUFFER_SMALL 16384
@@ -25,13 +26,17 @@ struct batch_cursor {
     bool sparse;       /* set after init to walk headers: of large batches nothing else is read */
     struct cold_reads *cold; /* set after init by a reader that must not wait (cold_read.h); COLD is possible then */
     uint64_t file_id;        /* set together with `cold` */
+    /* Set after init, or NULL. The cursor then passes over the damaged ranges, requires ascending offsets from
+     * `offset_min` on, and marks the segment as suspect when it meets bad bytes. */
+    struct segment_damage *damage;
+    int64_t offset_min;
 };
 
 /* Starts in front of the batch at `position`. */
 void batch_cursor_init(struct batch_cursor *cursor, struct file *file, struct space buffer, uint64_t position,
                        uint64_t end);
 /* Goes to the next batch. END exactly at the end; TRUNCATED if it is cut by the end; CORRUPT if the header cannot be
- * one, CORRUPT too for an unknown magic; IO. Unless OK the cursor stays where it was. */
+ * one, CORRUPT too for an unknown magic; IO. Unless OK the cursor stays before that batch. */
 MUST_USE enum status batch_cursor_next(struct batch_cursor *cursor, struct batch_header *header);
 /* All bytes of the current batch, borrowed until the cursor moves. TOO_LARGE if the buffer cannot hold it. */
 MUST_USE enum status batch_cursor_bytes(struct batch_cursor *cursor, struct bytes *batch);

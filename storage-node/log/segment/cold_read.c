@@ -89,6 +89,16 @@ void cold_reads_add_slice(struct cold_reads *cold, const struct log_slice *slice
                    false);
 }
 
+bool cold_reads_have_slice(const struct cold_reads *cold)
+{
+    const struct cold_range *range = cold->ranges;
+
+    while (range != NULL && range->file_id != 0) {
+        range = range->next;
+    }
+    return range != NULL;
+}
+
 void cold_reads_load(struct cold_reads *cold)
 {
     struct cold_range *range = cold->ranges;

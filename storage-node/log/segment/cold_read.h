@@ -32,6 +32,8 @@ MUST_USE enum status cold_read(struct cold_reads *cold, struct cold_file from, u
 bool cold_slice(const struct log_slice *slice);
 /* Notes a whole slice as the range to prefetch. */
 void cold_reads_add_slice(struct cold_reads *cold, const struct log_slice *slice);
+/* Whether an earlier attempt has done so. */
+bool cold_reads_have_slice(const struct cold_reads *cold);
 /* On a worker, while the loop leaves `cold` alone: loads the newest range. A repeated look-up reports a failure. */
 void cold_reads_load(struct cold_reads *cold);
 void cold_reads_clear(struct cold_reads *cold);

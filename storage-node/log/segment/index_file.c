@@ -82,7 +82,7 @@ enum status index_file_load(struct log_files *files, struct index_file *index)
     return status;
 }
 
-/* Reads `count` stored entries from `first` on. CORRUPT: the file is shorter. */
+/* Reads `count` stored entries from `first` on. CORRUPT: the file is shorter, or unreadable. */
 static enum status index_file_read(struct log_files *files, struct index_file *index, uint32_t first, uint32_t count,
                                    uint8_t *entries)
 {
@@ -97,7 +97,7 @@ static enum status index_file_read(struct log_files *files, struct index_file *i
 
         status = cold_read(files->cold, from, (uint64_t)first * index->entry_size, entries, size, &got);
     }
-    return status == STATUS_OK && got < size ? STATUS_CORRUPT : status;
+    return status == STATUS_IO || (status == STATUS_OK && got < size) ? STATUS_CORRUPT : status;
 }
 
 enum status index_file_get(struct log_files *files, struct index_file *index, uint32_t at,

@@ -5,6 +5,7 @@
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/env/disk.h"
+#include "storage-node/log/segment/segment_verify.h"
 
 /* Bytes between the entries of an index that is made anew after a look-up found it wrong. */
 #define REINDEX_INTERVAL 4096
@@ -22,6 +23,7 @@ struct segment *segment_create(int64_t base_offset, int64_t now_ms)
     segment->max_timestamp_offset = base_offset;
     segment->first_timestamp = TIMESTAMP_UNSEEN;
     segment->created_ms = now_ms;
+    segment->aborted.base_offset = base_offset;
     file_slot_init(&segment->slot);
     offset_index_init(&segment->offsets, base_offset);
     time_index_init(&segment->times, base_offset);
@@ -36,6 +38,8 @@ void segment_destroy(struct log_files *files, struct segment *segment)
     ASSERT(segment->slot.file == NULL);
     index_file_deinit(files, &segment->offsets.file);
     index_file_deinit(files, &segment->times.file);
+    txn_index_clear(&segment->aborted);
+    segment_damage_clear(&segment->damage);
     file_unref(segment->pinned);
     memory_free(segment);
 }
@@ -52,7 +56,15 @@ enum status segment_open(struct log_files *files, struct segment *segment, unsig
         return STATUS_OK;
     }
     segment_path(files, segment->base_offset, SEGMENT_LOG, "", path);
-    return file_cache_use(files->cache, &segment->slot, files->drive, path, flags, file);
+    const enum status status = file_cache_use(files->cache, &segment->slot, files->drive, path, flags, file);
+
+    if (status != STATUS_NOT_FOUND || (flags & FILE_CREATE) != 0) {
+        return status;
+    }
+    segment->damage.suspect = true;
+    return (flags & FILE_WRITE) != 0
+               ? file_cache_use(files->cache, &segment->slot, files->drive, path, flags | FILE_CREATE, file)
+               : STATUS_CORRUPT;
 }
 
 enum status segment_cursor(struct log_files *files, struct segment *segment, struct space buffer, uint32_t position,
@@ -63,6 +75,8 @@ enum status segment_cursor(struct log_files *files, struct segment *segment, str
 
     if (status == STATUS_OK) {
         batch_cursor_init(cursor, file, buffer, position, segment->size);
+        cursor->damage = &segment->damage;
+        cursor->offset_min = segment->base_offset;
         cursor->cold = files->cold;
         cursor->file_id = files->cold != NULL ? file_slot_id(files->cache, &segment->slot) : 0;
     }
@@ -337,11 +351,13 @@ static enum status segment_walk_indexes(struct log_files *files, struct segment 
     }
     file = file_ref(file);
     batch_cursor_init(&cursor, file, (struct space){buffer, sizeof(buffer)}, 0, segment->size);
+    cursor.damage = &segment->damage;
     status = segment_check_walk(segment, &cursor);
     if (status == STATUS_END) {
         status = segment_renew_indexes(files, segment);
         if (status == STATUS_OK) {
             batch_cursor_init(&cursor, file, cursor.buffer, 0, segment->size);
+            cursor.damage = &segment->damage;
             status = segment_index_walk(files, segment, &cursor);
         }
         if (status == STATUS_OK) {
@@ -379,6 +395,16 @@ static enum status segment_look_up_status(enum status status)
     return status == STATUS_IO || status == STATUS_COLD ? status : STATUS_OK;
 }
 
+static bool segment_is_damaged_at(const struct segment *segment, uint32_t position)
+{
+    for (uint32_t i = 0; i < segment->damage.count; i++) {
+        if (position >= segment->damage.ranges[i].position && position < segment->damage.ranges[i].end_position) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The place of the index's last entry up to `offset` and `position_max`. NOT_FOUND: none. CORRUPT: no such batch is
  * there. */
 static enum status segment_seek_entry(struct log_files *files, struct segment *segment, int64_t offset,
@@ -395,7 +421,8 @@ static enum status segment_seek_entry(struct log_files *files, struct segment *s
         return STATUS_CORRUPT;
     }
     status = segment_read_header(files, segment, entry.position, &header);
-    if (status == STATUS_OK && batch_last_offset(&header) == entry.last_offset) {
+    if (status == STATUS_OK && batch_last_offset(&header) == entry.last_offset &&
+        !segment_is_damaged_at(segment, entry.position)) {
         *place = batch_place_of(entry.position, &header);
         return STATUS_OK;
     }
@@ -498,11 +525,7 @@ static enum status segment_walk_tail(struct log_files *files, struct segment *se
         return status;
     }
     while ((status = batch_cursor_next(&cursor, &header)) == STATUS_OK) {
-        if (header.base_offset < segment->end_offset && cursor.position > position) {
-            return STATUS_CORRUPT;
-        }
-        if (batch_last_offset(&header) - segment->base_offset > INT32_MAX ||
-            header.base_offset < segment->base_offset) {
+        if (batch_last_offset(&header) - segment->base_offset > INT32_MAX) {
             return STATUS_CORRUPT;
         }
         if (header.max_timestamp > segment->max_timestamp) {
@@ -575,13 +598,23 @@ enum status segment_load_sealed(struct log_files *files, struct segment *segment
     if (status == STATUS_OK) {
         status = segment_load_max_timestamp(files, segment, end_offset);
     }
-    if (status == STATUS_OK && segment->max_timestamp == TIMESTAMP_NONE && segment->size > 0) {
-        /* Batches without any time are rare; an emptied index is not told from them without looking. */
-        status = segment_walk_tail(files, segment, 0);
+    const int64_t indexed_timestamp = segment->max_timestamp;
+    uint32_t position = 0;
+
+    /* Batches without any time are rare; an emptied index is not told from them without looking. */
+    if (status == STATUS_OK && indexed_timestamp != TIMESTAMP_NONE) {
+        status = segment_seek(files, segment, INT64_MAX, &position);
+    }
+    segment->end_offset = segment->base_offset;
+    if (status == STATUS_OK) {
+        status = segment_walk_tail(files, segment, position);
+    }
+    if (status == STATUS_OK && (segment->max_timestamp != indexed_timestamp || segment->end_offset > end_offset ||
+                                segment_gap_is_damage(segment->end_offset, end_offset))) {
+        status = STATUS_CORRUPT;
+    }
+    if (status != STATUS_OK) {
         segment->end_offset = end_offset;
-        if (status == STATUS_OK && segment->max_timestamp != TIMESTAMP_NONE) {
-            status = STATUS_CORRUPT;
-        }
     }
     return status == STATUS_TRUNCATED ? STATUS_CORRUPT : status;
 }
@@ -615,6 +648,7 @@ enum status segment_truncate(struct log_files *files, struct segment *segment, u
     enum status status = segment_open(files, segment, FILE_WRITE, &file);
 
     segment->slot.id = 0;
+    segment->check_id = 0;
     if (status == STATUS_OK) {
         status = file_truncate(file, position);
     }
@@ -669,9 +703,9 @@ static enum status segment_copy_prefix(struct log_files *files, struct segment *
                                        const char *path)
 {
     uint64_t position = 0;
-    struct file *from;
+    struct file *from = NULL;
     struct file *to;
-    enum status status = segment_open(files, segment, FILE_READ, &from);
+    enum status status = size > 0 ? segment_open(files, segment, FILE_READ, &from) : STATUS_OK;
 
     if (status == STATUS_OK) {
         status = disk_open(files->disk, path, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, &to);
@@ -750,5 +784,5 @@ enum status segment_load_first_timestamp(struct log_files *files, struct segment
     if (status == STATUS_OK) {
         segment->first_timestamp = header.max_timestamp;
     }
-    return status;
+    return status == STATUS_END ? STATUS_OK : status; /* END: all batches are damaged */
 }

@@ -12,6 +12,7 @@
 
 #include "storage-node/log/segment/batch_cursor.h"
 #include "storage-node/log/segment/offset_index.h"
+#include "storage-node/log/segment/segment_damage.h"
 #include "storage-node/log/segment/time_index.h"
 #include "storage-node/log/segment/txn_index.h"
 
@@ -32,7 +33,6 @@ struct segment {
     uint32_t unindexed;           /* bytes since the last index entry */
     struct file_slot slot;        /* of the .log */
     struct file *pinned;          /* keeps the descriptor through which unsynced bytes were written; may be NULL */
-    enum txn_index_presence aborted; /* is there a .txnindex? */
     bool sent;                       /* somebody may have a slice: sockets hold pages of it for as long as they like */
     uint32_t lent;                   /* slices that are not taken back yet */
     uint32_t sent_end;               /* position after the last byte handed to a consumer since the log was opened */
@@ -40,6 +40,9 @@ struct segment {
     bool reindexed;                  /* a look-up found the indexes wrong, and they were made anew if that could help */
     struct offset_index offsets;
     struct time_index times;
+    struct txn_index aborted;
+    struct segment_damage damage;
+    uint64_t check_id; /* identifies these contents to a verification in steps (log_damage.c); 0: none has begun */
 };
 
 /* Where a batch lies and what the segment must know of it. */
@@ -56,7 +59,7 @@ struct segment *segment_create(int64_t base_offset, int64_t now_ms);
 /* Closes the files and frees; they stay on disk. */
 void segment_destroy(struct log_files *files, struct segment *segment);
 /* The .log, open with `flags` of enum file_flags. For writing only to write: in an overlay that copies the whole file.
- * Borrowed for the turn. */
+ * Borrowed for the turn. If the file has been lost, a read fails with CORRUPT and a write continues in a new one. */
 MUST_USE enum status segment_open(struct log_files *files, struct segment *segment, unsigned flags, struct file **file);
 /* Opens the .log for reading and starts `cursor` before the batch at `position`. The cursor borrows `buffer` and the
  * file, and follows files->cold. */
@@ -137,7 +140,7 @@ MUST_USE enum status segment_reset(struct log_files *files, struct segment *segm
  * last one makes no sense, or the batch itself says something else. `end_offset` becomes `offset_end`. */
 MUST_USE enum status segment_load_max_timestamp(struct log_files *files, struct segment *segment, int64_t offset_end);
 /* Adopts what the file of a sealed segment holds, which ends where the next begins, trusting its indexes. CORRUPT: they
- * are not as a roll leaves them. */
+ * are not as a roll leaves them, or the batches end elsewhere. */
 MUST_USE enum status segment_load_sealed(struct log_files *files, struct segment *segment, int64_t end_offset);
 /* Reads the first batch's timestamp if nobody did. */
 MUST_USE enum status segment_load_first_timestamp(struct log_files *files, struct segment *segment);

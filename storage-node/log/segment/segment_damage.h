@@ -1,4 +1,4 @@
-/* The parts of a segment that are known to be damaged. Only segment_verify.h finds them. */
+/* The parts of a segment that are known to be damaged. */
 #ifndef LOG_SEGMENT_DAMAGE_H
 #define LOG_SEGMENT_DAMAGE_H
 
@@ -12,6 +12,7 @@ enum damage_kind {
     DAMAGE_CORRUPT,    /* a checksum, length, offset or leader epoch is wrong */
     DAMAGE_MISSING,    /* the file is missing or too short, or the following segments are missing */
     DAMAGE_UNREADABLE, /* the device reports a read error */
+    DAMAGE_OUTDATED,   /* the file is a version from before the last compaction: segment_sizes.h */
 };
 
 /* The bytes [position, end_position) of a .log should hold the offsets [from, to). Either range may be empty. Intact
@@ -28,19 +29,21 @@ struct damaged_range {
 struct segment_damage {
     struct damaged_range *ranges; /* ascending and disjoint */
     uint32_t count;
-    bool suspect; /* a reader has met bad bytes outside the ranges, and no verification has begun since */
+    bool suspect;     /* a reader has met bad bytes outside the ranges, and no verification has ended since */
+    bool read_failed; /* ... and it was a read error */
+    bool verified;    /* the whole segment has been verified because it was suspect */
 };
 
 /* Adds a range that lies after all others. */
 void segment_damage_add(struct segment_damage *damage, struct damaged_range range);
-/* Replaces the ranges that touch the bytes [position, end_position) with those of `found`, which lie within them.
+/* Replaces what is known of the bytes [position, end_position) with the ranges of `found`, which lie within them.
  * Returns whether anything has changed. */
 bool segment_damage_update(struct segment_damage *damage, const struct segment_damage *found, uint32_t position,
                            uint32_t end_position);
-/* The first range that has an offset at or after `offset`, or that lies after it; NULL: none. */
+/* The first range that has an offset at or after `offset`; NULL: none. */
 const struct damaged_range *segment_damage_from(const struct segment_damage *damage, int64_t offset);
 void segment_damage_clear(struct segment_damage *damage);
-/* "corrupt", "missing" or "unreadable". */
+/* "corrupt", "missing", "unreadable" or "outdated". */
 const char *damage_kind_name(enum damage_kind kind);
 
 #endif

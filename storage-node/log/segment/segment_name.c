@@ -15,6 +15,8 @@ static const char *const part_suffix[SEGMENT_PART_COUNT] = {
     [SEGMENT_OFFSET_INDEX] = ".index",
     [SEGMENT_TIME_INDEX] = ".timeindex",
     [SEGMENT_TXN_INDEX] = ".txnindex",
+    [SEGMENT_TXN_CHECK] = ".txncheck",
+    [SEGMENT_DAMAGED] = ".damaged",
     [SEGMENT_PRODUCERS] = ".producers",
     [SEGMENT_SNAPSHOT] = ".snapshot",
 };
@@ -41,7 +43,8 @@ void log_file_path(const struct log_files *files, const char *name, char path[DI
     ASSERT(status == STATUS_OK);
 }
 
-bool segment_name_parse(const char *name, int64_t *offset, enum segment_part *part)
+/* Whether `name` is an offset followed by `suffix`. */
+static bool name_parse(const char *name, const char *suffix, int64_t *offset)
 {
     int64_t value = 0;
 
@@ -53,14 +56,38 @@ bool segment_name_parse(const char *name, int64_t *offset, enum segment_part *pa
         }
         value = value * 10 + digit;
     }
+    *offset = value;
+    return strcmp(name + OFFSET_DIGITS, suffix) == 0;
+}
+
+bool segment_name_parse(const char *name, int64_t *offset, enum segment_part *part)
+{
     for (size_t i = 0; i < SEGMENT_PART_COUNT; i++) {
-        if (strcmp(name + OFFSET_DIGITS, part_suffix[i]) == 0) {
-            *offset = value;
+        if (name_parse(name, part_suffix[i], offset)) {
             *part = (enum segment_part)i;
             return true;
         }
     }
     return false;
+}
+
+bool segment_name_parse_deleted(const char *name, int64_t *offset)
+{
+    return name_parse(name, ".log" SEGMENT_DELETED, offset);
+}
+
+void start_mark_path(const struct log_files *files, int64_t offset, char path[DISK_PATH_MAX])
+{
+    const int size = snprintf(path, DISK_PATH_MAX, "%s/" START_MARK_PREFIX "%020" PRId64, files->directory, offset);
+
+    ASSERT(offset >= 0 && size < DISK_PATH_MAX);
+}
+
+bool start_mark_parse(const char *name, int64_t *offset)
+{
+    const size_t size = strlen(START_MARK_PREFIX);
+
+    return strncmp(name, START_MARK_PREFIX, size) == 0 && name_parse(name + size, "", offset);
 }
 
 enum status path_remove(struct disk *disk, const char *path)

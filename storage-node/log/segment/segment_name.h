@@ -13,10 +13,12 @@ enum segment_part {
     SEGMENT_OFFSET_INDEX,
     SEGMENT_TIME_INDEX,
     SEGMENT_TXN_INDEX,
+    SEGMENT_TXN_CHECK, /* the checksum of that index: txn_index.h */
+    SEGMENT_DAMAGED,   /* empty; the .log is known to be damaged: log_damage.h */
     SEGMENT_PRODUCERS, /* the producers' last batches before the segment: earlier_producers.h */
     SEGMENT_SNAPSHOT, /* producer state in front of the offset in its name */
 };
-#define SEGMENT_PART_COUNT 6
+#define SEGMENT_PART_COUNT 8
 
 /* Longest name that is put behind a partition's directory, with slash and zero byte. */
 #define SEGMENT_NAME_ROOM 64
@@ -37,6 +39,10 @@ enum segment_part {
 #define LOST_FILE_NAME ".millrace_lost"
 /* How far the log is compacted and purged: compaction_file.h. */
 #define COMPACTED_FILE_NAME ".millrace_compacted"
+/* The sizes of the compacted segments: segment_sizes.h. */
+#define SIZES_FILE_NAME ".millrace_sizes"
+/* Empty, and followed by twenty digits: the base offset of the first segment (log_start_mark.c). */
+#define START_MARK_PREFIX ".millrace_start."
 /* A scratch file of the due index, between its creation and the removal of its name. */
 #define DUE_FILE_NAME ".millrace_due" RENEWED_ENDING
 
@@ -58,6 +64,10 @@ MUST_USE enum status path_join(const char *directory, const char *name, char pat
 void log_file_path(const struct log_files *files, const char *name, char path[DISK_PATH_MAX]);
 /* False if `name` is not exactly one of ours. */
 bool segment_name_parse(const char *name, int64_t *offset, enum segment_part *part);
+/* The same for the name of a .log that ends with SEGMENT_DELETED. */
+bool segment_name_parse_deleted(const char *name, int64_t *offset);
+void start_mark_path(const struct log_files *files, int64_t offset, char path[DISK_PATH_MAX]);
+bool start_mark_parse(const char *name, int64_t *offset);
 
 /* These block. A file that is missing is no failure for a removal, but NOT_FOUND for a rename. */
 MUST_USE enum status path_remove(struct disk *disk, const char *path);

@@ -16,6 +16,7 @@ struct segment_verify {
     int64_t base_offset;
     int64_t end_offset; /* the next segment's base offset, the log end offset, or SEGMENT_END_UNKNOWN */
     uint32_t size;      /* bytes that the .log should have */
+    int32_t epoch_end;  /* all leader epochs of the log are below it; 0: unknown */
     const struct txn_index *aborted; /* borrowed; NULL: the index is not verified */
     /* Called for each intact batch, in order. May be NULL. */
     void (*intact)(void *context, const struct batch_header *header, uint32_t position);
@@ -23,7 +24,7 @@ struct segment_verify {
 
     uint32_t position;   /* the bytes below are verified */
     int64_t next_offset; /* the offset after the last intact batch */
-    int32_t epoch;       /* the leader epoch of that batch */
+    int32_t epoch;       /* the leader epoch of that batch; may be set to the least possible one at first */
     /* With an unknown end offset, a last range that no intact batch follows has no offsets: it may be a torn write. */
     struct segment_damage found;
     bool index_wrong; /* the aborted transaction index is damaged, or contradicts the markers */

@@ -1,0 +1,96 @@
+/* Checks the batch headers of a slice before it is handed out. A client cannot detect a wrong base offset or leader
+ * epoch, because no checksum covers them: it would skip records, or wait for a leader of that epoch.
+ *
+ * Batches that this process has written in the last minutes, and since it last became the leader, are not checked
+ * while they stay in the page cache. So a reader near the end of the log pays nothing. */
+#include "storage-node/log/log_state.h"
+#include "storage-node/log/segment/cold_read.h"
+
+/* The slice ends after this many batches, because the loop serves other clients too. */
+#define CHECKED_HEADERS_MAX THRESHOLD("log.checked_headers", 16384, 2, 200)
+/* After a smaller batch, reading a whole buffer is cheaper than reading each header. */
+#define DENSE_BATCH_MAX 2048
+/* Another program may load evicted pages again, which no look-up here would notice. */
+#define TRUST_MS 300000
+
+/* The epoch cache has dropped the higher epochs of a log whose epochs descend, so a verification overrules it. */
+static bool header_has_epoch(const struct partition_log *log, const struct segment *segment,
+                             const struct batch_header *header)
+{
+    const int32_t epoch = epoch_cache_of(&log->epochs, header->base_offset);
+
+    return header->partition_leader_epoch == epoch || header->partition_leader_epoch == EPOCH_NONE ||
+           epoch == EPOCH_NONE || segment->damage.verified;
+}
+
+/* A batch is accepted once the header after it has confirmed its length and offsets. */
+static enum status slice_walk_headers(struct partition_log *log, struct segment *segment, struct log_slice *slice)
+{
+    UNINITIALIZED uint8_t buffer[CURSOR_BUFFER_SMALL];
+    const uint64_t end = slice->position + slice->size;
+    uint64_t accepted = slice->position;
+    int64_t next_offset = slice->first_offset;
+    struct batch_cursor cursor;
+    struct batch_header header;
+    enum status status =
+        segment_cursor(&log->files, segment, (struct space){buffer, sizeof(buffer)}, (uint32_t)accepted, &cursor);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    cursor.sparse = true;
+    cursor.offset_min = slice->first_offset;
+    status = batch_cursor_next(&cursor, &header);
+    /* The cursor passes over a damaged range, and the slice ends before it. */
+    for (int left = CHECKED_HEADERS_MAX; status == STATUS_OK && cursor.position == accepted; left--) {
+        const uint64_t batch_end = cursor.next;
+        const int64_t offset_end = batch_last_offset(&header) + 1;
+
+        if (accepted == end || left == 0) {
+            break;
+        }
+        if (batch_end > end || offset_end > slice->next_offset || !header_has_epoch(log, segment, &header)) {
+            return STATUS_CORRUPT;
+        }
+        cursor.sparse = batch_size(&header) >= DENSE_BATCH_MAX;
+        status = batch_cursor_next(&cursor, &header);
+        if (status == STATUS_OK || status == STATUS_END) {
+            accepted = batch_end;
+            next_offset = offset_end;
+        }
+    }
+    if (status != STATUS_OK && status != STATUS_END && (status != STATUS_COLD || accepted == slice->position)) {
+        return status;
+    }
+    slice->size = (size_t)(accepted - slice->position);
+    slice->next_offset = next_offset;
+    return slice->size > 0 ? STATUS_OK : STATUS_CORRUPT;
+}
+
+enum status log_check_slice(struct partition_log *log, struct segment *segment, struct log_slice *slice, bool recent)
+{
+    struct cold_reads *cold = log->files.cold;
+    const bool uncached = !recent && cold_slice(slice);
+
+    if (file_take_suspicion(slice->file)) {
+        return STATUS_CORRUPT;
+    }
+    if (log_clock_ms(log) - log->integrity.trusted_ms > TRUST_MS) {
+        log->integrity.trusted_ms = log_clock_ms(log);
+        log_distrust_below(log, log->written_end);
+    }
+    if (uncached || (!recent && slice->file->backfill != NULL)) {
+        log_distrust_below(log, segment->end_offset);
+    }
+    if (slice->first_offset >= log->integrity.trusted_from && segment->damage.count == 0) {
+        return STATUS_OK;
+    }
+    if (uncached && cold != NULL && !cold_reads_have_slice(cold)) {
+        struct log_slice wanted = *slice;
+
+        wanted.size += RECORD_BATCH_HEADER_SIZE;
+        cold_reads_add_slice(cold, &wanted);
+        return STATUS_COLD;
+    }
+    return slice_walk_headers(log, segment, slice);
+}

@@ -1,0 +1,217 @@
+/* The checks of an open that tell damage from what a crash leaves. Damage is recorded and not truncated, because the
+ * records after it may be the only copy. */
+#include "storage-node/log/recovery/recovery.h"
+#include "storage-node/log/segment/segment_sizes.h"
+#include "storage-node/log/segment/segment_verify.h"
+
+/* Compaction and mirrors leave small gaps that differ from no gap in one bit, but hardly one of this size. */
+#define UNLIKELY_GAP 1024
+
+/* Whether a power failure has interrupted a deletion that included the segment at `offset`. */
+static bool recovery_was_deleting(const struct recovery *recovery, int64_t offset)
+{
+    return !recovery->options->clean && !recovery->options->kept && offset_list_has(&recovery->hidden, offset);
+}
+
+enum status recovery_check_head(struct recovery *recovery)
+{
+    struct partition_log *log = recovery->log;
+    const int64_t mark = log->integrity.start_mark;
+    const int64_t start = recovery->options->log_start_offset;
+    const int64_t expected = mark > start ? mark : start;
+    char path[DISK_PATH_MAX];
+    enum status status;
+
+    if (mark == OFFSET_NONE || recovery->segments.count == 0) {
+        return log_remove_start_mark(log);
+    }
+    const int64_t first = recovery->segments.offsets[0];
+
+    if (!segment_gap_is_damage(expected, first) || recovery_was_deleting(recovery, mark) ||
+        recovery_may_lack_head(recovery, first, start)) {
+        status = log_move_start_mark(log, first);
+    } else {
+        /* An empty segment keeps the log start offset in place, and is then found to end too early. */
+        segment_path(&log->files, expected, SEGMENT_LOG, "", path);
+        status = path_probe(log->files.disk, path, FILE_WRITE | FILE_CREATE);
+        offset_list_add(&recovery->segments, expected);
+        offset_list_sort(&recovery->segments);
+    }
+    return status;
+}
+
+enum status recovery_finish_deletion(struct recovery *recovery)
+{
+    struct partition_log *log = recovery->log;
+    enum status status = STATUS_OK;
+    size_t count = 1;
+
+    while (status == STATUS_OK && count < log->segment_count) {
+        struct segment *segment = log->segments[count - 1];
+
+        if (segment->damage.count != 1 || segment->damage.ranges[0].position < segment->size ||
+            !recovery_was_deleting(recovery, segment->damage.ranges[0].from)) {
+            count++;
+        } else if (log->config.durability == DURABILITY_MEMORY && !log->config.tiered) {
+            /* Only such a log deletes several old segments without a sync in between. If it was a truncation instead,
+             * the leader's start offset shows that. */
+            status = log_delete_segments(log, 0, count, 0, false);
+            recovery->first_walked -= count < recovery->first_walked ? count : recovery->first_walked;
+            log->head_doubtful = true;
+            count = 1;
+        } else {
+            segment->end_offset = segment->damage.ranges[0].from;
+            segment_damage_clear(&segment->damage);
+            status = log_delete_segments(log, count, log->segment_count - count, 0, false);
+            recovery->first_walked = recovery->first_walked < count ? recovery->first_walked : count - 1;
+            recovery->last_epoch = EPOCH_NONE;
+        }
+    }
+    return status;
+}
+
+enum status recovery_load_aborted(struct recovery *recovery)
+{
+    struct partition_log *log = recovery->log;
+    enum status status = STATUS_OK;
+
+    for (size_t i = 0; i < log->segment_count && status == STATUS_OK; i++) {
+        if (offset_list_has(&recovery->aborted, log->segments[i]->base_offset)) {
+            status = txn_index_load(&log->files, &log->segments[i]->aborted);
+        }
+    }
+    return status;
+}
+
+bool recovery_must_verify(const struct recovery *recovery, const struct segment *segment)
+{
+    return offset_list_has(&recovery->suspects->segments, segment->base_offset) ||
+           offset_list_has(&recovery->damaged, segment->base_offset);
+}
+
+enum status recovery_verify(struct recovery *recovery, struct segment *segment, int64_t whole_end, uint32_t *torn)
+{
+    struct partition_log *log = recovery->log;
+    const size_t next = log_segment_at(log, segment->base_offset) + 1;
+    struct segment_verify verify = {
+        .base_offset = segment->base_offset,
+        .end_offset = next < log->segment_count ? log->segments[next]->base_offset : recovery->suspects->log_end,
+        .size = segment->size,
+        .epoch = epoch_cache_of(&log->epochs, segment->base_offset - 1)};
+    const enum status status = segment_verify(&log->files, &verify, UINT64_MAX);
+
+    segment_damage_clear(&segment->damage);
+    segment->damage.verified = true;
+    *torn = segment->size;
+    for (uint32_t i = 0; i < verify.found.count; i++) {
+        struct damaged_range range = verify.found.ranges[i];
+        const bool last = range.end_position == segment->size;
+
+        if (last && range.kind == DAMAGE_UNREADABLE && verify.end_offset == SEGMENT_END_UNKNOWN) {
+            /* A read error is no torn write, and the bytes may be readable again later. */
+            range.to = recovery->options->recovery_point > range.from ? recovery->options->recovery_point
+                                                                      : range.from + 1;
+        }
+        if ((range.from >= whole_end && range.kind != DAMAGE_UNREADABLE && range.to != recovery->suspects->log_end) ||
+            (last && range.to == range.from)) {
+            *torn = range.position;
+            break;
+        }
+        segment_damage_add(&segment->damage, range);
+        log->integrity.met_damage = true;
+    }
+    segment_damage_clear(&verify.found);
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+void recovery_note_batch(struct recovery *recovery, const struct segment *segment, const struct batch_place *place)
+{
+    const struct partition_log_options *options = recovery->options;
+    const int64_t gap = place->base_offset - segment->end_offset;
+    const uint64_t bits = (uint64_t)place->base_offset ^ (uint64_t)segment->end_offset;
+    const int64_t end = place->last_offset + 1 - gap;
+    const bool has_gaps = options->mirrored || options->config.compact || recovery->compacted;
+    const bool flipped = gap > 0 && (bits & (bits - 1)) == 0 && place->last_offset + 1 != options->recovery_point &&
+                         (!has_gaps || gap >= UNLIKELY_GAP ||
+                          (end == options->recovery_point && end != options->log_start_offset));
+
+    recovery->unflipped_end = flipped && segment == log_active(recovery->log) ? end : 0;
+}
+
+bool recovery_add_suspects(struct recovery *recovery, enum status status)
+{
+    const struct partition_log *log = recovery->log;
+    struct recovery_suspects *suspects = recovery->suspects;
+    const size_t before = suspects->segments.count;
+
+    if (status != STATUS_OK && status != STATUS_CORRUPT && status != STATUS_TRUNCATED && status != STATUS_IO) {
+        return false;
+    }
+    for (size_t i = 0; i < log->segment_count; i++) {
+        const struct segment *segment = log->segments[i];
+        /* STATUS_IO may also be a failed sync, which must not be tried again. */
+        const bool suspect = status == STATUS_IO ? segment->damage.read_failed : segment->damage.suspect;
+
+        if (suspect && !segment->damage.verified && !recovery_must_verify(recovery, segment)) {
+            offset_list_add(&suspects->segments, segment->base_offset);
+            offset_list_sort(&suspects->segments);
+        }
+    }
+    if (status == STATUS_OK && log->segment_count > 0 && recovery->unflipped_end > log_active(log)->base_offset &&
+        recovery->unflipped_end < log_active(log)->end_offset && suspects->log_end == SEGMENT_END_UNKNOWN) {
+        suspects->log_end = recovery->unflipped_end;
+        offset_list_add(&suspects->segments, log_active(log)->base_offset);
+        offset_list_sort(&suspects->segments);
+    }
+    suspects->added = suspects->added || suspects->segments.count > before;
+    return suspects->added;
+}
+
+static void recovery_check_sizes(struct recovery *recovery)
+{
+    struct partition_log *log = recovery->log;
+    struct buffer sizes;
+
+    buffer_init(&sizes);
+    segment_sizes_read(&log->files, &sizes);
+    for (size_t i = 0; i + 1 < log->segment_count; i++) {
+        struct segment *segment = log->segments[i];
+
+        if (segment_sizes_exceeded(&sizes, segment->base_offset, segment->end_offset, segment->size)) {
+            segment_damage_clear(&segment->damage);
+            segment_damage_add(&segment->damage, (struct damaged_range){.from = segment->base_offset,
+                                                                        .to = segment->end_offset,
+                                                                        .end_position = segment->size,
+                                                                        .kind = DAMAGE_OUTDATED});
+        }
+    }
+    buffer_deinit(&sizes);
+}
+
+void recovery_record_damage(struct recovery *recovery)
+{
+    struct partition_log *log = recovery->log;
+    const struct offset_list *marked = &recovery->damaged;
+
+    if (recovery->compacted) {
+        recovery_check_sizes(recovery);
+    }
+    /* Known damage at the end of the log looks like a torn write, and the checkpoints may be too old to tell. */
+    if (marked->count > 0 && marked->offsets[marked->count - 1] >= log_active(log)->base_offset &&
+        log_active(log)->damage.count == 0 && !recovery->options->clean) {
+        log->may_lack = true;
+        (void)!log_file_write(&log->files, LOST_FILE_NAME, "");
+    }
+    for (size_t i = 0; i < log->segment_count; i++) {
+        struct segment *segment = log->segments[i];
+
+        segment->damage.suspect = false;
+        if (segment->damage.count > 0 || offset_list_has(marked, segment->base_offset)) {
+            log_note_damage(log, segment);
+        }
+        if (segment->aborted.count > 0 && !segment->aborted.has_check) {
+            txn_index_save(&log->files, &segment->aborted, log->config.integrity);
+        }
+    }
+    log_create_start_mark(log);
+}
