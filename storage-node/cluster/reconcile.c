@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/ids.h"
 #include "common/config/cluster/reported_settings.h"
+#include "common/metadata/features.h"
 #include "common/metadata/removals.h"
 #include "common/metadata/restore.h"
 #include "common/mirror/mirror.h"
@@ -87,6 +88,7 @@ static void reconcile_config(struct reconciler *reconciler, const struct topic_i
     topic_log_config(reconciler->config, node_config_number(&sources, "producer.id.expiration.ms"),
                      reconciler->log);
     reconciler->log->deletion_paused = node_config_flag(&sources, RESTORE_PAUSE_KEY);
+    reconciler->log->integrity = image_feature(sources.image, STRING(FEATURE_INTEGRITY)) > 0;
     if (plain) {
         reconciler->plain_config = reconciler->config;
         reconciler->plain_log = reconciler->log;
@@ -454,5 +456,9 @@ struct reconciler *reconcile_begin(const struct reconcile_options *options, stru
     *reconciler = (struct reconciler){.options = *options, .arena = arena};
     reconciler->unsynced = reported_number(options->after, options->node_id, REPORTED_UNSYNCED_MARK) >= 0;
     image_compare(options->before, options->after, &changes, reconciler);
+    if (options->before != NULL && image_feature(options->before, STRING(FEATURE_INTEGRITY)) !=
+                                       image_feature(options->after, STRING(FEATURE_INTEGRITY))) {
+        note_change(reconciler, CHANGE_ALL_CONFIGS, NULL, 0, image_topic_count(options->after));
+    }
     return reconciler;
 }

@@ -285,6 +285,19 @@ static enum status fetch_state_store(struct fetch_state *follow, struct bytes ba
     return partition_append_copy(follow->partition, batch);
 }
 
+/* No checksum covers the base offset, so a batch after a gap counts only if the next one, which `rest` begins with,
+ * confirms its offsets. The leader makes that check for the first batch of a response. */
+static bool fetch_state_gap_is_unconfirmed(const struct fetch_state *follow, struct bytes batch, struct bytes rest)
+{
+    struct batch_header header;
+    struct batch_header next;
+
+    return batch_header_read(batch, &header) == STATUS_OK &&
+           header.base_offset > partition_log_end_offset(follow->partition->log) &&
+           (batch_header_read(rest, &next) != STATUS_OK || next.base_offset <= header.base_offset ||
+            next.base_offset - header.base_offset <= header.last_offset_delta);
+}
+
 /* Whether this log is empty and starts inside the first fetched batch, which happens when the leader's log start offset
  * lies within a batch. Batches are stored whole, so the log must restart at the batch's base offset, *offset. */
 static bool fetch_state_begins_earlier(const struct fetch_state *follow, struct bytes records, int64_t *offset)
@@ -350,9 +363,14 @@ static void fetch_state_append(struct fetch_state *follow, struct bytes records,
         return;
     }
     while (status == STATUS_OK && (status = batch_next(&records, &batch)) == STATUS_OK) {
-        status = fetch_state_store(follow, batch, epoch_max, &epoch);
+        const bool first = partition_log_end_offset(partition->log) == end;
+
+        status = !first && fetch_state_gap_is_unconfirmed(follow, batch, records)
+                     ? STATUS_END
+                     : fetch_state_store(follow, batch, epoch_max, &epoch);
     }
     if (partition_log_end_offset(partition->log) == end) {
+        follow->bad_batch = status != STATUS_NO_SPACE && status != STATUS_NO_DESCRIPTORS && status != STATUS_BUSY;
         fetch_state_warn(follow, status_text(status));
         fetch_state_pause(follow);
         return;
@@ -462,6 +480,30 @@ static void fetch_state_adopt_producers(struct fetch_state *follow, struct bytes
     }
 }
 
+/* Handles a response for a log that is damaged, or was when the request was sent: replica_repair.h. */
+static void fetch_state_repair(struct fetch_state *follow, const struct fetch_response_responses_partitions *result)
+{
+    struct partition *partition = follow->partition;
+
+    if (follow->repair_offset >= 0 && result->error_code == ERROR_NONE) {
+        /* DeleteRecords waits for this replica too, and may delete the damaged records. */
+        follow->leader_start = result->log_start_offset;
+        fetch_state_move_start(follow);
+    }
+    if (follow->repair_offset < 0 || follow->fetch_epoch != follow->leader_epoch ||
+        !partition_log_damage(partition->log, NULL) ||
+        partition_log_repair_offset(partition->log) < follow->repair_offset ||
+        !replica_repair_may_discard(partition, (enum source_verdict)result->source_verdict)) {
+        fetch_state_pause(follow);
+        return;
+    }
+    follow->pause_ms = 0;
+    follow->inner_start = 0;
+    follow->cut = (struct replica_cut){.offset = partition_log_repair_offset(partition->log), .repair = true};
+    follow->state = FETCH_STATE_TRUNCATING;
+    fetch_state_truncate_now(follow);
+}
+
 void fetch_state_on_response(struct fetch_state *follow, const struct fetch_response_responses_partitions *result)
 {
     struct partition *partition = follow->partition;
@@ -471,6 +513,10 @@ void fetch_state_on_response(struct fetch_state *follow, const struct fetch_resp
     }
     if (partition->state != PARTITION_ONLINE) {
         fetch_state_continue(follow);
+        return;
+    }
+    if (follow->repair_offset >= 0 || partition_log_damage(partition->log, NULL)) {
+        fetch_state_repair(follow, result);
         return;
     }
     if (result->error_code != ERROR_NONE) {
@@ -538,9 +584,10 @@ int64_t fetch_state_offset(struct fetch_state *follow)
     const int64_t end = partition_log_end_offset(log);
 
     partition_log_drop_empty_epoch(log); /* one in which this node led but appended nothing */
-    if (partition_log_head_is_doubtful(log)) {
-        /* A probe for the leader's log start offset. Any higher fetch offset would acknowledge the records that may be
-         * missing here, and let the leader commit them. */
+    follow->repair_offset = partition_log_damage(log, NULL) ? partition_log_repair_offset(log) : -1;
+    if (partition_log_head_is_doubtful(log) || follow->repair_offset >= 0) {
+        /* A probe for the leader's log start offset or verdict. Any higher fetch offset would acknowledge the records
+         * that may be missing here, and let the leader commit them. */
         return 0;
     }
     if (partition_log_start_offset(log) == end) {
@@ -630,9 +677,10 @@ static void fetch_state_on_change(struct partition_wait *reader, enum status sta
         fetcher_leave(follow);
         follow->state = FETCH_STATE_IDLE;
     } else if (follow->state == FETCH_STATE_REQUESTED && follow->fetcher != NULL && follow->partition->log != NULL &&
-               partition_log_start_offset(follow->partition->log) > follow->sent_start) {
+               (partition_log_start_offset(follow->partition->log) > follow->sent_start ||
+                (follow->repair_offset < 0 && partition_log_damage(follow->partition->log, NULL)))) {
         /* Retention has advanced the log start offset. Report it, so that the leader does not redirect consumers to
-         * this replica for deleted records. */
+         * this replica for deleted records. Or the log is damaged, and must not wait for new records. */
         fetcher_add_due(follow);
     }
 }
@@ -644,6 +692,7 @@ struct fetch_state *fetch_state_create(struct replica_fetchers *fetchers, struct
     follow->fetchers = fetchers;
     follow->partition = partition;
     follow->leader_epoch = -1;
+    follow->repair_offset = -1;
     follow->leader_start = -1;
     follow->reader = (struct partition_wait){.event = WAIT_CHANGES, .done = fetch_state_on_change};
     partition_wait(partition, &follow->reader);

@@ -250,7 +250,12 @@ static void fetch_add_partition(struct fetch_state *follow, struct fetch_request
     }
     partition->log_start_offset = follow->sent_start;
     partition->matched_offset = takeover_matched_offset(follow);
-    if (fetch_state_wants_producers(follow)) {
+    partition->bad_batch = follow->bad_batch;
+    follow->bad_batch = false;
+    partition->repair_offset = follow->repair_offset;
+    if (follow->repair_offset >= 0) {
+        partition->last_fetched_epoch = -1;
+    } else if (fetch_state_wants_producers(follow)) {
         partition->producers_max_bytes = (int32_t)options->batch_bytes_max;
     }
     partition->partition_max_bytes =

@@ -54,6 +54,8 @@ struct fetch_state {
     uint32_t rejections;      /* consecutive responses by which the node denied being the leader in this epoch */
     enum fetch_state_phase state;
     bool backfilling;         /* the last records left the replica far behind the high watermark */
+    int64_t repair_offset;    /* the last request asked the leader to verify its log from here on; -1: it did not */
+    bool bad_batch;           /* the leader has sent a damaged batch, and the next request says so */
     bool rejected_batch;      /* a batch of the response was rejected: back off once the earlier ones are durable */
 };
 

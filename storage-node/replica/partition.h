@@ -189,6 +189,10 @@ struct partition {
         bool bulk;              /* what came last was one of very many: its sync may wait */
         bool syncs_in_bulk;     /* the present one counts as such */
     } writes;
+    struct partition_repair {         /* set/replica_repair.c */
+        struct replica_repair *own;   /* NULL: the replica is neither damaged nor being repaired */
+        struct repair_source *source; /* the last verification for a damaged follower; NULL: none */
+    } repair;
     struct list missing_link;    /* partition_commit.c: in host->missing */
     struct list unacked_link;    /* partition_commit.c: in host->unacked or host->unacked_due */
     struct list active_link;     /* set/replica_care.c: in a list of logs that need maintenance soon */

@@ -208,7 +208,8 @@ GLOBALS_ALLOWED = {"common/trace/trace.c", "common/base/memory.c", "common/base/
 # The file in storage-node/replica that writes each part of struct partition, and the file that creates all parts.
 REPLICA = "storage-node/replica"
 PARTITION_PARTS = {"opening": "set/replica_open.c", "progress": "partition.c", "waits": "partition_wait.c",
-                   "handover": "partition_handover.c", "purge": "replica_purge.c", "writes": "set/replica_writes.c"}
+                   "handover": "partition_handover.c", "purge": "replica_purge.c", "writes": "set/replica_writes.c",
+                   "repair": "set/replica_repair.c"}
 PARTITION_WRITERS = {
     **PARTITION_PARTS,
     **dict.fromkeys(("role", "followers", "high_watermark", "elected_ns", "bytes_appended", "bytes_readable",

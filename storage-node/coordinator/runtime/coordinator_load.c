@@ -99,6 +99,9 @@ static void load_replay(struct env_job *base)
     while (load->status == STATUS_OK && batch_next(&rest, &batch) == STATUS_OK) {
         load_batch(load, batch, &scratch);
     }
+    if (load->status == STATUS_OK && (rest.size > 0 || load->size < load->slice.size)) {
+        load->status = STATUS_CORRUPT;
+    }
     buffer_deinit(&scratch);
 }
 
@@ -124,6 +127,9 @@ static void load_job_ended(struct coordinator *coordinator, enum status status, 
     coordinator->loading = false;
     if (coordinator->state == COORDINATOR_LOADING) {
         if (status != STATUS_OK) {
+            if (coordinator->partition->log != NULL) {
+                partition_log_suspect(coordinator->partition->log, coordinator->loaded);
+            }
             load_again(coordinator, status);
         } else if (all) {
             coordinator_serve(coordinator);

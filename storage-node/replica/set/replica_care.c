@@ -164,6 +164,7 @@ static bool replica_set_needs_care(struct replica_set *set, struct partition *pa
     if (partition->state != PARTITION_ONLINE) {
         return false;
     }
+    busy |= replica_repair_review(partition);
     busy |= partition_review_isr(partition);
     busy |= !replica_journal_add(set, partition);
     busy |= replica_set_compact(set, partition, env_wall_ms(set->env));

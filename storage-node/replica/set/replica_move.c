@@ -76,6 +76,15 @@ static void partition_release(struct partition *partition)
     }
 }
 
+void replica_hold_batches(struct partition *partition, bool held)
+{
+    if (held || partition->state != PARTITION_ONLINE) {
+        partition->held = held; /* batches also wait while the partition is loading */
+    } else {
+        partition_release(partition);
+    }
+}
+
 void replica_move_end(struct partition *partition)
 {
     struct replica_move *move = partition->move;

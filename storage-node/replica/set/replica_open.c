@@ -45,6 +45,7 @@ struct replica_job {
     bool unpowered;    /* ... and its class syncs, but what was not synced is gone since */
     bool noted;        /* ... and if it has not, the controllers know */
     bool admitted;     /* ... and so do we, who have the metadata that says so */
+    int32_t source_epoch; /* of a repair: the epoch of the leader that has verified its copy */
 };
 
 /* Holds the log directory around a partition's, before the first write below it: a stop will ask about all since then.
@@ -100,6 +101,7 @@ void partition_free(struct replica_set *set, struct partition *partition)
     list_remove(&partition->unacked_link);
     list_remove(&partition->handover.resigned_link);
     env_hook_cancel(&partition->opening.close_hook);
+    replica_repair_end(partition);
     replica_set_topic_release(set, partition->topic);
     followers_free(partition->followers);
     partition_drop_role(partition);
@@ -129,6 +131,14 @@ static bool replica_open_is_late(const struct replica_job *job)
     return __atomic_load_n(&job->set->stopping, __ATOMIC_RELAXED) && !job->options.clean && !job->options.kept;
 }
 
+static void replica_job_reopen(struct replica_job *job)
+{
+    job->status = partition_log_sync_logged(job->log);
+    partition_log_close(job->log);
+    job->log = NULL;
+    job->status = job->status == STATUS_OK ? partition_log_open(job->disk, &job->options, &job->log) : job->status;
+}
+
 /* A log that could not be cut is opened anew, as it lies there by now: its next fetch tells whether it must be cut. */
 static void replica_cut_work(struct replica_job *job)
 {
@@ -139,14 +149,18 @@ static void replica_cut_work(struct replica_job *job)
             return;
         }
     }
-    if (job->cut.renew || job->cut.copy != NULL) {
-        job->status = partition_log_sync_logged(job->log);
-        partition_log_close(job->log);
-        job->log = NULL;
-        job->status = job->status == STATUS_OK ? partition_log_open(job->disk, &job->options, &job->log) : job->status;
+    if (job->cut.reindex) {
+        job->status = partition_log_reindex(job->log);
+    } else if (job->cut.renew || job->cut.copy != NULL) {
+        replica_job_reopen(job);
+        return;
+    } else {
+        job->status = partition_log_cut(job->log, job->cut.offset, job->cut.restart, job->options.now_ms);
+    }
+    if (job->status == STATUS_CORRUPT || (job->cut.reindex && job->status != STATUS_OK && job->status != STATUS_IO)) {
+        replica_job_reopen(job); /* which verifies what the work has met */
         return;
     }
-    job->status = partition_log_cut(job->log, job->cut.offset, job->cut.restart, job->options.now_ms);
     if (job->status == STATUS_OK && job->adopted.size > 0) {
         job->status = partition_log_adopt_producers(job->log, buffer_bytes(&job->adopted));
     }
@@ -220,8 +234,10 @@ static void partition_take_log(struct partition *partition, struct partition_log
     partition_log_share_wal(log, set->wals[partition->directory]);
     partition_log_write_aside(log, &set->paces[partition->directory], partition_written);
     partition_log_configure(log, &partition->topic->log);
+    partition_log_watch_damage(log, replica_repair_on_damage);
     partition->state = PARTITION_ONLINE;
     partition_go_online(partition);
+    replica_repair_on_damage(partition);
 }
 
 /* Causes that pass by themselves: a full disk becomes less full. */
@@ -303,6 +319,7 @@ static bool replica_open_lacks(struct replica_job *job)
         return false;
     }
     trace_error("records_lost", T_TEXT("path", job->path), T_INT("end", end), T_INT("had", job->known_end));
+    replica_repair_note_loss(partition, end, job->known_end);
     if (partition->role.replica_count <= 1 || set->options.records_lost == NULL) {
         return false;
     }
@@ -387,16 +404,28 @@ static void replica_gap_end(struct partition *partition)
     struct replica_job *job = partition->opening.gap;
 
     partition->opening.gap = NULL;
-    partition->lacks = partition->set->stopping;
+    partition->lacks = partition->set->stopping && !job->cut.repair;
     partition->set->loading++;
     job->admitted = true;
+    /* The records are discarded only while the replica that has verified its copy still leads. */
+    if (job->cut.repair && job->noted && job->source_epoch == partition->role.leader_epoch &&
+        partition->state == PARTITION_LOADING && !partition->set->stopping) {
+        ASSERT(partition->role.lost && !partition->role.leader);
+        trace_warn("replica_repair_started", T_TEXT("path", job->path), T_INT("from", job->cut.offset),
+                   T_INT("leader", partition->role.leader_id));
+        replica_repair_note_loss(partition, job->cut.offset, partition->high_watermark);
+        env_submit_to(partition->set->env, ENV_LANE_SYNC, replica_drive(partition->directory), &job->job);
+        return;
+    }
     replica_open_done(&job->job);
 }
 
 void replica_set_abandon_gap(struct partition *partition)
 {
     if (partition->opening.gap != NULL) {
-        replica_job_drop_log(partition->opening.gap, STATUS_CLOSED);
+        if (!partition->opening.gap->cut.repair) {
+            replica_job_drop_log(partition->opening.gap, STATUS_CLOSED);
+        }
         replica_gap_end(partition);
     }
 }
@@ -498,6 +527,7 @@ static struct replica_job *replica_job_create(struct replica_set *set, struct pa
          * The controllers have taken the replica out of the ISR. The log gets its real class when it is open. */
         job->options.config.durability = DURABILITY_MEMORY;
     }
+    job->options.mirrored = partition->role.mirror.active || partition->role.mirror.first_own_epoch > 0;
     job->options.directory = job->path;
     job->options.topic = string_of(job->topic);
     if (options->producers != NULL) {
@@ -638,6 +668,13 @@ bool replica_set_cut(struct replica_set *set, struct partition *partition, const
     if (cut->producers.size > 0) {
         buffer_append(&job->adopted, cut->producers.data, cut->producers.size);
     }
+    if (cut->repair) {
+        job->source_epoch = partition->role.leader_epoch;
+        set->loading--; /* until replica_gap_end */
+        partition->opening.gap = job;
+        set->options.records_lost(set->options.context, partition);
+        return true;
+    }
     env_submit_to(set->env, ENV_LANE_SYNC, replica_drive(partition->directory), &job->job);
     return true;
 }
@@ -652,6 +689,7 @@ void replica_set_close(struct replica_set *set, struct partition *partition, boo
     replica_walk_leave(set, partition);
     replica_unopened_end(partition);
     replica_move_end(partition);
+    replica_repair_end(partition);
     partition->state = PARTITION_CLOSING;
     partition_fail_waiters(partition, STATUS_NOT_FOUND);
     partition->opening.remove = remove;

@@ -40,4 +40,22 @@ void replica_set_each_repair(const struct replica_set *set,
                              void *context);
 struct repair_counts replica_set_repair_counts(const struct replica_set *set);
 
+/* What a leader says of its own copy. The values are part of the wire format. */
+enum source_verdict { SOURCE_NOT_YET = 0, SOURCE_INTACT = 1, SOURCE_DAMAGED = 2 };
+
+/* On an online leader: begins or continues to verify the records from `from` on for a damaged follower,
+ * which repeats the question. SOURCE_INTACT is returned once for each verification. */
+enum source_verdict replica_repair_ask_leader(struct partition *partition, int32_t follower_id, int64_t from);
+/* On a damaged follower: whether the verdict of its current leader lets it go on to step 3. */
+bool replica_repair_may_discard(struct partition *partition, enum source_verdict verdict);
+
+/* The rest is for the set. Acts on what the log knows of damage. True: call again in about a second. */
+bool replica_repair_review(struct partition *partition);
+/* The callback of partition_log_watch_damage; `context` is the partition. */
+void replica_repair_on_damage(void *context);
+/* The replica has lost or is discarding the records from `end` on, and had those below `known_end`. */
+void replica_repair_note_loss(struct partition *partition, int64_t end, int64_t known_end);
+/* The partition is closed, or the set stops. */
+void replica_repair_end(struct partition *partition);
+
 #endif

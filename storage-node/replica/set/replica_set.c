@@ -44,6 +44,7 @@ void replica_set_init(struct replica_set *set, const struct replica_set_options 
     map_init(&set->topics);
     list_init(&set->all);
     list_init(&set->walks);
+    list_init(&set->repairs);
     env_timer_init(&set->stop_timer, replica_set_give_up, set);
     replica_set_init_writes(set);
     replica_set_init_care(set);
@@ -104,6 +105,7 @@ void replica_set_stop(struct replica_set *set)
         partition_fail_waiters(partition, STATUS_CLOSED);
         replica_unopened_end(partition);
         replica_move_end(partition);
+        replica_repair_end(partition);
         replica_set_abandon_gap(partition);
         if (partition->log != NULL) {
             partition_log_prepare_stop(partition->log);

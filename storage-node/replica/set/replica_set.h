@@ -13,6 +13,7 @@
 #include "storage-node/log/producers/producer_state.h"
 #include "storage-node/log/segment/file_cache.h"
 #include "storage-node/replica/partition.h"
+#include "storage-node/replica/set/replica_repair.h"
 #include "storage-node/replica/set/replica_walk.h"
 #include "storage-node/replica/throttle.h"
 
@@ -52,8 +53,8 @@ struct replica_set_options {
     /* The log of `partition` lacks records that it had (D13 of the design): the controllers have to know before it is
      * online, which it is after replica_set_loss_told. NULL: nobody can be told. */
     void (*records_lost)(void *context, struct partition *partition);
-    /* The log of `partition` is not open, so it should leave the ISR in its present leader epoch. Repeated while that
-     * holds. Must not change the set. NULL: nobody can be told. */
+    /* The log of `partition` is damaged or not open, so it should leave the ISR in its present leader epoch. Repeated
+     * while that holds. Must not change the set. NULL: nobody can be told. */
     void (*resign)(void *context, struct partition *partition);
     /* Asks the controllers to elect this follower (fetcher/takeover.h). The request may be dropped. May be NULL. */
     void (*take_over)(void *context, struct partition *partition);
@@ -118,6 +119,8 @@ struct replica_set {
     struct list walks;                 /* replica_walk.c: over all partitions, in progress */
     struct map unopened;               /* replica_unopened.c, with its timer */
     struct env_timer unopened_timer;
+    struct list repairs; /* replica_repair.c, with its counters */
+    struct repair_counts repair_counts;
     struct map removals; /* replica_directories.c: by path, directories that workers delete */
     size_t moving;       /* replica_move.c: its jobs */
     size_t reserving;                                          /* replica_reserve.c: its jobs */
@@ -199,6 +202,8 @@ struct replica_cut {
     /* With `restart`: for the log to adopt (earlier_producers.h); size 0: none. Borrowed for the call. */
     struct bytes producers;
     bool renew; /* nothing is cut: the log is closed and opened anew, a leader's too */
+    bool reindex; /* with `renew`: rebuilding its damaged indexes is enough */
+    bool repair;  /* committed records are discarded, so the controllers must first record a loss */
     struct log_copy *copy; /* not NULL: nothing is cut, the log goes to where this was made; a leader's too */
 };
 /* Has a worker do that to the log of an online partition, which is loading meanwhile. False: something of the log is
@@ -234,6 +239,8 @@ void replica_set_move_on(struct replica_set *set, struct partition *partition, u
 void replica_move_finished(struct partition *partition, const char *path, enum status status, enum status settled);
 /* The log is cut: what was copied is worth nothing. */
 void replica_move_again(struct partition *partition);
+/* Holds new batches back, so that the log becomes idle for replica_set_cut, or lets them go on. */
+void replica_hold_batches(struct partition *partition, bool held);
 /* The partition goes. */
 void replica_move_end(struct partition *partition);
 /* A log directory has failed. */

@@ -498,6 +498,16 @@ static bool followed_poll(struct followed *followed, int64_t bytes_left, struct 
     if (!update_follower_state(followed)) {
         return false; /* wait until this node's metadata lists the replica */
     }
+    if (read.isolation == READ_REPLICA && position->repairs && followed->applied) {
+        partition_fetch_offsets(&read, result);
+        result->source_verdict = (int8_t)replica_repair_ask_leader(
+            followed->partition, followed->subscription->options.follower_id, position->repair_offset);
+        return true;
+    }
+    if (read.isolation == READ_REPLICA && position->bad_batch) {
+        followed->position.bad_batch = false;
+        partition_log_suspect(followed->partition->log, position->offset);
+    }
     throttled = followed_is_throttled(followed);
     read.bytes_max = bytes_max > 0 ? (size_t)bytes_max : 0;
     moved = read.isolation != READ_REPLICA && consumer_lacks_offsets(&read, result);

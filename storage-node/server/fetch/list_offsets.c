@@ -145,11 +145,13 @@ static void offsets_work(struct env_job *base)
     size_t got = 0;
 
     job->status = file_read(job->slice.file, job->slice.position, batch, job->slice.size, &got);
-    if (job->status == STATUS_OK && got < job->slice.size) {
-        job->status = STATUS_TRUNCATED;
+    if (job->status == STATUS_OK && (got < job->slice.size || !batch_crc_matches(bytes_of(batch, got)))) {
+        job->status = STATUS_CORRUPT;
     }
     if (job->status == STATUS_OK) {
         offsets_scan(job, bytes_of(batch, got));
+    } else {
+        file_suspect(job->slice.file);
     }
     memory_free(batch);
 }

@@ -26,6 +26,9 @@ struct fetch_position fetch_position_of(struct uuid topic_id, const struct fetch
                                    .log_start = wanted->log_start_offset,
                                    .matched_end = wanted->matched_offset,
                                    .durable_only = wanted->durable_only,
+                                   .repair_offset = wanted->repair_offset,
+                                   .repairs = wanted->repair_offset >= 0,
+                                   .bad_batch = wanted->bad_batch,
                                    .preferred_replica = -1};
 }
 
@@ -187,6 +190,9 @@ enum read_status partition_fetch_check(const struct partition_fetch *read, struc
 
     if (status != READ_OK) {
         return status;
+    }
+    if (read->isolation == READ_REPLICA && read->position->repairs) {
+        return READ_OK; /* the fetch offset is 0, which acknowledges nothing */
     }
     if (!read_in_range(read) && !(read_end_is_open(read) && read->position->offset > partition_fetch_end(read))) {
         result->error = ERROR_OFFSET_OUT_OF_RANGE;

@@ -22,6 +22,9 @@ struct fetch_position {
     int64_t durable_end;  /* a follower has made everything below it durable; at most `offset` */
     int64_t log_start;    /* the follower's log start offset */
     int64_t matched_end;  /* replaces `durable_end` if the follower's log diverges (fetcher/takeover.h); -1: none */
+    int64_t repair_offset; /* with `repairs`: from where the leader is to verify its log */
+    bool repairs;         /* a damaged follower asks for a verdict, not for records */
+    bool bad_batch;       /* a follower has received a damaged batch for `offset` */
     bool forget;          /* remove the partition from the subscription */
     bool durable_only;    /* only `durable_end` is new, and no result is requested */
     /* For a consumer's subscription, which reports a high watermark above `known_watermark`, or a log start offset
@@ -75,6 +78,7 @@ struct read_result {
     int32_t diverging_epoch;
     int32_t first_batch_epoch; /* for followers: the slice's first epoch, if known to exceed the leader epoch; else 0 */
     int32_t preferred_replica;
+    int8_t source_verdict; /* for a damaged follower: enum source_verdict */
     int32_t aborted_count;
     int16_t error;
     bool unconfirmed; /* with required_end: the log ends at diverging_end, and is not partition_is_confirmed */

@@ -77,6 +77,7 @@ void response_builder_add(struct response_builder *builder, struct string topic,
     entry->replicated_end = result->replicated_end;
     entry->purged_end = purged_end_for(builder->request->body, result);
     entry->first_batch_epoch = result->first_batch_epoch;
+    entry->source_verdict = result->source_verdict;
     entry->producers = bytes_of(result->producers.data, result->producers.size);
     entry->records = RECORDS_EMPTY; /* never null: librdkafka treats null records as a malformed response */
     if (slice->size > 0) {

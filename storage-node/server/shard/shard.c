@@ -130,9 +130,8 @@ int16_t shard_error_of(enum status status)
         return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
     case STATUS_OUT_OF_RANGE:
         return ERROR_OFFSET_OUT_OF_RANGE;
-    case STATUS_CORRUPT:
+    case STATUS_CORRUPT: /* clients give up on CORRUPT_MESSAGE, but another replica is about to take over */
     case STATUS_TRUNCATED:
-        return ERROR_CORRUPT_MESSAGE;
     case STATUS_IO:
     case STATUS_NO_SPACE:
     case STATUS_NO_DESCRIPTORS:

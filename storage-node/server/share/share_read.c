@@ -75,7 +75,19 @@ enum status share_slice_load(const struct log_slice *slice, struct buffer *into)
         backfill_load(slice->file, slice->position, slice->size);
     }
     status = file_read(slice->file, slice->position, buffer_reserve(into, slice->size), slice->size, &into->size);
-    return status == STATUS_OK && into->size < slice->size ? STATUS_TRUNCATED : status;
+    if (status != STATUS_OK || into->size < slice->size) {
+        file_suspect(slice->file);
+        return status != STATUS_OK ? status : STATUS_TRUNCATED;
+    }
+    return STATUS_OK;
+}
+
+/* Whether the first batch was damaged on this disk, so that another replica can deliver it. */
+static bool scan_met_damage(struct bytes batches)
+{
+    struct bytes batch;
+
+    return batch_next(&batches, &batch) != STATUS_OK || !batch_crc_matches(batch);
 }
 
 static void scan_work(struct env_job *job)
@@ -87,7 +99,10 @@ static void scan_work(struct env_job *job)
     scan->walk.reached = scan->walk.last;
     if (scan->read.slice.size > 0 && (scan->status = share_slice_load(&scan->read.slice, &batches)) == STATUS_OK) {
         record_walk_run(&scan->walk, buffer_bytes(&batches), scan->read.slice.next_offset);
-        scan->status = scan->walk.misplaced ? STATUS_CORRUPT : STATUS_OK;
+        if (scan->walk.misplaced || (scan->walk.damaged && scan_met_damage(buffer_bytes(&batches)))) {
+            file_suspect(scan->read.slice.file);
+            scan->status = STATUS_CORRUPT;
+        }
     }
     if (scan->status == STATUS_OK && scan->conclude != NULL) {
         scan->conclude(scan);

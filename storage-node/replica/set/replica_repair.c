@@ -1,0 +1,329 @@
+/* See replica_repair.h. */
+#include "storage-node/replica/set/replica_repair.h"
+
+#include "common/base/ids.h"
+#include "common/base/memory.h"
+#include "common/base/threshold.h"
+#include "common/trace/trace.h"
+#include "storage-node/replica/set/replica_set.h"
+
+#define SOURCE_STEP_BYTES THRESHOLD("verify.source_step_bytes", 8U << 20, 100, 4000)
+/* A log can be taken from its loop only between two syncs, so new batches are held back until the next attempt. */
+#define REINDEX_RETRY_NS (2 * NS_PER_MS)
+
+/* A replica that is damaged or being repaired. */
+struct replica_repair {
+    struct list link; /* in the set's `repairs` */
+    struct partition *partition;
+    struct log_damage damage; /* the last that was known */
+    bool damaged;             /* the log has it now */
+    bool copying;             /* records were discarded or lost, and the replica has not been in the ISR since */
+    bool lost;                /* see REPAIR_LOST */
+    int32_t damaged_leader_epoch; /* in which the leader's own copy was last found damaged; -1: none */
+    struct env_timer reindex_timer;
+};
+
+enum source_phase { SOURCE_PAUSED, SOURCE_VERIFYING, SOURCE_VERIFIED, SOURCE_GRANTED };
+
+/* A leader's verification of its log for one damaged follower. */
+struct repair_source {
+    struct log_check check;
+    struct partition *partition; /* NULL: abandoned while a step is in flight */
+    int64_t from;
+    int64_t end;
+    int32_t follower_id;
+    int32_t leader_epoch;
+    enum source_phase phase;
+};
+
+static bool repair_in_isr(const struct partition *partition, int32_t id)
+{
+    return ids_have(partition->role.isr, partition->role.isr_count, id);
+}
+
+/* --- the leader's side --- */
+
+static void source_step(struct repair_source *source)
+{
+    struct partition *partition = source->partition;
+
+    if (partition->state != PARTITION_ONLINE || partition->set->stopping || !partition->role.leader ||
+        partition_log_failure(partition->log) != STATUS_OK) {
+        source->phase = SOURCE_PAUSED;
+    } else if (source->check.offset < source->end && partition_log_check(partition->log, &source->check)) {
+        source->phase = SOURCE_VERIFYING;
+    } else {
+        source->phase = SOURCE_VERIFIED;
+    }
+}
+
+static void source_step_done(struct log_check *check, enum status status)
+{
+    struct repair_source *source = CONTAINER_OF(check, struct repair_source, check);
+
+    source->phase = SOURCE_PAUSED; /* until the follower asks again */
+    if (source->partition == NULL) {
+        memory_free(source);
+    } else if (status == STATUS_OK) {
+        source_step(source);
+    }
+}
+
+static void source_end(struct partition *partition)
+{
+    struct repair_source *source = partition->repair.source;
+
+    partition->repair.source = NULL;
+    if (source != NULL && source->phase == SOURCE_VERIFYING) {
+        source->partition = NULL;
+    } else {
+        memory_free(source);
+    }
+}
+
+/* Only one replica of a partition is without its records at a time. */
+static bool source_is_taken(const struct repair_source *source, int32_t follower_id)
+{
+    const struct partition *partition = source->partition;
+
+    return source->follower_id != follower_id && !repair_in_isr(partition, source->follower_id) &&
+           followers_is_connected(partition->followers, source->follower_id);
+}
+
+enum source_verdict replica_repair_ask_leader(struct partition *partition, int32_t follower_id, int64_t from)
+{
+    struct repair_source *source = partition->repair.source;
+    const bool current = source != NULL && source->leader_epoch == partition->role.leader_epoch;
+    struct log_damage damage;
+
+    ASSERT(partition->state == PARTITION_ONLINE);
+    if (partition->followers == NULL) {
+        return SOURCE_NOT_YET; /* a reassignment has removed the follower */
+    }
+    if (partition_log_damage(partition->log, &damage) && damage.to > from) {
+        source_end(partition);
+        return SOURCE_DAMAGED;
+    }
+    if (current && source_is_taken(source, follower_id)) {
+        return SOURCE_NOT_YET;
+    }
+    if (!current || source->follower_id != follower_id || source->from > from || source->phase == SOURCE_GRANTED) {
+        source_end(partition);
+        source = memory_alloc(sizeof(*source));
+        *source = (struct repair_source){
+            .check = {.offset = from,
+                      .bytes_max = SOURCE_STEP_BYTES,
+                      .lane = ENV_LANE_BACKGROUND,
+                      .done = source_step_done},
+            .partition = partition,
+            .from = from,
+            .end = partition_log_written_end(partition->log),
+            .follower_id = follower_id,
+            .leader_epoch = partition->role.leader_epoch};
+        partition->repair.source = source;
+    }
+    if (source->phase == SOURCE_PAUSED) {
+        source_step(source);
+    }
+    if (source->phase != SOURCE_VERIFIED || repair_in_isr(partition, follower_id)) {
+        return SOURCE_NOT_YET;
+    }
+    source->phase = SOURCE_GRANTED;
+    return SOURCE_INTACT;
+}
+
+/* --- the damaged replica's side --- */
+
+static void repair_reindex(void *context)
+{
+    struct replica_repair *repair = context;
+    struct partition *partition = repair->partition;
+    struct replica_set *set = partition->set;
+    const bool waits = partition->state == PARTITION_ONLINE && !set->stopping &&
+                       partition_log_needs_reindex(partition->log) &&
+                       !replica_set_cut(set, partition, &(struct replica_cut){.renew = true, .reindex = true});
+
+    replica_hold_batches(partition, waits);
+    if (waits) {
+        env_timer_start(set->env, &repair->reindex_timer, REINDEX_RETRY_NS);
+    }
+}
+
+static struct replica_repair *repair_of(struct partition *partition)
+{
+    struct replica_set *set = partition->set;
+
+    if (partition->repair.own == NULL) {
+        struct replica_repair *repair = memory_alloc(sizeof(*repair));
+
+        *repair = (struct replica_repair){.partition = partition, .damaged_leader_epoch = -1};
+        env_timer_init(&repair->reindex_timer, repair_reindex, repair);
+        list_append(&set->repairs, &repair->link);
+        partition->repair.own = repair;
+    }
+    return partition->repair.own;
+}
+
+static void repair_free(struct partition *partition)
+{
+    struct replica_repair *repair = partition->repair.own;
+
+    if (repair != NULL) {
+        env_timer_stop(partition->set->env, &repair->reindex_timer);
+        list_remove(&repair->link);
+        memory_free(repair);
+        partition->repair.own = NULL;
+    }
+}
+
+void replica_repair_end(struct partition *partition)
+{
+    source_end(partition);
+    repair_free(partition);
+}
+
+/* An intact eligible replica joins the ISR by itself unless it needs the damaged records. Resigning to it any earlier
+ * would let two damaged replicas elect each other for ever. */
+static bool repair_has_successor(const struct replica_repair *repair)
+{
+    const struct partition *partition = repair->partition;
+
+    return partition->role.isr_count > 1 ||
+           (partition->role.has_eligible && repair->damage.to > partition->high_watermark);
+}
+
+static void repair_note_damage(struct replica_repair *repair, const struct log_damage *damage)
+{
+    struct partition *partition = repair->partition;
+    struct replica_set *set = partition->set;
+
+    if (!repair->damaged || damage->from != repair->damage.from || damage->to != repair->damage.to) {
+        char *path = partition_log_copy_directory(partition->log);
+
+        trace_error("replica_damaged", T_TEXT("path", path), T_INT("segment", damage->segment),
+                    T_INT("from", damage->from), T_INT("to", damage->to),
+                    T_TEXT("why", damage_kind_name(damage->kind)));
+        memory_free(path);
+    }
+    set->repair_counts.found += repair->damaged || repair->copying ? 0 : 1;
+    repair->damage = *damage;
+    if (!repair->damaged) {
+        repair->damaged = true;
+        partition_tell_readers(partition); /* its fetcher turns to the leader */
+    }
+    if (set->options.resign != NULL && repair_in_isr(partition, set->options.node_id) && repair_has_successor(repair)) {
+        set->options.resign(set->options.context, partition);
+    }
+}
+
+/* The log has no damage. Ends the repair unless records are still to be copied. */
+static void repair_note_intact(struct replica_repair *repair)
+{
+    struct partition *partition = repair->partition;
+    struct replica_set *set = partition->set;
+    const bool in_sync = partition->role.replica_count <= 1 ||
+                         (!partition->role.lost && repair_in_isr(partition, set->options.node_id));
+
+    if (repair->copying ? in_sync : repair->damaged) {
+        trace_info("replica_repaired", T_TEXT("topic", partition->topic->name), T_INT("partition", partition->index),
+                   T_TEXT("how", repair->copying ? "the replica is in sync again"
+                                                 : "the damaged records were deleted, or are readable again"));
+        set->repair_counts.repaired++;
+        repair->copying = false;
+    }
+    repair->damaged = false;
+    if (!repair->copying && !repair->lost && !env_timer_active(&repair->reindex_timer)) {
+        repair_free(partition);
+    }
+}
+
+bool replica_repair_review(struct partition *partition)
+{
+    struct replica_set *set = partition->set;
+    struct log_damage damage;
+
+    if (partition->state != PARTITION_ONLINE || set->stopping) {
+        return false;
+    }
+    const uint32_t reindexed = partition_log_take_reindexed(partition->log);
+
+    if (reindexed > 0) {
+        trace_warn("transaction_index_rebuilt", T_TEXT("topic", partition->topic->name),
+                   T_INT("partition", partition->index), T_UINT("segments", reindexed));
+        set->repair_counts.found += reindexed;
+        set->repair_counts.repaired += reindexed;
+    }
+    if (partition_log_needs_reindex(partition->log)) {
+        env_timer_start(set->env, &repair_of(partition)->reindex_timer, 0);
+    }
+    if (partition_log_damage(partition->log, &damage)) {
+        repair_note_damage(repair_of(partition), &damage);
+    } else if (partition->repair.own != NULL) {
+        repair_note_intact(partition->repair.own);
+    }
+    return partition->repair.own != NULL;
+}
+
+void replica_repair_on_damage(void *context)
+{
+    if (replica_repair_review(context)) {
+        replica_set_activate(context);
+    }
+}
+
+void replica_repair_note_loss(struct partition *partition, int64_t end, int64_t known_end)
+{
+    struct replica_repair *repair = repair_of(partition);
+
+    if (!repair->damaged) {
+        partition->set->repair_counts.found += repair->copying ? 0 : 1;
+        repair->damage = (struct log_damage){
+            .from = end, .to = known_end > end ? known_end : end, .segment = -1, .ranges = 1, .kind = DAMAGE_MISSING};
+    }
+    repair->copying = partition->role.replica_count > 1;
+    repair->lost = !repair->copying;
+}
+
+bool replica_repair_may_discard(struct partition *partition, enum source_verdict verdict)
+{
+    struct replica_repair *repair = repair_of(partition);
+
+    repair->damaged_leader_epoch = verdict == SOURCE_DAMAGED ? partition->role.leader_epoch : -1;
+    /* A role that still shows an earlier loss would be mistaken for the controllers' record of this one. */
+    return verdict == SOURCE_INTACT && !partition->role.lost && !repair_in_isr(partition, partition->host->node_id);
+}
+
+static enum repair_state repair_state_of(const struct replica_repair *repair)
+{
+    const struct partition_role *role = &repair->partition->role;
+
+    if (!repair->damaged) {
+        return repair->copying ? REPAIR_COPYING : REPAIR_LOST;
+    }
+    if (role->leader) {
+        return role->isr_count > 1 ? REPAIR_WAITING : REPAIR_NO_SOURCE;
+    }
+    return role->leader_id < 0 || repair->damaged_leader_epoch == role->leader_epoch ? REPAIR_NO_SOURCE
+                                                                                     : REPAIR_WAITING;
+}
+
+void replica_set_each_repair(const struct replica_set *set,
+                             void (*each)(void *context, const struct partition *partition,
+                                          const struct repair_report *report),
+                             void *context)
+{
+    LIST_EACH(link, &set->repairs)
+    {
+        const struct replica_repair *repair = LIST_ENTRY(link, struct replica_repair, link);
+
+        if (repair->damaged || repair->copying || repair->lost) {
+            each(context, repair->partition,
+                 &(struct repair_report){.state = repair_state_of(repair), .damage = repair->damage});
+        }
+    }
+}
+
+struct repair_counts replica_set_repair_counts(const struct replica_set *set)
+{
+    return set->repair_counts;
+}
