@@ -478,6 +478,11 @@ static const struct option log_level_options[] = {
     {"controller", 0, "N", "only the controller with this id"},
     NO_OPTION,
 };
+static const struct option log_scrub_options[] = {
+    {"node", 0, "NODE", "only this storage node"},
+    {"wait", 0, NULL, "wait for the pass, and then up to --timeout for repairs; report what was found"},
+    NO_OPTION,
+};
 static const struct option bench_options[] = {
     {"size", 's', "BYTES", "size of a record's value (default 1024, at least 16)"},
     {"records", 'n', "N", "most records to produce at full speed (default: 1 GiB of them)"},
@@ -865,6 +870,10 @@ const struct command command_table[] = {
      log_dump_options, log_examples, log_dump_command},
     {"log verify", "FILE...", 1, ARGUMENTS_ANY, "Check segment files and their indexes, without a server", NULL, NULL,
      log_examples, log_verify_command},
+    {"log scrub", "", 0, 0, "Have running nodes verify all their records now",
+     "Each log directory is read at log.scrub.max.bytes.per.second. The command needs Alter on the cluster.\n"
+     "The exit code is 1 if a node does not take part or, with --wait, if damage remains.",
+     log_scrub_options, NULL, log_scrub_command},
     {"top", "[TOPIC]", 0, 1, "Show the busiest partitions with their heaviest keys and clients",
      "Rates are averages over the last 4 to 9 seconds. Shares are estimated from a sample of the produced\n"
      "batches. The command needs Describe on the cluster, and shows keys only with Read on their topic.",

@@ -134,7 +134,7 @@ static bool works_alone(const struct command *command)
 
     for (size_t i = 0; i < ARRAY_COUNT(beginnings); i++) {
         if (strncmp(command->name, beginnings[i], strlen(beginnings[i])) == 0) {
-            return true;
+            return strcmp(command->name, "log scrub") != 0;
         }
     }
     return false;

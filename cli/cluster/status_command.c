@@ -7,6 +7,7 @@
 #include "cli/cluster/balance_command.h"
 #include "cli/cluster/cluster_commands.h"
 #include "cli/cluster/status_problems.h"
+#include "cli/text/integrity_text.h"
 #include "cli/text/mirror_text.h"
 #include "cli/text/text.h"
 #include "common/rpc/problems.h"
@@ -41,6 +42,7 @@ struct health {
     char balancer[512]; /* "": unknown */
     struct buffer mirrors; /* a summary of each link, separated by "; " */
     struct tier_status tiering;
+    struct integrity_totals integrity;
 };
 
 static void reason(struct health *health, const char *format, ...) PRINTF_LIKE(2, 3);
@@ -70,6 +72,7 @@ static void collect_problems(struct server *server, int8_t endpoint_type, const 
     request.include_problems = true;
     if (server_call(server, API_DESCRIBE_CLUSTER, VERSION_ANY, &request, &reply) == STATUS_OK) {
         problem_list_add(&health->problems, name, reply_body(&reply));
+        integrity_totals_add(&health->integrity, reply_body(&reply));
     } else {
         reason(health, "%s does not report its state (%s)", name, status_text(reply.call.status));
     }
@@ -452,6 +455,7 @@ static void print_health(struct cli *cli, const struct health *health)
         json_member_text(json, "balancer", health->balancer);
         json_member_string(json, "mirrors", (struct string){(const char *)health->mirrors.data, health->mirrors.size});
         json_tiering(json, &health->tiering);
+        integrity_json(json, &health->integrity, health->nodes);
         problem_list_json(&health->problems, json);
         cli_json_end(cli);
         return;
@@ -479,6 +483,9 @@ static void print_health(struct cli *cli, const struct health *health)
     } else {
         buffer_append_format(&cli->text, "Topics        unknown\nAccess        unknown\n");
     }
+    buffer_append_format(&cli->text, "Integrity     ");
+    integrity_append(&cli->text, &health->integrity, health->nodes);
+    buffer_append(&cli->text, "\n", 1);
     append_status_line(&cli->text, "Balancer", string_of(health->balancer));
     append_status_line(&cli->text, "Mirrors",
                        (struct string){(const char *)health->mirrors.data, health->mirrors.size});

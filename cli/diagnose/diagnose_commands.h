@@ -8,5 +8,6 @@ int top_command(struct cli *cli);
 int doctor_command(struct cli *cli);
 int bundle_command(struct cli *cli);
 int log_level_command(struct cli *cli);
+int log_scrub_command(struct cli *cli);
 
 #endif

@@ -196,6 +196,7 @@ static void check_state(struct doctor *doctor, const struct member *member)
             findings_add(findings, SEVERITY_UNCHECKED, "access", NULL,
                          "its disks, limits and problems are shown only with Describe on the cluster");
         } else if (member->role == CLUSTER_NODES) {
+            judge_integrity(findings, body);
             check_disks(doctor, member->server);
             check_store(doctor, member->server);
         }

@@ -1,6 +1,7 @@
 /* See findings.h. */
 #include "cli/diagnose/findings.h"
 
+#include "cli/text/integrity_text.h"
 #include "common/wire/error.h"
 
 #include <inttypes.h>
@@ -228,6 +229,27 @@ void judge_directory(struct findings *findings, const struct describe_log_dirs_r
                      free_share < DISK_FREE_MIN ? advice : NULL, "the disk of %.*s is %.0f%% full",
                      STRING_ARGS(directory->log_dir), 100 - 100 * free_share);
     }
+}
+
+void judge_integrity(struct findings *findings, const struct describe_cluster_response *response)
+{
+    struct integrity_totals totals = {0};
+    enum severity severity = SEVERITY_OK;
+    const char *advice = NULL;
+    struct buffer text;
+
+    integrity_totals_add(&totals, response);
+    if (totals.damaged > 0 || totals.repaired > 0) {
+        severity = SEVERITY_WARNING;
+        advice = "check the node's disks, and look for more damage: millrace log scrub --wait";
+    } else if (totals.nodes == 0 || totals.scrub_age_ms < 0) {
+        severity = SEVERITY_UNCHECKED;
+    }
+    buffer_init(&text);
+    integrity_append(&text, &totals, 1);
+    findings_add(findings, severity, "integrity", advice, "integrity of its records: %.*s", (int)text.size,
+                 (const char *)text.data);
+    buffer_deinit(&text);
 }
 
 void judge_store(struct findings *findings, const struct tier_report *report)

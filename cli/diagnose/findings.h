@@ -49,6 +49,8 @@ bool judge_advertised_host(struct findings *findings, const char *host, const ch
 void judge_self(struct findings *findings, const struct describe_cluster_response_self *self, int64_t sent_ms,
                 int64_t received_ms);
 void judge_directory(struct findings *findings, const struct describe_log_dirs_response_results *directory);
+/* Of a node that was asked for its problems. Those name the damage that remains, and an overdue scrub. */
+void judge_integrity(struct findings *findings, const struct describe_cluster_response *response);
 /* Of a node that was asked to try its store. */
 void judge_store(struct findings *findings, const struct tier_report *report);
 

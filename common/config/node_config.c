@@ -101,6 +101,11 @@ static const struct config_definition rows[] = {
     CONFIG_INT64("replica.alter.log.dirs.io.max.bytes.per.second", BYTES, CONFIG_FLAG_DYNAMIC, "9223372036854775807", 0,
                  INT64_MAX,
                  "Maximum bytes per second that this node copies to move replicas between its log directories."),
+    CONFIG_INT64("log.scrub.interval.ms", MS, DYNAMIC | OWN, "1209600000", 0, INT64_MAX,
+                 "How often the background scrub reads and verifies all stored records; 0 turns it off."),
+    CONFIG_INT64("log.scrub.max.bytes.per.second", BYTES, DYNAMIC | OWN, "67108864", 1024, INT64_MAX,
+                 "Maximum bytes per second that the scrub reads from each log directory. A pass that an operator has "
+                 "started runs at this rate."),
     CONFIG_INT64("remote.log.manager.copy.max.bytes.per.second", BYTES, DYNAMIC, "9223372036854775807", 1, INT64_MAX,
                  "Maximum bytes per second that this node uploads to the store."),
     CONFIG_INT64("remote.log.manager.fetch.max.bytes.per.second", BYTES, DYNAMIC, "9223372036854775807", 1, INT64_MAX,

@@ -171,6 +171,7 @@ void node_pages_metrics(const struct node_view *view, struct topic_metrics *line
     topic_metrics_write(lines, &sums, out);
     node_pages_hot_partitions(view, &arena, out);
     write_directories(view, out);
+    damage_metrics_write(view, out);
     group_metrics_write(view->lag, view->now_ms, out);
     share_metrics_write(view, out);
     write_mirrors(view, &arena, out);

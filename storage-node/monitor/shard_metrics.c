@@ -110,6 +110,7 @@ static void snapshot_end(struct shard_metrics *metrics)
     snapshot_hot_partitions(shard, report);
     mirror_snapshot_take(&report->mirrors, metrics->shard);
     tier_snapshot_take(&report->tier, shard);
+    damage_snapshot_take(&report->damage, &shard->replicas);
     rpc_server_stats_get(shard->server, &report->server);
     memcpy(report->tallies, rpc_server_tallies(shard->server), metrics->route_count * sizeof(*report->tallies));
     image_unref(report->node.image);

@@ -6,9 +6,11 @@
 
 #include "common/http/snapshot_handoff.h"
 #include "storage-node/hot_keys/key_table.h"
+#include "storage-node/monitor/damage_metrics.h"
 #include "storage-node/monitor/mirror_metrics.h"
 #include "storage-node/monitor/tier_metrics.h"
 #include "storage-node/schemas/schema_counters.h"
+#include "storage-node/scrub/scrub.h"
 #include "storage-node/server/shard/shard.h"
 #include "storage-node/server/share/window/share_window.h"
 
@@ -49,6 +51,7 @@ struct node_metrics {
     bool unheard; /* no heartbeat was accepted for so long that the node may be fenced without knowing it */
     bool stopping;
     uint64_t failed; /* a bit for each log directory that is out of service */
+    struct scrub_status scrubs[REPLICA_DIRECTORIES_MAX];
 };
 
 struct shard_report {
@@ -72,6 +75,7 @@ struct shard_report {
     struct schema_counters schemas;
     struct mirror_snapshot mirrors;
     struct tier_snapshot tier;
+    struct damage_snapshot damage;
     struct node_metrics node; /* filled by the first loop only */
 };
 

@@ -5,7 +5,7 @@ millrace_library(node
         liveness.c
     LINK node_monitor lag server server_admin server_fetch server_produce server_shard transaction_coordinator cluster
         fetcher log_dirs partition_log http rpc security config topic_config metadata env sasl trace base
-        mirror_agent mirror_copy)
+        mirror_agent mirror_copy scrub)
 target_link_libraries(node PUBLIC node_tier)
 target_link_libraries(node PUBLIC tier_cache)
 target_link_libraries(node PUBLIC backup)

@@ -14,6 +14,7 @@
 #include "storage-node/peer/peer_probe.h"
 #include "storage-node/schemas/schema_reader.h"
 #include "storage-node/schemas/schema_view.h"
+#include "storage-node/scrub/scrub.h"
 #include "storage-node/server/fetch/fetch_session.h"
 #include "storage-node/server/fetch/wakeups.h"
 #include "storage-node/server/produce/conversion.h"
@@ -383,6 +384,7 @@ static const struct component COMPONENTS[] = {
      copier_on_partition},
     {agents_create, mirror_agents_stop, mirror_agents_destroy, mirror_agents_idle, mirror_agents_on_image, NULL},
     {copies_create, backups_stop, backups_destroy, backups_idle, backups_on_image, NULL},
+    {scrub_create, scrub_stop, scrub_destroy, scrub_idle, scrub_on_image, NULL},
 };
 
 void shard_components_create(struct shard *shard)

@@ -17,6 +17,7 @@
 #include "storage-node/cluster/reconcile.h"
 #include "storage-node/node/components.h"
 #include "storage-node/node/node_private.h"
+#include "storage-node/scrub/scrub.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -257,6 +258,9 @@ static void publication_part_finish(struct broadcast *broadcast)
 
     if (part->last) {
         node_published(node, part->publication->image);
+        if (node->ready) {
+            scrub_start(node->service.shards[0].scrub);
+        }
         node_judge_strays(node);
         node_sync_check(node, part->publication->image);
     }

@@ -51,6 +51,7 @@ static void node_snapshot(void *context, struct node_metrics *state)
     state->stopping = node->state >= NODE_STOPPING;
     for (size_t i = 0; i < directories_count(node->service.directories); i++) {
         state->failed |= (uint64_t)directories_failed(node->service.directories, i) << i;
+        state->scrubs[i] = scrub_status(node->service.shards[0].scrub, i);
     }
 }
 

@@ -1,5 +1,6 @@
-"""The commands for trouble: top, doctor, bundle, bench, log-level and node restart-check."""
+"""The commands for trouble: top, doctor, bundle, bench, log-level, log scrub and node restart-check."""
 import contextlib
+import glob
 import http.client
 import json
 import os
@@ -244,6 +245,54 @@ def bench_deletes_only_its_own_topic(cluster):
     wait_until('only the existing topic', HANG_SECONDS, lambda: cluster.topics() == ['skewed'])
 
 
+def scrub_needs_alter_on_the_cluster(cluster):
+    denied = cluster.run('log', 'scrub', user='watcher', password=USER_PASSWORD)
+    expect('exit code with only Describe', 1, denied.returncode)
+    expect_in('the denial', 'Alter', denied.stderr)
+    expect('the pass', [{'id': NODE, 'pass': 'started'}], parsed(cluster.run('log', 'scrub', '-o', 'json'))['nodes'])
+
+
+def scrub_reports_damage_and_absent_nodes(folder):
+    cluster = Cluster(directory=os.path.join(folder, 'scrubbed'))
+
+    def call(*words, records=None):
+        return subprocess.run([MILLRACE, *words, '-b', cluster.bootstrap, '--timeout', str(HANG_SECONDS)], check=False,
+                              input=records, capture_output=True, text=True, timeout=2 * HANG_SECONDS)
+
+    def scrub():
+        done = call('log', 'scrub', '--wait', '-o', 'json')
+        rows = json.loads(done.stdout)['nodes']
+        return done.returncode, {(row['pass'], row['found'], row['repaired'], row['damaged']) for row in rows}
+
+    def damage(topic):
+        with open(glob.glob(f'{cluster.directory}/**/{topic}-0/*.log', recursive=True)[0], 'r+b') as file:
+            file.seek(100)
+            file.write(b'!')
+
+    command([MILLRACE, 'dev', 'up', '--dir', cluster.directory, '--controllers', '1',
+             '--port', str(cluster_port())], UP_SECONDS)
+    try:
+        for topic, replicas in (('single', '1'), ('triple', '3')):
+            parsed(call('topic', 'create', topic, '-p', '1', '-r', replicas, '-o', 'json'))
+            expect('exit code', 0, call('produce', topic, '-z', 'none', records='x' * 200 + '\n').returncode)
+        sound = ('complete', 0, 0, 0)
+        expect('a sound cluster', (0, {sound}), scrub())
+        damage('triple')
+        expect('one damaged replica of three', (0, {sound, ('complete', 1, 1, 0)}), scrub())
+        damage('single')
+        expect('the only replica', (1, {sound, ('complete', 1, 0, 1)}), scrub())
+        for done in (call('status'), call('doctor')):
+            expect('exit code', 1, done.returncode)
+            expect_in('the choices', 'topic trim single --partition 0 --before 1', done.stdout)
+        parsed(call('topic', 'trim', 'single', '--partition', '0', '--before', '1', '--yes', '-o', 'json'))
+        expect('damaged replicas', 0, parsed(call('status', '--wait', '-o', 'json'))['integrity']['damaged_replicas'])
+        cluster.kill('node', 3)
+        expect('without a node', (1, {sound, ('unknown', None, None, None)}), scrub())
+        expect('exit codes for single nodes', [0, 1], [call('log', 'scrub', '--node', n).returncode for n in '19'])
+    finally:
+        cluster.dev('down')
+
+
 def log_level_and_bundle_work_without_a_controller(cluster):
     cluster.stop(1, signal.SIGKILL)
     expect('the level', 'warn', parsed(cluster.run('log-level', 'warn', '-o', 'json'))['servers'][0]['level'])
@@ -335,7 +384,7 @@ def run_guarded(suite, cluster):
         suite.test('top_names_the_hot_key', top_names_the_hot_key, cluster, load)
         for test in (top_refreshes_on_a_terminal_and_keys_stay_text, keys_need_read_on_the_topic,
                      log_level_is_authorized_and_audited, bundle_has_no_planted_secret,
-                     bench_deletes_only_its_own_topic):
+                     bench_deletes_only_its_own_topic, scrub_needs_alter_on_the_cluster):
             suite.test(test.__name__, test, cluster)
     for test in (operations_doctor.names_wrong_client_settings, operations_doctor.names_wrong_advertised_addresses,
                  operations_doctor.warns_of_limits_and_expiry):
@@ -354,5 +403,6 @@ def run(suite):
             cluster.kill_all()
         suite.test('doctor_names_clocks_disks_and_identities', operations_doctor.names_clocks_disks_and_identities)
         suite.test('restart_check_names_the_partitions', restart_check_names_the_partitions, folder)
+        suite.test('scrub_reports_damage_and_absent_nodes', scrub_reports_damage_and_absent_nodes, folder)
         suite.test('a_removed_controller_and_a_restore', a_removed_controller_and_a_restore, folder)
         operations_server.run(suite, folder)

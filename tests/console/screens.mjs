@@ -23,7 +23,7 @@ const SCREENS = {
     "queue-members": ["queue?id=invoices&tab=members", "invoicing-1", "invoices: 0, 1"],
     transactions: ["transactions", "shipping-1", "Ongoing", "shipments"],
     nodes: ["nodes", "Fenced", "Unsafe"],
-    node: ["nodes/1", "1 disk"],
+    node: ["nodes/1", "1 disk", "Last scrub"],
     "node-down": ["nodes/3", "Node 3 is fenced"],
     "node-settings": ["nodes/2/settings?search=replication", "This node", "50000"],
     disks: ["disks", "Node 2", "Online"],

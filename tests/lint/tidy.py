@@ -88,6 +88,7 @@ LAYERS = {
     "storage-node/coordinator/transaction": 23,
     "storage-node/server/shard": 24,
     "storage-node/schemas": 25,
+    "storage-node/scrub": 25,
     "storage-node/tier": 25,
     "storage-node/tier/cache": 26,
     "storage-node/backup": 26,
@@ -159,7 +160,7 @@ PURE = ("cli/text", "common/balance", "common/base", "common/batch", "common/con
         "storage-node/backup",
         "storage-node/cluster", "storage-node/hot_keys", "storage-node/lag",
         "storage-node/coordinator", "storage-node/fetcher", "storage-node/log", "storage-node/log_dirs",
-        "storage-node/peer", "storage-node/replica", "storage-node/server",
+        "storage-node/peer", "storage-node/replica", "storage-node/scrub", "storage-node/server",
         "storage-node/tier")
 IMPURE_HEADERS = {"time.h", "unistd.h", "pthread.h", "fcntl.h", "poll.h", "threads.h", "signal.h", "netdb.h",
                   "dirent.h", "sys/socket.h", "sys/epoll.h", "sys/stat.h", "sys/mman.h", "sys/time.h", "sys/types.h",

@@ -26,6 +26,6 @@ foreach(folder
         tier
         balance base batch cli cluster config console controller coordinator fetcher http lag log log_dirs metadata
         metrics monitor peer quorum replica rpc runtime sasl server server/admin server/fetch server/group server/produce
-        server/shard server/share oauth state tls trace wire)
+        server/shard server/share oauth scrub state tls trace wire)
     add_subdirectory(${folder})
 endforeach()

@@ -45,6 +45,9 @@ static struct node_row describe_node(struct request *request, const struct catal
         .bytes_out_per_second = pulse != NULL ? pulse->measures[MEASURE_BYTES_OUT] : UNKNOWN,
         .produce_p99_ms = pulse != NULL ? pulse->measures[MEASURE_PRODUCE_P99] : UNKNOWN,
         .connections = pulse != NULL ? pulse->connections : UNKNOWN,
+        .damaged_replicas = pulse != NULL ? pulse->damaged_replicas : UNKNOWN,
+        .repairs = pulse != NULL ? pulse->repairs : UNKNOWN,
+        .scrub_age_ms = pulse != NULL ? pulse->scrub_age_ms : UNKNOWN,
         /* Without an active controller no leader is replaced, so the count would promise too much. */
         .restart_blockers = request->loop.active >= 0 ? catalog->restart_blockers[index] : UNKNOWN};
 

@@ -127,6 +127,16 @@ static void take_rates(struct pulse *pulse, struct node_pulse *node, const struc
     histogram_merge(all, &recent);
 }
 
+static void take_integrity(struct node_pulse *node, const struct describe_cluster_response *response)
+{
+    const bool known = response != NULL && response->integrity_count == 1;
+
+    node->damaged_replicas = known ? response->integrity->damaged : UNKNOWN;
+    node->repairs = known ? response->integrity->repaired : UNKNOWN;
+    node->scrub_age_ms = known ? response->integrity->scrub_age_ms : UNKNOWN;
+}
+
+/* `calls` has each node's request for traffic, and then each node's request for problems. */
 static void take_nodes(struct pulse *pulse, struct call *const *calls, const struct pulse *previous)
 {
     const double seconds = (double)(pulse->taken_ms - previous->taken_ms) / 1000;
@@ -143,6 +153,7 @@ static void take_nodes(struct pulse *pulse, struct call *const *calls, const str
         for (int k = 0; k < MEASURES; k++) {
             node->measures[k] = UNKNOWN;
         }
+        take_integrity(node, calls[pulse->node_count + i]->response);
         if (response == NULL) {
             node->misses = broker->fenced ? 0 : (before != NULL ? before->misses : 0) + 1;
         } else if (response->traffic_count == 1) {

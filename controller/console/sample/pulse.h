@@ -23,6 +23,9 @@ struct node_pulse {
     enum status silence; /* why it has not responded */
     int misses;          /* pulses in a row without a response */
     int64_t connections;
+    int64_t damaged_replicas;
+    int64_t repairs;
+    int64_t scrub_age_ms;
     double measures[MEASURES]; /* since the previous pulse; UNKNOWN without one */
     /* Private: its counters. */
     int64_t epoch; /* of its registration; UNKNOWN: there are no counters */

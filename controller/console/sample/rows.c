@@ -185,6 +185,9 @@ static const struct column node_columns[] = {
     COLUMN(node, produce_p99_ms, REAL, CLUSTER),
     COLUMN(node, connections, COUNT, CLUSTER),
     COLUMN(node, restart_blockers, COUNT, CLUSTER),
+    COLUMN(node, damaged_replicas, COUNT, CLUSTER),
+    COLUMN(node, repairs, COUNT, CLUSTER),
+    COLUMN(node, scrub_age_ms, COUNT, CLUSTER),
     {0},
 };
 const struct row_type node_rows = {.size = sizeof(struct node_row), .columns = node_columns};

@@ -50,6 +50,9 @@ struct node_row {
     double produce_p99_ms;
     int64_t connections;
     int64_t restart_blockers;
+    int64_t damaged_replicas;
+    int64_t repairs;
+    int64_t scrub_age_ms;
     bool drained;
 };
 extern const struct row_type node_rows;

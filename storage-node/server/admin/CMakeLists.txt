@@ -4,4 +4,4 @@ millrace_library(server_admin
         describe_cluster.c describe_configs.c describe_log_dirs.c describe_topic_partitions.c
         features.c forward.c hot_partitions.c incremental_alter_configs.c log_start_sender.c metadata.c
         describe_tiering.c
-    LINK node_tier store tier server_shard cluster replica log_dirs rpc config topic_config metadata wire env base)
+    LINK scrub node_tier store tier server_shard cluster replica log_dirs rpc config topic_config metadata wire env base)

@@ -53,14 +53,10 @@ static bool deletion_wait(const struct shard *shard, const struct rpc_request *r
  * high watermark does not wait for a sync, so its users expect them to be deleted. */
 static int16_t deletion_begin(struct deletion *deletion, const struct partition *partition, int64_t offset)
 {
-    const struct log_config *config = partition_log_config(partition->log);
     const int64_t end = partition_log_end_offset(partition->log);
 
-    if (partition->role.mirror.active) {
-        return ERROR_POLICY_VIOLATION; /* its start follows the source's */
-    }
-    if (config->compact && !config->delete_old) {
-        return ERROR_POLICY_VIOLATION; /* each key's newest record is to stay */
+    if (!shard_can_trim(partition, partition_log_config(partition->log))) {
+        return ERROR_POLICY_VIOLATION;
     }
     deletion->begun = true;
     deletion->latest = offset == OFFSET_LATEST;

@@ -8,6 +8,7 @@
 #include "common/rpc/server/error_response.h"
 #include "common/tier/tier.h"
 #include "common/wire/error.h"
+#include "storage-node/scrub/damage_report.h"
 #include "storage-node/server/shard/describe.h"
 #include "storage-node/server/shard/service.h"
 #include "wire/describe_cluster.h"
@@ -27,6 +28,10 @@ static void add_node_state(struct rpc_request *request)
     }
     if (body->include_self) {
         service->report_self(service, request);
+    }
+    if (body->include_problems) {
+        damage_report_complete(request);
+        return;
     }
     rpc_request_complete(request);
 }

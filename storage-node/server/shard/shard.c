@@ -116,6 +116,11 @@ int16_t shard_check_writable(const struct shard *shard, struct partition *partit
     return ERROR_POLICY_VIOLATION;
 }
 
+bool shard_can_trim(const struct partition *partition, const struct log_config *config)
+{
+    return !partition->role.mirror.active && (!config->compact || config->delete_old);
+}
+
 int16_t shard_error_of(enum status status)
 {
     switch (status) {

@@ -28,6 +28,7 @@ struct produce_relay;
 struct refused_batches;
 struct schema_reader;
 struct schema_view;
+struct scrub;
 struct service;
 struct share_service;
 struct broadcast_call;
@@ -53,6 +54,7 @@ struct shard {
     struct refused_batches *refused;
     struct schema_reader *schema_reader; /* NULL except on the first shard */
     struct schema_view *schemas;
+    struct scrub *scrub; /* NULL except on the first shard */
     struct wakes *wakes;
     struct traffic traffic;
     struct key_sampler *keys; /* of produced batches */
@@ -112,6 +114,8 @@ bool shard_opens_leader(const struct shard *shard, struct string topic_name);
 /* Whether clients may write to a partition that shard_partition has returned. A mirror gives POLICY_VIOLATION, or the
  * retriable NOT_ENOUGH_REPLICAS while it is being promoted. `*why` is set with an error, and is static. */
 int16_t shard_check_writable(const struct shard *shard, struct partition *partition, const char **why);
+/* Whether DeleteRecords is allowed. A mirror's start follows its source's, and compaction alone keeps every key. */
+bool shard_can_trim(const struct partition *partition, const struct log_config *config);
 /* The error that a client gets for what happened to its append. */
 int16_t shard_error_of(enum status status);
 

@@ -9,6 +9,7 @@
 #include "cli/bench/latencies.h"
 #include "cli/diagnose/findings.h"
 #include "cli/diagnose/redact.h"
+#include "cli/text/integrity_text.h"
 #include "cli/text/text.h"
 #include "common/metadata/restart_rule.h"
 
@@ -107,6 +108,30 @@ static void loopback_is_suspect_only_from_another_machine(void **state)
     findings_deinit(&findings);
 }
 
+static void an_unknown_scrub_age_is_never_a_number(void **state)
+{
+    struct describe_cluster_response_integrity node = {.scrub_age_ms = 900000, .scrub_enabled = true};
+    const struct describe_cluster_response response = {.integrity = &node, .integrity_count = 1};
+    struct integrity_totals totals = {0};
+    struct buffer text;
+
+    (void)state;
+    buffer_init(&text);
+    integrity_totals_add(&totals, &(struct describe_cluster_response){0});
+    integrity_append(&text, &totals, 3);
+    assert_text(&text, "unknown");
+    integrity_totals_add(&totals, &response);
+    node.scrub_age_ms = 0;
+    integrity_totals_add(&totals, &response);
+    integrity_append(&text, &totals, 3);
+    assert_text(&text, "last complete scrub 15 min ago, unknown on 1 of 3 nodes");
+    node = (struct describe_cluster_response_integrity){.scrub_age_ms = -1, .damaged = 2};
+    integrity_totals_add(&totals, &response);
+    integrity_append(&text, &totals, 3);
+    assert_text(&text, "2 damaged replicas, no complete scrub yet, the background scrub is off on 1 of 3 nodes");
+    buffer_deinit(&text);
+}
+
 static void percentiles_are_exact(void **state)
 {
     struct latencies latencies;
@@ -141,6 +166,7 @@ int main(void)
         cmocka_unit_test(keys_are_escaped_without_loss),
         cmocka_unit_test(a_slow_response_is_no_clock_skew),
         cmocka_unit_test(loopback_is_suspect_only_from_another_machine),
+        cmocka_unit_test(an_unknown_scrub_age_is_never_a_number),
         cmocka_unit_test(percentiles_are_exact),
         cmocka_unit_test(a_partition_blocks_a_restart_at_its_minimum),
     };

@@ -37,12 +37,12 @@ static struct rpc_rule cluster_describe_configs(const struct rpc_request *reques
 }
 
 /* The problems and the live status of mirrors name topics and disks, and need Describe on the cluster. A server's
- * settings and log (self_report.h) need Alter, and so does a probe of the store, which writes to it. */
+ * settings and log (self_report.h) need Alter, and so do a scrub and a probe of the store, which writes to it. */
 static struct rpc_rule describe_cluster_access(const struct rpc_request *request)
 {
     const struct describe_cluster_request *body = request->body;
 
-    if (body->include_log || (body->tier_query_count > 0 && body->tier_query->probe)) {
+    if (body->include_log || body->start_scrub || (body->tier_query_count > 0 && body->tier_query->probe)) {
         return rpc_cluster_alter(request);
     }
     if (body->mirror_query_count > 0 && body->mirror_query->live) {

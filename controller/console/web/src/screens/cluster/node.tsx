@@ -5,7 +5,7 @@ import { useResource } from "../../api/poll";
 import { clusterRefusal, useSession, viewRefusal } from "../../api/session";
 import type { Schema } from "../../api/types";
 import { href } from "../../shell/address";
-import { byteRate, bytes, count, milliseconds } from "../../text/format";
+import { byteRate, bytes, count, durationMs, milliseconds } from "../../text/format";
 import { Figure, Figures, known, Page, Tabs } from "../../ui/page";
 import { Empty, Loaded, Refused } from "../../ui/states";
 import { Text } from "../../ui/text";
@@ -49,6 +49,9 @@ const Numbers = ({ node }: { node: Node }) => (
         <Figure label="Bytes in">{known(node.bytes_in_per_second, byteRate)}</Figure>
         <Figure label="Bytes out">{known(node.bytes_out_per_second, byteRate)}</Figure>
         <Figure label="Produce p99">{known(node.produce_p99_ms, milliseconds)}</Figure>
+        <Figure label="Damaged">{known(node.damaged_replicas, count)}</Figure>
+        <Figure label="Repairs">{known(node.repairs, count)}</Figure>
+        <Figure label="Last scrub">{known(node.scrub_age_ms, (age) => `${durationMs(age)} ago`)}</Figure>
     </Figures>
 );
 
