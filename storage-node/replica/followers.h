@@ -43,6 +43,7 @@ struct followers {
     int32_t partition_epoch; /* of the committed ISR; a proposal is valid only in this epoch */
     int32_t accepted_epoch;  /* the partition epoch that the controller gave to the last proposal that it committed */
     int64_t epoch_start;  /* the leader's log end offset when leader_epoch began */
+    uint64_t epoch_ns;    /* when it began on this node */
     bool asking;          /* a proposal is in flight */
     bool uncertain;       /* an earlier proposal may have been committed; only another response can settle that */
     bool apart;           /* a proposal was rejected, perhaps because of one follower: they now join one at a time */

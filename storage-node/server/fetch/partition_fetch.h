@@ -81,7 +81,7 @@ struct read_result {
     int8_t source_verdict; /* for a damaged follower: enum source_verdict */
     int32_t aborted_count;
     int16_t error;
-    bool unconfirmed; /* with required_end: the log ends at diverging_end, and is not partition_is_confirmed */
+    bool unconfirmed; /* with required_end: the leader may have lost its tail, and yields to a longer log */
     bool has_more; /* readable records follow a slice that is not empty */
 };
 

@@ -264,6 +264,25 @@ static void an_older_partition_directory_or_segment_is_refilled(void **state)
     }
 }
 
+static void uncommitted_writes_yield_to_a_longer_log_only_at_first(void **state)
+{
+    struct rig *rig = return_with_same_epoch(KILL, MINIMUMS[1]);
+
+    (void)state;
+    produce(rig, 1);
+    start(rig, OUTSIDER);
+    start(rig, ELIGIBLE);
+    expect_whole(rig);
+
+    rig = return_with_same_epoch(KILL, MINIMUMS[1]);
+    produce(rig, 1);
+    stage_run_for(rig->stage, TIMEOUT_NS);
+    start(rig, OUTSIDER);
+    assert_ptr_equal(stage_leader(rig->stage, TOPIC, 0), rig->nodes[LEADER]);
+    stage_destroy(rig->stage);
+    memory_free(rig);
+}
+
 /* The second start moves the beginning of the leader's epoch beyond the common prefix. */
 static struct rig *return_with_other_records(void)
 {
@@ -345,6 +364,7 @@ int main(void)
         cmocka_unit_test(the_only_replica_continues),
         cmocka_unit_test(any_follower_with_the_records_takes_over),
         cmocka_unit_test(an_older_partition_directory_or_segment_is_refilled),
+        cmocka_unit_test(uncommitted_writes_yield_to_a_longer_log_only_at_first),
         cmocka_unit_test(a_follower_that_cannot_take_over_waits_for_an_eligible_one),
         cmocka_unit_test(that_wait_ends),
         cmocka_unit_test(records_that_the_leader_has_committed_since_are_kept),
