@@ -56,6 +56,9 @@ static enum status fault_read(struct file *file, uint64_t offset, void *into, si
     const enum status status = fault_check(own->disk);
 
     own->disk->reads++;
+    if (own->disk->bad_byte > 0 && own->disk->bad_byte >= offset && own->disk->bad_byte - offset < size) {
+        return STATUS_IO;
+    }
     return status == STATUS_OK ? file_read(own->inner, offset, into, size, got) : status;
 }
 

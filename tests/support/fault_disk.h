@@ -19,6 +19,7 @@ struct fault_disk {
     enum status fail_with; /* STATUS_OK stands for STATUS_IO */
     bool stopped;          /* the process has ended: all calls fail and leave nothing */
     bool failed;           /* it happened */
+    uint64_t bad_byte;     /* every read of this position in any file fails with STATUS_IO; 0: none */
     uint64_t clock_ns;     /* what the disk's clock shows */
     uint64_t write_ns;     /* that each file_write takes */
     bool crowded;          /* ... because others have the processor, which can be told then */

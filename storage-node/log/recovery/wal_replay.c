@@ -15,6 +15,9 @@
 #define READ_SIZE THRESHOLD("wal.replay_bytes", (size_t)1 << 20, 1, 20000)
 /* A sync of the file system also waits for all unrelated files, so it is not worth it for so few segments. */
 #define SINGLE_SYNCS THRESHOLD("wal.replay_single_syncs", 16U, 0, 2)
+/* A block counts as bad after so many read errors. With more bad blocks the disk has failed, and may recover. */
+#define READ_TRIES 4
+#define BAD_BLOCKS_MAX 64
 
 /* Borrows from `pending`. */
 struct item {
@@ -35,6 +38,7 @@ struct replay {
     struct file *file;     /* that is being read */
     struct buffer window;  /* its bytes from `window_start` on */
     uint64_t window_start;
+    unsigned bad_blocks;
     enum status status; /* of a listing's callback */
 };
 
@@ -188,6 +192,29 @@ static enum status replay_entries(struct replay *replay, struct bytes entries)
     return replay->pending.size >= PENDING_BYTES ? replay_pending(replay) : STATUS_OK;
 }
 
+/* Fills the window block by block, with zeros for bad ones: a bad sector must not keep the node from ever starting. */
+static enum status replay_read_blocks(struct replay *replay, size_t size)
+{
+    struct buffer *window = &replay->window;
+    size_t count = WAL_BLOCK;
+
+    for (buffer_clear(window); window->size < size && count == WAL_BLOCK; window->size += count) {
+        uint8_t *block = buffer_reserve(window, WAL_BLOCK);
+        enum status status = STATUS_IO;
+
+        for (int tries = 0; tries < READ_TRIES && status == STATUS_IO; tries++) {
+            status = file_read(replay->file, replay->window_start + window->size, block, WAL_BLOCK, &count);
+        }
+        if (status == STATUS_IO && replay->bad_blocks++ < BAD_BLOCKS_MAX) {
+            memset(block, 0, WAL_BLOCK);
+            count = WAL_BLOCK;
+        } else if (status != STATUS_OK) {
+            return status;
+        }
+    }
+    return STATUS_OK;
+}
+
 /* Points *bytes at `size` bytes of the file, until the next call. Positions must not decrease. END: the file is
  * shorter. */
 static enum status replay_read(struct replay *replay, uint64_t position, size_t size, const uint8_t **bytes)
@@ -201,6 +228,7 @@ static enum status replay_read(struct replay *replay, uint64_t position, size_t 
         buffer_clear(window);
         replay->window_start = position;
         status = file_read(replay->file, position, buffer_reserve(window, wanted), wanted, &window->size);
+        status = status == STATUS_IO ? replay_read_blocks(replay, wanted) : status;
         if (status != STATUS_OK || window->size < size) {
             return status != STATUS_OK ? status : STATUS_END;
         }
@@ -404,6 +432,7 @@ static enum status replay_all(struct replay *replay)
 
     if (status == STATUS_OK) {
         status = replay_durably(replay);
+        replay->result->damaged |= status == STATUS_OK && replay->bad_blocks > 0;
     }
     if (status == STATUS_OK && replay->result->damaged) {
         status = log_directory_list(replay->disk, replay->directory, distrust_partition, replay);

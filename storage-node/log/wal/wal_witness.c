@@ -97,10 +97,12 @@ static enum status check_file(struct disk *disk, const char *directory, const st
     }
     status = file_read(file, 0, blocks, sizeof(blocks), &count);
     file_unref(file);
-    if (wal_header_read(blocks, &salt) != STATUS_OK) {
+    if (status != STATUS_OK) {
+        salt = witness->salt; /* the replay deals with read errors */
+    } else if (wal_header_read(blocks, &salt) != STATUS_OK) {
         salt = wal_frame_salt(blocks + WAL_BLOCK); /* as the replay does */
     }
-    return status == STATUS_OK && (size < witness->size || salt != witness->salt) ? STATUS_CORRUPT : status;
+    return size < witness->size || salt != witness->salt ? STATUS_CORRUPT : STATUS_OK;
 }
 
 enum status wal_witness_check(struct disk *disk, const char *directory, bool *damaged)

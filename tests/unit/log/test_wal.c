@@ -893,7 +893,7 @@ static void damage_to_padding_costs_nothing(void **state)
     check_damage((size_t)3 * WAL_BLOCK - 1, 5, false);
 }
 
-static void a_missing_or_shortened_file_is_reported(void **state)
+static void a_missing_short_older_or_unreadable_file_is_reported(void **state)
 {
     struct wal_world *node = crash_with_four_frames();
     char path[DISK_PATH_MAX];
@@ -907,15 +907,14 @@ static void a_missing_or_shortened_file_is_reported(void **state)
         only_wal_file(node)->size = (size_t)blocks * WAL_BLOCK;
         expect_recovery(node, blocks > 0 ? blocks : 1, true);
     }
-}
-
-static void a_file_from_before_its_reuse_is_reported(void **state)
-{
-    struct wal_world *node = crash_with_four_frames();
-
-    (void)state;
-    wal_header_write(only_wal_file(node)->data, 1);
+    node = crash_with_four_frames();
+    wal_header_write(only_wal_file(node)->data, 1); /* as before the file's reuse */
     expect_recovery(node, 1, true);
+    node = crash_with_four_frames();
+    node->world->faults.bad_byte = (uint64_t)4 * WAL_BLOCK;
+    assert_int_equal(wal_replay(&node->world->faults.disk, DATA, NULL, &node->replayed), STATUS_OK);
+    assert_true(node->replayed.damaged && node->replayed.bytes > 0);
+    wal_world_destroy(node);
 }
 
 static void a_replay_that_fails_keeps_the_files(void **state)
@@ -986,8 +985,7 @@ int main(void)
         cmocka_unit_test(damage_to_both_the_header_and_the_first_frame_is_reported),
         cmocka_unit_test(zeros_over_the_header_and_the_first_frame_are_reported),
         cmocka_unit_test(damage_to_padding_costs_nothing),
-        cmocka_unit_test(a_missing_or_shortened_file_is_reported),
-        cmocka_unit_test(a_file_from_before_its_reuse_is_reported),
+        cmocka_unit_test(a_missing_short_older_or_unreadable_file_is_reported),
         cmocka_unit_test(a_replay_that_fails_keeps_the_files),
     };
 
