@@ -70,7 +70,8 @@ static bool is_zookeeper_brokers(const char *directory, struct arena *arena)
                        string_is(properties_find((struct string){(const char *)text.data, text.size}, "version"), "0");
 
     buffer_deinit(&text);
-    return found;
+    /* One flipped bit gives a node's own file that version. The node repairs it from this copy. */
+    return found && access(arena_format(arena, "%s/.millrace_identity", directory).data, F_OK) != 0;
 }
 
 /* Starting on a broker's volume would show an empty cluster, and leave files there that Kafka does not start with. */

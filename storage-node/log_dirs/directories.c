@@ -368,7 +368,7 @@ static enum status directory_open(struct directories *directories, uint16_t inde
     if (status != STATUS_OK) {
         return status;
     }
-    status = identity_load(directories->disk, directory->path, options->node_id, options->cluster_id, &meta);
+    status = identity_load(directories->disk, directory->path, options->node_id, &meta);
     if (status == STATUS_OK) {
         status = directory_check_identity(directories, directory, &meta, options->cluster_id, problem);
     } else if (status == STATUS_NOT_FOUND) {

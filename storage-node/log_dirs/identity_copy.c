@@ -96,14 +96,12 @@ enum status identity_store(struct disk *disk, const char *directory, const struc
     return status;
 }
 
-enum status identity_load(struct disk *disk, const char *directory, int32_t node_id, struct string cluster_id,
-                          struct log_directory_meta *meta)
+enum status identity_load(struct disk *disk, const char *directory, int32_t node_id, struct log_directory_meta *meta)
 {
     const enum status status = log_directory_meta_read(disk, directory, meta);
     struct log_directory_meta copy;
 
-    if (status == STATUS_NOT_FOUND || !read_copy(disk, directory, node_id, &copy) ||
-        (cluster_id.data != NULL && !string_is(cluster_id, copy.cluster_id))) {
+    if (status == STATUS_NOT_FOUND || !read_copy(disk, directory, node_id, &copy)) {
         return status;
     }
     /* Ids are random, so one that was replaced on purpose differs in many characters. */
@@ -112,7 +110,7 @@ enum status identity_load(struct disk *disk, const char *directory, int32_t node
     }
     trace_warn("meta_properties_damaged", T_TEXT("path", directory));
     *meta = copy;
-    return STATUS_OK;
+    return log_directory_meta_write(disk, directory, meta);
 }
 
 bool identity_recall_id(struct disk *disk, const char *directory, int32_t node_id, struct uuid *id)

@@ -9,9 +9,9 @@
 /* Writes meta.properties and its copy, each unless it has these values already. A failure of the copy is ignored, so
  * that a node starts on a full disk. */
 MUST_USE enum status identity_store(struct disk *disk, const char *directory, const struct log_directory_meta *meta);
-/* log_directory_meta_read, but returns the copy's values if the file is damaged and the copy is that of this node and
- * of `cluster_id`, which may be null. A file that an operator has removed or given other ids is not damaged. */
-MUST_USE enum status identity_load(struct disk *disk, const char *directory, int32_t node_id, struct string cluster_id,
+/* log_directory_meta_read, but first repairs the file if it is damaged and the copy is that of this node.
+ * A file that an operator has removed or given other ids is not damaged. */
+MUST_USE enum status identity_load(struct disk *disk, const char *directory, int32_t node_id,
                                    struct log_directory_meta *meta);
 /* Sets *id to the copy's directory id. False: there is no intact copy of this node. */
 bool identity_recall_id(struct disk *disk, const char *directory, int32_t node_id, struct uuid *id);
