@@ -133,11 +133,32 @@ static uint32_t call_time_left_ms(const struct kafka_call *call)
     return now_ns < call->deadline_ns ? (uint32_t)((call->deadline_ns - now_ns) / NS_PER_MS) + 1 : 1;
 }
 
+/* Moves the deadline if the connection has made progress in opening. Not for retries, which could go on for ever. */
+static bool call_extend(struct kafka_call *call, const struct kafka_server *server)
+{
+    struct env *env = call->client->env;
+
+    if (call->backoff_ns > 0 || server == NULL || server->channel.client == NULL) {
+        return false;
+    }
+    const uint64_t deadline_ns = rpc_client_progress_ns(server->channel.client) + (call->timeout_ms * NS_PER_MS);
+
+    if (deadline_ns <= call->deadline_ns || deadline_ns <= env_now_ns(env)) {
+        return false;
+    }
+    call->deadline_ns = deadline_ns;
+    env_timer_start(env, &call->deadline, deadline_ns - env_now_ns(env));
+    return true;
+}
+
 static void call_expired(void *context)
 {
     struct kafka_call *call = context;
     const struct kafka_call *sender = call->lookup != NULL ? &call->lookup->call : call;
 
+    if (call_extend(call, sender->server)) {
+        return;
+    }
     /* The request's own timeout applies, which does not run while a quota mutes the connection. */
     if (sender->attempt != NULL && call->client->options.connection.throttled) {
         return;
@@ -365,6 +386,7 @@ static void call_step(void *context)
     if (status == STATUS_BUSY) {
         list_append(&client->waiting, &call->link);
     } else if (status == STATUS_OK && call->request != NULL) {
+        (void)call_extend(call, call->server);
         call_send(call);
     } else {
         call_settle(call, status, ERROR_NONE);

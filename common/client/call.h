@@ -41,7 +41,9 @@ struct kafka_call {
     const void *request;                       /* the generated struct; NULL: only find the server and connect */
     int16_t (*error_of)(const void *response); /* optional: extracts the error code that decides on a retry */
     enum kafka_retry retry; /* may be lowered while the call runs */
-    uint32_t timeout_ms; /* of all attempts together; see rpc_client_options.throttled for the exception */
+    /* Of all attempts together. It starts again with each step of opening the first attempt's connection, so it need
+     * only cover two round trips. See also rpc_client_options.throttled. */
+    uint32_t timeout_ms;
     const struct rpc_request *sender; /* optional: like kafka_client.sender, for this call */
     /* Never called inside kafka_call_start. It may deinit and free the call. */
     void (*done)(struct kafka_call *call);

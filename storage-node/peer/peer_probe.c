@@ -187,6 +187,12 @@ bool peer_probes_ask(struct peer_probes *probes, int32_t id)
     if (probe->unanswered) {
         probe->silence_ns += gap_ns < PROBE_STEP_MAX_NS ? gap_ns : PROBE_STEP_MAX_NS;
     }
+    /* The handshakes over a slow link may take longer than the timeout, so only the present step counts. */
+    if (probe->channel.state == RPC_CHANNEL_CONNECTING) {
+        const uint64_t step_ns = now_ns - rpc_client_progress_ns(probe->channel.client);
+
+        probe->silence_ns = step_ns < probe->silence_ns ? step_ns : probe->silence_ns;
+    }
     if (now_ns >= probe->next_ns) {
         probe->next_ns = now_ns + PROBE_PAUSE_NS;
         probe_send(probe);

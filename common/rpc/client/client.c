@@ -50,6 +50,9 @@ struct rpc_client {
     bool renewing;
     bool throttled;
     uint64_t muted_until_ns; /* by the last throttle time; 0 unless `throttled` */
+    uint64_t connect_timeout_ns;
+    uint64_t progress_ns; /* when the greeting began, then when it ended */
+    uint64_t round_trip_ns;
     struct env_timer connect_timer;
     struct rpc_call greeting;
     uint8_t size_bytes[4];
@@ -95,9 +98,26 @@ static void rpc_client_fail(struct rpc_client *client, enum status why)
     }
 }
 
+uint64_t rpc_client_progress_ns(const struct rpc_client *client)
+{
+    return client->state == RPC_CLIENT_CONNECTING ? rpc_connect_progress_ns(client->stream) : client->progress_ns;
+}
+
+uint64_t rpc_client_round_trip_ns(const struct rpc_client *client)
+{
+    return client->round_trip_ns;
+}
+
 static void rpc_client_connect_timeout(void *context)
 {
-    rpc_client_fail(context, STATUS_TIMEOUT);
+    struct rpc_client *client = context;
+    const uint64_t waited_ns = env_now_ns(client->env) - rpc_client_progress_ns(client);
+
+    if (waited_ns < client->connect_timeout_ns) {
+        env_timer_start(client->env, &client->connect_timer, client->connect_timeout_ns - waited_ns);
+    } else {
+        rpc_client_fail(client, STATUS_TIMEOUT);
+    }
 }
 
 struct rpc_client *rpc_client_open(struct env *env, const struct rpc_client_options *options,
@@ -114,8 +134,10 @@ struct rpc_client *rpc_client_open(struct env *env, const struct rpc_client_opti
     list_init(&client->decoding);
     list_init(&client->held);
     client->throttled = options->throttled;
+    client->connect_timeout_ns = options->connect_timeout_ms * NS_PER_MS;
+    client->round_trip_ns = UINT64_MAX;
     env_timer_init(&client->connect_timer, rpc_client_connect_timeout, client);
-    env_timer_start(env, &client->connect_timer, options->connect_timeout_ms * NS_PER_MS);
+    env_timer_start(env, &client->connect_timer, client->connect_timeout_ns);
     client->stream = rpc_connect(env, options->host, options->port, options->tls, options->identity,
                                  &RPC_CLIENT_HANDLER, client);
     return client;
@@ -316,6 +338,7 @@ static void rpc_client_start(struct rpc_client *client, struct rpc_call *call, i
     call->correlation_id = client->next_correlation_id++;
     call->pending = true;
     env_timer_init(&call->timer, rpc_call_timeout, call);
+    call->started_ns = env_now_ns(client->env);
     call->timeout_ms = timeout_ms;
     env_timer_start(client->env, &call->timer, timeout_ms * NS_PER_MS);
     if (!call->unanswered) {
@@ -385,6 +408,7 @@ static void rpc_client_greeted(struct rpc_call *call)
         return;
     }
     client->state = RPC_CLIENT_OPEN;
+    client->progress_ns = env_now_ns(client->env);
     env_timer_stop(client->env, &client->connect_timer);
     client->handler->opened(client->context, client);
 }
@@ -404,6 +428,7 @@ static void rpc_client_stream_opened(void *context)
         return;
     }
     client->state = RPC_CLIENT_GREETING;
+    client->progress_ns = env_now_ns(client->env);
     rpc_call_init(&client->greeting, rpc_client_greeted, client);
     rpc_client_greet(client, RPC_CLIENT_GREETING_VERSION);
 }
@@ -495,6 +520,9 @@ static void rpc_client_answer(struct rpc_client *client)
     client->outstanding--;
     rpc_client_renew(client);
     call = LIST_ENTRY(client->pending.next, struct rpc_call, link);
+    if (env_now_ns(client->env) - call->started_ns < client->round_trip_ns) {
+        client->round_trip_ns = env_now_ns(client->env) - call->started_ns;
+    }
     env_timer_stop(client->env, &call->timer);
     list_remove(&call->link);
     list_append(&client->decoding, &call->link);

@@ -23,6 +23,8 @@ struct rpc_client_options {
     struct tls *tls;           /* NULL: plain; else borrowed for the client's life */
     const struct sasl_identity *identity; /* as whom to sign in; NULL: not at all. Borrowed likewise */
     const char *client_id;     /* borrowed likewise */
+    /* For each step of opening, so that it need not grow with the number of handshakes. The steps are TCP with TLS (two
+     * round trips), each SASL message, and ApiVersions (one each). */
     uint32_t connect_timeout_ms;
     bool throttled;             /* quotas apply to it: no call times out while the server has muted the connection */
     uint32_t response_size_max; /* a longer answer closes the connection */
@@ -43,6 +45,10 @@ void rpc_client_close(struct rpc_client *client);
 
 /* The newest version of `key` that both sides know, at most `version_max`; -1 if the server does not offer the API. */
 int16_t rpc_client_version(const struct rpc_client *client, int16_t key, int16_t version_max);
+/* When the last step of opening was completed, on env_now_ns; 0: none has been. */
+uint64_t rpc_client_progress_ns(const struct rpc_client *client);
+/* The round-trip time of an open client: the shortest time that any response has taken. */
+uint64_t rpc_client_round_trip_ns(const struct rpc_client *client);
 /* "address:port" as connected, borrowed. */
 const char *rpc_client_peer(const struct rpc_client *client);
 /* The answer to ApiVersions as received (generated struct), borrowed for the client's life. */
@@ -71,6 +77,7 @@ struct rpc_call {
     /* Private to the client. */
     struct arena arena;
     uint8_t *frame;
+    uint64_t started_ns;
     int32_t correlation_id;
     uint32_t timeout_ms;
     int16_t key;

@@ -34,6 +34,7 @@ struct authenticator {
     bool stream_closed;  /* while a worker had the exchange, so step_done frees the authenticator */
     enum status why;     /* the failure for which we closed the stream */
     uint64_t renewal_ns; /* when the session is due for renewal, on env_clock_ns; 0: never */
+    uint64_t progress_ns; /* when the last request was sent */
     int32_t correlation_id;
     uint8_t size_bytes[4];
     size_t got;
@@ -85,6 +86,7 @@ static void send_request(struct authenticator *auth, int16_t key, const void *re
     const struct request_header header = {
         .key = key, .version = VERSION, .correlation_id = ++auth->correlation_id, .client_id = STRING("millrace")};
 
+    auth->progress_ns = env_now_ns(auth->env);
     writer_init(&out->writer);
     write_int32(&out->writer, 0);
     request_header_write(&header, &out->writer);
@@ -351,6 +353,11 @@ struct stream *rpc_connect(struct env *env, const char *host, uint16_t port, str
     begin_exchange(auth);
     auth->stream = net_connect_secured(env->net, host, port, tls, &HANDLER, auth);
     return &auth->base;
+}
+
+uint64_t rpc_connect_progress_ns(const struct stream *stream)
+{
+    return stream->net == &USER_NET ? authenticator_of(stream)->progress_ns : 0;
 }
 
 bool rpc_session_is_due(const struct stream *stream)

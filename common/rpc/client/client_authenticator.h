@@ -13,6 +13,10 @@
 struct stream *rpc_connect(struct env *env, const char *host, uint16_t port, struct tls *tls,
                            const struct sasl_identity *identity, const struct stream_handler *handler, void *context);
 
+/* When a stream from rpc_connect last completed a step towards authentication, on env_now_ns. 0: it has not, or has no
+ * identity. */
+uint64_t rpc_connect_progress_ns(const struct stream *stream);
+
 /* KIP-368: whether the session of a stream from rpc_connect is so old that it must be renewed before anything more is
  * sent. Always false without an identity, or if the server named no lifetime. */
 bool rpc_session_is_due(const struct stream *stream);

@@ -30,6 +30,7 @@
 struct rig {
     struct scene scene;
     struct sim_program program;
+    struct sim_process *process;
     struct kafka_client client;
     struct env_timer poll;
     void (*job)(struct rig *rig);

@@ -3,6 +3,7 @@
 #include "tests/sim/tests/client_rig.h"
 #include "wire/alter_client_quotas.h"
 #include "wire/join_group.h"
+#include "wire/metadata.h"
 
 #define NODES 3
 #define TOPIC STRING("orders")
@@ -56,7 +57,7 @@ static int setup(void **state)
     cluster_start(scene->cluster);
     sim_run_for(scene->world, 10 * NS_PER_SECOND);
     rig->program = (struct sim_program){.start = rig_start, .context = rig};
-    (void)test_process(scene->world, "client", 1, &rig->program);
+    rig->process = test_process(scene->world, "client", 1, &rig->program);
     create_topic(rig, TOPIC);
     *state = rig;
     return 0;
@@ -116,6 +117,34 @@ static void answers_stay_right_while_each_node_fails_in_turn(void **state)
         }
         sim_run_for(rig->scene.world, 20 * NS_PER_SECOND);
     }
+}
+
+static void set_latency(struct sim_process *a, struct sim_process *b, uint64_t ms)
+{
+    const struct sim_link_options link = {.latency_least_ns = ms * NS_PER_MS, .latency_most_ns = ms * NS_PER_MS};
+
+    sim_link_set(a, b, &link);
+    sim_link_set(b, a, &link);
+}
+
+static void start_call_to_last_node(struct rig *rig)
+{
+    rig->next.route.server = kafka_server_at(&rig->client, string_of(rig->scene.hosts[NODES - 1]), CLUSTER_NODE_PORT);
+    assert_null(rig->next.route.server->channel.client);
+    start_call(rig);
+}
+
+/* The call's timeout and the connection's each cover one round trip, of the three that are needed. */
+static void timeouts_apply_to_each_step_of_connecting(void **state)
+{
+    const struct metadata_request request = {.topics_count = 0};
+    struct rig *rig = *state;
+
+    set_latency(rig->process, cluster_node(rig->scene.cluster, NODES - 1), 1200);
+    rig->next = (struct kafka_call){.route.kind = KAFKA_TO_SERVER, .key = API_METADATA, .version_max = 9,
+                                    .request = &request, .timeout_ms = 2500, .done = call_done, .context = rig};
+    run(rig, start_call_to_last_node);
+    assert_int_equal(rig->call.status, STATUS_OK);
 }
 
 static void expect_metrics(struct rig *rig, const char *const *lines)
@@ -227,6 +256,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(answers_stay_right_while_each_node_fails_in_turn),
+        TEST(timeouts_apply_to_each_step_of_connecting),
         TEST(a_dropped_server_fails_calls_without_another_timeout),
         cmocka_unit_test_prestate_setup_teardown(a_quota_delays_the_search_for_a_coordinator_without_failing_it, setup,
                                                  teardown, &(bool){true}),

@@ -283,6 +283,23 @@ static void connecting_and_greeting_have_a_timeout(void **state)
     assert_int_equal(fixture->opened, 0);
 }
 
+static void the_round_trip_is_that_of_the_fastest_response(void **state)
+{
+    static const uint64_t taken_ms[] = {500, 100};
+    static const uint64_t expected_ms[] = {300, 100};
+    struct fixture *fixture = *state;
+
+    open_client(fixture);
+    world_sleep(&fixture->world, 300 * NS_PER_MS);
+    answer_greeting(fixture, 3, 0);
+    for (size_t i = 0; i < 2; i++) {
+        call_number(fixture, i, 1);
+        world_sleep(&fixture->world, taken_ms[i] * NS_PER_MS);
+        answer_number(fixture, take_request(fixture).correlation_id, 1);
+        assert_int_equal(rpc_client_round_trip_ns(fixture->client), expected_ms[i] * NS_PER_MS);
+    }
+}
+
 static void an_open_client_has_no_connect_timeout(void **state)
 {
     struct fixture *fixture = *state;
@@ -812,6 +829,7 @@ int main(void)
         TEST(a_server_that_refuses_the_greeting_is_left),
         TEST(connecting_and_greeting_have_a_timeout),
         TEST(an_open_client_has_no_connect_timeout),
+        TEST(the_round_trip_is_that_of_the_fastest_response),
         TEST(calls_in_a_pipeline_get_their_answers_in_order),
         TEST(answers_may_come_one_byte_at_a_time),
         TEST(a_long_answer_is_decoded_while_others_come),
