@@ -10,9 +10,11 @@
 #include "storage-node/server/shard/call.h"
 #include "storage-node/server/shard/service.h"
 
-#define SCRUB_STEP_BYTES THRESHOLD("scrub.step_bytes", 512U * 1024, 500, 20000)
+/* A little less than a multiple of the device reader's window: a step reads past its limit to finish a batch, and the
+ * unused rest of its last window is read again by the next step. */
+#define SCRUB_STEP_BYTES THRESHOLD("scrub.step_bytes", 928U * 1024, 500, 20000)
 /* Every step counts as this many bytes more, so that tiny and empty partitions are paced too. */
-#define SCRUB_STEP_OVERHEAD (SCRUB_STEP_BYTES / 32)
+#define SCRUB_STEP_OVERHEAD (SCRUB_STEP_BYTES / 64)
 #define SCRUB_RATE_MIN (1024.0 * 1024)
 /* The part of the interval that a pass is planned to take. The rest allows for overhead, growth and downtime. */
 #define SCRUB_PLANNED_SHARE 0.8

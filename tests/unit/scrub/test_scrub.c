@@ -144,7 +144,7 @@ static void every_byte_is_read_once_in_an_interval(void **state)
     struct rig *rig = *state;
 
     run_for(rig, 3000);
-    assert_in_range(status_of(rig).bytes, 2500000, 3800000);
+    assert_in_range(status_of(rig).bytes, 2500000, 4200000);
     assert_int_equal(status_of(rig).age_ms, -1);
     assert_int_equal(describe(rig, false).problems_count, 0);
     run_for(rig, INTERVAL_MS - 4000);
