@@ -199,7 +199,7 @@ static bool check_record(const struct check_job *job, struct segment *segment)
     if (changed) {
         log_note_damage(log, segment);
     }
-    if (verify->index_wrong) {
+    if (verify->index_wrong || (changed && segment->aborted.state == TXN_INDEX_PARTIAL)) {
         log->integrity.met_damage = true;
         segment->aborted.state = TXN_INDEX_DAMAGED;
     }

@@ -68,5 +68,5 @@ enum status compaction_file_read(const struct log_files *files, struct compactio
         *kind = parse((struct string){(const char *)text, size}, state);
         memory_free(text);
     }
-    return status == STATUS_NOT_FOUND || status == STATUS_TOO_LARGE ? STATUS_OK : status;
+    return status == STATUS_NOT_FOUND || status == STATUS_TOO_LARGE || status == STATUS_IO ? STATUS_OK : status;
 }

@@ -93,6 +93,7 @@ enum status recovery_verify(struct recovery *recovery, struct segment *segment, 
 {
     struct partition_log *log = recovery->log;
     const size_t next = log_segment_at(log, segment->base_offset) + 1;
+    const int64_t point = recovery->options->recovery_point;
     struct segment_verify verify = {
         .base_offset = segment->base_offset,
         .end_offset = next < log->segment_count ? log->segments[next]->base_offset : recovery->suspects->log_end,
@@ -107,10 +108,11 @@ enum status recovery_verify(struct recovery *recovery, struct segment *segment, 
         struct damaged_range range = verify.found.ranges[i];
         const bool last = range.end_position == segment->size;
 
-        if (last && range.kind == DAMAGE_UNREADABLE && verify.end_offset == SEGMENT_END_UNKNOWN) {
-            /* A read error is no torn write, and the bytes may be readable again later. */
-            range.to = recovery->options->recovery_point > range.from ? recovery->options->recovery_point
-                                                                      : range.from + 1;
+        /* Neither a read error nor bad bytes after a clean shutdown are a torn write. Their offsets stay taken. */
+        if (last && verify.end_offset == SEGMENT_END_UNKNOWN &&
+            (range.kind == DAMAGE_UNREADABLE ||
+             (range.kind == DAMAGE_CORRUPT && recovery->options->clean && point > range.from))) {
+            range.to = point > range.from ? point : range.from + 1;
         }
         if ((range.from >= whole_end && range.kind != DAMAGE_UNREADABLE && range.to != recovery->suspects->log_end) ||
             (last && range.to == range.from)) {

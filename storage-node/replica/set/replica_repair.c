@@ -10,6 +10,8 @@
 #define SOURCE_STEP_BYTES THRESHOLD("verify.source_step_bytes", 8U << 20, 100, 4000)
 /* A log can be taken from its loop only between two syncs, so new batches are held back until the next attempt. */
 #define REINDEX_RETRY_NS (2 * NS_PER_MS)
+/* Read errors may pass, so damage that is not repaired is verified again, after pauses that double up to this. */
+#define RECHECK_MAX_NS (3600 * NS_PER_SECOND)
 
 /* A replica that is damaged or being repaired. */
 struct replica_repair {
@@ -20,6 +22,8 @@ struct replica_repair {
     bool copying;             /* records were discarded or lost, and the replica has not been in the ISR since */
     bool lost;                /* see REPAIR_LOST */
     int32_t damaged_leader_epoch; /* in which the leader's own copy was last found damaged; -1: none */
+    uint64_t recheck_ns;          /* when the first damaged segment is verified again */
+    uint64_t recheck_pause_ns;
     struct env_timer reindex_timer;
 };
 
@@ -196,6 +200,7 @@ static void repair_note_damage(struct replica_repair *repair, const struct log_d
 {
     struct partition *partition = repair->partition;
     struct replica_set *set = partition->set;
+    const uint64_t now_ns = env_now_ns(set->env);
 
     if (!repair->damaged || damage->from != repair->damage.from || damage->to != repair->damage.to) {
         char *path = partition_log_copy_directory(partition->log);
@@ -204,6 +209,12 @@ static void repair_note_damage(struct replica_repair *repair, const struct log_d
                     T_INT("from", damage->from), T_INT("to", damage->to),
                     T_TEXT("why", damage_kind_name(damage->kind)));
         memory_free(path);
+        repair->recheck_pause_ns = NS_PER_SECOND;
+        repair->recheck_ns = now_ns + NS_PER_SECOND;
+    } else if (now_ns >= repair->recheck_ns) {
+        repair->recheck_pause_ns *= repair->recheck_pause_ns < RECHECK_MAX_NS ? 2 : 1;
+        repair->recheck_ns = now_ns + repair->recheck_pause_ns;
+        partition_log_suspect(partition->log, damage->segment);
     }
     set->repair_counts.found += repair->damaged || repair->copying ? 0 : 1;
     repair->damage = *damage;

@@ -142,6 +142,8 @@ static void a_follower_fetches_again_after_truncating_to_a_gap(void **state)
     buffer_init(&records);
     add_batch(&records, 0, EPOCH - 1, 3);
     add_batch(&records, 10, EPOCH - 1, 2);
+    add_batch(&records, 1 << 24, EPOCH - 1, 2); /* a flipped bit: the next batch confirms the first gap only */
+    add_batch(&records, 14, EPOCH - 1, 2);
     tell(&(struct told){.records = buffer_bytes(&records)});
     buffer_deinit(&records);
     assert_int_equal(last_fetch_offset(), 12);

@@ -7,6 +7,7 @@
 #include "common/batch/control_record.h"
 #include "storage-node/log/compaction/compaction.h"
 #include "storage-node/log/compaction/transaction_outcomes.h"
+#include "storage-node/log/log_damage.h"
 #include "storage-node/log/log_state.h"
 
 #define RETENTION_MS 1000
@@ -212,6 +213,32 @@ static void a_tombstone_stays_until_every_replica_has_it(void **state)
     partition_log_set_replicated_end(world->log, 2);
     assert_int_equal(compact(world), 1);
     assert_consumed(world, "z ");
+}
+
+static void a_segment_from_before_its_compaction_is_damage(void **state)
+{
+    struct world *world = *state;
+    struct disk *disk = &world->memory.disk;
+    struct log_damage damage;
+    uint8_t *before;
+    size_t size;
+
+    world->config.integrity = true;
+    partition_log_configure(world->log, &world->config);
+    put(world, "aaab");
+    seal(world);
+    assert_int_equal(disk_read_file(disk, world_path("00000000000000000000.log"), 1000, &before, &size), STATUS_OK);
+    assert_int_equal(compact(world), 1);
+    world_stop(world);
+    world_open(world, true);
+    assert_false(partition_log_damage(world->log, NULL));
+    world_stop(world);
+    assert_int_equal(disk_replace_file(disk, world_path("00000000000000000000.log"), bytes_of(before, size)),
+                     STATUS_OK);
+    memory_free(before);
+    world_open(world, true);
+    assert_true(partition_log_damage(world->log, &damage));
+    assert_int_equal(damage.kind, DAMAGE_OUTDATED);
 }
 
 static void markers_stay_until_every_replica_has_them(void **state)
@@ -574,6 +601,7 @@ int main(void)
         TEST(a_tombstone_is_purged_without_further_appends_even_after_a_restart),
         TEST(a_tombstone_stays_until_every_replica_has_it),
         TEST(markers_stay_until_every_replica_has_them),
+        TEST(a_segment_from_before_its_compaction_is_damage),
         TEST(the_last_tombstone_stays_until_a_record_follows_it),
         TEST(the_last_marker_stays_whatever_its_transaction_did),
         TEST(the_record_before_the_last_stable_offset_stays),

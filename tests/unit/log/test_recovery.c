@@ -184,7 +184,7 @@ static int64_t next_batch(struct world *world, int64_t offset)
 }
 
 /* What rots below the recovery point had been synced, so it is no sign that a power cut has taken what lies behind. */
-static void damage_below_the_recovery_point_costs_one_segment_at_most(void **state)
+static void damage_below_the_recovery_point_costs_only_its_batch(void **state)
 {
     /* In the second batch: its magic; its offset, which then is behind the next segment. */
     static const struct {
@@ -203,12 +203,14 @@ static void damage_below_the_recovery_point_costs_one_segment_at_most(void **sta
         world_crash(world, MEMORY_CRASH_LOSES);
         file_of(world, FIRST_LOG)->data[world->sent[0].bytes.size + damages[i].at] ^= damages[i].bit;
         world->recovery_point = 3;
-        /* The second time there is nothing left to cut; the third time the checkpoints know of the rest. */
+        /* The second time the damage is known; the third time the checkpoints know of the rest. */
         for (int start = 0; start < 3; start++) {
             world_open(world, false);
             assert_int_equal(partition_log_end_offset(world->log), 20);
             assert_int_equal(next_batch(world, 0), 0);
-            assert_int_equal(next_batch(world, 1), 4);
+            assert_int_equal(partition_log_read(world->log, 1, INT64_MAX, 1, true, &(struct log_slice){0}),
+                             STATUS_CORRUPT);
+            assert_int_equal(next_batch(world, 2), 2);
             assert_int_equal(next_batch(world, 19), 19);
             world->recovery_point = start == 0 ? 3 : partition_log_durable_end(world->log);
             world_crash(world, MEMORY_CRASH_LOSES);
@@ -948,7 +950,7 @@ int test_recovery(void)
         LOG_TEST(a_tail_of_zeros_is_cut),
         LOG_TEST(every_flipped_bit_ends_the_log_in_front_of_its_batch),
         LOG_TEST(a_bad_batch_takes_later_segments_with_it),
-        LOG_TEST(damage_below_the_recovery_point_costs_one_segment_at_most),
+        LOG_TEST(damage_below_the_recovery_point_costs_only_its_batch),
         LOG_TEST(a_lost_piece_between_segments_ends_the_log),
         LOG_TEST(below_the_recovery_point_nothing_is_checked_again),
         LOG_TEST(no_file_beside_the_segments_is_needed),

@@ -315,7 +315,7 @@ static void without_its_whole_log_a_coordinator_does_not_serve(void **state)
     assert_int_equal(commit(fixture, "events", 0, 1), ERROR_COORDINATOR_LOAD_IN_PROGRESS);
     /* It tries again. */
     file->data[RECORD_BATCH_HEADER_SIZE + 1] ^= 1;
-    world_sleep(&fixture->box.world, 3 * NS_PER_SECOND);
+    world_sleep(&fixture->box.world, 6 * NS_PER_SECOND); /* the pauses between verifications double */
     assert_int_equal(committed(fixture, 1), 23);
 }
 

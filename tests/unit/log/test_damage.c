@@ -1,0 +1,423 @@
+/* Damage to a log's files: it is noticed, no reader is misled, the rest stays readable, and truncation removes it. */
+#include "tests/unit/log/world.h"
+
+#include "common/base/memory.h"
+#include "storage-node/log/directory/partition_directory.h"
+#include "storage-node/log/log_damage.h"
+#include "storage-node/log/log_state.h"
+
+#define RECORDS 15
+#define SEGMENT_RECORDS 4
+#define EPOCH 5
+#define UNCHECKED_BYTES 17 /* base offset, length, leader epoch and magic */
+
+enum stop { STOP_NONE, STOP_CLEAN, STOP_KILL, STOP_POWER, STOP_COUNT };
+
+static const char *part_path(int64_t base_offset, enum segment_part part)
+{
+    static char path[DISK_PATH_MAX];
+
+    segment_path(&(struct log_files){.directory = (char[]){WORLD_DIRECTORY}}, base_offset, part, "", path);
+    return path;
+}
+
+static struct buffer *part_bytes(struct world *world, int64_t base_offset, enum segment_part part)
+{
+    struct buffer *bytes = memory_disk_contents(&world->memory, part_path(base_offset, part));
+
+    assert_non_null(bytes);
+    return bytes;
+}
+
+static void remove_part(struct world *world, int64_t base_offset, enum segment_part part)
+{
+    assert_int_equal(path_remove(&world->memory.disk, part_path(base_offset, part)), STATUS_OK);
+}
+
+static void begin(struct world *world)
+{
+    if (world->log != NULL) {
+        world_close(world);
+        assert_int_equal(partition_directory_remove(&world->memory.disk, WORLD_DIRECTORY), STATUS_OK);
+        world_forget_from(world, 0);
+    }
+    world->config = world_config(800);
+    world->config.integrity = true;
+    world->recovery_point = 0;
+    world->log_start = 0;
+    world->leader_epoch = EPOCH;
+    world_open(world, false);
+}
+
+static void stop(struct world *world, enum stop how)
+{
+    assert_true(world_sync(world));
+    world->recovery_point = partition_log_durable_end(world->log);
+    if (how == STOP_CLEAN) {
+        world_stop(world);
+    } else if (how != STOP_NONE) {
+        world_crash(world, how == STOP_KILL ? MEMORY_CRASH_KILLS : MEMORY_CRASH_KEEPS);
+    } else {
+        (void)world_maintain(world, world->wall_ms + 2000, 0); /* closes the files */
+    }
+}
+
+static void start_as_leader(struct world *world, enum stop how)
+{
+    if (how != STOP_NONE) {
+        world->kept = how == STOP_KILL;
+        world_open(world, how == STOP_CLEAN);
+    }
+    partition_log_start_epoch(world->log, ++world->leader_epoch);
+}
+
+static void fill_and_stop(struct world *world, enum stop how)
+{
+    begin(world);
+    world_fill(world, RECORDS, 100);
+    assert_int_equal(world->log->segments[1]->base_offset, SEGMENT_RECORDS);
+    stop(world, how);
+}
+
+/* Whether the record can be read. All batches that come with it must be those that were written. */
+static bool is_readable(struct world *world, int64_t offset)
+{
+    struct log_slice slice;
+    const enum status status = partition_log_read(world->log, offset, INT64_MAX, 1 << 20, true, &slice);
+    size_t at = 0;
+
+    if (status != STATUS_OK) {
+        assert_int_equal(status, STATUS_CORRUPT);
+        world_work(world);
+        return false;
+    }
+    const int64_t end = slice.next_offset;
+    const struct bytes bytes = slice_take(&slice);
+
+    assert_in_range(end, offset + 1, world->sent_count);
+    for (; offset < end; at += world->sent[offset++].bytes.size) {
+        assert_memory_equal(bytes.data + at, world->sent[offset].bytes.data, world->sent[offset].bytes.size);
+    }
+    assert_int_equal(at, bytes.size);
+    memory_free((void *)bytes.data);
+    return true;
+}
+
+static void expect_damage(struct world *world, int64_t from, int64_t to)
+{
+    struct log_damage damage;
+
+    for (int64_t offset = 0; offset < RECORDS; offset++) {
+        (void)is_readable(world, offset); /* a read near the damage fails until the segment is verified */
+    }
+    assert_true(partition_log_damage(world->log, &damage));
+    assert_int_equal(damage.from, from);
+    assert_int_equal(damage.to, to);
+    assert_int_equal(partition_log_start_offset(world->log), 0);
+    assert_int_equal(partition_log_end_offset(world->log), RECORDS);
+    for (int64_t offset = 0; offset < RECORDS; offset++) {
+        assert_int_equal(is_readable(world, offset), offset < from || offset >= to);
+    }
+}
+
+/* Does what a follower does once its leader has an intact copy. */
+static void repair(struct world *world)
+{
+    assert_int_equal(partition_log_truncate(world->log, partition_log_repair_offset(world->log)), STATUS_OK);
+    for (int64_t offset = partition_log_end_offset(world->log); offset < RECORDS; offset++) {
+        assert_int_equal(partition_log_append_copy(world->log, world->sent[offset].bytes), STATUS_OK);
+        assert_int_equal(partition_log_flush(world->log), STATUS_OK);
+    }
+    stop(world, STOP_POWER);
+    start_as_leader(world, STOP_POWER);
+    assert_false(partition_log_damage(world->log, NULL));
+    assert_int_equal(world_count_files(world, ".damaged"), 0);
+    world_check_contents(world);
+}
+
+static void on_step(struct log_check *check, enum status status)
+{
+    (void)check;
+    assert_int_equal(status, STATUS_OK);
+}
+
+static void scrub(struct world *world, uint32_t step_bytes)
+{
+    struct log_check check = {.bytes_max = step_bytes, .done = on_step};
+
+    while (partition_log_check(world->log, &check)) {
+        world_work(world);
+    }
+}
+
+static void flip(struct world *world, int64_t offset, size_t bit)
+{
+    const size_t position = (size_t)(offset % SEGMENT_RECORDS) * world->sent[0].bytes.size;
+
+    part_bytes(world, offset - (offset % SEGMENT_RECORDS), SEGMENT_LOG)->data[position + (bit / 8)] ^=
+        (uint8_t)(1U << (bit % 8));
+}
+
+static void no_flipped_bit_outside_the_checksum_reaches_a_reader(void **state)
+{
+    /* First, inner and last batch of a closed segment; first and inner batch of the active one. */
+    static const int64_t OFFSETS[] = {4, 5, 7, 12, 13};
+    struct world *world = *state;
+
+    for (enum stop how = 0; how < STOP_COUNT; how++) {
+        for (size_t i = 0; i < ARRAY_COUNT(OFFSETS); i++) {
+            for (size_t bit = 0; bit < (size_t)UNCHECKED_BYTES * 8; bit++) {
+                fill_and_stop(world, how);
+                flip(world, OFFSETS[i], bit);
+                start_as_leader(world, how);
+                expect_damage(world, OFFSETS[i], OFFSETS[i] + 1);
+            }
+            repair(world);
+        }
+    }
+}
+
+static void a_flipped_offset_of_the_last_batch_does_not_move_the_log_end(void **state)
+{
+    struct world *world = *state;
+
+    for (enum stop how = 0; how < STOP_COUNT; how++) {
+        fill_and_stop(world, how);
+        flip(world, RECORDS - 1, 48);
+        start_as_leader(world, how);
+        expect_damage(world, RECORDS - 1, RECORDS);
+        repair(world);
+    }
+}
+
+static void a_scrub_finds_a_flipped_record_and_a_restart_remembers_it(void **state)
+{
+    struct world *world = *state;
+
+    for (enum stop how = STOP_CLEAN; how < STOP_COUNT; how++) {
+        fill_and_stop(world, STOP_NONE);
+        scrub(world, 1);
+        assert_false(partition_log_damage(world->log, NULL));
+        flip(world, 6, 800);
+        scrub(world, 1);
+        stop(world, how);
+        start_as_leader(world, how);
+        assert_true(partition_log_damage(world->log, NULL));
+        expect_damage(world, 6, 7);
+        assert_int_equal(partition_log_repair_offset(world->log), SEGMENT_RECORDS);
+        flip(world, 6, 800);
+        scrub(world, 1);
+        assert_false(partition_log_damage(world->log, NULL));
+        world_check_contents(world);
+    }
+}
+
+static void a_missing_or_shortened_segment_is_no_gap(void **state)
+{
+    struct world *world = *state;
+
+    for (enum stop how = 0; how < STOP_COUNT; how++) {
+        for (int64_t base = 0; base < 12; base += SEGMENT_RECORDS) {
+            /* The file is missing, empty, or ends within or after its first batch. */
+            for (int halves = -1; halves <= 2; halves++) {
+                fill_and_stop(world, how);
+                if (halves < 0) {
+                    remove_part(world, base, SEGMENT_LOG);
+                } else {
+                    part_bytes(world, base, SEGMENT_LOG)->size = world->sent[0].bytes.size * (size_t)halves / 2;
+                }
+                start_as_leader(world, how);
+                assert_int_equal(partition_log_damage(world->log, NULL), how != STOP_NONE);
+                (void)world_maintain(world, world->wall_ms, RECORDS);
+                expect_damage(world, base + (halves / 2), base + SEGMENT_RECORDS);
+                repair(world);
+            }
+        }
+    }
+}
+
+static void deleted_segments_are_not_missed_whatever_the_checkpoint_says(void **state)
+{
+    struct world *world = *state;
+
+    for (enum stop how = STOP_CLEAN; how < STOP_COUNT; how++) {
+        fill_and_stop(world, STOP_NONE);
+        assert_int_equal(partition_log_delete_before(world->log, 8, RECORDS), STATUS_OK);
+        world_work(world);
+        (void)world_maintain(world, world->wall_ms + 5000, RECORDS);
+        stop(world, how);
+        world->log_start = 0;
+        start_as_leader(world, how);
+        assert_false(partition_log_damage(world->log, NULL));
+        assert_int_equal(partition_log_start_offset(world->log), 8);
+    }
+}
+
+static void a_search_by_time_does_not_pass_over_damage(void **state)
+{
+    struct world *world = *state;
+    struct log_slice slice;
+
+    fill_and_stop(world, STOP_CLEAN);
+    remove_part(world, 4, SEGMENT_LOG);
+    start_as_leader(world, STOP_CLEAN);
+    assert_int_equal(partition_log_find_time(world->log, 1005, 0, RECORDS, &slice), STATUS_CORRUPT);
+    assert_int_equal(partition_log_find_time(world->log, 1009, 0, RECORDS, &slice), STATUS_OK);
+    assert_int_equal(slice.first_offset, 9);
+    file_unref(slice.file);
+}
+
+static void retention_does_not_date_lost_records_by_the_earlier_ones(void **state)
+{
+    struct world *world = *state;
+
+    fill_and_stop(world, STOP_CLEAN);
+    remove_part(world, 4, SEGMENT_LOG);
+    world->config.retention_ms = 100;
+    start_as_leader(world, STOP_CLEAN);
+    assert_false(world_maintain(world, 1105, RECORDS));
+    assert_true(world_maintain(world, 1112, RECORDS));
+    assert_false(partition_log_damage(world->log, NULL));
+}
+
+static void the_batches_overrule_the_epoch_file_after_a_power_failure(void **state)
+{
+    static const char WRONG[] = "0\n2\n5 0\n6 2\n";
+    struct world *world = *state;
+    int32_t epoch;
+    int64_t end;
+
+    begin(world);
+    world_fill(world, 6, 100);
+    world->leader_epoch++;
+    world_fill(world, 9, 100);
+    stop(world, STOP_POWER);
+    assert_int_equal(
+        disk_replace_file(&world->memory.disk, world_path(EPOCH_FILE_NAME), bytes_of(WRONG, sizeof(WRONG) - 1)),
+        STATUS_OK);
+    start_as_leader(world, STOP_POWER);
+    partition_log_epoch_end(world->log, EPOCH, &epoch, &end);
+    assert_int_equal(end, 6);
+    assert_false(partition_log_damage(world->log, NULL));
+}
+
+/* --- aborted transactions --- */
+
+/* Producer 7 writes offset 1, and aborts after `between` other records. */
+static void fill_with_abort(struct world *world, size_t between, size_t after)
+{
+    struct batch_recipe made = recipe_of_producer(7, 0, 0, 1);
+
+    begin(world);
+    made.transactional = true;
+    made.value_size = 100;
+    world_fill(world, 1, 100);
+    assert_int_equal(world_append(world, &made, NULL), APPEND_OK);
+    assert_int_equal(partition_log_flush(world->log), STATUS_OK);
+    world_fill(world, between, 100);
+    assert_int_equal(world_append_batch(world, batch_of_marker(7, 0, false), &(struct append_result){0}), APPEND_OK);
+    assert_int_equal(partition_log_flush(world->log), STATUS_OK);
+    world_fill(world, after, 100);
+}
+
+static void count_abort(void *context, int64_t producer_id, int64_t first_offset)
+{
+    assert_int_equal(producer_id, 7);
+    assert_int_equal(first_offset, 1);
+    (*(int *)context)++;
+}
+
+/* -1: the look-up fails. */
+static int aborts_in(struct world *world, int64_t from, int64_t to)
+{
+    int count = 0;
+
+    return partition_log_aborted(world->log, from, to, count_abort, &count) == STATUS_OK ? count : -1;
+}
+
+static void reindex(struct world *world)
+{
+    assert_true(partition_log_needs_reindex(world->log));
+    partition_log_detach(world->log);
+    assert_int_equal(partition_log_reindex(world->log), STATUS_OK);
+    partition_log_attach(world->log, &world->env, world->cache, NULL, NULL);
+    assert_false(partition_log_needs_reindex(world->log));
+}
+
+static void a_damaged_transaction_index_is_rebuilt(void **state)
+{
+    struct world *world = *state;
+
+    for (enum stop how = 0; how < STOP_COUNT; how++) {
+        for (int round = 0; round < 2 * (TXN_INDEX_ENTRY_SIZE + 2); round++) {
+            const int byte = (round / 2) - 2;
+
+            fill_with_abort(world, 3, round % 2 == 0 ? 1 : 10); /* the marker's segment is active, or closed */
+            stop(world, how);
+            if (byte == -2) {
+                remove_part(world, 4, SEGMENT_TXN_INDEX);
+            } else if (byte == -1) {
+                part_bytes(world, 4, SEGMENT_TXN_INDEX)->size = 0;
+            } else {
+                part_bytes(world, 4, SEGMENT_TXN_INDEX)->data[byte] ^= 1;
+            }
+            start_as_leader(world, how);
+            if (how == STOP_NONE) {
+                assert_int_equal(aborts_in(world, 0, 4), -1);
+                world_work(world);
+                reindex(world);
+            }
+            assert_int_equal(aborts_in(world, 0, 4), 1);
+            assert_false(partition_log_damage(world->log, NULL));
+        }
+    }
+}
+
+static void a_scrub_checks_an_index_without_a_checksum_against_the_markers(void **state)
+{
+    struct world *world = *state;
+
+    fill_with_abort(world, 0, 10);
+    stop(world, STOP_CLEAN);
+    remove_part(world, 0, SEGMENT_TXN_CHECK);
+    remove_part(world, 0, SEGMENT_TXN_INDEX);
+    start_as_leader(world, STOP_CLEAN);
+    scrub(world, 1 << 20);
+    reindex(world);
+    assert_int_equal(aborts_in(world, 0, 3), 1);
+    scrub(world, 1);
+    assert_false(partition_log_needs_reindex(world->log));
+}
+
+static void a_transaction_whose_marker_is_lost_does_not_count_as_committed(void **state)
+{
+    struct world *world = *state;
+
+    fill_with_abort(world, 3, 10);
+    stop(world, STOP_CLEAN);
+    remove_part(world, 4, SEGMENT_LOG);
+    start_as_leader(world, STOP_CLEAN);
+    assert_int_equal(aborts_in(world, 0, 4), -1);
+    assert_int_equal(aborts_in(world, 2, 4), 0);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
+
+int main(void)
+{
+    static const struct CMUnitTest tests[] = {
+        TEST(no_flipped_bit_outside_the_checksum_reaches_a_reader),
+        TEST(a_flipped_offset_of_the_last_batch_does_not_move_the_log_end),
+        TEST(a_scrub_finds_a_flipped_record_and_a_restart_remembers_it),
+        TEST(a_missing_or_shortened_segment_is_no_gap),
+        TEST(deleted_segments_are_not_missed_whatever_the_checkpoint_says),
+        TEST(a_search_by_time_does_not_pass_over_damage),
+        TEST(retention_does_not_date_lost_records_by_the_earlier_ones),
+        TEST(the_batches_overrule_the_epoch_file_after_a_power_failure),
+        TEST(a_damaged_transaction_index_is_rebuilt),
+        TEST(a_scrub_checks_an_index_without_a_checksum_against_the_markers),
+        TEST(a_transaction_whose_marker_is_lost_does_not_count_as_committed),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,179 @@
+/* The steps of a repair, and the conditions under which a damaged replica keeps its records. */
+#include "tests/unit/fixtures/replicas.h"
+
+static const int32_t NODES[] = {0, 1, 2};
+static int resignations;
+
+static void on_resign(void *context, struct partition *partition)
+{
+    (void)context;
+    (void)partition;
+    resignations++;
+}
+
+/* This node is 0. The ISR has `isr_count` nodes from the leader on. */
+static void set_role(struct partition *partition, int32_t leader, int16_t isr_count, bool lost)
+{
+    const struct partition_role role = {.leader = leader == 0,
+                                        .lost = lost,
+                                        .leader_id = leader,
+                                        .leader_epoch = partition->role.leader_epoch +
+                                                        (leader != partition->role.leader_id ? 1 : 0),
+                                        .partition_epoch = partition->role.partition_epoch + 1,
+                                        .replica_count = 3,
+                                        .isr_count = isr_count,
+                                        .replicas = NODES,
+                                        .isr = NODES + leader};
+
+    partition_set_role(partition, &role);
+}
+
+/* Has two records, and leads as the only member of the ISR. */
+static struct partition *lone_leader(struct fixture *fixture)
+{
+    struct partition *partition = open_leader(fixture);
+    struct wait wait;
+
+    resignations = 0;
+    fixture->set.options.resign = on_resign;
+    append(fixture, partition, &wait, 0, true, NULL);
+    world_run(&fixture->world);
+    set_role(partition, 0, 1, false);
+    return partition;
+}
+
+static void flip_a_record(struct fixture *fixture)
+{
+    memory_disk_contents(&fixture->disk, "/data/events-3/00000000000000000000.log")->data[65] ^= 1;
+}
+
+static struct partition *damaged_leader(struct fixture *fixture)
+{
+    struct partition *partition = lone_leader(fixture);
+
+    flip_a_record(fixture);
+    partition_log_suspect(partition->log, 0);
+    world_run(&fixture->world);
+    return partition;
+}
+
+static void take_state(void *context, const struct partition *partition, const struct repair_report *report)
+{
+    (void)partition;
+    *(int *)context = (int)report->state;
+}
+
+/* -1: nothing is reported. */
+static int state_of(struct fixture *fixture)
+{
+    int state = -1;
+
+    world_sleep(&fixture->world, 2 * NS_PER_SECOND);
+    replica_set_each_repair(&fixture->set, take_state, &state);
+    return state;
+}
+
+static struct partition *report_loss(struct fixture *fixture)
+{
+    struct partition *partition = damaged_leader(fixture);
+
+    set_role(partition, 1, 2, false);
+    assert_false(replica_repair_may_discard(partition, SOURCE_DAMAGED));
+    assert_int_equal(state_of(fixture), REPAIR_NO_SOURCE);
+    assert_false(replica_repair_may_discard(partition, SOURCE_NOT_YET));
+    assert_true(replica_repair_may_discard(partition, SOURCE_INTACT));
+    assert_true(replica_set_cut(&fixture->set, partition, &(struct replica_cut){.repair = true}));
+    assert_int_equal(fixture->records_lost, 1);
+    replica_set_loss_told(&fixture->set, partition, true);
+    assert_int_equal(state_of(fixture), REPAIR_WAITING);
+    assert_int_equal(partition->state, PARTITION_LOADING);
+    return partition;
+}
+
+static void a_damaged_leader_resigns_only_to_another_replica(void **state)
+{
+    struct partition *partition = damaged_leader(*state);
+
+    assert_int_equal(state_of(*state), REPAIR_NO_SOURCE);
+    assert_int_equal(resignations, 0);
+    set_role(partition, 0, 2, false);
+    assert_int_equal(state_of(*state), REPAIR_WAITING);
+    assert_true(resignations > 0);
+}
+
+static void records_are_discarded_once_the_metadata_shows_the_loss(void **state)
+{
+    struct partition *partition = report_loss(*state);
+
+    set_role(partition, 1, 2, true);
+    assert_int_equal(state_of(*state), REPAIR_COPYING);
+    assert_int_equal(partition_log_end_offset(partition->log), 0);
+    set_role(partition, 0, 3, false);
+    assert_int_equal(state_of(*state), -1);
+    assert_int_equal(replica_set_repair_counts(partition->set).found, 1);
+    assert_int_equal(replica_set_repair_counts(partition->set).repaired, 1);
+}
+
+static void records_stay_if_the_verified_leader_is_replaced_meanwhile(void **state)
+{
+    struct partition *partition = report_loss(*state);
+
+    set_role(partition, 2, 1, true);
+    assert_int_equal(state_of(*state), REPAIR_WAITING);
+    assert_int_equal(partition_log_end_offset(partition->log), 2);
+}
+
+static void a_stop_does_not_wait_for_the_controllers(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct replica_options options = {.topic_id = topic_id(1),
+                                            .topic = STRING("events"),
+                                            .config = &fixture->config,
+                                            .log = &fixture->log,
+                                            .partition = 3,
+                                            .path = "/data/events-3",
+                                            .recovery_point = 2,
+                                            .clean = true};
+
+    (void)report_loss(fixture);
+    stop_set(fixture);
+    start_set(fixture);
+    const struct partition *partition = replica_set_open(&fixture->set, &options);
+
+    world_run(&fixture->world);
+    assert_true(partition_log_damage(partition->log, NULL));
+}
+
+static enum source_verdict ask(struct fixture *fixture, struct partition *partition, int32_t follower)
+{
+    assert_true(partition_heard(partition, &(struct follower_state){.id = follower, .source = fixture}));
+    assert_int_equal(replica_repair_ask_leader(partition, follower, 0), SOURCE_NOT_YET);
+    world_run(&fixture->world);
+    return replica_repair_ask_leader(partition, follower, 0);
+}
+
+static void a_leader_verifies_its_copy_for_one_follower_at_a_time(void **state)
+{
+    struct partition *partition = lone_leader(*state);
+
+    assert_int_equal(ask(*state, partition, 1), SOURCE_INTACT);
+    assert_int_equal(ask(*state, partition, 2), SOURCE_NOT_YET);
+    set_role(partition, 0, 2, false);
+    flip_a_record(*state);
+    assert_int_equal(ask(*state, partition, 2), SOURCE_DAMAGED);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    static const struct CMUnitTest tests[] = {
+        TEST(a_damaged_leader_resigns_only_to_another_replica),
+        TEST(records_are_discarded_once_the_metadata_shows_the_loss),
+        TEST(records_stay_if_the_verified_leader_is_replaced_meanwhile),
+        TEST(a_stop_does_not_wait_for_the_controllers),
+        TEST(a_leader_verifies_its_copy_for_one_follower_at_a_time),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
