@@ -88,11 +88,12 @@ static struct throttle *fetch_state_throttle(const struct fetch_state *follow)
                : NULL;
 }
 
-/* Pauses a throttled replica until the node's fetches are within the rate again. False: no pause is needed. */
+/* Pauses a throttled replica until the node's fetches are within the rate again. False: no pause is needed. A replica
+ * that has caught up is not paused, because the leader may be holding up commits to let it join the ISR. */
 static bool fetch_state_wait_for_throttle(struct fetch_state *follow)
 {
     struct env *env = follow->fetchers->options.env;
-    const struct throttle *throttle = fetch_state_throttle(follow);
+    const struct throttle *throttle = follow->caught_up ? NULL : fetch_state_throttle(follow);
     const uint64_t wait_ns = throttle != NULL ? throttle_wait(throttle, env_now_ns(env)) : 0;
 
     if (wait_ns > 0) {
@@ -136,6 +137,7 @@ static void fetch_state_truncate(struct fetch_state *follow, int64_t offset, boo
                    T_INT("from", offset), T_INT("end", partition_log_end_offset(partition->log)));
     }
     follow->inner_start = 0;
+    follow->cannot_write = false; /* the leader may have deleted the records that did not fit */
     follow->cut = (struct replica_cut){.offset = offset, .restart = restart};
     follow->state = FETCH_STATE_TRUNCATING;
     fetch_state_truncate_now(follow);
@@ -222,6 +224,7 @@ static void fetch_state_release(struct fetch_state *follow, size_t size)
     follow->awaited = 0;
     if (fetcher != NULL) {
         fetcher->sync_ns = (fetcher->sync_ns * (SYNC_AVERAGE_WEIGHT - 1) + took_ns) / SYNC_AVERAGE_WEIGHT;
+        fetcher->last_sync_ns = waited_ns;
     }
 }
 
@@ -242,10 +245,16 @@ static void fetch_state_on_durable(struct partition_wait *wait, enum status stat
     fetch_state_await_durable(follow);
 }
 
+static bool lacks_resources(enum status status)
+{
+    return status == STATUS_NO_SPACE || status == STATUS_NO_DESCRIPTORS;
+}
+
 static void fetch_state_persisted(struct partition_wait *wait, enum status status)
 {
     struct fetch_state *follow = CONTAINER_OF(wait, struct fetch_state, wait);
 
+    follow->cannot_write = lacks_resources(status);
     if (status == STATUS_OK && !follow->rejected_batch) {
         follow->pause_ms = 0;
         follow->state = FETCH_STATE_IDLE;
@@ -370,7 +379,8 @@ static void fetch_state_append(struct fetch_state *follow, struct bytes records,
                      : fetch_state_store(follow, batch, epoch_max, &epoch);
     }
     if (partition_log_end_offset(partition->log) == end) {
-        follow->bad_batch = status != STATUS_NO_SPACE && status != STATUS_NO_DESCRIPTORS && status != STATUS_BUSY;
+        follow->cannot_write = lacks_resources(status);
+        follow->bad_batch = !follow->cannot_write && status != STATUS_BUSY;
         fetch_state_warn(follow, status_text(status));
         fetch_state_pause(follow);
         return;
@@ -558,6 +568,7 @@ void fetch_state_on_response(struct fetch_state *follow, const struct fetch_resp
      * leader. If the leader's log start offset has advanced, the partition is requested again anyway: DeleteRecords
      * waits at the leader until the followers report their new log start offsets. */
     if (partition->state == PARTITION_ONLINE) {
+        follow->caught_up = !follow->cannot_write && partition_log_end_offset(partition->log) >= result->high_watermark;
         partition_follow(partition, result->high_watermark);
         if (follow->state == FETCH_STATE_REQUESTED) {
             fetch_state_move_start(follow);
@@ -650,6 +661,7 @@ void fetch_state_update(struct fetch_state *follow)
     follow->leader_epoch = role->leader_epoch;
     follow->pause_ms = 0;
     follow->rejections = 0;
+    follow->cannot_write = follow->caught_up = false;
     if (moved) {
         fetcher_leave(follow);
         follow->leader_start = -1;

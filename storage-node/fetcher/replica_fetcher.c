@@ -39,6 +39,8 @@ struct fetcher_call {
     struct env_hook hook;       /* frees the call, after the iteration's writes have used its records */
     int32_t topic;              /* with `partition`: index of the next entry of the response to process */
     int32_t partition;
+    uint32_t generation;        /* of its session */
+    uint64_t sent_ns;
 };
 
 static void fetcher_update(void *context);
@@ -54,6 +56,7 @@ static void fetcher_opened(void *context)
 {
     struct replica_fetcher *fetcher = context;
 
+    reconnect_time_opened(&fetcher->reconnect, env_now_ns(fetcher_env(fetcher)));
     fetcher->warn_ns = 0;
     disconnected_nodes_remove(fetcher->fetchers->options.lost, fetcher->node_epoch);
     fetcher_update(fetcher);
@@ -72,20 +75,15 @@ static void fetcher_connect_failed(struct replica_fetcher *fetcher, enum status 
     }
 }
 
-static void fetcher_closed(void *context, enum rpc_channel_state was, enum status why)
+/* The next fetch starts a new session, in which all partitions are listed again. */
+static void fetcher_end_session(struct replica_fetcher *fetcher)
 {
-    struct replica_fetcher *fetcher = context;
     struct list *link = fetcher->others.next;
 
-    if (was == RPC_CHANNEL_OPEN) {
-        trace_info("leader_lost", T_INT("leader", fetcher->node_id), T_STATUS("why", why));
-        disconnected_nodes_add(fetcher->fetchers->options.lost, fetcher->node_epoch, fetcher_env(fetcher));
-    } else if (was == RPC_CHANNEL_CONNECTING) {
-        fetcher_connect_failed(fetcher, why);
-    }
     memset(fetcher->orphans, 0, sizeof(fetcher->orphans));
-    fetcher->must_reconnect = false;
-    fetcher->pipelined = false;
+    fetcher->must_restart = false;
+    fetcher->generation++;
+    fetcher->unanswered = 0;
     fetcher->session_id = 0;
     fetcher->session_epoch = 0;
     buffer_clear(&fetcher->forgotten);
@@ -98,6 +96,20 @@ static void fetcher_closed(void *context, enum rpc_channel_state was, enum statu
         link = link->next;
         fetch_state_on_disconnect(follow);
     }
+}
+
+static void fetcher_closed(void *context, enum rpc_channel_state was, enum status why)
+{
+    struct replica_fetcher *fetcher = context;
+
+    if (was == RPC_CHANNEL_OPEN) {
+        trace_info("leader_lost", T_INT("leader", fetcher->node_id), T_STATUS("why", why));
+        disconnected_nodes_add(fetcher->fetchers->options.lost, fetcher->node_epoch, fetcher_env(fetcher));
+    } else if (was == RPC_CHANNEL_CONNECTING) {
+        fetcher_connect_failed(fetcher, why);
+    }
+    fetcher->pipelined = false;
+    fetcher_end_session(fetcher);
     if (fetcher->fetchers->stopping) {
         fetcher_update(fetcher); /* a stopping fetcher is freed once its connection is closed */
     } else {
@@ -140,6 +152,7 @@ static bool fetcher_address(void *context, struct rpc_client_options *client)
     }
     fetcher->node_epoch = broker->epoch;
     fetcher->port = client->port;
+    reconnect_time_connecting(&fetcher->reconnect, env_now_ns(options->env));
     return true;
 }
 
@@ -184,7 +197,8 @@ static void fetcher_process(struct fetcher_call *call)
             bytes += result->records.size;
             partition = replica_set_find(fetchers->options.replicas, topic->topic_id, result->partition_index);
             follow = partition != NULL ? fetch_state_find(partition) : NULL;
-            if (follow != NULL && follow->fetcher == call->fetcher && !fetchers->stopping) {
+            if (follow != NULL && follow->fetcher == call->fetcher && !fetchers->stopping &&
+                call->generation == call->fetcher->generation) {
                 fetch_state_on_response(follow, result);
             }
         }
@@ -203,9 +217,10 @@ static void fetcher_on_response(struct rpc_call *base)
     struct fetcher_call *call = CONTAINER_OF(base, struct fetcher_call, call);
     struct replica_fetcher *fetcher = call->fetcher;
     const struct fetch_response *response = base->response;
+    const bool current = call->generation == fetcher->generation;
 
-    fetcher->unanswered--;
-    if (base->status != STATUS_OK || !rpc_channel_is_open(&fetcher->channel)) {
+    fetcher->unanswered -= current ? 1 : 0;
+    if (!current || base->status != STATUS_OK || !rpc_channel_is_open(&fetcher->channel)) {
         fetcher_call_free(call);
         return;
     }
@@ -220,6 +235,7 @@ static void fetcher_on_response(struct rpc_call *base)
     }
     fetcher->session_id = response->session_id;
     fetcher->pipelined = response->pipelined;
+    reconnect_time_answered(&fetcher->reconnect, env_now_ns(fetcher_env(fetcher)) - call->sent_ns);
     rpc_channel_reset_backoff(&fetcher->channel);
     fetcher_process(call);
 }
@@ -250,6 +266,7 @@ static void fetch_add_partition(struct fetch_state *follow, struct fetch_request
     }
     partition->log_start_offset = follow->sent_start;
     partition->matched_offset = takeover_matched_offset(follow);
+    partition->cannot_write = follow->cannot_write;
     partition->bad_batch = follow->bad_batch;
     follow->bad_batch = false;
     partition->repair_offset = follow->repair_offset;
@@ -373,7 +390,10 @@ static void fetcher_fetch(struct replica_fetcher *fetcher)
     fetch_request_init(&request);
     request.replica_state.replica_id = options->node_id;
     request.replica_state.replica_epoch = own->epoch;
-    request.max_wait_ms = (int32_t)options->wait_ms;
+    /* Until the first response arrives, the leader considers the partitions that are not listed here disconnected. */
+    request.max_wait_ms = fetcher->session_id != 0 ? (int32_t)options->wait_ms : 0;
+    /* On a new connection, a partition is listed only when its sync has ended. */
+    request.reconnect_ms = reconnect_time_ms(&fetcher->reconnect) + (int32_t)(fetcher->last_sync_ns / NS_PER_MS);
     request.min_bytes = 1;
     request.max_bytes = fetcher_bytes_max(fetcher->fetchers);
     request.session_id = fetcher->session_id;
@@ -383,6 +403,8 @@ static void fetcher_fetch(struct replica_fetcher *fetcher)
     fetch_add_forgotten(fetcher, &arena, &request);
     call = memory_alloc_zero(1, sizeof(*call));
     call->fetcher = fetcher;
+    call->generation = fetcher->generation;
+    call->sent_ns = env_now_ns(options->env);
     call->message.deliver = fetcher_resume;
     rpc_call_init(&call->call, fetcher_on_response, call);
     fetcher->in_flight++;
@@ -443,8 +465,8 @@ static void fetcher_run(void *context)
         return;
     }
     rpc_channel_connect(&fetcher->channel);
-    if (rpc_channel_is_open(&fetcher->channel) && fetcher->must_reconnect) {
-        rpc_channel_close(&fetcher->channel);
+    if (rpc_channel_is_open(&fetcher->channel) && fetcher->must_restart) {
+        fetcher_end_session(fetcher);
     }
     /* Keep one fetch waiting at the leader even if no partition is due. The session's first fetch is the exception: all
      * others wait for its response, so it is not sent empty. */
@@ -512,8 +534,8 @@ void fetcher_join(struct replica_fetchers *fetchers, int32_t node_id, struct fet
     }
     follow->fetcher = fetcher != NULL ? fetcher : fetcher_create(fetchers, node_id, directory);
     /* The partition may have left this fetcher with a fetch pending. The leader's response to that old fetch would be
-     * taken for the response to the next one, so the connection must be replaced. */
-    follow->fetcher->must_reconnect |= ((follow->fetcher->orphans[bit / 64] >> (bit % 64)) & 1) != 0;
+     * taken for the response to the next one, so the session must be replaced. */
+    follow->fetcher->must_restart |= ((follow->fetcher->orphans[bit / 64] >> (bit % 64)) & 1) != 0;
     list_remove(&follow->link);
     list_append(&follow->fetcher->others, &follow->link);
     fetcher_update(follow->fetcher);

@@ -7,6 +7,7 @@
 
 #include "common/base/buffer.h"
 #include "common/rpc/client/channel.h"
+#include "common/rpc/client/reconnect_time.h"
 #include "storage-node/fetcher/replica_fetcher.h"
 #include "storage-node/fetcher/takeover.h"
 #include "storage-node/replica/replica_purge.h"
@@ -56,6 +57,8 @@ struct fetch_state {
     bool backfilling;         /* the last records left the replica far behind the high watermark */
     int64_t repair_offset;    /* the last request asked the leader to verify its log from here on; -1: it did not */
     bool bad_batch;           /* the leader has sent a damaged batch, and the next request says so */
+    bool cannot_write;        /* the last records of this leader epoch could not be stored, and requests say so */
+    bool caught_up;           /* the last response took the log to the leader's high watermark */
     bool rejected_batch;      /* a batch of the response was rejected: back off once the earlier ones are durable */
 };
 
@@ -69,12 +72,15 @@ struct replica_fetcher {
     uint16_t directory;
     int64_t node_epoch;       /* the leader's broker epoch at the last attempt to connect */
     struct rpc_channel channel; /* each connection starts a new fetch session, with no fetch pending */
-    /* A hash bit for each partition that left during this connection. It is kept here because the replica may be
-     * deleted and created again before its last response arrives. A collision only costs a reconnect. */
+    struct reconnect_time reconnect;
+    /* A hash bit for each partition that left during this session. It is kept here because the replica may be
+     * deleted and created again before its last response arrives. A collision only costs a new session. */
     uint64_t orphans[FETCHER_ORPHAN_BITS / 64];
-    bool must_reconnect;      /* a partition with a pending response has rejoined: the connection must be replaced */
+    bool must_restart;        /* a partition with a pending response has rejoined: the session must be replaced */
     bool pipelined;           /* the leader accepts a fetch offset beyond the durable end */
     uint64_t sync_ns;         /* a moving average of the time until fetched records are durable */
+    uint64_t last_sync_ns;    /* the latest such time, not capped */
+    uint32_t generation;      /* counts the sessions; the responses of earlier ones are dropped */
     int32_t session_id;       /* 0: none yet */
     int32_t session_epoch;    /* of the next fetch */
     struct list due;          /* of struct fetch_state: to be listed in the next fetch */
@@ -82,7 +88,7 @@ struct replica_fetcher {
     struct list reports;      /* of struct fetch_state: requested, and now more durable than the leader knows */
     struct buffer forgotten;  /* array of struct topic_partition: to be removed from the fetch session */
     uint32_t in_flight;       /* fetches whose response is not fully processed */
-    uint32_t unanswered;      /* fetches whose response has not arrived */
+    uint32_t unanswered;      /* fetches of this session whose response has not arrived */
     struct env_hook hook;     /* runs fetcher_run at the end of the loop iteration */
     char host[PEER_HOST_MAX + 1]; /* of the last attempt to connect */
     uint16_t port;

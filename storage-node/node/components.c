@@ -110,6 +110,7 @@ static void probes_create(struct shard *shard)
         .network = &shard->service->network,
         .image = &shard->image,
         .controller_heard_ns = &shard->service->controller_heard_ns,
+        .suspects = &shard->service->suspects,
         .timeout_ns = (uint64_t)config_int32(shard->service->config, "broker.silence.timeout.ms") * NS_PER_MS};
 
     shard->replicas.host.probes = peer_probes_create(&options);

@@ -205,6 +205,28 @@ bool peer_probes_ask(struct peer_probes *probes, int32_t id)
     return probe->silent;
 }
 
+void peer_suspects_set(struct peer_suspects *suspects, const int32_t *ids, int32_t count)
+{
+    int32_t copied = 0;
+
+    for (; copied < count && copied < PEER_SUSPECTS_MAX; copied++) {
+        atomic_store(&suspects->ids[copied], ids[copied]);
+    }
+    atomic_store(&suspects->count, copied);
+}
+
+bool peer_probes_is_suspect(const struct peer_probes *probes, int32_t id)
+{
+    const struct peer_suspects *suspects = probes->options.suspects;
+
+    for (int32_t i = 0; i < atomic_load(&suspects->count); i++) {
+        if (atomic_load(&suspects->ids[i]) == id) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void peer_probes_heard(struct peer_probes *probes, int32_t id)
 {
     struct peer_probe *probe = probe_find(probes, id);

@@ -17,7 +17,18 @@
 /* How often to ask about a suspected node. Asking less often delays the verdict. */
 #define PEER_PROBE_POLL_NS (100 * NS_PER_MS)
 
+#define PEER_SUSPECTS_MAX 16
+
 struct peer_probes;
+
+/* The nodes whose heartbeats are overdue, as the controller last named them. One loop writes, and all read. */
+struct peer_suspects {
+    _Atomic int32_t count;
+    _Atomic int32_t ids[PEER_SUSPECTS_MAX];
+};
+
+/* Copies at most PEER_SUSPECTS_MAX ids. A concurrent reader may see a mix of the old and the new ones. */
+void peer_suspects_set(struct peer_suspects *suspects, const int32_t *ids, int32_t count);
 
 /* What the pointers refer to is borrowed until peer_probes_destroy. */
 struct peer_probes_options {
@@ -26,6 +37,7 @@ struct peer_probes_options {
     const struct peer_settings *network;
     struct image *const *image; /* where the loop keeps its current image */
     const _Atomic uint64_t *controller_heard_ns; /* when the controller last responded to this node */
+    const struct peer_suspects *suspects;
     uint64_t timeout_ns;        /* broker.silence.timeout.ms; 0: no node is probed or found silent */
 };
 
@@ -39,6 +51,8 @@ void peer_probes_destroy(struct peer_probes *probes);
 /* Starts or continues probing node `id`, and returns whether it is silent. A node without a usable address is not. What
  * is known of a node is discarded when nobody has asked for two seconds. */
 bool peer_probes_ask(struct peer_probes *probes, int32_t id);
+/* Whether the controller misses node `id`. */
+bool peer_probes_is_suspect(const struct peer_probes *probes, int32_t id);
 /* A request of node `id` has arrived. Cheap enough for every replica fetch. */
 void peer_probes_heard(struct peer_probes *probes, int32_t id);
 

@@ -13,8 +13,9 @@
  *   F3 A follower is proposed for the ISR only if it has every record below the high watermark and below the start
  *      of the leader's epoch.
  *
- * Under load, a slightly slower follower would always trail the high watermark and never satisfy F3. The high watermark
- * therefore waits briefly for a follower that has almost caught up. */
+ * A follower's progress is measured against a mark: the leader's log end offset when it reached the previous mark. The
+ * time that it takes to reach one is a lap. Under load, a slower follower would always trail the high watermark and
+ * never satisfy F3, so the high watermark waits about two laps for one that has no backlog (decision 74). */
 #ifndef REPLICA_FOLLOWERS_H
 #define REPLICA_FOLLOWERS_H
 
@@ -26,16 +27,23 @@ struct follower {
     int32_t id;
     const void *source;   /* its fetch session; NULL: it is not fetching */
     uint64_t gone_ns;     /* when its session ended; 0: it is fetching, or has not fetched in this leader epoch */
+    uint64_t grace_ns;    /* how long after that it counts as lost */
     int64_t broker_epoch; /* in its last fetch; -1: it has not fetched in this leader epoch */
     int64_t durable_end;  /* records below are durable on the follower; -1: it has not fetched in this leader epoch */
+    int64_t fetch_offset; /* in its last fetch */
     int64_t log_start;    /* its log start offset */
     int64_t mark_end;     /* the leader's log end offset at mark_ns */
     uint64_t mark_ns;     /* until durable_end reaches mark_end, the follower's lag is the time since this moment */
-    uint64_t awaited_ns;  /* the high watermark waits for the follower until this time; 0: it never has */
+    uint64_t awaited_ns;  /* the high watermark waits for the follower until this time; 0: it does not */
+    uint64_t lap_ns;      /* outside the ISR: its last lap, if it had no backlog then; else 0 */
+    uint32_t lap_fetches; /* the fetches of the current lap that have ended below the mark */
+    bool unable;          /* as in struct follower_state; only counts while it lacks records */
+    bool stalled;         /* it left the ISR short of its mark, and has not reached it since */
     bool in_sync;         /* a member of the committed ISR */
     bool asked;           /* a member of a proposed ISR that may be committed */
     bool overdue;         /* it lacked records at the last followers_poll, and has not fetched since */
     bool silent;          /* it was overdue, and its node gave no sign of life; only counts while it lacks records */
+    bool suspect;         /* with `silent`: the controller misses its node too */
 };
 
 struct followers {
@@ -54,6 +62,7 @@ struct followers {
     bool has_eligible;    /* see struct partition_role */
     uint16_t turn;        /* with `apart`: index in `list` at which the search for the next candidate starts */
     uint64_t retry_ns;    /* no proposal is made before this time */
+    uint64_t review_ns;   /* partition_commit.c: when the partition is due, while it is in the list `missing` */
     int16_t isr_count;    /* size of the committed ISR, including the leader */
     int16_t adding_count; /* replicas that a reassignment is adding; they do not raise the minimum ISR size */
     uint16_t count;
@@ -86,11 +95,12 @@ struct leader_state {
     int64_t durable_end;
     int64_t high_watermark;
     int32_t min_isr; /* min.insync.replicas */
+    uint64_t lag_max_ns; /* replica.lag.time.max.ms */
     uint64_t now_ns;
 };
 
-/* A follower whose connection has been closed for this long is proposed for removal from the ISR, provided that enough
- * other replicas are in sync. Its node has most likely died, and the controllers take longer to detect that. */
+/* A follower is lost when its connection has been closed for this long, and for as long as it needs to reconnect. Its
+ * node has most likely died, and the controllers take longer to detect that. */
 #define FOLLOWER_GONE_NS UINT64_C(15000000)
 
 /* What a follower reports in a fetch request. */
@@ -100,6 +110,9 @@ struct follower_state {
     int64_t durable_end; /* records below are durable on the follower */
     int64_t log_start;   /* its log start offset */
     const void *source;  /* its fetch session; only compared, never dereferenced */
+    int64_t fetch_offset;
+    uint64_t reconnect_ns; /* how long it may need to replace its connection; 0: it does not say */
+    bool unable;           /* it cannot store records now: its disk is full, or its log is damaged */
 };
 
 /* Records a follower's fetch. False: the node is not a follower of this partition. A fetch with a lower broker epoch
@@ -109,23 +122,31 @@ bool followers_update(struct followers *followers, const struct follower_state *
 /* The fetch session `source` has ended, or has dropped the partition, as after a disk failure. The follower cannot join
  * the ISR until it fetches again. False: the follower is unknown or has a different session, and nothing changes. */
 bool followers_disconnected(struct followers *followers, int32_t id, const void *source, uint64_t now_ns);
-/* Whether the high watermark or the ISR may change within milliseconds without a fetch, because the wait for a follower
- * that is about to join, or for a disconnected ISR member, is about to expire. */
-bool followers_have_deadline(const struct followers *followers, uint64_t now_ns);
+/* The next time after `now_ns` at which the high watermark or the ISR may change without a fetch, because the wait for
+ * a follower that is about to join, or for a disconnected ISR member, expires. UINT64_MAX: there is none. */
+uint64_t followers_deadline(const struct followers *followers, uint64_t now_ns);
 /* Whether a member of the ISR is disconnected. */
 bool followers_any_gone(const struct followers *followers);
 
+enum node_silence {
+    NODE_RESPONDS,
+    NODE_SILENT,         /* to this node */
+    NODE_SILENT_SUSPECT, /* ... and to the controller */
+};
+
 /* Whether a member of the ISR lacks records below `leader_end`. */
 bool followers_any_behind(const struct followers *followers, int64_t leader_end);
-/* Call periodically while followers_any_behind. Asks `is_silent` about each member of the ISR that has lacked records
+/* Call periodically while followers_any_behind. Asks `silence_of` about each member of the ISR that has lacked records
  * since the previous call without fetching. A silent follower stays so, and out of the ISR, until it fetches or a later
  * call gets another answer. Returns how many followers have become silent. */
-uint32_t followers_poll(struct followers *followers, int64_t leader_end, bool (*is_silent)(void *context, int32_t id),
-                        void *context);
+uint32_t followers_poll(struct followers *followers, int64_t leader_end,
+                        enum node_silence (*silence_of)(void *context, int32_t id), void *context);
 
-/* The low watermark: the smallest log start offset of the leader (`start`) and of all followers that are fetching, in
- * sync or in a proposed ISR. Deleted records below it do not reappear when one of these replicas becomes the leader. */
-int64_t followers_low_watermark(const struct followers *followers, int64_t start);
+/* The low watermark: the smallest log start offset of the leader (`start`) and of all followers that are in sync, in a
+ * proposed ISR, or fetching and not fenced. Deleted records below it do not reappear when one of these replicas becomes
+ * the leader. */
+int64_t followers_low_watermark(const struct followers *followers, int64_t start,
+                                bool (*is_fenced)(const void *context, int32_t id), const void *context);
 /* Whether follower `id` has reported a log start offset above `offset`. */
 bool followers_starts_after(const struct followers *followers, int32_t id, int64_t offset);
 
@@ -136,11 +157,11 @@ int64_t followers_committed(const struct followers *followers, const struct lead
 bool followers_under_min(const struct followers *followers, int32_t min_isr);
 
 /* Returns true if a new ISR should be proposed: one without the followers that have lagged for longer than `lag_max_ns`
- * or are disconnected (FOLLOWER_GONE_NS) or silent, and with those that have caught up. `isr`, which needs capacity for
+ * or are lost, silent or unable to store records, and with those that have caught up. `isr`, which needs capacity for
  * all followers, then receives the members other than the leader. No further proposal is made until
  * followers_proposal_failed is called or the role has a new epoch. */
-bool followers_propose_isr(struct followers *followers, const struct leader_state *leader, uint64_t lag_max_ns,
-                           struct isr_member *isr, size_t *isr_count);
+bool followers_propose_isr(struct followers *followers, const struct leader_state *leader, struct isr_member *isr,
+                           size_t *isr_count);
 /* Ends the proposal in flight, which is not known to be committed. The next is not made before the time
  * `retry_ns`. */
 void followers_proposal_failed(struct followers *followers, enum isr_result answer, uint64_t retry_ns);
@@ -148,6 +169,8 @@ void followers_proposal_failed(struct followers *followers, enum isr_result answ
 int32_t followers_next_accepted_epoch(const struct followers *followers);
 /* Whether followers_propose_isr should be called again soon, even if no fetch arrives. */
 bool followers_need_check(const struct followers *followers, int64_t leader_end);
+/* Whether the high watermark waits for `id` to join the ISR. `followers` may be NULL. */
+bool followers_is_awaited(struct followers *followers, int32_t id, uint64_t now_ns);
 /* Whether `id` is a replica with a fetch session. */
 bool followers_is_connected(struct followers *followers, int32_t id);
 

@@ -29,6 +29,7 @@
 #include "storage-node/replica/partition_role.h"
 #include "storage-node/replica/refused_writes.h"
 
+struct image;
 struct peer_probes;
 struct remote_reader;
 struct replica_job;
@@ -339,8 +340,8 @@ bool partition_heard(struct partition *partition, const struct follower_state *s
 void partition_await_followers(struct partition *partition);
 /* It follows no more in this session. */
 void partition_follower_gone(struct partition *partition, int32_t id, const void *source);
-/* Leading: every replica that is there has deleted what is below. */
-int64_t partition_low_watermark(const struct partition *partition);
+/* Leading: see followers_low_watermark. `image` says which nodes are fenced. */
+int64_t partition_low_watermark(const struct partition *partition, const struct image *image);
 /* Asks for another ISR if that is due. True: something about it may have to be done soon. */
 bool partition_review_isr(struct partition *partition);
 /* What came of that, if nothing was committed; `partition_epoch` is the one that the wish was built on. */

@@ -19,7 +19,7 @@ millrace_program(millrace-sim SOURCES main.c LINK sim_cluster sim)
 foreach(name disk loop net)
     millrace_test(test_sim_${name} SOURCES tests/test_sim_${name}.c LINK sim LABEL sim)
 endforeach()
-foreach(name cluster coordinator leaderless lost_metadata lost_tail restore_space settings share_state trouble)
+foreach(name cluster coordinator isr leaderless lost_metadata lost_tail restore_space settings share_state trouble)
     millrace_test(test_sim_${name} SOURCES tests/test_sim_${name}.c LINK test_fixtures sim_cluster sim LABEL sim)
 endforeach()
 

@@ -203,6 +203,7 @@ bool heartbeat_table_witness(struct heartbeat_table *table, const struct image *
     bool ended = false;
 
     ASSERT(witness != NULL);
+    witness->reconnect_ns = request->reconnect_ms > 0 ? (uint64_t)request->reconnect_ms * NS_PER_MS : 0;
     witness->paced = request->probes && image_broker_count(image) > 1;
     if (!witness->paced) {
         return false;
@@ -267,6 +268,7 @@ bool heartbeat_table_lose(struct heartbeat_table *table, int32_t broker_id, uint
 static uint64_t row_end_ns(const struct heartbeat_table *table, const struct heartbeat *row)
 {
     const uint64_t end_ns = row->contact_ns + table->session_timeout_ns;
+    const uint64_t grace_ns = row->reconnect_ns > HEARTBEAT_GRACE_NS ? row->reconnect_ns : HEARTBEAT_GRACE_NS;
 
     if (row->silent) {
         return row->contact_ns;
@@ -274,7 +276,7 @@ static uint64_t row_end_ns(const struct heartbeat_table *table, const struct hea
     if (row->lost_ns == 0 || row->abandoned) {
         return end_ns;
     }
-    return row->lost_ns + HEARTBEAT_GRACE_NS < end_ns ? row->lost_ns + HEARTBEAT_GRACE_NS : end_ns;
+    return row->lost_ns + grace_ns < end_ns ? row->lost_ns + grace_ns : end_ns;
 }
 
 void heartbeat_table_leave(struct heartbeat_table *table, int32_t broker_id, int64_t offset)

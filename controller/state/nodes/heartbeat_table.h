@@ -9,9 +9,8 @@ struct arena;
 struct broker_heartbeat_request;
 struct broker_heartbeat_response;
 
-/* A node whose connection broke is gone, most probably: it has this long to come back on another one, which it does at
- * once if it can. Meanwhile its partitions have no leader that answers. Only silence is waited for as long as a
- * session. */
+/* A node whose connection has closed is probably dead, and its partitions need new leaders. It is fenced unless it is
+ * back within this time, or within the time that it has reported for a reconnection, if that is longer. */
 #define HEARTBEAT_GRACE_NS UINT64_C(50000000)
 
 /* Silent nodes are fenced before their session ends (decision 60). A node that probes is asked for a heartbeat at this
@@ -33,6 +32,7 @@ struct heartbeat {
     uint64_t connection;      /* serial of the newest one that it was heard on; 0: none */
     uint64_t pause_ns;        /* between the last two contacts */
     uint64_t interval_ns;     /* of its heartbeats, as it reports; 0: unknown */
+    uint64_t reconnect_ns;    /* how long it may need to replace its connection, as it reports; 0: unknown */
     bool abandoned;           /* with lost_ns: the node has probably closed the connection itself, and still runs */
     int64_t metadata_offset;  /* last one it said it has read, -1 if it has not said */
     int64_t shutdown_offset;  /* what others must have read before it may go; -1: not leaving */

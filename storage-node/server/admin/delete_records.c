@@ -139,11 +139,11 @@ static int16_t deletion_continue(struct shard *shard, struct scatter *scatter, s
     if (error != ERROR_NONE) {
         return error;
     }
-    if (partition_low_watermark(partition) < deletion->offset) {
+    if (partition_low_watermark(partition, shard->image) < deletion->offset) {
         return deletion_wait(shard, scatter->request, item, timeout_ns_of(scatter->request)) ? ERROR_NONE
                                                                                              : ERROR_REQUEST_TIMED_OUT;
     }
-    deletion->answer->low_watermark = partition_low_watermark(partition);
+    deletion->answer->low_watermark = partition_low_watermark(partition, shard->image);
     if (!deletion->deferred) {
         deletion_propose(shard, scatter, deletion, partition);
     }

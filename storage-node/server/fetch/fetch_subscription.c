@@ -180,6 +180,9 @@ static bool update_follower_state(struct followed *followed)
                                              .broker_epoch = subscription->options.broker_epoch,
                                              .durable_end = followed->position.durable_end,
                                              .log_start = followed->position.log_start,
+                                             .fetch_offset = followed->position.offset,
+                                             .reconnect_ns = followed->position.reconnect_ms * NS_PER_MS,
+                                             .unable = followed->position.cannot_write || followed->position.repairs,
                                              .source = subscription};
 
         /* A read_committed consumer also needs the transaction index, and may wait long for records to be stable. */
@@ -396,7 +399,9 @@ static bool followed_wait_for_throttle(struct followed *followed)
     const uint64_t wait_ns =
         throttle_wait(&subscription->options.shard->service->send_throttle, env_now_ns(subscription_env(subscription)));
 
-    if (wait_ns == 0) {
+    /* The throttle must not hold up commits. What it lets pass is still charged. */
+    if (wait_ns == 0 || followers_is_awaited(followed->partition->followers, subscription->options.follower_id,
+                                             env_now_ns(subscription_env(subscription)))) {
         return false;
     }
     subscription_move(followed, &subscription->throttled);

@@ -29,6 +29,7 @@ struct fetch_position fetch_position_of(struct uuid topic_id, const struct fetch
                                    .repair_offset = wanted->repair_offset,
                                    .repairs = wanted->repair_offset >= 0,
                                    .bad_batch = wanted->bad_batch,
+                                   .cannot_write = wanted->cannot_write,
                                    .preferred_replica = -1};
 }
 

@@ -18,6 +18,7 @@ struct fetch_position {
     int32_t last_fetched_epoch; /* the epoch of the reader's last batch; -1: none */
     int32_t bytes_max;
     int32_t producers_bytes_max; /* if positive, a follower asks for the producers below `offset`, not for records */
+    uint32_t reconnect_ms; /* how long a follower may need to replace its connection; 0: unknown */
     int64_t offset;       /* the fetch offset */
     int64_t durable_end;  /* a follower has made everything below it durable; at most `offset` */
     int64_t log_start;    /* the follower's log start offset */
@@ -25,6 +26,7 @@ struct fetch_position {
     int64_t repair_offset; /* with `repairs`: from where the leader is to verify its log */
     bool repairs;         /* a damaged follower asks for a verdict, not for records */
     bool bad_batch;       /* a follower has received a damaged batch for `offset` */
+    bool cannot_write;    /* a follower has failed to store the records at `offset` */
     bool forget;          /* remove the partition from the subscription */
     bool durable_only;    /* only `durable_end` is new, and no result is requested */
     /* For a consumer's subscription, which reports a high watermark above `known_watermark`, or a log start offset

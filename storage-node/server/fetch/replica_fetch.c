@@ -132,8 +132,9 @@ static void session_send_positions(struct replica_session *session, const struct
         const struct fetch_request_topics *topic = &body->topics[i];
 
         for (int32_t j = 0; j < topic->partitions_count; j++) {
-            const struct fetch_position position = fetch_position_of(topic->topic_id, &topic->partitions[j]);
+            struct fetch_position position = fetch_position_of(topic->topic_id, &topic->partitions[j]);
 
+            position.reconnect_ms = body->reconnect_ms > 0 ? (uint32_t)body->reconnect_ms : 0;
             fetch_subscriber_add_position(&session->reader, &position);
         }
     }

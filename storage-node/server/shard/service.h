@@ -7,6 +7,7 @@
 #include "common/config/config.h"
 #include "storage-node/peer/disconnected_nodes.h"
 #include "storage-node/peer/peer_endpoint.h"
+#include "storage-node/peer/peer_probe.h"
 #include "storage-node/replica/throttle.h"
 #include "storage-node/server/shard/shard.h"
 
@@ -39,6 +40,7 @@ struct service {
     struct throttle download_throttle; /* remote.log.manager.fetch.max.bytes.per.second */
     struct compaction_limits compaction;
     struct disconnected_nodes lost;
+    struct peer_suspects suspects;
     _Atomic uint64_t controller_heard_ns; /* when a heartbeat was last accepted; 0: never */
     _Atomic uint32_t failed_creations; /* counts automatic topic creations that were refused or not sent */
     /* On any loop: whether others may have become leaders during a pause that has just ended. NULL: never. */

@@ -640,6 +640,7 @@ static void a_throttled_replica_fetches_what_is_paid_for(void **state)
 {
     struct partition_role role = role_under(LEADER_ID, EPOCH);
     struct fixture *fixture = *state;
+    struct buffer records;
     size_t seconds = 0;
 
     throttle_the_topic();
@@ -647,7 +648,9 @@ static void a_throttled_replica_fetches_what_is_paid_for(void **state)
     role.isr_count = 2;
     role.partition_epoch++;
     partition_set_role(follower(), &role);
-    tell_five();
+    buffer_init(&records);
+    add_batch(&records, 0, EPOCH, 5);
+    tell(&(struct told){.high_watermark = 9, .records = buffer_bytes(&records)});
     while (take()) {
     }
     assert_int_equal(leader.request->topics_count, 0);
@@ -658,13 +661,24 @@ static void a_throttled_replica_fetches_what_is_paid_for(void **state)
     }
     assert_in_range(seconds, 3, 10); /* tenths, for some 500 bytes */
     assert_int_equal(named()->fetch_offset, 5);
+    /* Once it has caught up, commits may be waiting for it. */
+    buffer_clear(&records);
+    add_batch(&records, 5, EPOCH, 4);
+    tell(&(struct told){.high_watermark = 9, .records = buffer_bytes(&records)});
+    buffer_deinit(&records);
+    assert_int_equal(last_fetch_offset(), 9);
 }
 
 static void who_is_in_sync_is_not_throttled(void **state)
 {
+    struct buffer records;
+
     (void)state;
     throttle_the_topic();
-    tell_five();
+    buffer_init(&records);
+    add_batch(&records, 0, EPOCH, 5);
+    tell(&(struct told){.high_watermark = 9, .records = buffer_bytes(&records)});
+    buffer_deinit(&records);
     while (take()) {
     }
     assert_int_equal(named()->fetch_offset, 5);
@@ -735,10 +749,20 @@ static void create_replica_again(struct fixture *fixture, bool requested)
     }
     replica_set_close(&fixture->set, follower(), true);
     world_run(&fixture->world);
-    assert_false(gone);
+    while (take()) {
+    }
     open_partition(fixture, 1, false, 1);
     follow_under(LEADER_ID, EPOCH);
-    assert_true(gone);
+    assert_false(gone); /* the leader would miss the follower of the other partition */
+    leader.stream->gone = NULL;
+    tell_five();
+    assert_int_equal(partition_log_end_offset(follower()->log), 0);
+    assert_true(take());
+    assert_int_equal(leader.request->session_epoch, 0);
+    assert_int_equal(leader.request->max_wait_ms, 0);
+    assert_int_equal(leader.request->topics_count, 2);
+    tell_five();
+    assert_int_equal(partition_log_end_offset(follower()->log), 5);
 }
 
 static void a_replica_that_is_created_again_does_not_get_the_response_for_the_deleted_one(void **state)

@@ -13,6 +13,7 @@
 
 #define LAG 1000
 #define MIN_ISR 2
+#define MS UINT64_C(1000000)
 
 static const int32_t REPLICAS[] = {1, 2, 3};
 
@@ -87,9 +88,10 @@ static bool wishes(struct state *state, int64_t leader_end, int64_t high_waterma
                                         .durable_end = leader_end,
                                         .high_watermark = high_watermark,
                                         .min_isr = MIN_ISR,
+                                        .lag_max_ns = LAG,
                                         .now_ns = now};
 
-    return followers_propose_isr(state->followers, &leader, LAG, state->wish, &state->wished);
+    return followers_propose_isr(state->followers, &leader, state->wish, &state->wished);
 }
 
 static void test_commits_what_all_in_sync_have_kept(void **given)
@@ -259,8 +261,8 @@ static void test_high_watermark_waits_a_moment_for_who_is_near(void **given)
     leader.high_watermark = 125;
     leader.durable_end = 130;
     hear_as(state, 2, 130, &leader);
-    hear_as(state, 3, 120, &leader);
-    assert_int_equal(followers_committed(state->followers, &leader), 130); /* not again so soon */
+    hear_as(state, 3, 119, &leader);
+    assert_int_equal(followers_committed(state->followers, &leader), 130); /* not again before its next mark */
     hear_as(state, 3, 125, &leader);
     assert_true(wishes(state, 130, 125, leader.now_ns));
 }
@@ -349,9 +351,9 @@ static void test_nobody_asks_for_who_follows_no_more(void **given)
 static int32_t followers_find_lost(struct state *state, int64_t leader_end, uint64_t now)
 {
     const struct leader_state leader = {
-        .end = leader_end, .durable_end = leader_end, .high_watermark = 20, .min_isr = MIN_ISR, .now_ns = now};
+        .end = leader_end, .high_watermark = 20, .min_isr = MIN_ISR, .lag_max_ns = 1000 * MS, .now_ns = now};
 
-    if (!followers_propose_isr(state->followers, &leader, 2 * FOLLOWER_GONE_NS, state->wish, &state->wished)) {
+    if (!followers_propose_isr(state->followers, &leader, state->wish, &state->wished)) {
         return 0;
     }
     assert_int_equal(state->wished, 1);
@@ -372,18 +374,18 @@ static void test_who_is_gone_is_not_waited_for_if_enough_are_left(void **given)
     assert_int_equal(followers_find_lost(state, 21, late - 1), 0);
     assert_int_equal(followers_find_lost(state, 21, late), 3);
     followers_proposal_failed(state->followers, ISR_REFUSED, 0);
-    /* Two are needed: of two that are gone one is waited for. */
+    /* Two are needed: removing one of two that are gone would not help. */
     assert_true(followers_disconnected(state->followers, 2, state, 100));
-    assert_int_equal(followers_find_lost(state, 21, late), 2);
+    assert_int_equal(followers_find_lost(state, 21, late), 0);
     hear(state, 2, 21, 21, late);
     hear(state, 3, 21, 21, late);
     assert_false(followers_any_gone(state->followers));
 }
 
 /* `context` is a mask of node ids. */
-static bool is_in_mask(void *context, int32_t id)
+static enum node_silence is_in_mask(void *context, int32_t id)
 {
-    return (*(const unsigned *)context >> id & 1) != 0;
+    return (*(const unsigned *)context >> id & 1) != 0 ? NODE_SILENT : NODE_RESPONDS;
 }
 
 static uint32_t poll_silent(struct state *state, int64_t leader_end, unsigned mask)
@@ -405,10 +407,12 @@ static void test_a_silent_follower_leaves_once_it_holds_up_records(void **given)
     assert_int_equal(followers_find_lost(state, 21, 2), 0);
     assert_int_equal(poll_silent(state, 21, 1U << 3), 1);
     assert_int_equal(followers_find_lost(state, 21, 2), 3);
-    /* It has everything below the high watermark, and still stays out until it fetches. */
+    /* It has everything below the high watermark, and still stays out until it makes progress. */
     take_role(state, 2, 2, REPLICAS, 21, 3);
     assert_false(wishes(state, 21, 20, 4));
     hear(state, 3, 20, 21, 5);
+    assert_false(wishes(state, 21, 20, 5));
+    hear(state, 3, 21, 21, 5);
     assert_true(wishes(state, 21, 20, 5));
 }
 
@@ -452,6 +456,12 @@ static void test_new_epoch_knows_nobody(void **given)
     assert_true(followers_need_check(state->followers, 12));
 }
 
+/* With a context, all nodes are fenced. */
+static bool is_fenced(const void *context, int32_t id UNUSED)
+{
+    return context != NULL;
+}
+
 /* Retention deletes at one a moment before the other. */
 static void test_low_watermark_is_where_the_last_one_begins(void **context)
 {
@@ -465,12 +475,13 @@ static void test_low_watermark_is_where_the_last_one_begins(void **context)
 
         assert_true(followers_update(state->followers, &follower, &leader));
     }
-    assert_int_equal(followers_low_watermark(state->followers, 200), 100);
+    assert_int_equal(followers_low_watermark(state->followers, 200, is_fenced, NULL), 100);
     take_role(state, 2, 2, both, 300, 2);
-    assert_int_equal(followers_low_watermark(state->followers, 200), 100); /* it may be in sync in a moment */
+    assert_int_equal(followers_low_watermark(state->followers, 200, is_fenced, NULL), 100); /* it may join soon */
+    assert_int_equal(followers_low_watermark(state->followers, 200, is_fenced, state), 179);
     assert_true(followers_disconnected(state->followers, 3, state, 3));
-    assert_int_equal(followers_low_watermark(state->followers, 200), 179);
-    assert_int_equal(followers_low_watermark(state->followers, 150), 150);
+    assert_int_equal(followers_low_watermark(state->followers, 200, is_fenced, NULL), 179);
+    assert_int_equal(followers_low_watermark(state->followers, 150, is_fenced, NULL), 150);
 }
 
 /* The proposal may complete a reassignment and make the follower the leader, which then stops fetching. */
@@ -489,7 +500,141 @@ static void test_low_watermark_counts_a_proposed_follower(void **context)
     }
     assert_true(wishes(state, 20, 20, 1));
     assert_true(followers_disconnected(state->followers, 3, state, 2));
-    assert_int_equal(followers_low_watermark(state->followers, 15), 0);
+    assert_int_equal(followers_low_watermark(state->followers, 15, is_fenced, NULL), 0);
+}
+
+/* A leader that appends and commits one record each millisecond. */
+static struct leader_state steady_leader(int64_t ms)
+{
+    return (struct leader_state){
+        .end = ms, .high_watermark = ms, .min_isr = 1, .lag_max_ns = 30000 * MS, .now_ns = (uint64_t)ms * MS};
+}
+
+/* Node 3 fetches from that leader. Returns the milliseconds for which the high watermark then waits for it. */
+static uint64_t fetch_at(struct state *state, int64_t ms, int64_t fetch_offset, int64_t durable_end)
+{
+    const struct leader_state leader = steady_leader(ms);
+    const struct follower_state follower = {
+        .id = 3, .fetch_offset = fetch_offset, .durable_end = durable_end, .source = state};
+
+    assert_true(followers_update(state->followers, &follower, &leader));
+    if (!followers_is_awaited(state->followers, 3, leader.now_ns)) {
+        return 0;
+    }
+    return (followers_deadline(state->followers, leader.now_ns) - leader.now_ns) / MS;
+}
+
+/* Node 3 is back after ten seconds, and its mark is offset 10000. */
+static struct state *return_after_outage(void **given)
+{
+    take_role(*given, 2, 1, REPLICAS, 0, 0);
+    assert_int_equal(fetch_at(*given, 10000, 0, 0), 25);
+    return *given;
+}
+
+static void test_a_distant_follower_is_awaited_for_two_laps(void **given)
+{
+    struct state *state = return_after_outage(given);
+
+    assert_int_equal(fetch_at(state, 10200, 10000, 10000), 425);
+    assert_int_equal(fetch_at(state, 30000, 10200, 10200), 425);
+    assert_int_equal(fetch_at(state, 50000, 30000, 30000), 15025);
+    assert_true(followers_disconnected(state->followers, 3, state, 50001 * MS));
+    assert_false(followers_is_awaited(state->followers, 3, 50001 * MS));
+}
+
+static void test_a_follower_with_a_backlog_is_not_awaited(void **given)
+{
+    struct state *state = return_after_outage(given);
+
+    for (int64_t i = 1; i <= 5; i++) {
+        assert_int_equal(fetch_at(state, 10000 + 100 * i, 2000 * i, 2000 * i), 0);
+    }
+    assert_int_equal(fetch_at(state, 10600, 10500, 10500), 25);
+    assert_int_equal(fetch_at(state, 10700, 10600, 10600), 225);
+}
+
+static void test_fetches_during_a_slow_sync_are_no_backlog(void **given)
+{
+    struct state *state = return_after_outage(given);
+
+    for (int64_t ms = 10030; ms < 10060; ms++) {
+        assert_int_equal(fetch_at(state, ms, ms - 1, 0), 0);
+    }
+    assert_int_equal(fetch_at(state, 10060, 10059, 10000), 145);
+}
+
+static void test_a_damaged_follower_neither_joins_nor_is_awaited(void **given)
+{
+    struct state *state = *given;
+    const struct follower_state damaged = {.id = 3, .unable = true, .source = state};
+    const struct leader_state leader = steady_leader(5);
+
+    take_role(state, 2, 1, REPLICAS, 0, 0);
+    assert_true(followers_update(state->followers, &damaged, &leader));
+    assert_false(followers_is_awaited(state->followers, 3, leader.now_ns));
+    assert_false(wishes(state, 5, 0, leader.now_ns));
+}
+
+/* Below the minimum the high watermark stands still, so the follower keeps satisfying F3. */
+static void test_a_lagging_follower_returns_only_with_progress(void **given)
+{
+    struct state *state = *given;
+
+    hear(state, 2, 5, 10, 0);
+    assert_true(wishes(state, 10, 5, LAG + 1));
+    take_role(state, 2, 1, REPLICAS, 10, LAG + 2);
+    hear(state, 2, 5, 10, LAG + 3);
+    assert_false(wishes(state, 10, 5, LAG + 3));
+    hear(state, 2, 10, 10, LAG + 4);
+    assert_true(wishes(state, 10, 5, LAG + 4));
+}
+
+static void test_an_old_mark_does_not_remove_a_new_member(void **given)
+{
+    struct state *state = *given;
+
+    state->role.leader_epoch++;
+    take_role(state, 2, 1, REPLICAS, 10, 0);
+    hear(state, 2, 5, 10, 5 * LAG);
+    assert_true(wishes(state, 10, 5, 5 * LAG));
+    take_role(state, 3, 2, REPLICAS, 10, 5 * LAG);
+    assert_false(wishes(state, 10, 5, 6 * LAG));
+    assert_true(wishes(state, 10, 5, 6 * LAG + 1));
+}
+
+static void test_records_that_the_leader_failed_to_write_are_no_lag(void **given)
+{
+    hear(*given, 2, 5, 10, 0);
+    hear(*given, 3, 5, 10, 0);
+    assert_false(wishes(*given, 5, 5, 2 * LAG));
+}
+
+static void test_a_follower_has_time_to_reconnect(void **given)
+{
+    struct state *state = *given;
+    const struct follower_state distant = {.id = 3, .durable_end = 20, .reconnect_ns = 300 * MS, .source = state};
+
+    hear(state, 2, 21, 21, 1);
+    assert_true(followers_update(state->followers, &distant, &(struct leader_state){.end = 21}));
+    assert_true(followers_disconnected(state->followers, 3, state, MS));
+    assert_int_equal(followers_deadline(state->followers, MS), 301 * MS);
+    assert_int_equal(followers_find_lost(state, 21, 300 * MS), 0);
+    assert_int_equal(followers_find_lost(state, 21, 301 * MS), 3);
+}
+
+static void test_a_leader_without_connections_keeps_its_followers(void **given)
+{
+    struct state *state = *given;
+    const struct leader_state leader = steady_leader(100);
+
+    for (int32_t id = 2; id <= 3; id++) {
+        hear(state, id, 20, 20, 1);
+        assert_true(followers_disconnected(state->followers, id, state, 2));
+    }
+    assert_false(followers_propose_isr(state->followers, &leader, state->wish, &state->wished));
+    take_role(state, 2, 2, REPLICAS, 100, 3); /* as if they had failed one after the other */
+    assert_false(followers_propose_isr(state->followers, &leader, state->wish, &state->wished));
 }
 
 int main(void)
@@ -517,6 +662,15 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_new_epoch_knows_nobody, setup, teardown),
         cmocka_unit_test_setup_teardown(test_low_watermark_is_where_the_last_one_begins, setup, teardown),
         cmocka_unit_test_setup_teardown(test_low_watermark_counts_a_proposed_follower, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_distant_follower_is_awaited_for_two_laps, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_follower_with_a_backlog_is_not_awaited, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_fetches_during_a_slow_sync_are_no_backlog, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_damaged_follower_neither_joins_nor_is_awaited, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_lagging_follower_returns_only_with_progress, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_an_old_mark_does_not_remove_a_new_member, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_records_that_the_leader_failed_to_write_are_no_lag, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_follower_has_time_to_reconnect, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_leader_without_connections_keeps_its_followers, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
