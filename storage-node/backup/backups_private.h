@@ -34,6 +34,7 @@ struct copy_upload {
     struct cold_reads cold;
     struct log_slice slice;    /* being stored as ... */
     struct object_entry entry; /* ... this object */
+    bool damaged;              /* the slice has bad bytes, or cannot be read */
     bool last;                 /* the slice reaches the high watermark */
     struct store_name name;    /* of `next` */
 };

@@ -8,6 +8,7 @@
 #include "common/env/disk.h"
 #include "common/tier/copies.h"
 #include "storage-node/backup/backups_private.h"
+#include "storage-node/log/log_damage.h"
 #include "storage-node/tier/tier.h"
 
 #define COPY_OBJECT_BYTES THRESHOLD("backup.object_bytes", (size_t)16 << 20, 1000, 20000)
@@ -130,7 +131,8 @@ static enum status upload_object_work(struct store_task *task)
     enum status status = object_builder_add_file(&builder, upload->slice.file, upload->slice.position,
                                                  upload->slice.size, INT64_MAX, OBJECT_BYTES_MAX);
 
-    if (status != STATUS_OK || builder.end_offset != upload->entry.end_offset) {
+    upload->damaged = status != STATUS_OK || builder.end_offset != upload->entry.end_offset;
+    if (upload->damaged) {
         status = store_fail(&task->call, STATUS_CORRUPT, "the local log is damaged or unreadable after offset %lld",
                             (long long)upload->entry.base_offset);
     }
@@ -223,8 +225,12 @@ static void upload_continue(void *context);
 static void upload_object_done(struct store_task *task, enum status status)
 {
     struct copy_upload *upload = CONTAINER_OF(task, struct copy_upload, task);
+    const struct partition *partition = upload_partition(upload);
 
     file_unref(upload->slice.file);
+    if (upload->damaged && partition != NULL) {
+        partition_log_suspect(partition->log, upload->entry.end_offset - 1);
+    }
     if (status != STATUS_OK) {
         upload_end(task, status);
         return;

@@ -8,6 +8,7 @@
 #include "common/metadata/restore.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
+#include "storage-node/log/log_damage.h"
 #include "storage-node/tier/tier_private.h"
 
 #include <stdio.h>
@@ -177,6 +178,13 @@ static void work_done(struct store_task *task, enum status status)
     /* A log that is loading may be cut. A pointer that has changed was that of a proposal which had been given up. */
     if (partition != NULL && !work->abandoned && partition->state == PARTITION_ONLINE &&
         partition->role.remote->pointer.sequence == work->revision.base.sequence) {
+        if (work->revision.log_damaged) {
+            /* The first batch may begin below the log start offset. */
+            const int64_t start = partition_log_start_offset(partition->log);
+            const int64_t offset = work->revision.damaged_offset;
+
+            partition_log_suspect(partition->log, offset > start ? offset : start);
+        }
         if (status != STATUS_OK) {
             work_note_result(leader, task->call.problem);
             work_back_off(leader);

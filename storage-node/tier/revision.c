@@ -148,10 +148,15 @@ static enum status revision_upload_one(struct revision *revision, struct store *
 
     entry.end_offset = revision->slice_count > 0 ? builder.end_offset : revision->local_start;
     if ((status != STATUS_OK && status != STATUS_FULL) || entry.end_offset <= entry.base_offset) {
-        status = store_fail(call, STATUS_CORRUPT,
-                            "the leader's log is damaged or unreadable after offset %" PRId64 ": make another "
-                            "replica the leader",
-                            builder.bytes > 0 ? builder.end_offset : entry.base_offset);
+        const int64_t intact_end = builder.bytes > 0 ? builder.end_offset : entry.base_offset;
+        const struct log_slice *from = &revision->slices[slice < revision->slice_count ? slice : 0];
+
+        /* A wrong base offset can put `intact_end` into another segment. */
+        revision->damaged_offset =
+            intact_end > from->first_offset && intact_end < from->next_offset ? intact_end : from->first_offset;
+        revision->log_damaged = true;
+        status = store_fail(call, STATUS_CORRUPT, "the leader's log is damaged or unreadable after offset %" PRId64,
+                            revision->damaged_offset);
     } else {
         entry.name = revision_name(revision, STORE_KIND_DATA, entry.base_offset);
         revision_add_aborted(revision, &builder, &entry);

@@ -49,6 +49,8 @@ struct revision {
     bool unfinished;           /* more garbage is due */
     bool upload_failed;        /* this and the next do not fail the revision, which then does the rest */
     bool delete_failed;
+    bool log_damaged; /* the upload has met bad bytes or a read error, at or after `damaged_offset` */
+    int64_t damaged_offset;
     char problem[STORE_PROBLEM_MAX]; /* of the last such failure */
     struct object_entry first;       /* the oldest object that stays; object_count 0: unknown */
 

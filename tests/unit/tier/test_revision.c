@@ -278,6 +278,8 @@ static void a_damaged_batch_is_not_uploaded_and_retention_goes_on(void **state)
     run_and_commit();
     assert_true(world.revision.upload_failed);
     assert_non_null(strstr(world.revision.problem, "damaged or unreadable after offset 7"));
+    assert_true(world.revision.log_damaged);
+    assert_int_equal(world.revision.damaged_offset, 7);
     expect_pointer(2, 6, 4);
 }
 
