@@ -3,7 +3,7 @@
  * the rename alone, but then the deleted segment is still there as .log.deleted: that name is removed only after a
  * sync of the directory.
  *
- * A log gets the mark with its second segment. Until then, a lost first segment is a lost end. */
+ * A log gets the mark with its second segment, or when it restarts. Until then, a lost first segment is a lost end. */
 #include "storage-node/log/log_state.h"
 
 enum status log_remove_start_mark(struct partition_log *log)
@@ -23,17 +23,20 @@ enum status log_remove_start_mark(struct partition_log *log)
     return status;
 }
 
-enum status log_move_start_mark(struct partition_log *log, int64_t offset)
+enum status log_set_start_mark(struct partition_log *log, int64_t offset)
 {
     char from[DISK_PATH_MAX];
     char to[DISK_PATH_MAX];
+    enum status status = STATUS_OK;
 
-    if (log->integrity.start_mark == OFFSET_NONE || log->integrity.start_mark >= offset) {
-        return STATUS_OK;
-    }
-    start_mark_path(&log->files, log->integrity.start_mark, from);
     start_mark_path(&log->files, offset, to);
-    if (disk_rename(log->files.disk, from, to) != STATUS_OK) {
+    if (log->integrity.start_mark == OFFSET_NONE) {
+        status = path_probe(log->files.disk, to, FILE_WRITE | FILE_CREATE);
+    } else if (log->integrity.start_mark != offset) {
+        start_mark_path(&log->files, log->integrity.start_mark, from);
+        status = disk_rename(log->files.disk, from, to);
+    }
+    if (status != STATUS_OK) {
         return log_remove_start_mark(log); /* maintenance creates it again */
     }
     log->integrity.start_mark = offset;
@@ -41,15 +44,16 @@ enum status log_move_start_mark(struct partition_log *log, int64_t offset)
     return STATUS_OK;
 }
 
+enum status log_move_start_mark(struct partition_log *log, int64_t offset)
+{
+    const int64_t mark = log->integrity.start_mark;
+
+    return mark != OFFSET_NONE && mark < offset ? log_set_start_mark(log, offset) : STATUS_OK;
+}
+
 void log_create_start_mark(struct partition_log *log)
 {
-    UNINITIALIZED char path[DISK_PATH_MAX];
-
     if (log->config.integrity && log->integrity.start_mark == OFFSET_NONE && log->segment_count > 1) {
-        start_mark_path(&log->files, log->segments[0]->base_offset, path);
-        if (path_probe(log->files.disk, path, FILE_WRITE | FILE_CREATE) == STATUS_OK) {
-            log->integrity.start_mark = log->segments[0]->base_offset;
-            log_mark_dirty(log, DIRTY_NAMES);
-        }
+        (void)!log_set_start_mark(log, log->segments[0]->base_offset);
     }
 }

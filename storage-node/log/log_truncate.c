@@ -261,6 +261,31 @@ enum status partition_log_truncate(struct partition_log *log, int64_t offset)
     return log_finish_cut(log, status == STATUS_OK ? log_cut(log, offset) : status);
 }
 
+/* Deletes all segments durably. If no offset below the start mark is wanted, the mark outlasts them, and an open after
+ * a crash begins there. The log would otherwise end below its checkpointed high watermark, and report the records that
+ * the leader has deleted as lost. */
+static enum status log_delete_for_restart(struct partition_log *log, int64_t offset)
+{
+    const bool forward = offset > log_active(log)->base_offset;
+    const bool empty = log->segments[0]->base_offset == log->log_end && !log->head_doubtful;
+    enum status status = STATUS_OK;
+    int64_t mark = OFFSET_NONE;
+
+    if (log->config.integrity && (forward || empty)) {
+        status = log_set_start_mark(log, forward ? offset : log->log_end);
+        status = status == STATUS_OK ? log_sync_names(&log->files) : status;
+        mark = log->integrity.start_mark;
+        log->integrity.start_mark = OFFSET_NONE; /* hides it from the deletion */
+    }
+    /* The first segment goes last: a log without it would look as if retention had deleted its oldest records. */
+    status = status == STATUS_OK ? log_delete_after(log, 0) : status;
+    status = status == STATUS_OK ? log_delete_segments(log, 0, 1, log_now(log), false) : status;
+    status = status == STATUS_OK ? log_remove_snapshots(log) : status;
+    status = status == STATUS_OK ? disk_sync_directory(log->files.disk, log->files.directory) : status;
+    log->integrity.start_mark = mark;
+    return status == STATUS_OK && mark != OFFSET_NONE ? log_set_start_mark(log, offset) : status;
+}
+
 enum status partition_log_restart(struct partition_log *log, int64_t offset)
 {
     enum status status;
@@ -282,17 +307,7 @@ enum status partition_log_restart(struct partition_log *log, int64_t offset)
     log_spare_drop(log, log_now(log));
     status = log_uncompact_from(log, offset);
     if (status == STATUS_OK) {
-        /* The first segment goes last: a log without it would look as if retention had deleted its oldest records. */
-        status = log_delete_after(log, 0);
-    }
-    if (status == STATUS_OK) {
-        status = log_delete_segments(log, 0, 1, log_now(log), false);
-    }
-    if (status == STATUS_OK) {
-        status = log_remove_snapshots(log);
-    }
-    if (status == STATUS_OK) {
-        status = disk_sync_directory(log->files.disk, log->files.directory);
+        status = log_delete_for_restart(log, offset);
     }
     if (status == STATUS_OK) {
         status = log_add_segment(log, offset, log_now(log));

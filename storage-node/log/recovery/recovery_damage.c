@@ -13,6 +13,24 @@ static bool recovery_was_deleting(const struct recovery *recovery, int64_t offse
     return !recovery->options->clean && !recovery->options->kept && offset_list_has(&recovery->hidden, offset);
 }
 
+/* Completes partition_log_restart: replaces all segments with an empty one at `offset`. */
+static enum status recovery_finish_restart(struct recovery *recovery, int64_t offset)
+{
+    const struct log_files *files = &recovery->log->files;
+    struct offset_list *segments = &recovery->segments;
+    enum status status = log_sync_names(files); /* the mark may be only in the page cache */
+    char path[DISK_PATH_MAX];
+
+    while (status == STATUS_OK && segments->count > 0) {
+        status = segment_remove_part(files, segments->offsets[--segments->count], SEGMENT_LOG, "");
+    }
+    status = status == STATUS_OK ? log_sync_names(files) : status;
+    offset_list_add(segments, offset);
+    recovery->log->made.segment = true;
+    segment_path(files, offset, SEGMENT_LOG, "", path);
+    return status == STATUS_OK ? path_probe(files->disk, path, FILE_WRITE | FILE_CREATE) : status;
+}
+
 enum status recovery_check_head(struct recovery *recovery)
 {
     struct partition_log *log = recovery->log;
@@ -22,8 +40,11 @@ enum status recovery_check_head(struct recovery *recovery)
     char path[DISK_PATH_MAX];
     enum status status;
 
-    if (mark == OFFSET_NONE || recovery->segments.count == 0) {
-        return log_remove_start_mark(log);
+    if (mark == OFFSET_NONE) {
+        return STATUS_OK;
+    }
+    if (recovery->segments.count == 0 || mark > recovery->segments.offsets[recovery->segments.count - 1]) {
+        return recovery->cutting ? recovery_finish_restart(recovery, mark) : log_remove_start_mark(log);
     }
     const int64_t first = recovery->segments.offsets[0];
 

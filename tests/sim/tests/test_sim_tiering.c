@@ -580,7 +580,7 @@ static void a_deletion_that_is_not_committed_deletes_nothing(void **state)
 static int64_t trim_past_follower(void)
 {
     cluster_stop(site.cluster, node(leader_index() + 1));
-    wait_ns(FAILOVER_NS);
+    wait_ns(NS_PER_SECOND);
     const int64_t start = send_record(0, 0) + 5;
 
     produce(&site.rig, 0, 10, 0);
@@ -594,6 +594,20 @@ static bool follower_starts_at(void *offset)
         peek_replica(site.cluster, CLUSTER_NODE_ID_FIRST + (int32_t)((leader_index() + 1) % NODES), site.id, 0);
 
     return follower != NULL && partition_log_start_offset(follower->log) == *(const int64_t *)offset;
+}
+
+static bool restart_has_begun(void *context)
+{
+    (void)context;
+    return was_logged("log_cut");
+}
+
+static bool follower_has_last_batch(void *context)
+{
+    int64_t start = partition_start_offset(replica(leader_index()));
+
+    (void)context;
+    return follower_starts_at(&start) && partition_log_end_offset(replica(leader_index() + 1)->log) > start;
 }
 
 static void checkpoint_follower(void *context)
@@ -620,16 +634,73 @@ static void a_follower_that_restarts_inside_a_batch_raises_no_alarm(void **state
     struct sim_process *follower = node(leader_index() + 1);
     int64_t start = trim_past_follower();
     int64_t batch_start = start - 4;
+    const struct sim_link_options slow = {.latency_least_ns = NS_PER_SECOND / 4, .latency_most_ns = NS_PER_SECOND / 4};
+    struct sim_link_options usual;
 
+    sim_link_get(node(leader_index()), follower, &usual);
+    sim_link_set(node(leader_index()), follower, &slow); /* leaves time for a checkpoint between the two restarts */
     sim_process_start(follower);
     assert_true(sim_run_until(site.world, follower_starts_at, &start, FAILOVER_NS));
-    sim_process_pause(node(leader_index()));
     sim_process_run(follower, 0, checkpoint_follower, NULL);
-    wait_ns(NS_PER_SECOND / 2);
-    sim_process_resume(node(leader_index()));
     assert_true(sim_run_until(site.world, follower_starts_at, &batch_start, FAILOVER_NS));
     sim_process_crash(follower, SIM_KILL);
+    sim_link_set(node(leader_index()), follower, &usual);
     expect_follower_to_rejoin_without_alarm(start);
+}
+
+static void a_follower_that_crashes_at_any_step_of_its_restart_raises_no_alarm(void **state)
+{
+    (void)state;
+    send_records(3);
+    struct sim_process *follower = node(leader_index() + 1);
+    bool crashed = true;
+
+    for (uint64_t step = 2; crashed; step++) {
+        const int64_t start = trim_past_follower();
+
+        narration_ring_clear(&site.ring);
+        sim_process_start(follower);
+        assert_true(sim_run_until(site.world, restart_has_begun, NULL, FAILOVER_NS));
+        sim_disk_faults_set(follower, &(struct sim_disk_faults){.crash_call = step / 2,
+                                                                .crash_how = step % 2 == 0 ? SIM_KILL : SIM_POWER_CUT});
+        (void)!sim_run_until(site.world, follower_has_last_batch, NULL, NS_PER_SECOND);
+        crashed = !sim_process_running(follower);
+        sim_disk_faults_set(follower, &(struct sim_disk_faults){0});
+        sim_process_crash(follower, SIM_KILL);
+        expect_follower_to_rejoin_without_alarm(start);
+    }
+}
+
+static void an_upload_reports_a_damaged_batch_and_an_intact_replica_takes_over(void **state)
+{
+    (void)state;
+    send_records(1);
+    const unsigned leader = leader_index();
+
+    wait_ns(NS_PER_SECOND);
+    send_records(4);
+    assert_int_equal(sim_disk_flip(node(leader), "/data/" TOPIC "-0/00000000000000000000.log", VALUE_SIZE, 0),
+                     STATUS_OK);
+    configure(CONFIG_TOPIC, "remote.storage.enable", "true");
+    wait_ns(2 * SETTLE_NS);
+    assert_true(was_logged("tiering_failed"));
+    assert_int_equal(pointer().end_offset, 5);
+    assert_int_equal(row().isr_count, NODES);
+    (void)expect_records(0, 5);
+}
+
+static void a_backup_reports_a_damaged_batch(void **state)
+{
+    (void)state;
+    send_records(5);
+    const unsigned leader = leader_index();
+
+    assert_int_equal(sim_disk_flip(node(leader), "/data/" TOPIC "-0/00000000000000000000.log", VALUE_SIZE, 0),
+                     STATUS_OK);
+    configure(CONFIG_TOPIC, "remote.backup.enable", "true");
+    wait_ns(2 * SETTLE_NS);
+    assert_int_not_equal(leader_index(), leader);
+    assert_int_equal(row().isr_count, NODES);
 }
 
 static void a_new_replica_knows_open_transactions_and_recent_batches(void **state)
@@ -871,6 +942,7 @@ static void turning_tiering_off_and_deleting_the_topic_leave_nothing(void **stat
 int main(int count, char **arguments)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+#define LOCAL_TEST(name) cmocka_unit_test_setup_teardown(name, set_up_local, tear_down)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_topic_with_records_is_tiered_from_its_start, set_up_local, tear_down),
         TEST(a_restart_keeps_the_start_and_the_old_epochs),
@@ -882,8 +954,10 @@ int main(int count, char **arguments)
         TEST(uploads_keep_to_the_rate_limit),
         TEST(delete_records_needs_no_store),
         TEST(a_deletion_that_is_not_committed_deletes_nothing),
-        cmocka_unit_test_setup_teardown(a_follower_that_restarts_inside_a_batch_raises_no_alarm, set_up_local,
-                                        tear_down),
+        LOCAL_TEST(a_follower_that_restarts_inside_a_batch_raises_no_alarm),
+        LOCAL_TEST(a_follower_that_crashes_at_any_step_of_its_restart_raises_no_alarm),
+        LOCAL_TEST(an_upload_reports_a_damaged_batch_and_an_intact_replica_takes_over),
+        LOCAL_TEST(a_backup_reports_a_damaged_batch),
         TEST(a_new_replica_knows_open_transactions_and_recent_batches),
         TEST(the_store_wins_an_unclean_election),
         TEST(a_producer_continues_on_a_replica_that_has_only_its_marker),
