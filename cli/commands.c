@@ -503,6 +503,7 @@ static const struct option log_dump_options[] = {
     {"records", 'r', NULL, "also print the records of each batch"},
     NO_OPTION,
 };
+static const struct option log_salvage_options[] = {YES_OPTION, NO_OPTION};
 static const struct example log_examples[] = {
     {"log dump --records .local/data/node-1/hello-0/00000000000000000000.log",
      "print the batches and records of a segment"},
@@ -874,6 +875,9 @@ const struct command command_table[] = {
      "Each log directory is read at log.scrub.max.bytes.per.second. The command needs Alter on the cluster.\n"
      "The exit code is 1 if a node does not take part or, with --wait, if damage remains.",
      log_scrub_options, NULL, log_scrub_command},
+    {"log salvage", "PARTITION-DIRECTORY", 1, 1, "Give up the damaged records of a partition's only copy",
+     "Stop the node first. The command lists the offsets that will be lost, and keeps the original files.",
+     log_salvage_options, NULL, log_salvage_command},
     {"top", "[TOPIC]", 0, 1, "Show the busiest partitions with their heaviest keys and clients",
      "Rates are averages over the last 4 to 9 seconds. Shares are estimated from a sample of the produced\n"
      "batches. The command needs Describe on the cluster, and shows keys only with Read on their topic.",

@@ -4,15 +4,19 @@
 #include "cli/tools/tools_commands.h"
 #include "common/base/memory.h"
 #include "common/batch/control_record.h"
+#include "common/runtime/runtime.h"
+#include "storage-node/log/offline/log_inspection.h"
 
 #include <glob.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #define WAL_PREFIX ".millrace_wal."
+#define PROBLEM_SIZE 128
 #define OUT_SIZE 65536
 #define RECORDS_MAX (1u << 30)
 
@@ -26,6 +30,9 @@ struct walk {
     uint64_t record_count;
     uint64_t problems;
     struct buffer scratch;
+    struct disk *disk;
+    struct log_inspection log;        /* of the last file's directory */
+    struct inspected_segment segment; /* the node's verdict on the file */
 };
 
 static void flush_if_large(struct walk *walk)
@@ -158,6 +165,71 @@ static void visit_problem(void *context, uint64_t position, const char *text)
     cli_error("%s, position %" PRIu64 ": %s", walk->path, position, text);
 }
 
+/* Decoding the records meets the damage again that verify_segment has reported. */
+static void visit_record_problem(void *context, uint64_t position, const char *text)
+{
+    const struct walk *walk = context;
+
+    if (walk->segment.damage.count == 0 && position < walk->segment.size) {
+        visit_problem(context, position, text);
+    }
+}
+
+static void report_range(struct walk *walk, const struct damaged_range *range)
+{
+    char text[PROBLEM_SIZE];
+
+    if (range->from < range->to) {
+        (void)snprintf(text, sizeof(text), "offsets %" PRId64 "..%" PRId64 " are %s", range->from, range->to - 1,
+                       damage_kind_name(range->kind));
+    } else {
+        (void)snprintf(text, sizeof(text), "incomplete or invalid batch; %" PRIu32 " bytes follow",
+                       range->end_position - range->position);
+    }
+    visit_problem(walk, range->position, text);
+}
+
+/* Runs the node's checks on the file. END: it is not named like a segment, so they do not apply. */
+static enum status verify_segment(struct walk *walk)
+{
+    struct log_inspection *log = &walk->log;
+    enum status status = STATUS_OK;
+    char directory[PATH_MAX];
+    char *slash = realpath(walk->path, directory) != NULL ? strrchr(directory, '/') : NULL;
+    enum segment_part part;
+    int64_t base_offset;
+    size_t index = 0;
+
+    if (slash == NULL || slash == directory || !segment_name_parse(slash + 1, &base_offset, &part) ||
+        part != SEGMENT_LOG) {
+        return STATUS_END;
+    }
+    *slash = '\0';
+    if (log->segments.count == 0 || strcmp(log->files.directory, directory) != 0) {
+        log_inspection_deinit(log);
+        status = log_inspection_init(log, walk->disk, directory);
+    }
+    if (status != STATUS_OK || !offset_list_has(&log->segments, base_offset)) {
+        return status != STATUS_OK ? status : STATUS_NOT_FOUND;
+    }
+    while (log->segments.offsets[index] != base_offset) {
+        index++;
+    }
+    if (log->lacks_head && index == 1) {
+        report_range(
+            walk, &(struct damaged_range){.from = log->segments.offsets[0], .to = base_offset, .kind = DAMAGE_MISSING});
+    }
+    inspected_segment_deinit(&walk->segment);
+    status = log_inspect_segment(log, index, &walk->segment);
+    for (uint32_t i = 0; i < walk->segment.damage.count; i++) {
+        report_range(walk, &walk->segment.damage.ranges[i]);
+    }
+    if (walk->segment.index_wrong) {
+        visit_problem(walk, 0, "the .txnindex does not match its .txncheck or the transaction markers");
+    }
+    return status;
+}
+
 /* "x.log" with another ending, made with memory_alloc. */
 static char *sibling(const char *path, const char *suffix)
 {
@@ -227,7 +299,11 @@ static bool walk_file(struct walk *walk)
     } else if (walk->dump) {
         buffer_append_format(&walk->cli->text, "%s\n", walk->path);
     }
-    bool ok = !walk_failed(walk->path, segment_walk(walk->path, base_offset, &visitor));
+    const enum status verified = walk->dump ? STATUS_END : verify_segment(walk);
+    const struct segment_visitor records = {visit_batch, verified == STATUS_END ? visit_problem : visit_record_problem,
+                                            walk};
+    bool ok = (verified == STATUS_END || !walk_failed(walk->path, verified)) &&
+              !walk_failed(walk->path, segment_walk(walk->path, base_offset, &records));
 
     ok = ok && (walk->dump || verify_indexes(walk, base_offset, &visitor));
     ok = ok && walk->problems == 0;
@@ -274,7 +350,7 @@ static void note_write_ahead_log(const char *segment, bool *noted)
 
 static int walk_files(struct cli *cli, bool dump)
 {
-    struct walk walk = {.cli = cli, .dump = dump, .json = cli->json};
+    struct walk walk = {.cli = cli, .dump = dump, .json = cli->json, .disk = runtime_disk_create()};
     bool noted = false;
     bool ok = true;
 
@@ -298,6 +374,9 @@ static int walk_files(struct cli *cli, bool dump)
         (void)cli_print(buffer_bytes(&cli->text));
     }
     buffer_deinit(&walk.scratch);
+    inspected_segment_deinit(&walk.segment);
+    log_inspection_deinit(&walk.log);
+    runtime_disk_destroy(walk.disk);
     return ok ? EXIT_DONE : EXIT_FAILED;
 }
 

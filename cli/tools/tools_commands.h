@@ -7,6 +7,7 @@
 
 int log_dump_command(struct cli *cli);
 int log_verify_command(struct cli *cli);
+int log_salvage_command(struct cli *cli);
 int explain_command(struct cli *cli);
 int generate_prometheus_command(struct cli *cli);
 int generate_grafana_command(struct cli *cli);

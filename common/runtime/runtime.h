@@ -91,4 +91,8 @@ uint64_t runtime_memory_limit(void);
  * RUNTIME_HOST_MAX. */
 bool runtime_reachable_host(char *host);
 
+/* The file system, for a tool that has no loop. */
+struct disk *runtime_disk_create(void);
+void runtime_disk_destroy(struct disk *disk);
+
 #endif

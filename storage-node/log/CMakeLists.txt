@@ -17,3 +17,5 @@ millrace_library(partition_log
         segment/segment_damage.c segment/segment_sizes.c segment/segment_verify.c
         earlier_producers.c log_due.c due/due_run.c due/due_scan.c
     LINK metadata env batch base)
+# What `millrace log` does to a partition directory without a node.
+millrace_library(log_offline SOURCES offline/log_inspection.c offline/log_salvage.c LINK partition_log env batch base)

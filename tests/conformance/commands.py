@@ -241,6 +241,32 @@ class Commands:
         expect('dev restart', {'restarted': 1}, self.while_exiting('node-2', 'restart', 'node', '1'))
         self.result('dev', 'up')
 
+    def damaged_log_is_salvaged(self):
+        self.result('topic', 'create', 'lone', '--partitions', '1', '--replicas', '1')
+        for value in ('first', 'second', 'third'):
+            expect('exit code of produce', 0, self.call('produce', 'lone', text=value).returncode)
+        segment, = pathlib.Path(self.log_dirs[0]).parent.glob('**/lone-0/*.log')
+        node, directory = '2' if 'node-2' in segment.parts else '1', str(segment.parent)
+        self.refused('stop the node', 'log', 'salvage', directory, '--yes')
+        self.refused('not a readable partition', 'log', 'salvage', self.cluster.directory)
+        self.result('dev', 'kill', 'node', node)
+        self.refused('stop it cleanly', 'log', 'salvage', directory, '--yes')
+        self.cluster.restart('node', int(node))
+        self.result('dev', 'down')
+        self.result('log', 'verify', str(segment))
+        damaged = segment.read_bytes().replace(b'second', b'secant')
+        segment.write_bytes(damaged[:damaged.index(b'first') + 6])
+        self.refused('offsets 1..2 are missing', 'log', 'verify', str(segment))
+        segment.write_bytes(damaged)
+        self.refused('offsets 1..1 are corrupt and will be lost', 'log', 'salvage', directory)
+        expect('the segment without --yes', damaged, segment.read_bytes())
+        lost = self.result('log', 'salvage', directory, '--yes')['lost']
+        expect('lost offsets', [{'start_offset': 1, 'end_offset': 2}], lost)
+        self.result('log', 'verify', str(segment))
+        self.result('dev', 'up')
+        lines = self.call('consume', 'lone', '--from', 'beginning', '--exit', '-J').stdout.splitlines()
+        expect('records', ['first', 'third'], [json.loads(line)['payload'] for line in lines])
+
     def node_commands(self):
         targets = self.scrape_targets()
         expect('targets of each job', [3, 2], [len(set(job)) for job in targets])
@@ -316,7 +342,7 @@ def run(suite):
                          commands.drained_node_gets_no_replicas, commands.errors_name_their_cause,
                          commands.aborted_transaction, commands.consume_awaits_a_known_end,
                          commands.describe_tells_no_leader_from_too_few_replicas,
-                         commands.members_exit_late, commands.node_commands):
+                         commands.members_exit_late, commands.damaged_log_is_salvaged, commands.node_commands):
                 suite.test(test.__name__, test)
         finally:
             commands.call('dev', 'down')

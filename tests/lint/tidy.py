@@ -69,6 +69,7 @@ LAYERS = {
     "storage-node/log": 11,
     "storage-node/log/compaction": 12,
     "storage-node/log/recovery": 12,
+    "storage-node/log/offline": 12,
     "storage-node/log_dirs": 14,
     "storage-node/mirror/source": 14,
     "storage-node/peer": 13,
@@ -148,7 +149,7 @@ LIBRARY_HEADERS = {
 
 # Who puts a program together, and so may name the real world.
 RUNTIME_USERS = ("cli", "cli/client", "cli/cluster", "cli/consume", "cli/produce", "controller", "controller/console",
-                 "cli/schemas",
+                 "cli/schemas", "cli/tools",
                  "controller/console/api", "controller/console/sample", "cli/bench", "cli/diagnose", "storage-node")
 
 # Folders that reach the world through common/env only, and the headers that would go around it.
@@ -397,6 +398,8 @@ def check_layers(source):
             yield number, f"{here} includes its sibling {there}", "turn the dependency round"
         if mine is None or theirs is None or mine == theirs:
             continue
+        if mine == "cli/tools" and below(header, ("storage-node/log",)):
+            continue  # `millrace log` checks a node's files with the node's code
         if theirs.split("/")[0] not in (mine.split("/")[0], "common"):
             yield number, f"{mine} includes {theirs}", "the trees share common/ only"
         elif LAYERS[theirs] >= LAYERS[mine]:
