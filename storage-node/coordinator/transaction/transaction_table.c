@@ -10,6 +10,9 @@
 #define RECORD_ARENA_MAX ((size_t)64 * 1024 * 1024)
 #define KEY_VERSION 0
 #define VALUE_VERSION 1
+/* A transaction's start time may come from another node's clock, so this much of its apparent age is not counted.
+ * Counting none would let a coordinator that keeps moving postpone the timeout for ever. */
+#define CLOCK_SKEW_MAX_MS INT64_C(3600000)
 
 void transaction_table_init(struct transaction_table *table, int64_t wall_ms)
 {
@@ -180,6 +183,7 @@ void transaction_table_schedule(struct transaction_table *table, struct transact
         return;
     }
     /* Convert the remaining time once, so that later jumps of the wall clock do not affect the timeout. */
+    wall_ms -= CLOCK_SKEW_MAX_MS;
     if (wall_ms > value->transaction_start_timestamp_ms && value->transaction_start_timestamp_ms >= 0) {
         left_ms -= wall_ms - value->transaction_start_timestamp_ms;
     }

@@ -40,8 +40,8 @@ void transaction_table_remove(struct transaction_table *table, struct transactio
 
 /* Applies a committed record; a tombstone removes the id. A record that cannot be decoded is counted and skipped. */
 void transaction_table_replay(struct transaction_table *table, const struct record *record);
-/* Call after loading. Ongoing transactions get the remainder of their timeout, counted from `now_ms` (monotonic), and
- * those in a prepare state are put on the list `ending`. */
+/* Call after loading. The timeouts of ongoing transactions start again at `now_ms` (monotonic), less any age beyond an
+ * hour. Those in a prepare state are put on the list `ending`. */
 void transaction_table_begin(struct transaction_table *table, int64_t now_ms);
 /* Call after a state change: starts the timeout of a transaction that has become ongoing, or cancels that of one that
  * no longer is. `now_ms` is monotonic; `wall_ms` is compared with the start time in the record. */

@@ -401,6 +401,19 @@ static void what_goes_on_for_too_long_is_due(void **state)
     expect_state(fixture, 70, 1, TRANSACTION_PREPARE_ABORT);
 }
 
+static void a_successor_whose_clock_is_ahead_grants_the_whole_timeout(void **state)
+{
+    struct fixture *fixture = *state;
+    int64_t at_ms;
+
+    assert_int_equal(begin(fixture), ERROR_NONE);
+    assert_int_equal(join(fixture, 70, 0, "a", 0, 1), ERROR_NONE);
+    fixture->table.begun_ms = fixture->wall_ms + 600000;
+    transaction_table_begin(&fixture->table, 100);
+    assert_non_null(transaction_table_next(&fixture->table, &at_ms));
+    assert_int_equal(at_ms, 100 + TIMEOUT_MS);
+}
+
 static void who_takes_over_goes_on_with_what_was_there(void **state)
 {
     struct fixture *fixture = *state;
@@ -409,7 +422,7 @@ static void who_takes_over_goes_on_with_what_was_there(void **state)
 
     assert_int_equal(begin(fixture), ERROR_NONE);
     assert_int_equal(join(fixture, 70, 0, "a", 0, 1), ERROR_NONE);
-    fixture->table.begun_ms = fixture->wall_ms + 20000;
+    fixture->table.begun_ms = fixture->wall_ms + 3600000 + 20000;
     transaction_table_begin(&fixture->table, 100);
     assert_non_null(transaction_table_next(&fixture->table, &at_ms));
     assert_int_equal(at_ms, 100 + TIMEOUT_MS - 20000);
@@ -459,6 +472,7 @@ int test_transactions(void)
         TEST(the_epoch_of_a_transaction_from_an_earlier_release_does_not_overflow),
         TEST(nobody_is_given_what_another_one_began_with),
         TEST(what_goes_on_for_too_long_is_due),
+        TEST(a_successor_whose_clock_is_ahead_grants_the_whole_timeout),
         TEST(who_takes_over_goes_on_with_what_was_there),
         TEST(records_that_make_no_sense_are_passed_over),
     };
