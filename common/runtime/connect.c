@@ -15,6 +15,13 @@
 #define CONNECT_PATIENCE_NS NS_PER_SECOND
 /* How long a connection attempt waits for its lookup before it tries the last known addresses. */
 #define LOOKUP_WAIT_NS (250 * NS_PER_MS)
+/* The same for a reconnection to an address that was in use a moment ago. The peer allows only a few round trips for
+ * it before it takes this server for dead. */
+#define LOOKUP_WAIT_AGAIN_NS (2 * NS_PER_MS)
+#define LOST_PEER_NS NS_PER_SECOND
+/* NATs and load balancers forget a connection after a few idle minutes; the system's first probe comes after hours. */
+#define KEEPALIVE_IDLE_SECONDS 60
+#define KEEPALIVE_INTERVAL_SECONDS 10
 
 /* What a stream needs until it is open. Belongs to the stream. */
 struct connect_plan {
@@ -109,6 +116,35 @@ static void connect_try_cache(void *context)
     }
 }
 
+void connect_note_lost(const struct tcp_stream *stream)
+{
+    struct runtime_loop *loop = stream->loop;
+    struct lost_peer *lost = &loop->lost_peers[loop->lost_count++ % ARRAY_COUNT(loop->lost_peers)];
+
+    (void)snprintf(lost->text, sizeof(lost->text), "%s", stream->peer);
+    lost->until_ns = env_now_ns(&loop->env) + LOST_PEER_NS;
+}
+
+static uint64_t connect_lookup_wait_ns(struct runtime_loop *loop, const char *host, uint16_t port)
+{
+    struct host_addresses known = {.count = 0};
+    char text[ADDRESS_TEXT_MAX];
+
+    (void)host_cache_find(workers_host_cache(loop->workers), host, port, &known);
+    for (size_t i = 0; i < known.count; i++) {
+        address_format(&known.items[i], text);
+        for (size_t k = 0; k < ARRAY_COUNT(loop->lost_peers); k++) {
+            struct lost_peer *lost = &loop->lost_peers[k];
+
+            if (env_now_ns(&loop->env) < lost->until_ns && strcmp(lost->text, text) == 0) {
+                lost->until_ns = 0; /* if this attempt fails, the host may have moved */
+                return LOOKUP_WAIT_AGAIN_NS;
+            }
+        }
+    }
+    return LOOKUP_WAIT_NS;
+}
+
 static void connect_begin_lookup(struct connect_plan *plan, const char *host, uint16_t port)
 {
     struct runtime_loop *loop = plan->stream->loop;
@@ -122,13 +158,33 @@ static void connect_begin_lookup(struct connect_plan *plan, const char *host, ui
     lookup->job.done = connect_resolved;
     plan->lookup = lookup;
     env_submit(&loop->env, ENV_LANE_LOOKUP, &lookup->job);
-    env_timer_start(&loop->env, &plan->lookup_timer, LOOKUP_WAIT_NS);
+    env_timer_start(&loop->env, &plan->lookup_timer, connect_lookup_wait_ns(loop, host, port));
+}
+
+/* A shorter time of the system's is kept. */
+static void connect_limit_option(int descriptor, int option, int seconds)
+{
+    int present = 0;
+    socklen_t size = sizeof(present);
+
+    if (getsockopt(descriptor, IPPROTO_TCP, option, &present, &size) != 0 || present > seconds) {
+        (void)setsockopt(descriptor, IPPROTO_TCP, option, &seconds, sizeof(seconds));
+    }
+}
+
+void connect_tune_socket(int descriptor)
+{
+    static const int one = 1;
+
+    (void)setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
+    (void)setsockopt(descriptor, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one));
+    connect_limit_option(descriptor, TCP_KEEPIDLE, KEEPALIVE_IDLE_SECONDS);
+    connect_limit_option(descriptor, TCP_KEEPINTVL, KEEPALIVE_INTERVAL_SECONDS);
 }
 
 /* Starts connecting `stream` to `address`; what follows is told by its events. */
 static enum status connect_attempt(struct tcp_stream *stream, const struct address *address)
 {
-    static const int one = 1;
     const int descriptor = socket(address->as.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     enum status status;
     int error = 0;
@@ -136,8 +192,7 @@ static enum status connect_attempt(struct tcp_stream *stream, const struct addre
     if (descriptor < 0) {
         return status_from_errno(errno);
     }
-    (void)setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
-    (void)setsockopt(descriptor, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one));
+    connect_tune_socket(descriptor);
     if (connect(descriptor, &address->as.any, address->size) != 0) {
         error = errno;
     }
@@ -251,6 +306,7 @@ struct stream *connect_start_secured(struct net *net, const char *host, uint16_t
         plan->addresses.count = 1;
         connect_next(stream);
     } else {
+        stream->named = true;
         connect_begin_lookup(plan, host, port);
     }
     return &stream->base;

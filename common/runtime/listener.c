@@ -8,7 +8,6 @@
 #include "common/trace/trace.h"
 
 #include <errno.h>
-#include <netinet/tcp.h>
 #include <unistd.h>
 
 #define LISTEN_BACKLOG 4096
@@ -111,8 +110,7 @@ static enum status listener_bind(const struct address *address, int *descriptor)
         return errno == EAFNOSUPPORT ? STATUS_UNREACHABLE : status_from_errno(errno);
     }
     (void)setsockopt(opened, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
-    (void)setsockopt(opened, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one));
-    (void)setsockopt(opened, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
+    connect_tune_socket(opened);
     if (address->as.any.sa_family == AF_INET6) {
         (void)setsockopt(opened, IPPROTO_IPV6, IPV6_V6ONLY, &zero, sizeof(zero));
     }

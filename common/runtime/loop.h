@@ -11,6 +11,7 @@
 #include "common/env/disk.h"
 #include "common/env/env.h"
 #include "common/env/net.h"
+#include "common/runtime/address.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -61,6 +62,11 @@ struct runtime_loop {
     struct list streams;   /* all of this loop, for drain */
     struct list listeners;
     struct list signals;
+    struct lost_peer {
+        char text[ADDRESS_TEXT_MAX];
+        uint64_t until_ns;
+    } lost_peers[16];      /* a ring, for connect_note_lost */
+    size_t lost_count;
 
     atomic_bool unsynced_told; /* that a directory cannot be synced; by any thread */
     struct runtime_workers *workers;

@@ -145,6 +145,9 @@ void stream_shut(struct tcp_stream *stream, enum status why)
         turn_event_queue(&stream->loop->ready, &stream->event);
         break;
     case STREAM_OPEN:
+        if (stream->named && why != STATUS_OK && why != STATUS_TIMEOUT && why != STATUS_UNREACHABLE) {
+            connect_note_lost(stream);
+        }
         if (stream->secure != NULL) {
             secure_end(stream);
         }

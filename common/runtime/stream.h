@@ -47,6 +47,7 @@ struct tcp_stream {
     enum stream_state state;
     enum status why;         /* it closes */
     bool dismissed;          /* by the user: nothing may be sent any more */
+    bool named;              /* it connects to a host name */
     int descriptor;
     int interest;            /* what libuv watches: UV_READABLE, UV_WRITABLE */
     int events;              /* what became ready, not handled yet */
@@ -93,6 +94,10 @@ struct stream *connect_start(struct net *net, const char *host, uint16_t port, c
                              void *context);
 struct stream *connect_start_secured(struct net *net, const char *host, uint16_t port, struct tls *tls,
                                      const struct stream_handler *handler, void *context);
+/* Sets the options of every TCP socket. Accepted ones inherit them from their listener. */
+void connect_tune_socket(int descriptor);
+/* The peer has closed or reset an open stream that was connected by name. */
+void connect_note_lost(const struct tcp_stream *stream);
 /* An attempt has succeeded or failed. */
 void connect_decide(struct tcp_stream *stream);
 /* Starts an attempt with the next address, or shuts the stream. */

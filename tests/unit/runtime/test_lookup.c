@@ -1,8 +1,11 @@
 /* Names that are looked up while no name server answers, and one that has two addresses. */
 #include "tests/unit/runtime/world.h"
 
+#include "common/runtime/stream.h"
+
 #include <arpa/inet.h>
 #include <netdb.h>
+#include <netinet/tcp.h>
 #include <stdatomic.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -201,6 +204,95 @@ static void a_lookup_that_outlasts_its_attempt_serves_the_next_attempt(void **st
     close(server);
 }
 
+static struct space some_space(void *context)
+{
+    static uint8_t byte;
+
+    (void)context;
+    return (struct space){&byte, 1};
+}
+
+struct reconnection {
+    struct world *world;
+    uint16_t port;
+    struct stream *stream;
+    struct env_timer check;
+    bool resolving;
+};
+
+static void check_reconnection(void *context)
+{
+    struct reconnection *again = context;
+
+    again->resolving = tcp_stream_of(again->stream)->state == STREAM_UNBOUND;
+    env_stop(again->world->env);
+}
+
+/* Both timers start in one turn, so their order does not depend on the machine's speed. */
+static void reconnect(void *context, enum status why)
+{
+    static const struct stream_handler idle = {.space = no_space, .closed = ignore_closed};
+    struct reconnection *again = context;
+
+    (void)why;
+    atomic_store(&slow_allowed, 0);
+    again->stream = net_connect(again->world->env->net, "slow.example", again->port, &idle, NULL);
+    env_timer_start(again->world->env, &again->check, 10 * NS_PER_MS);
+}
+
+static void a_reconnection_does_not_wait_for_a_slow_name_server(void **state)
+{
+    static const struct stream_handler first = {.space = some_space, .closed = reconnect};
+    struct world *world = *state;
+    struct reconnection again = {.world = world};
+    struct listener *listener;
+
+    atomic_store(&slow_error, 0);
+    atomic_store(&slow_allowed, INT32_MAX);
+    assert_int_equal(net_listen(world->env->net, "127.0.0.1", 0, refuse, world, &listener), STATUS_OK);
+    again.port = listener_port(listener);
+    env_timer_init(&again.check, check_reconnection, &again);
+    (void)net_connect(world->env->net, "slow.example", again.port, &first, &again);
+    world_run(world);
+    atomic_store(&slow_allowed, INT32_MAX);
+    listener_close(listener);
+    runtime_loop_drain(world->loop);
+    assert_false(again.resolving);
+}
+
+static void assert_kept_alive(int descriptor)
+{
+    int value = 0;
+    socklen_t size = sizeof(value);
+
+    assert_int_equal(getsockopt(descriptor, SOL_SOCKET, SO_KEEPALIVE, &value, &size), 0);
+    assert_int_equal(value, 1);
+    assert_int_equal(getsockopt(descriptor, IPPROTO_TCP, TCP_KEEPIDLE, &value, &size), 0);
+    assert_in_range(value, 1, 60);
+}
+
+static void check_accepted(void *context, struct net_accepted *accepted)
+{
+    assert_kept_alive(accepted->descriptor);
+    refuse(context, accepted);
+    stop_when_open(context);
+}
+
+static void both_ends_probe_an_idle_connection_within_a_minute(void **state)
+{
+    struct world *world = *state;
+    struct listener *listener;
+    int closed = 0;
+
+    assert_int_equal(net_listen(world->env->net, "127.0.0.1", 0, check_accepted, world, &listener), STATUS_OK);
+    struct stream *stream = net_connect(world->env->net, "127.0.0.1", listener_port(listener), &handler, &closed);
+
+    assert_kept_alive(tcp_stream_of(stream)->descriptor);
+    world_run(world);
+    listener_close(listener);
+    runtime_loop_drain(world->loop);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -208,6 +300,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(an_address_that_says_nothing_does_not_hide_the_next, world_open, world_close),
         cmocka_unit_test_setup_teardown(a_lookup_that_outlasts_its_attempt_serves_the_next_attempt, world_open,
                                         world_close),
+        cmocka_unit_test_setup_teardown(a_reconnection_does_not_wait_for_a_slow_name_server, world_open, world_close),
+        cmocka_unit_test_setup_teardown(both_ends_probe_an_idle_connection_within_a_minute, world_open, world_close),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
