@@ -44,7 +44,7 @@ static void pass(struct forwarder *forwarder, struct rpc_request *request,
         failed(request, STATUS_NOT_LEADER);
         return;
     }
-    rpc_forward(request, forwarder->channel.client, forwarder->options.timeout_ms, failed, NULL);
+    rpc_forward(request, forwarder->channel.client, forwarder->options.timeout_ms, failed, NULL, NULL);
 }
 
 static void on_opened(void *context)

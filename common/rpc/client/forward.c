@@ -9,6 +9,7 @@ struct rpc_forwarded {
     struct rpc_request *request;
     void (*failed)(struct rpc_request *request, enum status why);
     void (*answered)(struct rpc_request *request);
+    bool (*accepts)(const struct rpc_request *request, const void *response);
 };
 
 static void rpc_forward_release(struct rpc_request *request)
@@ -23,8 +24,11 @@ static void rpc_forward_done(struct rpc_call *call)
 {
     struct rpc_forwarded *forwarded = call->context;
     struct rpc_request *request = forwarded->request;
-    const enum status status = call->status;
+    enum status status = call->status;
 
+    if (status == STATUS_OK && forwarded->accepts != NULL && !forwarded->accepts(request, call->response)) {
+        status = STATUS_NOT_LEADER;
+    }
     if (status != STATUS_OK) {
         void (*failed)(struct rpc_request *request, enum status why) = forwarded->failed;
 
@@ -45,7 +49,8 @@ static void rpc_forward_done(struct rpc_call *call)
 
 void rpc_forward(struct rpc_request *request, struct rpc_client *client, uint32_t timeout_ms,
                  void (*failed)(struct rpc_request *request, enum status why),
-                 void (*answered)(struct rpc_request *request))
+                 void (*answered)(struct rpc_request *request),
+                 bool (*accepts)(const struct rpc_request *request, const void *response))
 {
     struct rpc_forwarded *forwarded = memory_alloc_zero(1, sizeof(*forwarded));
     const int16_t version = request->version;
@@ -55,6 +60,7 @@ void rpc_forward(struct rpc_request *request, struct rpc_client *client, uint32_
     forwarded->request = request;
     forwarded->failed = failed;
     forwarded->answered = answered;
+    forwarded->accepts = accepts;
     rpc_call_init(&forwarded->call, rpc_forward_done, forwarded);
     forwarded->call.patient = true;
     forwarded->call.sender = request;

@@ -2,7 +2,7 @@
  * the request goes there; the answer goes back by itself.
  *
  * A few at a time: the controllers have those of all nodes to decide, and answer in order. One of each connection
- * waits at a time, and principals take turns. */
+ * waits at a time, and principals take turns. A request is retried while the controllers fail over. */
 #include "common/rpc/client/forward.h"
 
 #include "common/base/fair_limit.h"
@@ -12,9 +12,13 @@
 #include "common/wire/error.h"
 #include "storage-node/cluster/controller_link.h"
 #include "storage-node/server/admin/admin_handlers.h"
+#include "storage-node/server/admin/forward_error.h"
 #include "storage-node/server/shard/service.h"
 
 #define FORWARD_TIMEOUT_MS 30000
+/* Longer than a failover, and short enough for the error to reach a client with Kafka's default request timeout. */
+#define FORWARD_FAILOVER_NS (FORWARD_TIMEOUT_MS / 2 * NS_PER_MS)
+#define FORWARD_RETRY_NS (50 * NS_PER_MS)
 #define FORWARDS_MAX THRESHOLD("forward.in_flight", 4, 1, 2)
 
 /* A request that waits for its turn, then for the controllers; in its arena. */
@@ -23,6 +27,9 @@ struct forward_wait {
     struct rpc_request *request;
     void (*amend)(struct rpc_request *request, void *context);
     void *context;
+    struct env_timer retry;
+    bool in_doubt; /* an attempt got no response, so it may have been applied */
+    bool given_up; /* no further attempt is made */
 };
 
 static void forward_amend(struct rpc_request *request)
@@ -52,6 +59,55 @@ static bool changes_quorum(const struct rpc_request *request)
 }
 
 static void forward_next(struct service *service);
+static void forward_start(struct rpc_request *request);
+
+/* Not DescribeQuorum, which is how tools find out that no controller is active. */
+static bool is_retried(const struct rpc_request *request)
+{
+    return !changes_quorum(request) && request->api->key != API_DESCRIBE_QUORUM;
+}
+
+/* On the connection's loop. A change whose client has gone could undo a later one that it makes elsewhere. */
+static void forward_check_client(struct rpc_request *request)
+{
+    struct forward_wait *wait = request->handler_state;
+
+    wait->given_up = rpc_request_is_deserted(request);
+    rpc_request_run_on(request, shard_at(shard_of_request(request), 0)->env, forward_start);
+}
+
+static void forward_retry_due(void *context)
+{
+    struct rpc_request *request = context;
+
+    rpc_request_run_on(request, request->env, forward_check_client);
+}
+
+/* A node that has long been without a controller fails requests at once, so that clients try another node. */
+static void forward_retry_or_fail(struct service *service, struct rpc_request *request, enum status why)
+{
+    struct forward_wait *wait = request->handler_state;
+    struct env *env = service->shards[0].env;
+    const uint64_t heard_ns = controller_link_heard_ns(service->link);
+    const uint64_t since_ns = heard_ns < request->received_ns ? heard_ns : request->received_ns;
+
+    if (is_retried(request) && !wait->given_up && heard_ns > 0 && env_now_ns(env) < since_ns + FORWARD_FAILOVER_NS) {
+        env_timer_start(env, &wait->retry, FORWARD_RETRY_NS);
+    } else {
+        forward_failed(request, why);
+    }
+}
+
+/* After an attempt in doubt, an error such as TOPIC_ALREADY_EXISTS may be that attempt's own effect. The client must
+ * not conclude that nothing has changed, so it gets the error of the lost attempt. */
+static bool forward_accepts(const struct rpc_request *request, const void *response)
+{
+    struct forward_wait *wait = request->handler_state;
+    const int16_t error = forward_first_error(request->api, response);
+
+    wait->given_up = error != ERROR_NOT_CONTROLLER;
+    return !is_retried(request) || error == ERROR_NONE || (error != ERROR_NOT_CONTROLLER && !wait->in_doubt);
+}
 
 static void forward_answered(struct rpc_request *request)
 {
@@ -68,8 +124,15 @@ static void forward_answered(struct rpc_request *request)
 static void forward_lost(struct rpc_request *request, enum status why)
 {
     struct service *service = shard_of_request(request)->service;
+    struct forward_wait *wait = request->handler_state;
 
-    forward_failed(request, why);
+    if (why == STATUS_NOT_LEADER) {
+        controller_link_hurry(service->link);
+    } else {
+        wait->given_up = wait->in_doubt; /* the request itself may be what closes the shared connection */
+        wait->in_doubt = true;
+    }
+    forward_retry_or_fail(service, request, why);
     service->forwards.count--;
     forward_next(service);
 }
@@ -77,8 +140,9 @@ static void forward_lost(struct rpc_request *request, enum status why)
 static void forward_pass(struct service *service, struct rpc_request *request)
 {
     struct rpc_client *client = controller_link_client(service->link);
+    const struct forward_wait *wait = request->handler_state;
 
-    if (service->shards[0].replicas.stopping) {
+    if (wait->given_up || service->shards[0].replicas.stopping) {
         forward_failed(request, STATUS_CLOSED); /* a stop does not wait for all that wait */
         return;
     }
@@ -90,14 +154,17 @@ static void forward_pass(struct service *service, struct rpc_request *request)
         forward_failed(request, STATUS_NOT_LEADER);
         return;
     }
+    if (client == NULL) {
+        forward_retry_or_fail(service, request, STATUS_CLOSED);
+        return;
+    }
     /* Only in the version it came in: another could not say all that the request says. */
-    if (client == NULL ||
-        rpc_client_version(client, request->api->key, request->version) != request->version) {
+    if (rpc_client_version(client, request->api->key, request->version) != request->version) {
         forward_failed(request, STATUS_CLOSED);
         return;
     }
     service->forwards.count++;
-    rpc_forward(request, client, FORWARD_TIMEOUT_MS, forward_lost, forward_answered);
+    rpc_forward(request, client, FORWARD_TIMEOUT_MS, forward_lost, forward_answered, forward_accepts);
 }
 
 static void forward_next(struct service *service)
@@ -136,6 +203,7 @@ void forward_and_amend(struct rpc_request *request, void (*amend)(struct rpc_req
     struct forward_wait *wait = arena_need(&request->arena, 1, sizeof(*wait));
 
     *wait = (struct forward_wait){.request = request, .amend = amend, .context = context};
+    env_timer_init(&wait->retry, forward_retry_due, request);
     request->handler_state = wait;
     rpc_request_hold_back(request);
     rpc_request_run_on(request, shard_at(shard_of_request(request), 0)->env, forward_start);

@@ -76,7 +76,7 @@ static void handle(struct rpc_request *request)
     struct fixture *fixture = server->fixture;
 
     if (server->next != NULL) {
-        rpc_forward(request, server->next, 1000, not_forwarded, NULL);
+        rpc_forward(request, server->next, 1000, not_forwarded, NULL, NULL);
         return;
     }
     snprintf(fixture->principal, sizeof(fixture->principal), "%.*s", STRING_ARGS(request->principal));

@@ -675,7 +675,7 @@ static void forward_here(struct rpc_request *request)
 {
     struct fixture *fixture = request->service;
 
-    rpc_forward(request, fixture->client, 5000, forward_failed, NULL);
+    rpc_forward(request, fixture->client, 5000, forward_failed, NULL, NULL);
 }
 
 /* The client is of loop 0, the front of loop 1. */

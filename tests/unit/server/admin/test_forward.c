@@ -210,12 +210,78 @@ static void those_that_wait_are_answered_when_the_controller_goes(void **state)
     struct fixture *fixture = *state;
 
     ask_for_topics(fixture);
+    fixture->box.world.on_connect = NULL;
     stream_end(fixture->link);
-    world_run(&fixture->box.world);
+    world_sleep(&fixture->box.world, 16 * NS_PER_SECOND);
     assert_answered(fixture, 1, ERROR_NOT_CONTROLLER);
     for (size_t i = 0; i < fixture->held_count; i++) {
         rpc_request_complete(fixture->held[i]);
     }
+}
+
+/* Responds to the latest attempt, which must be the `count`th, and leaves time for the next. */
+static void respond_to_attempt(struct fixture *fixture, size_t count, int16_t error)
+{
+    assert_int_equal(fixture->held_count, count);
+    struct rpc_request *request = fixture->held[count - 1];
+    struct create_topics_response *response = request->response;
+
+    response->topics = arena_need(&request->arena, 1, sizeof(*response->topics));
+    response->topics_count = 1;
+    *response->topics = (struct create_topics_response_topics){.name = STRING("new"), .error_code = error};
+    rpc_request_complete(request);
+    world_sleep(&fixture->box.world, 500 * NS_PER_MS);
+}
+
+static struct fake_stream *ask_for_one_topic(struct fixture *fixture)
+{
+    struct create_topics_request_topics topic = {.name = STRING("new")};
+    struct fake_stream *client = box_connect(&fixture->box, 1);
+
+    box_send(&fixture->box, client, API_CREATE_TOPICS, 5,
+             &(struct create_topics_request){.topics = &topic, .topics_count = 1});
+    world_run(&fixture->box.world);
+    return client;
+}
+
+static void a_request_is_retried_through_a_failover(void **state)
+{
+    static const struct {
+        bool lost; /* the first attempt; otherwise it is refused */
+        int16_t second;
+        int16_t expected;
+    } CASES[] = {{false, ERROR_NONE, ERROR_NONE},
+                 {false, ERROR_TOPIC_ALREADY_EXISTS, ERROR_TOPIC_ALREADY_EXISTS},
+                 {true, ERROR_NONE, ERROR_NONE},
+                 {true, ERROR_TOPIC_ALREADY_EXISTS, ERROR_NOT_CONTROLLER}};
+    struct fixture *fixture = *state;
+    struct create_topics_response response;
+    struct arena arena;
+
+    arena_init(&arena, 1 << 20);
+    for (size_t i = 0; i < ARRAY_COUNT(CASES); i++) {
+        struct fake_stream *client = ask_for_one_topic(fixture);
+
+        if (CASES[i].lost) {
+            stream_end(fixture->link);
+            fixture->link = NULL;
+            world_run(&fixture->box.world);
+        }
+        respond_to_attempt(fixture, (2 * i) + 1, ERROR_NOT_CONTROLLER);
+        respond_to_attempt(fixture, (2 * i) + 2, CASES[i].second);
+        assert_true(box_take(client, API_CREATE_TOPICS, 5, &arena, &response));
+        assert_int_equal(response.topics[0].error_code, CASES[i].expected);
+    }
+    arena_deinit(&arena);
+}
+
+static void a_request_whose_client_has_gone_is_not_retried(void **state)
+{
+    struct fixture *fixture = *state;
+
+    stream_end(ask_for_one_topic(fixture));
+    respond_to_attempt(fixture, 1, ERROR_NOT_CONTROLLER);
+    assert_int_equal(fixture->held_count, 1);
 }
 
 /* It took this node for alive, and will not for long; the other one may be a machine that says nothing. */
@@ -388,6 +454,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_client_has_one_request_at_the_controller, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_request_whose_client_has_gone_is_not_retried, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_request_is_retried_through_a_failover, setup, teardown),
         cmocka_unit_test_setup_teardown(few_requests_are_at_the_controller_at_once, setup, teardown),
         cmocka_unit_test_setup_teardown(those_that_wait_are_answered_when_the_controller_goes, setup, teardown),
         cmocka_unit_test_setup_teardown(a_controller_whose_connection_broke_is_tried_again_before_the_next, setup,
