@@ -81,7 +81,8 @@ static const struct config_definition rows[] = {
                 "Alternative to inter.broker.listener.name: traffic between nodes uses the listener that has the name "
                 "of this protocol."),
     CONFIG_INT32("replica.fetch.max.bytes", BYTES, NONE, "1048576", 1, INT32_MAX,
-                 "Maximum bytes per partition in a replica fetch. A single larger batch is still returned."),
+                 "Maximum bytes per partition in a replica fetch. A single larger batch is still returned. If not "
+                 "set, it grows with the round trip to the leader, up to replica.fetch.response.max.bytes."),
     CONFIG_INT32("replica.fetch.response.max.bytes", BYTES, NONE, "10485760", 1, 1 << 30,
                  "Maximum bytes in a replica fetch response, over all its partitions. Each event loop fetches "
                  "separately."),

@@ -559,6 +559,7 @@ void fetch_state_on_response(struct fetch_state *follow, const struct fetch_resp
         if (throttle != NULL) {
             throttle_take(throttle, result->records.size, env_now_ns(follow->fetchers->options.env));
         }
+        follow->fetched = result->records.size;
         fetch_state_append(follow, bytes_of(result->records.data, result->records.size), result->first_batch_epoch);
         follow->backfilling =
             partition->state == PARTITION_ONLINE &&

@@ -28,8 +28,11 @@
 /* Fetching for a log directory pauses while more than this many responses of maximum size are not yet durable. */
 #define FETCHERS_UNPERSISTED_MAX THRESHOLD("fetcher.unsynced_responses", 4, 0, 1)
 /* Other partitions' syncs wait at the disk for what a replica has just copied, so one that is far behind fetches only
- * this fraction of replica.fetch.max.bytes at a time. */
+ * this fraction of replica.fetch.max.bytes at a time, unless the round trip is what limits it. */
 #define FETCHER_BACKFILL_DIVISOR 4
+/* A partition may ask for as much as it copies in this many round trips. More would use the link better, but the other
+ * partitions' responses wait behind its records. */
+#define FETCHER_WINDOW_ROUND_TRIPS 3
 
 /* A fetch request, and then its response until all of that is stored. */
 struct fetcher_call {
@@ -250,6 +253,27 @@ static int64_t fetch_durable_offset(const struct fetch_state *follow)
     return durable_end < partition_log_end_offset(follow->partition->log) ? durable_end : -1;
 }
 
+/* The byte limit for the listing that is being sent. A partition gets one response per round trip, so a fixed limit
+ * would cap its rate. The limit grows only while the round trip is a large part of the time between two listings: a
+ * narrow link, a slow disk or a throttle keeps it small. */
+static int32_t fetch_next_window(struct fetch_state *follow)
+{
+    const struct replica_fetchers_options *options = &follow->fetchers->options;
+    const uint64_t now_ns = env_now_ns(options->env);
+    const uint64_t span_ns = FETCHER_WINDOW_ROUND_TRIPS * rpc_client_round_trip_ns(follow->fetcher->channel.client);
+    const double wanted = (double)follow->fetched * (double)span_ns / (double)(now_ns - follow->listed_ns + 1);
+    const int32_t least = options->partition_bytes_max / (follow->backfilling ? FETCHER_BACKFILL_DIVISOR : 1);
+    const int32_t most = options->partition_bytes_fixed ? options->partition_bytes_max : options->response_bytes_max;
+    const int32_t window = wanted < most ? (int32_t)wanted : most;
+
+    follow->fetched = 0;
+    follow->listed_ns = now_ns;
+    if (window > options->partition_bytes_max) {
+        follow->fetcher->wide_until_ns = now_ns + (2 * span_ns);
+    }
+    return window > least ? window : least;
+}
+
 static void fetch_add_partition(struct fetch_state *follow, struct fetch_request_topics_partitions *partition)
 {
     const struct replica_fetchers_options *options = &follow->fetchers->options;
@@ -275,8 +299,7 @@ static void fetch_add_partition(struct fetch_state *follow, struct fetch_request
     } else if (fetch_state_wants_producers(follow)) {
         partition->producers_max_bytes = (int32_t)options->batch_bytes_max;
     }
-    partition->partition_max_bytes =
-        follow->backfilling ? options->partition_bytes_max / FETCHER_BACKFILL_DIVISOR : options->partition_bytes_max;
+    partition->partition_max_bytes = fetch_next_window(follow);
 }
 
 /* Adds an entry to the request, whose arrays have room for it; *next is the first unused one. */
@@ -365,10 +388,21 @@ static void fetch_add_forgotten(struct replica_fetcher *fetcher, struct arena *a
     buffer_clear(&fetcher->forgotten);
 }
 
-/* One fetcher's share of replica.fetch.response.max.bytes, but at least replica.fetch.max.bytes. */
-static int32_t fetcher_bytes_max(const struct replica_fetchers *fetchers)
+/* One fetcher's share of replica.fetch.response.max.bytes, but at least replica.fetch.max.bytes. Those with wide
+ * windows share it among themselves, so that idle fetchers do not slow a move down. That at most doubles the sum. */
+static int32_t fetcher_bytes_max(const struct replica_fetcher *fetcher)
 {
-    const int32_t share = fetchers->options.response_bytes_max / (int32_t)fetchers->count;
+    const struct replica_fetchers *fetchers = fetcher->fetchers;
+    const uint64_t now_ns = env_now_ns(fetcher_env(fetcher));
+    int32_t sharers = (int32_t)fetchers->count;
+
+    if (now_ns < fetcher->wide_until_ns) {
+        LIST_EACH(link, &fetchers->fetchers)
+        {
+            sharers -= now_ns < LIST_ENTRY(link, struct replica_fetcher, link)->wide_until_ns ? 0 : 1;
+        }
+    }
+    const int32_t share = fetchers->options.response_bytes_max / sharers;
 
     return share > fetchers->options.partition_bytes_max ? share : fetchers->options.partition_bytes_max;
 }
@@ -395,12 +429,12 @@ static void fetcher_fetch(struct replica_fetcher *fetcher)
     /* On a new connection, a partition is listed only when its sync has ended. */
     request.reconnect_ms = reconnect_time_ms(&fetcher->reconnect) + (int32_t)(fetcher->last_sync_ns / NS_PER_MS);
     request.min_bytes = 1;
-    request.max_bytes = fetcher_bytes_max(fetcher->fetchers);
     request.session_id = fetcher->session_id;
     request.session_epoch = fetcher->session_epoch;
     fetcher->session_epoch = fetcher->session_epoch == INT32_MAX ? 1 : fetcher->session_epoch + 1;
     fetch_add_partitions(fetcher, &arena, &request);
     fetch_add_forgotten(fetcher, &arena, &request);
+    request.max_bytes = fetcher_bytes_max(fetcher);
     call = memory_alloc_zero(1, sizeof(*call));
     call->fetcher = fetcher;
     call->generation = fetcher->generation;

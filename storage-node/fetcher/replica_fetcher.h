@@ -40,6 +40,7 @@ struct replica_fetchers_options {
     uint32_t timeout_ms;             /* replica.socket.timeout.ms */
     uint32_t backoff_ms;             /* replica.fetch.backoff.ms: the longest back-off */
     int32_t partition_bytes_max;     /* replica.fetch.max.bytes */
+    bool partition_bytes_fixed;      /* the operator has set it, so it also holds for a distant leader */
     int32_t response_bytes_max;      /* replica.fetch.response.max.bytes, divided among the loop's fetchers */
     uint32_t batch_bytes_max;        /* the largest possible batch, which is fetched even if it exceeds both limits */
 };

@@ -44,6 +44,8 @@ struct fetch_state {
     int64_t inner_start;      /* the leader's start, if the log was restarted at the batch that contains it; else 0 */
     int64_t sent_start;       /* the log start offset in the last fetch request that listed the partition */
     int64_t sent_offset;      /* the fetch offset in that request */
+    uint64_t listed_ns;       /* when that request was sent */
+    size_t fetched;           /* bytes of records that have arrived since */
     size_t unpersisted;       /* fetched bytes that are not durable yet */
     size_t awaited;           /* the oldest of them, ... */
     int64_t awaited_end;      /* ... which end at this offset ... */
@@ -81,6 +83,7 @@ struct replica_fetcher {
     uint64_t sync_ns;         /* a moving average of the time until fetched records are durable */
     uint64_t last_sync_ns;    /* the latest such time, not capped */
     uint32_t generation;      /* counts the sessions; the responses of earlier ones are dropped */
+    uint64_t wide_until_ns;   /* until then a partition counts as asking for more than replica.fetch.max.bytes */
     int32_t session_id;       /* 0: none yet */
     int32_t session_epoch;    /* of the next fetch */
     struct list due;          /* of struct fetch_state: to be listed in the next fetch */

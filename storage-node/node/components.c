@@ -54,6 +54,7 @@ static void replication_create(struct shard *shard)
         .timeout_ms = (uint32_t)config_int32(config, "replica.socket.timeout.ms"),
         .backoff_ms = (uint32_t)config_int32(config, "replica.fetch.backoff.ms"),
         .partition_bytes_max = config_int32(config, "replica.fetch.max.bytes"),
+        .partition_bytes_fixed = config_is_given(config, "replica.fetch.max.bytes"),
         .response_bytes_max = config_int32(config, "replica.fetch.response.max.bytes"),
         .batch_bytes_max = (uint32_t)config_int64(config, "socket.request.max.bytes"),
     };

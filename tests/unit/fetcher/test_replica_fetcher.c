@@ -74,6 +74,44 @@ static void a_response_of_any_size_is_synced_and_acknowledged(void **state)
     }
 }
 
+/* After `ms`, responds with about as much as was asked for, of a huge backlog. Returns the next limit. */
+static int32_t fill_window_after(uint64_t ms)
+{
+    struct buffer records;
+
+    buffer_init(&records);
+    for (int64_t offset = named()->fetch_offset; records.size < (size_t)named()->partition_max_bytes; offset++) {
+        add_batch(&records, offset, EPOCH, 1);
+    }
+    world_sleep(&leader.fixture->world, ms * NS_PER_MS);
+    tell(&(struct told){.high_watermark = INT32_MAX, .records = buffer_bytes(&records)});
+    buffer_deinit(&records);
+    world_sleep(&leader.fixture->world, 100 * NS_PER_MS); /* `take` responds to the fetch that waits */
+    (void)last_fetch_offset();
+    return named()->partition_max_bytes;
+}
+
+static void the_window_grows_only_while_the_round_trip_limits_the_copy(void **state)
+{
+    struct fixture *fixture = *state;
+
+    (void)fill_window_after(0);
+    assert_int_equal(fill_window_after(0), 250);
+    stream_end(leader.stream);
+    world_sleep(&fixture->world, 100 * NS_PER_MS);
+    greet();
+    for (int i = 0; i < 12; i++) {
+        (void)fill_window_after(100);
+    }
+    assert_int_equal(named()->partition_max_bytes, 10000);
+    assert_int_equal(leader.request->max_bytes, 10000);
+    assert_in_range(fill_window_after(500), 5000, 5100);
+    leader.fetchers->options.partition_bytes_fixed = true;
+    assert_int_equal(fill_window_after(100), 1000);
+    leader.fetchers->options.partition_bytes_fixed = false;
+    assert_in_range(fill_window_after(5000), 250, 1000);
+}
+
 /* Whatever the limits cut off: it comes again. */
 static void the_copy_has_the_leaders_bytes(void **state)
 {
@@ -782,6 +820,7 @@ int main(void)
         FOLLOWS(a_batch_is_asked_for_behind_what_is_kept),
         FOLLOWS(a_response_of_any_size_is_synced_and_acknowledged),
         FOLLOWS(the_copy_has_the_leaders_bytes),
+        FOLLOWS(the_window_grows_only_while_the_round_trip_limits_the_copy),
         FOLLOWS(what_the_leader_does_not_have_is_cut_by_a_worker),
         FOLLOWS(a_follower_fetches_again_after_truncating_to_a_gap),
         FOLLOWS(a_batch_above_the_epoch_of_the_fetch_is_refused),
