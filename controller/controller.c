@@ -32,8 +32,6 @@
 
 #include <stdio.h>
 
-/* Handing leadership over takes a round trip; a successor that is slower than this will have to be elected. */
-#define HAND_OVER_NS (500 * NS_PER_MS)
 #define REQUESTS_IN_FLIGHT_MAX THRESHOLD("controller.requests_in_flight", 64, 2, 4)
 #define FORWARDED_MAX 4096
 
@@ -463,7 +461,9 @@ void controller_stop(struct controller *controller, void (*done)(void *context),
     controller->stopped = done;
     controller->stopped_context = context;
     if (controller->machine->active && members_voter_count(machine_members(controller->machine)) > 1) {
-        env_timer_start(controller->env, &controller->hand_over_timer, HAND_OVER_NS);
+        /* The successor needs a few round trips, as in any election. If it is slower, an ordinary one follows. */
+        env_timer_start(controller->env, &controller->hand_over_timer,
+                        controller->machine->options.quorum.election_timeout_ms * NS_PER_MS);
         quorum_resign(controller->machine->quorum);
     } else {
         env_at_turn_end(controller->env, &controller->close_hook);

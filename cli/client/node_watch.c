@@ -5,7 +5,8 @@
 #include "common/client/call.h"
 #include "wire/metadata.h"
 
-/* The node that is asked may be the one that hangs; then the next question goes to another. */
+/* The node that is asked may be the one that hangs; then the next question goes to another. A slow link costs no more
+ * than that. */
 #define QUESTION_TIMEOUT_MS 1500
 
 struct node_watch {

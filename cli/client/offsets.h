@@ -7,7 +7,8 @@
 #include "common/client/lag.h"
 #include "common/client/runner.h"
 
-/* How long leaders that do not respond are retried where an unknown offset is acceptable. */
+/* How long leaders that do not respond are retried where an unknown offset is acceptable. It does not limit the wait
+ * for a response. */
 #define OFFSETS_BRIEFLY_MS 1000
 
 /* Finds the offsets that `options` asks for in `count` partitions, which `routes` must have, or in all if `partitions`

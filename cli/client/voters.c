@@ -8,7 +8,8 @@
 #include "wire/unregister_controller.h"
 
 #define RETRY_MS 100
-/* By default a controller that runs responds to the active one ten times in this time. */
+/* By default a controller that runs responds to the active one ten times in this time. A long round trip delays the
+ * responses, but does not space them out. */
 #define SILENCE_MS 1000
 
 /* The three responses have the same fields. */

@@ -10,6 +10,7 @@
 
 #include <stdio.h>
 
+/* For each step of connecting, which takes two round trips at most. */
 #define CONNECT_MS 1000
 #define CONNECT_ATTEMPTS 3
 

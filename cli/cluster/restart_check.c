@@ -13,6 +13,7 @@
 
 #define WHAT "check the restart"
 #define EXIT_UNSAFE 3
+/* For each step of connecting, which takes two round trips at most. */
 #define PROBE_MS 2000
 #define POLL_MS 500
 #define TABLE_ROWS_MAX 50

@@ -49,6 +49,8 @@ static bool elect(struct machine *machine, int32_t broker_id)
     machine_begin(machine, &arena, &records, &decision);
     decision.unclean_later = false;
     decision.log_ends = &machine->log_ends;
+    /* However distant a node is, within a session it sends a heartbeat or is fenced. */
+    machine->log_ends.wait_ns = machine->options.session_timeout_ns;
     changed = broker_id >= 0 ? election_again(&decision, broker_id) : partition_table_balance(&decision);
     if (changed > 0) {
         trace_info(broker_id >= 0 ? "elections_continued" : "preferred_leaders_elected", T_INT("broker", broker_id),

@@ -17,7 +17,8 @@
 #define FEED_CONNECT_TIMEOUT_MS 3000
 #define FEED_RESPONSE_MAX (64 * 1024 * 1024)
 #define FEED_BYTES_MAX THRESHOLD("metadata.fetch_bytes", 8 * 1024 * 1024, 1, 1000)
-/* Of a snapshot at once: each piece has to arrive within a request's time, also over a slow link. */
+/* Of a snapshot at once: each piece has to arrive within a request's time, also over a slow link. At a round trip of
+ * 100 ms that is 5 MB/s, which delays only a node that needs a snapshot. */
 #define FEED_PIECE_MAX THRESHOLD("metadata.snapshot_piece_bytes", 512 * 1024, 100, 2000)
 #define FEED_WAIT_MS 2000
 /* A snapshot larger than this is refused: it is not one of ours. */

@@ -6,7 +6,8 @@
 #include "storage-node/server/shard/service.h"
 
 #define ROUND_NS NS_PER_SECOND
-/* How long a round waits for a node. The rows of a slower one stay unknown. */
+/* How long a round waits for a node. The rows of a slower one stay unknown. It covers one round trip: each request has
+ * its own timeout, and connections outlast rounds. */
 #define REQUEST_TIMEOUT_MS 700
 #define CONNECT_TIMEOUT_MS 3000
 #define RECONNECT_MS 100

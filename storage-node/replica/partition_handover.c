@@ -5,7 +5,8 @@
 
 /* For this long after a leader change, clients with stale metadata are expected to reach the former leader. */
 #define RESIGNED_NS NS_PER_SECOND
-/* How long a former leader waits for its successor to commit or truncate its last appends. */
+/* How long a former leader waits for its successor to commit or truncate its last appends. With a distant successor the
+ * producer gets a retriable error instead, as in Kafka. */
 #define SUCCESSOR_TIMEOUT_NS (50 * NS_PER_MS)
 
 void partition_resign(struct partition *partition)

@@ -18,6 +18,7 @@
 
 /* A round fails if it makes no progress for this long. */
 #define ROUND_PATIENCE_NS NS_PER_SECOND
+/* Covers one small response, or one step of connecting (call.h). */
 #define CALL_TIMEOUT_MS 1000
 /* For a fetch that is known to return records, which may be large or on a slow disk. */
 #define RECORDS_TIMEOUT_MS 10000

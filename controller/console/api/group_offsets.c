@@ -7,7 +7,8 @@
 #include "wire/alter_share_group_offsets.h"
 #include "wire/offset_commit.h"
 
-/* For a leader that has not opened its partition yet, as happens just after a topic was created. */
+/* For a leader that has not opened its partition yet, as happens just after a topic was created. It limits only
+ * retries, not the wait for a response. */
 #define PATIENCE_MS 500
 
 struct reset {

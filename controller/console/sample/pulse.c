@@ -8,6 +8,7 @@
 #include "wire/describe_cluster.h"
 #include "wire/describe_quorum.h"
 
+/* Covers one small response, or one step of connecting (call.h). */
 #define TIMEOUT_MS 900
 #define DESCRIBE_CLUSTER_VERSION 1
 #define DESCRIBE_QUORUM_VERSION 1

@@ -12,7 +12,7 @@
 #define SURVEY_PAUSE_MS 2000
 #define SURVEY_PAUSE_MS_MIN 250
 #define SURVEY_COST_PER_MS 5
-/* How long a request waits for a sample. */
+/* How long a request waits for a sample. Sampling goes on, so with distant nodes a later request gets it. */
 #define PATIENCE_MS 1200
 
 struct sampler {

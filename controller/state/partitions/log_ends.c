@@ -51,6 +51,7 @@ void log_ends_init(struct log_ends *ends)
 {
     map_init(&ends->partitions);
     ends->more = 0;
+    ends->wait_ns = LOG_ENDS_WAIT_NS;
     ends->awaited = 0;
 }
 
@@ -181,7 +182,7 @@ int32_t log_ends_longest(struct log_ends *ends, struct uuid topic_id, int32_t in
     }
     longest = longest_of(ended, partition, active, &all);
     ended->since_ns = ended->since_ns == 0 ? now_ns : ended->since_ns;
-    *wait = !all && now_ns - ended->since_ns < LOG_ENDS_WAIT_NS;
+    *wait = !all && now_ns - ended->since_ns < ends->wait_ns;
     ends->awaited += *wait;
     return longest != NULL ? longest->broker_id : -1;
 }

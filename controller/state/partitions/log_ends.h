@@ -2,7 +2,7 @@
  * known to have all committed records and the topic allows an unclean election, electing the longest log loses least.
  *
  * The table exists only in the active controller's memory; nodes send their reports again to a new one. Nodes of
- * earlier releases never report, so an election waits for at most LOG_ENDS_WAIT_NS. */
+ * earlier releases never report, so an election waits for at most `wait_ns`. */
 #ifndef STATE_LOG_ENDS_H
 #define STATE_LOG_ENDS_H
 
@@ -16,6 +16,7 @@
 struct log_ends {
     struct map partitions;
     size_t more;      /* partitions that are tracked beyond LOG_ENDS_MAX; set by the caller */
+    uint64_t wait_ns; /* LOG_ENDS_WAIT_NS, unless the caller sets it */
     uint32_t awaited; /* how often log_ends_longest has asked its caller to wait */
 };
 
@@ -39,7 +40,7 @@ void log_ends_note(struct log_ends *ends, struct uuid topic_id, int32_t partitio
 void log_ends_forget_node(struct log_ends *ends, int32_t broker_id);
 /* Returns the node with the longest log among the replicas whose bits are set in `active`: the highest last epoch, then
  * the highest offset, then the first in the replica list. An empty log wins if it has deleted all records of that one.
- * -1: none has reported. Sets *wait if some have not reported and LOG_ENDS_WAIT_NS has not passed since the first call
+ * -1: none has reported. Sets *wait if some have not reported and `wait_ns` has not passed since the first call
  * for this leader epoch. */
 int32_t log_ends_longest(struct log_ends *ends, struct uuid topic_id, int32_t index,
                          const struct partition_image *partition, uint32_t active, uint64_t now_ns, bool *wait);

@@ -12,7 +12,8 @@
 #include "wire/write_txn_markers.h"
 
 #define MARKERS_PER_REQUEST THRESHOLD("transactions.markers_per_request", 512, 1, 2)
-/* Request timeout. A live leader responds sooner, even if it cannot commit the markers. */
+/* Request timeout. A live leader responds sooner, even if it cannot commit the markers. Only a dead connection takes
+ * this long, and TCP keep-alive stops a NAT from dropping an idle one. */
 #define MARKERS_TIMEOUT_MS 5000
 /* Back-off before markers are sent again. */
 #define MARKERS_RETRY_NS (50 * NS_PER_MS)

@@ -10,7 +10,8 @@
 #include "storage-node/mirror/source/source.h"
 
 #define COPY_CLIENT_ID "millrace-mirror"
-/* The bytes of records in one fetch response, unless its first batch is larger. */
+/* The bytes of records in one fetch response, unless its first batch is larger. On a link that is too narrow for it,
+ * the fetch times out and the next ones ask for less. */
 #define COPY_RESPONSE_BYTES THRESHOLD("mirror.response_bytes", 8 << 20, 300, 8000)
 /* A loop sends no fetch while it has more bytes that are not committed. */
 #define COPY_UNCOMMITTED_BYTES THRESHOLD("mirror.uncommitted_bytes", (size_t)32 << 20, 1, 8000)

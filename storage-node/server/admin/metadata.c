@@ -15,6 +15,7 @@
 
 /* Topics that one request may make by asking for them. */
 #define METADATA_WISHES_MAX 100
+/* Waiting for an election or a new topic only saves the client a retry, which it makes if the controller is distant. */
 #define ELECTION_TIMEOUT_NS (150 * NS_PER_MS)
 #define ELECTION_POLL_NS (5 * NS_PER_MS)
 #define CREATION_TIMEOUT_NS (250 * NS_PER_MS)

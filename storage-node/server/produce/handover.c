@@ -5,7 +5,8 @@
 #include "storage-node/server/produce/produce_relay.h"
 #include "storage-node/server/shard/leader_hint.h"
 
-/* Within this time an election that a producer already knows of has reached this node. */
+/* Within this time an election that a producer already knows of has reached this node. This wait and the next only save
+ * the producer a retry, which it makes if the link is slower. */
 #define ELECTION_TIMEOUT_NS (50 * NS_PER_MS)
 /* A sequence gap is polled at this interval. The timeout is shorter than a producer's retry back-off: after that, the
  * producer would know that the error is wrong. */

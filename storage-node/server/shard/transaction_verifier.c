@@ -15,6 +15,7 @@
 #include "wire/add_partitions_to_txn.h"
 
 #define INQUIRIES_PER_REQUEST THRESHOLD("transactions.verified_per_request", 512, 1, 2)
+/* Only a dead connection takes this long, and TCP keep-alive stops a NAT from dropping an idle one. */
 #define REQUEST_TIMEOUT_MS 5000
 /* Retry interval and time limit while the previous transaction is still completing or the coordinator is unavailable.
  * After the limit the client gets a retriable error. */

@@ -269,6 +269,26 @@ static void a_client_may_go_while_it_signs_in(void **state)
     assert_false(fixture->opened);
 }
 
+static void each_message_of_a_login_has_its_own_timeout(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct rpc_client_options options = {.host = "here", .port = 9, .identity = &fixture->identity,
+                                               .client_id = "tester", .connect_timeout_ms = 6,
+                                               .response_size_max = 100000};
+    uint32_t taken_ms = 0;
+
+    fixture->identity =
+        (struct sasl_identity){SASL_SCRAM_SHA_512, STRING("node"), STRING("shared"), secret, NULL, false};
+    fixture->client = rpc_client_open(world_env(&fixture->world, 0), &options, &HANDLER, fixture);
+    for (; !fixture->opened && fixture->client != NULL; taken_ms++) {
+        fixture->world.now_ns += NS_PER_MS;
+        world_turn(&fixture->world, 0);
+        world_turn(&fixture->world, 1);
+    }
+    assert_true(fixture->opened);
+    assert_true(taken_ms > options.connect_timeout_ms + 1);
+}
+
 static void on_counted(struct rpc_call *call)
 {
     struct fixture *fixture = call->context;
@@ -525,6 +545,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         TEST(clients_sign_in),
+        TEST(each_message_of_a_login_has_its_own_timeout),
         TEST(a_client_may_go_while_it_signs_in),
         TEST(nothing_is_answered_before),
         TEST(failures_are_answered_late_and_end_the_connection),

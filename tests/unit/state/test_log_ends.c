@@ -94,6 +94,9 @@ static void who_has_not_told_is_waited_for_a_second(void **state)
     assert_true(wait);
     assert_int_equal(longest(&ends, NODE(1) | NODE(3), 1000 + LOG_ENDS_WAIT_NS, &wait), 3);
     assert_false(wait);
+    ends.wait_ns = 9 * LOG_ENDS_WAIT_NS;
+    assert_int_equal(longest(&ends, NODE(1) | NODE(3), 1000 + LOG_ENDS_WAIT_NS, &wait), 3);
+    assert_true(wait);
     log_ends_deinit(&ends);
 }
 
