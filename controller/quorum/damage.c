@@ -12,6 +12,8 @@
 
 #include <stdio.h>
 
+#define CONFIRMATIONS_MAX 3
+
 const char *refill_damaged_path(const struct quorum *quorum, char path[DISK_PATH_MAX])
 {
     (void)snprintf(path, DISK_PATH_MAX, "%s.damaged", quorum->options.directory);
@@ -69,16 +71,39 @@ static enum status move_aside(struct quorum *quorum, const char *from, const cha
     return status;
 }
 
+/* The log must be closed. */
+static enum status open_again(struct quorum *quorum, struct wal_load *load)
+{
+    snapshot_unref(quorum->snapshot);
+    quorum->snapshot = NULL;
+    file_unref(quorum->lock);
+    quorum->lock = NULL;
+    return quorum_open_directory(quorum, load);
+}
+
+/* A bit may flip on its way from the disk, and an intact log must not be given up for that. Returns CORRUPT only if two
+ * reads in a row find the same fault, and IO if the faults keep changing. */
+static enum status confirm_damage(struct quorum *quorum, struct wal_load *load)
+{
+    char before[sizeof(quorum->error)];
+
+    for (int i = 0; i < CONFIRMATIONS_MAX; i++) {
+        memcpy(before, quorum->error, sizeof(before));
+        const enum status status = open_again(quorum, load);
+
+        if (status != STATUS_CORRUPT || strcmp(before, quorum->error) == 0) {
+            return status;
+        }
+    }
+    return STATUS_IO;
+}
+
 enum status refill_begin(struct quorum *quorum, struct wal_load *load)
 {
     /* An unfinished refill that is damaged in turn must not replace the original files. */
     const enum status status = move_aside(quorum, quorum->options.directory, quorum->refilling ? ".old" : ".damaged");
 
-    snapshot_unref(quorum->snapshot);
-    quorum->snapshot = NULL;
-    file_unref(quorum->lock);
-    quorum->lock = NULL;
-    return status == STATUS_OK ? quorum_open_directory(quorum, load) : status;
+    return status == STATUS_OK ? open_again(quorum, load) : status;
 }
 
 enum status refill_end(struct quorum *quorum)
@@ -94,7 +119,7 @@ enum status refill_if_damaged(struct quorum *quorum, enum status opened, struct 
 {
     const struct quorum_options *options = &quorum->options;
     const bool alone = options->voter_count == 1 || options->voter_count + options->bootstrap_count == 0;
-    enum status status = opened;
+    enum status status = opened == STATUS_CORRUPT ? confirm_damage(quorum, load) : opened;
 
     if (status == STATUS_OK && quorum->refilling && alone) {
         (void)snprintf(quorum->error, sizeof(quorum->error), "the log is in %.400s.damaged", options->directory);

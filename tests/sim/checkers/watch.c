@@ -229,7 +229,8 @@ static bool voter_may_have(const struct quorum *quorum, uint64_t index, uint64_t
     uint64_t term;
     bool durable;
 
-    if (quorum == NULL || quorum_look(quorum).base_index >= index) {
+    /* A voter whose disk has returned a damaged log does not vote until it has the entry again (promise 7). */
+    if (quorum == NULL || quorum_look(quorum).base_index >= index || quorum_find_trouble(quorum).refilling) {
         return true;
     }
     return quorum_look_at(quorum, index, &term, &bytes, &durable) && durable && (entry_term == 0 || term == entry_term);
