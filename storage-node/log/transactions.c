@@ -272,29 +272,6 @@ static bool segment_may_hide_aborts(const struct segment *segment, int64_t from)
            (segment->aborted.state == TXN_INDEX_PARTIAL || damage->ranges[damage->count - 1].kind == DAMAGE_MISSING);
 }
 
-/* CORRUPT if a batch in [from, to) belongs to a transaction, because its outcome is unknown. */
-static enum status log_refuse_transactions(struct partition_log *log, int64_t from, int64_t to)
-{
-    UNINITIALIZED uint8_t buffer[CURSOR_BUFFER_SMALL];
-    struct segment *segment = log->segments[log_segment_at(log, from)];
-    struct batch_cursor cursor;
-    struct batch_header header;
-    uint32_t position;
-    enum status status = to <= segment->end_offset ? segment_seek(&log->files, segment, from, &position)
-                                                   : STATUS_CORRUPT;
-
-    if (status == STATUS_OK) {
-        status = segment_cursor(&log->files, segment, (struct space){buffer, sizeof(buffer)}, position, &cursor);
-    }
-    while (status == STATUS_OK && (status = batch_cursor_next(&cursor, &header)) == STATUS_OK &&
-           header.base_offset < to) {
-        if (header.transactional && !header.control && batch_last_offset(&header) >= from) {
-            return STATUS_CORRUPT;
-        }
-    }
-    return status == STATUS_END ? STATUS_OK : status;
-}
-
 static enum status log_search_aborted(struct partition_log *log, int64_t from, struct aborted_search search)
 {
     if (log->failure != STATUS_OK) {
@@ -314,7 +291,7 @@ static enum status log_search_aborted(struct partition_log *log, int64_t from, s
         }
         if (segment->damage.count > 0 && segment_may_hide_aborts(segment, from) &&
             (!search.complete || segment->aborted.state == TXN_INDEX_PARTIAL)) {
-            return log_refuse_transactions(log, from, search.to);
+            return log_check_markers(log, from, search.to, segment_damage_from(&segment->damage, from)->from);
         }
     }
     return STATUS_OK;

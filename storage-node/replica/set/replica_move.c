@@ -143,7 +143,7 @@ static void move_worked(struct env_job *job)
         throttle_take(move->set->options.move_throttle, move->copied, env_now_ns(move->set->env));
         move->throttled = true;
     }
-    move_later(move, 0);
+    move_later(move, move->copied > 0 ? 0 : MOVE_RETRY_NS / 10); /* nothing: a segment is deleted or missing */
 }
 
 static void move_copy(struct replica_move *move)

@@ -399,6 +399,15 @@ static void a_transaction_whose_marker_is_lost_does_not_count_as_committed(void 
     start_as_leader(world, STOP_CLEAN);
     assert_int_equal(aborts_in(world, 0, 4), -1);
     assert_int_equal(aborts_in(world, 2, 4), 0);
+    /* A marker before the damage still decides. */
+    fill_with_abort(world, 0, 12);
+    const int64_t second = world->log->segments[1]->base_offset;
+
+    stop(world, STOP_CLEAN);
+    remove_part(world, second, SEGMENT_LOG);
+    start_as_leader(world, STOP_CLEAN);
+    assert_true(partition_log_damage(world->log, NULL));
+    assert_int_equal(aborts_in(world, 0, 4), 1);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
