@@ -8,7 +8,6 @@
 #include "common/config/cluster/reported_settings.h"
 #include "common/metadata/restore.h"
 #include "common/rpc/client/channel.h"
-#include "common/rpc/client/reconnect_time.h"
 #include "common/rpc/server/apis/api_versions.h"
 #include "common/rpc/server/auth/access.h"
 #include "common/trace/trace.h"
@@ -44,8 +43,8 @@ struct controller_link {
     void *context;
     struct env *env;
     struct rpc_channel control;
-    struct reconnect_time reconnect; /* of `control` */
-    uint64_t called_ns;              /* when `call` was sent */
+    uint64_t opened_ns;   /* when `control` last opened */
+    int32_t reconnect_ms; /* as in the last heartbeat */
     bool control_open; /* stays set while the connection is closing, except for controller_link_stop */
     bool heard; /* the controller took the last heartbeat: if the connection breaks it most probably is still there */
     bool again; /* so it is tried once more before the next one */
@@ -165,12 +164,9 @@ static void link_complain(struct controller_link *link, enum status why)
 
 static bool link_address(void *context, struct rpc_client_options *client)
 {
-    struct controller_link *link = context;
-    const uint32_t again_ms = LINK_AGAIN_TIMEOUT_MS + (uint32_t)reconnect_time_ms(&link->reconnect);
+    const struct controller_link *link = context;
+    const uint32_t again_ms = LINK_AGAIN_TIMEOUT_MS + (uint32_t)link->reconnect_ms;
 
-    if (!link->control_open) {
-        reconnect_time_connecting(&link->reconnect, env_now_ns(link->env));
-    }
     client->connect_timeout_ms = link->again && again_ms < LINK_CONNECT_TIMEOUT_MS ? again_ms : LINK_CONNECT_TIMEOUT_MS;
     return controller_address(&link->current, client);
 }
@@ -217,7 +213,7 @@ static void link_opened(void *context)
 {
     struct controller_link *link = context;
 
-    reconnect_time_opened(&link->reconnect, env_now_ns(link->env));
+    link->opened_ns = env_now_ns(link->env);
     link->control_open = true;
     link->history_matches = false;
     link->again = false;
@@ -249,7 +245,7 @@ static void link_closed(void *context, enum rpc_channel_state was, enum status w
     }
     metadata_fetcher_pause(link->feed);
     env_timer_stop(link->env, &link->timer);
-    if (link->again && env_now_ns(link->env) - link->reconnect.began_ns > link_retry_min_ns(link)) {
+    if (link->again && env_now_ns(link->env) - link->opened_ns > link_retry_min_ns(link)) {
         link->tried = 0;
         rpc_channel_retry_in(&link->control, 0); /* the controller's grace period leaves no time for a back-off */
     } else if (++link->tried < controller_list_count(&link->controllers)) {
@@ -318,7 +314,6 @@ static void link_call_start(struct controller_link *link, void (*done)(struct rp
         return;
     }
     link->calling = true;
-    link->called_ns = env_now_ns(link->env);
     rpc_call_init(&link->call, done, link);
     rpc_client_call(link->control.client, &link->call, key, version, request, link_patience_ms(link));
 }
@@ -611,7 +606,6 @@ static void link_heard(struct rpc_call *call)
         response.stalled_nodes = stalled;
         response.suspects = link->suspects;
         response.suspects_count = link->suspect_count;
-        reconnect_time_answered(&link->reconnect, env_now_ns(link->env) - link->called_ns);
     }
     link->calling = false;
     rpc_call_deinit(call);
@@ -666,7 +660,7 @@ static void link_heartbeat(struct controller_link *link)
     request.current_metadata_offset = link->told_offset;
     request.synced_mark = link->synced_mark;
     request.interval_ms = (int32_t)link->options.heartbeat_ms;
-    request.reconnect_ms = reconnect_time_ms(&link->reconnect);
+    request.reconnect_ms = link->reconnect_ms = rpc_client_reconnect_ms(link->control.client);
     request.probes = link->options.probes;
     request.brief = link->brief;
     request.silent_nodes = silent;

@@ -43,7 +43,6 @@ struct fetcher_call {
     int32_t topic;              /* with `partition`: index of the next entry of the response to process */
     int32_t partition;
     uint32_t generation;        /* of its session */
-    uint64_t sent_ns;
 };
 
 static void fetcher_update(void *context);
@@ -59,7 +58,6 @@ static void fetcher_opened(void *context)
 {
     struct replica_fetcher *fetcher = context;
 
-    reconnect_time_opened(&fetcher->reconnect, env_now_ns(fetcher_env(fetcher)));
     fetcher->warn_ns = 0;
     disconnected_nodes_remove(fetcher->fetchers->options.lost, fetcher->node_epoch);
     fetcher_update(fetcher);
@@ -155,7 +153,6 @@ static bool fetcher_address(void *context, struct rpc_client_options *client)
     }
     fetcher->node_epoch = broker->epoch;
     fetcher->port = client->port;
-    reconnect_time_connecting(&fetcher->reconnect, env_now_ns(options->env));
     return true;
 }
 
@@ -238,7 +235,6 @@ static void fetcher_on_response(struct rpc_call *base)
     }
     fetcher->session_id = response->session_id;
     fetcher->pipelined = response->pipelined;
-    reconnect_time_answered(&fetcher->reconnect, env_now_ns(fetcher_env(fetcher)) - call->sent_ns);
     rpc_channel_reset_backoff(&fetcher->channel);
     fetcher_process(call);
 }
@@ -427,7 +423,8 @@ static void fetcher_fetch(struct replica_fetcher *fetcher)
     /* Until the first response arrives, the leader considers the partitions that are not listed here disconnected. */
     request.max_wait_ms = fetcher->session_id != 0 ? (int32_t)options->wait_ms : 0;
     /* On a new connection, a partition is listed only when its sync has ended. */
-    request.reconnect_ms = reconnect_time_ms(&fetcher->reconnect) + (int32_t)(fetcher->last_sync_ns / NS_PER_MS);
+    request.reconnect_ms =
+        rpc_client_reconnect_ms(fetcher->channel.client) + (int32_t)(fetcher->last_sync_ns / NS_PER_MS);
     request.min_bytes = 1;
     request.session_id = fetcher->session_id;
     request.session_epoch = fetcher->session_epoch;
@@ -438,7 +435,6 @@ static void fetcher_fetch(struct replica_fetcher *fetcher)
     call = memory_alloc_zero(1, sizeof(*call));
     call->fetcher = fetcher;
     call->generation = fetcher->generation;
-    call->sent_ns = env_now_ns(options->env);
     call->message.deliver = fetcher_resume;
     rpc_call_init(&call->call, fetcher_on_response, call);
     fetcher->in_flight++;

@@ -7,7 +7,6 @@
 
 #include "common/base/buffer.h"
 #include "common/rpc/client/channel.h"
-#include "common/rpc/client/reconnect_time.h"
 #include "storage-node/fetcher/replica_fetcher.h"
 #include "storage-node/fetcher/takeover.h"
 #include "storage-node/replica/replica_purge.h"
@@ -74,7 +73,6 @@ struct replica_fetcher {
     uint16_t directory;
     int64_t node_epoch;       /* the leader's broker epoch at the last attempt to connect */
     struct rpc_channel channel; /* each connection starts a new fetch session, with no fetch pending */
-    struct reconnect_time reconnect;
     /* A hash bit for each partition that left during this session. It is kept here because the replica may be
      * deleted and created again before its last response arrives. A collision only costs a new session. */
     uint64_t orphans[FETCHER_ORPHAN_BITS / 64];

@@ -23,6 +23,10 @@
 
 #include <stdio.h>
 
+/* TCP, TLS, SCRAM and ApiVersions together take no more. */
+#define RPC_OPEN_ROUND_TRIPS_MAX 8
+/* Besides the opening, the news of a close and the first request have to travel. The rest is for jitter. */
+#define RPC_RECONNECT_FACTOR 3
 /* What a decoded response may take beside its bytes. */
 #define RPC_CLIENT_ARENA_BASE (16 * 1024 * 1024)
 #define RPC_CLIENT_ARENA_PER_BYTE 16
@@ -51,6 +55,7 @@ struct rpc_client {
     bool throttled;
     uint64_t muted_until_ns; /* by the last throttle time; 0 unless `throttled` */
     uint64_t connect_timeout_ns;
+    uint64_t created_ns;
     uint64_t progress_ns; /* when the greeting began, then when it ended */
     uint64_t round_trip_ns;
     struct env_timer connect_timer;
@@ -108,6 +113,15 @@ uint64_t rpc_client_round_trip_ns(const struct rpc_client *client)
     return client->round_trip_ns;
 }
 
+/* A fast response shows that a slow opening was not due to the link, but for example to a peer that was starting. */
+int32_t rpc_client_reconnect_ms(const struct rpc_client *client)
+{
+    const uint64_t opening_ns = client->progress_ns - client->created_ns;
+    const uint64_t limit_ns = RPC_OPEN_ROUND_TRIPS_MAX * client->round_trip_ns;
+
+    return (int32_t)(RPC_RECONNECT_FACTOR * (opening_ns < limit_ns ? opening_ns : limit_ns) / NS_PER_MS);
+}
+
 static void rpc_client_connect_timeout(void *context)
 {
     struct rpc_client *client = context;
@@ -135,6 +149,7 @@ struct rpc_client *rpc_client_open(struct env *env, const struct rpc_client_opti
     list_init(&client->held);
     client->throttled = options->throttled;
     client->connect_timeout_ns = options->connect_timeout_ms * NS_PER_MS;
+    client->created_ns = env_now_ns(env);
     client->round_trip_ns = UINT64_MAX;
     env_timer_init(&client->connect_timer, rpc_client_connect_timeout, client);
     env_timer_start(env, &client->connect_timer, client->connect_timeout_ns);
