@@ -169,8 +169,8 @@ void followers_proposal_failed(struct followers *followers, enum isr_result answ
 int32_t followers_next_accepted_epoch(const struct followers *followers);
 /* Whether followers_propose_isr should be called again soon, even if no fetch arrives. */
 bool followers_need_check(const struct followers *followers, int64_t leader_end);
-/* Whether the high watermark waits for `id` to join the ISR. `followers` may be NULL. */
-bool followers_is_awaited(struct followers *followers, int32_t id, uint64_t now_ns);
+/* Whether the high watermark waits for `id`, which has run two laps without a backlog. `followers` may be NULL. */
+bool followers_is_joining(struct followers *followers, int32_t id, uint64_t now_ns);
 /* Whether `id` is a replica with a fetch session. */
 bool followers_is_connected(struct followers *followers, int32_t id);
 

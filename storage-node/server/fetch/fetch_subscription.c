@@ -400,7 +400,7 @@ static bool followed_wait_for_throttle(struct followed *followed)
         throttle_wait(&subscription->options.shard->service->send_throttle, env_now_ns(subscription_env(subscription)));
 
     /* The throttle must not hold up commits. What it lets pass is still charged. */
-    if (wait_ns == 0 || followers_is_awaited(followed->partition->followers, subscription->options.follower_id,
+    if (wait_ns == 0 || followers_is_joining(followed->partition->followers, subscription->options.follower_id,
                                              env_now_ns(subscription_env(subscription)))) {
         return false;
     }

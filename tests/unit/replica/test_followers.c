@@ -518,7 +518,7 @@ static uint64_t fetch_at(struct state *state, int64_t ms, int64_t fetch_offset, 
         .id = 3, .fetch_offset = fetch_offset, .durable_end = durable_end, .source = state};
 
     assert_true(followers_update(state->followers, &follower, &leader));
-    if (!followers_is_awaited(state->followers, 3, leader.now_ns)) {
+    if (followers_deadline(state->followers, leader.now_ns) == UINT64_MAX) {
         return 0;
     }
     return (followers_deadline(state->followers, leader.now_ns) - leader.now_ns) / MS;
@@ -540,7 +540,7 @@ static void test_a_distant_follower_is_awaited_for_two_laps(void **given)
     assert_int_equal(fetch_at(state, 30000, 10200, 10200), 425);
     assert_int_equal(fetch_at(state, 50000, 30000, 30000), 15025);
     assert_true(followers_disconnected(state->followers, 3, state, 50001 * MS));
-    assert_false(followers_is_awaited(state->followers, 3, 50001 * MS));
+    assert_false(followers_is_joining(state->followers, 3, 50001 * MS));
 }
 
 static void test_a_follower_with_a_backlog_is_not_awaited(void **given)
@@ -551,7 +551,9 @@ static void test_a_follower_with_a_backlog_is_not_awaited(void **given)
         assert_int_equal(fetch_at(state, 10000 + 100 * i, 2000 * i, 2000 * i), 0);
     }
     assert_int_equal(fetch_at(state, 10600, 10500, 10500), 25);
+    assert_false(followers_is_joining(state->followers, 3, 10600 * MS));
     assert_int_equal(fetch_at(state, 10700, 10600, 10600), 225);
+    assert_true(followers_is_joining(state->followers, 3, 10700 * MS));
 }
 
 static void test_fetches_during_a_slow_sync_are_no_backlog(void **given)
@@ -572,7 +574,7 @@ static void test_a_damaged_follower_neither_joins_nor_is_awaited(void **given)
 
     take_role(state, 2, 1, REPLICAS, 0, 0);
     assert_true(followers_update(state->followers, &damaged, &leader));
-    assert_false(followers_is_awaited(state->followers, 3, leader.now_ns));
+    assert_int_equal(followers_deadline(state->followers, leader.now_ns), UINT64_MAX);
     assert_false(wishes(state, 5, 0, leader.now_ns));
 }
 
