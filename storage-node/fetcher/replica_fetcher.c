@@ -422,9 +422,9 @@ static void fetcher_fetch(struct replica_fetcher *fetcher)
     request.replica_state.replica_epoch = own->epoch;
     /* Until the first response arrives, the leader considers the partitions that are not listed here disconnected. */
     request.max_wait_ms = fetcher->session_id != 0 ? (int32_t)options->wait_ms : 0;
-    /* On a new connection, a partition is listed only when its sync has ended. */
+    /* On a new connection, a partition is listed only after the running sync and that of its tail. */
     request.reconnect_ms =
-        rpc_client_reconnect_ms(fetcher->channel.client) + (int32_t)(fetcher->last_sync_ns / NS_PER_MS);
+        rpc_client_reconnect_ms(fetcher->channel.client) + (int32_t)(2 * fetcher->last_sync_ns / NS_PER_MS);
     request.min_bytes = 1;
     request.session_id = fetcher->session_id;
     request.session_epoch = fetcher->session_epoch;
