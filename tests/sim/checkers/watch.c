@@ -8,6 +8,7 @@
 #include "common/metadata/image.h"
 #include "controller/controller.h"
 #include "controller/quorum/members.h"
+#include "controller/quorum/quorum_state.h"
 #include "storage-node/node/node_private.h"
 #include "tests/sim/world/process.h"
 #include "tests/support/image_hash.h"
@@ -230,7 +231,7 @@ static bool voter_may_have(const struct quorum *quorum, uint64_t index, uint64_t
     bool durable;
 
     /* A voter whose disk has returned a damaged log does not vote until it has the entry again (promise 7). */
-    if (quorum == NULL || quorum_look(quorum).base_index >= index || quorum_find_trouble(quorum).refilling) {
+    if (quorum == NULL || quorum_look(quorum).base_index >= index || quorum->refilling) {
         return true;
     }
     return quorum_look_at(quorum, index, &term, &bytes, &durable) && durable && (entry_term == 0 || term == entry_term);
