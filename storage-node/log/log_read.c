@@ -19,7 +19,10 @@ struct tail_batch {
     int32_t base_offset;
     int32_t last_offset;
     uint32_t position;
+    uint32_t written_ms; /* the low bits of the monotonic clock */
 };
+/* For this long after a write, its pages are taken to be in the page cache without asking. */
+#define RECENT_MS THRESHOLD("log.recent_ms", 5000U, 0, 0)
 #define TAIL_BATCHES_MIN 4
 #define TAIL_BATCHES_MAX THRESHOLD("log.tail_batches", 128, 4, 16)
 
@@ -63,7 +66,7 @@ struct slice_draft {
     struct batch_place after; /* the batch at `end`, which the limits left out; of size 0 if nobody looked at it */
     struct read_hint *hint;   /* what told the start; NULL: none did */
     uint32_t near;            /* where the offset index was looked at */
-    bool recent;              /* it was found in the tail */
+    bool recent;              /* it was written in the last RECENT_MS */
 };
 
 /* The tail with more room, in order from place 0 on. */
@@ -97,7 +100,8 @@ void log_tail_push(struct partition_log *log, const struct segment *segment, con
     tail->batches[(tail->first + tail->count) % tail->capacity] =
         (struct tail_batch){.base_offset = (int32_t)(place->base_offset - segment->base_offset),
                             .last_offset = (int32_t)(place->last_offset - segment->base_offset),
-                            .position = place->position};
+                            .position = place->position,
+                            .written_ms = (uint32_t)log_clock_ms(log)};
     tail->count++;
 }
 
@@ -173,7 +177,7 @@ static bool slice_from_tail(const struct partition_log *log, int64_t offset, con
     if (i == tail->count) {
         return false;
     }
-    draft->recent = true;
+    draft->recent = (uint32_t)log_clock_ms(log) - tail_at(tail, i)->written_ms < RECENT_MS;
     draft->start = tail_at(tail, i)->position;
     draft->end = draft->start;
     draft->first_offset = segment->base_offset + tail_at(tail, i)->base_offset;
@@ -252,27 +256,6 @@ static enum status slice_first(struct partition_log *log, struct segment *segmen
                : status;
 }
 
-/* A batch whose damaged header claims too high offsets would look like the end of a gap, or like a batch beyond the
- * limits, and a reader would skip all offsets up to there. Such a batch overlaps what follows it. */
-static enum status slice_check_first(struct partition_log *log, struct segment *segment, int64_t offset,
-                                     const struct batch_place *first)
-{
-    struct batch_header next;
-    enum status status;
-
-    if (first->last_offset >= segment->end_offset) {
-        return STATUS_CORRUPT;
-    }
-    if (first->base_offset <= offset || first->position + first->size >= segment->size) {
-        return STATUS_OK;
-    }
-    status = segment_read_header(&log->files, segment, first->position + first->size, &next);
-    if (status == STATUS_END) {
-        return STATUS_OK; /* only damaged batches follow */
-    }
-    return status == STATUS_OK && first->last_offset >= next.base_offset ? STATUS_CORRUPT : status;
-}
-
 /* Goes over whole batches from the draft's end on, where `place` is, as far as the limits allow. */
 static enum status slice_walk(struct partition_log *log, struct segment *segment, const struct slice_limits *limits,
                               struct batch_place place, struct slice_draft *draft)
@@ -334,7 +317,9 @@ static enum status slice_from_file(struct partition_log *log, struct segment *se
     if (status == STATUS_NOT_FOUND) {
         return STATUS_CORRUPT; /* the segment's last batch has lost offsets */
     }
-    status = status == STATUS_OK ? slice_check_first(log, segment, offset, &place) : status;
+    if (status == STATUS_OK && (place.base_offset > offset || place.last_offset >= segment->end_offset)) {
+        status = log_confirm_place(log, segment, &place);
+    }
     if (status != STATUS_OK) {
         return status;
     }
@@ -682,6 +667,19 @@ static bool log_damage_precedes(const struct partition_log *log, int64_t offset_
     return range != NULL && range->from < offset;
 }
 
+/* Whether a walk from `position` over the offsets [from, to) has left batches out, one of which may be its result. */
+static bool walk_passed_damage(const struct segment *segment, uint32_t position, int64_t from, int64_t to)
+{
+    for (uint32_t i = 0; i < segment->damage.count; i++) {
+        const struct damaged_range *range = &segment->damage.ranges[i];
+
+        if (range->end_position > position && range->to > from && range->from < to) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum status partition_log_find_time(struct partition_log *log, int64_t timestamp_ms, int64_t offset_min,
                                     int64_t offset_max, struct log_slice *slice)
 {
@@ -708,6 +706,13 @@ enum status partition_log_find_time(struct partition_log *log, int64_t timestamp
         status = segment_seek_search(&log->files, segment, &search, &position);
         if (status == STATUS_OK) {
             status = segment_search_time(&log->files, segment, position, &search, &place, &slice->next_offset);
+        }
+        if ((status == STATUS_OK || status == STATUS_BUSY || status == STATUS_NOT_FOUND) &&
+            walk_passed_damage(segment, position, search.offset_min,
+                               status == STATUS_OK     ? place.base_offset
+                               : status == STATUS_BUSY ? slice->next_offset
+                                                       : search.offset_max)) {
+            return STATUS_CORRUPT;
         }
         if (status == STATUS_OK) {
             return log_damage_precedes(log, search.offset_min, place.base_offset)

@@ -3,6 +3,7 @@
  *
  * Batches that this process has written in the last minutes, and since it last became the leader, are not checked
  * while they stay in the page cache. So a reader near the end of the log pays nothing. */
+#include "storage-node/log/log_damage.h"
 #include "storage-node/log/log_state.h"
 #include "storage-node/log/segment/cold_read.h"
 
@@ -17,10 +18,8 @@
 static bool header_has_epoch(const struct partition_log *log, const struct segment *segment,
                              const struct batch_header *header)
 {
-    const int32_t epoch = epoch_cache_of(&log->epochs, header->base_offset);
-
-    return header->partition_leader_epoch == epoch || header->partition_leader_epoch == EPOCH_NONE ||
-           epoch == EPOCH_NONE || segment->damage.verified;
+    return segment->damage.verified ||
+           epoch_cache_allows(&log->epochs, header->base_offset, header->partition_leader_epoch);
 }
 
 /* A batch is accepted once the header after it has confirmed its length and offsets. */
@@ -53,7 +52,8 @@ static enum status slice_walk_headers(struct partition_log *log, struct segment 
             return STATUS_CORRUPT;
         }
         cursor.sparse = batch_size(&header) >= DENSE_BATCH_MAX;
-        status = batch_cursor_next(&cursor, &header);
+        status = log->integrity.checksums ? batch_cursor_check(&cursor, &header) : STATUS_OK;
+        status = status == STATUS_OK ? batch_cursor_next(&cursor, &header) : status;
         if (status == STATUS_OK || status == STATUS_END) {
             accepted = batch_end;
             next_offset = offset_end;
@@ -93,4 +93,25 @@ enum status log_check_slice(struct partition_log *log, struct segment *segment, 
         return STATUS_COLD;
     }
     return slice_walk_headers(log, segment, slice);
+}
+
+enum status log_confirm_place(struct partition_log *log, struct segment *segment, const struct batch_place *place)
+{
+    struct batch_header next = {.base_offset = segment->end_offset};
+    const uint32_t end = place->position + place->size;
+    const enum status status = end < segment->size ? segment_read_header(&log->files, segment, end, &next) : STATUS_END;
+
+    if (status != STATUS_OK && status != STATUS_END) {
+        return status;
+    }
+    if (place->last_offset >= next.base_offset || place->last_offset >= segment->end_offset) {
+        segment->damage.suspect = true;
+        return STATUS_CORRUPT;
+    }
+    return STATUS_OK;
+}
+
+void partition_log_verify_reads(struct partition_log *log, bool checksums)
+{
+    log->integrity.checksums = checksums;
 }

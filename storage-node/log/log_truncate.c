@@ -126,6 +126,7 @@ static enum status log_find_cut(struct partition_log *log, int64_t offset, struc
         cut->position = place.position;
         /* In the middle of a batch all of it goes. */
         cut->offset = place.base_offset < offset ? place.base_offset : offset;
+        return log_confirm_place(log, segment, &place);
     }
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }

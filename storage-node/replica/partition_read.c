@@ -5,6 +5,7 @@
 #include "common/batch/record_batch.h"
 #include "common/env/disk.h"
 #include "common/store/manifest.h"
+#include "storage-node/log/log_damage.h"
 #include "storage-node/replica/remote_log.h"
 
 struct read_wait {
@@ -54,7 +55,9 @@ static enum status read_local(struct partition_log *log, const struct partition_
     enum status status;
 
     partition_log_avoid_disk(log, cold);
+    partition_log_verify_reads(log, read->verified);
     status = read_slice(log, read, slice);
+    partition_log_verify_reads(log, false);
     if (status == STATUS_OK && slice->size > 0 && read->header != NULL) {
         status = partition_log_read_header(log, slice, read->header);
     }

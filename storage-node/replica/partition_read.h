@@ -35,6 +35,7 @@ struct partition_read {
      * may have reported some. */
     void (*aborted)(void *context, int64_t producer_id, int64_t first_offset);
     void *context;
+    bool verified; /* for a reader that cannot retry a batch with a wrong checksum: partition_log_verify_reads */
     bool remote; /* the log begins at partition_start_offset, not at the local start; not with READ_LENT */
     /* If not NULL, STATUS_PENDING moves its `link`, which must be initialized, to the download. `done` is called once
      * when that has ended, and the reader repeats the read. list_remove cancels. No other field is used. */

@@ -112,9 +112,15 @@ static enum status fault_sync_below(struct file *directory)
     return status == STATUS_OK ? file_sync_below(own->inner) : status;
 }
 
+static bool fault_cached(struct file *file, uint64_t offset, uint64_t size)
+{
+    return file_is_cached(fault_file_of(file)->inner, offset, size);
+}
+
 static const struct file_ops fault_file_ops = {
     .write = fault_write,
     .read = fault_read,
+    .cached = fault_cached,
     .sync = fault_sync,
     .truncate = fault_truncate,
     .allocate = fault_allocate,

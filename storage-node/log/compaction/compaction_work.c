@@ -69,7 +69,11 @@ struct compaction_job *compaction_job_create(struct partition_log *log, size_t c
     for (size_t i = 0; i < count; i++) {
         job->sources[i] = (struct compaction_source){.base_offset = log->segments[i]->base_offset,
                                                      .end_offset = log->segments[i]->end_offset,
-                                                     .size = log->segments[i]->size};
+                                                     .size = log->segments[i]->size,
+                                                     .verified = log->segments[i]->damage.verified};
+    }
+    for (uint32_t i = 0; i < log->epochs.count; i++) {
+        (void)epoch_cache_start(&job->epochs, log->epochs.starts[i].epoch, log->epochs.starts[i].offset);
     }
     while (job->at + 1 < count && job->sources[job->at].end_offset <= compacted_end) {
         job->at++;
@@ -147,6 +151,7 @@ void compaction_job_destroy(struct compaction_job *job)
         txn_index_clear(&job->indexes[i]);
     }
     buffer_deinit(&job->sizes);
+    epoch_cache_deinit(&job->epochs);
     memory_free(job->indexes);
     memory_free(job->sources);
     memory_free(job->files.directory);
@@ -371,7 +376,8 @@ static bool source_has(const struct compaction_job *job, const struct batch_head
     const struct compaction_source *source = &job->sources[job->at];
     const int64_t last = batch_last_offset(header);
 
-    return header->base_offset >= source->base_offset && header->last_offset_delta >= 0 && last < source->end_offset;
+    return header->base_offset >= source->base_offset && header->last_offset_delta >= 0 && last < source->end_offset &&
+           (source->verified || epoch_cache_allows(&job->epochs, header->base_offset, header->partition_leader_epoch));
 }
 
 /* Switches from learning to rewriting, which covers the segments from the first one up to keys_end. */

@@ -7,6 +7,7 @@
 #include "storage-node/log/compaction/compact_batch.h"
 #include "storage-node/log/compaction/compaction.h"
 #include "storage-node/log/directory/compaction_file.h"
+#include "storage-node/log/directory/epoch_cache.h"
 #include "storage-node/log/segment/segment.h"
 
 /* The suffix of a rewritten file that has not replaced the original yet. */
@@ -16,6 +17,7 @@ struct compaction_source {
     int64_t base_offset;
     int64_t end_offset;
     uint32_t size;
+    bool verified; /* a verification has accepted its leader epochs, whatever the epoch cache says */
     const struct txn_index *aborted; /* in the job's `indexes`, or NULL; with one, it is not joined with others */
 };
 
@@ -31,6 +33,7 @@ struct compaction_job {
     struct txn_index *indexes; /* copies of the log's aborted transaction indexes that are not empty */
     size_t index_count;
     size_t index_at;
+    struct epoch_cache epochs;           /* a copy of the log's */
     struct segment_damage source_damage; /* empty; makes the cursor check the order of offsets */
     int64_t reading;                     /* the base offset of the segment whose file or index was read last */
     struct buffer sizes;                 /* of the finished targets: segment_sizes.h */

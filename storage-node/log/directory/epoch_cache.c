@@ -93,6 +93,13 @@ int32_t epoch_cache_of(const struct epoch_cache *cache, int64_t offset)
     return EPOCH_NONE;
 }
 
+bool epoch_cache_allows(const struct epoch_cache *cache, int64_t offset, int32_t epoch)
+{
+    const int32_t known = epoch_cache_of(cache, offset);
+
+    return epoch == known || epoch == EPOCH_NONE || known == EPOCH_NONE;
+}
+
 uint32_t epoch_cache_between(const struct epoch_cache *cache, int64_t from, int64_t to)
 {
     uint32_t count = 0;

@@ -60,6 +60,7 @@ static void search_name(void *context, const char *name, enum disk_kind kind)
     struct file *file;
     int64_t offset;
     size_t got = 0;
+    bool unreadable = false;
 
     if (kind != DISK_FILE || !segment_name_parse(name, &offset, &part) || part != SEGMENT_LOG ||
         search->status != STATUS_OK || search->found) {
@@ -71,11 +72,11 @@ static void search_name(void *context, const char *name, enum disk_kind kind)
     }
     search->status = disk_open(search->disk, path, FILE_READ, &file);
     if (search->status == STATUS_OK) {
-        search->status = file_read(file, 0, start, sizeof(start), &got);
+        unreadable = file_read(file, 0, start, sizeof(start), &got) != STATUS_OK;
         file_unref(file);
     }
     /* What was only reserved for it is zeros. A log that begins elsewhere than at 0 says so by its name. */
-    search->found = offset > 0;
+    search->found = offset > 0 || unreadable;
     for (size_t i = 0; i < got; i++) {
         search->found = search->found || start[i] != 0;
     }

@@ -583,7 +583,11 @@ static enum status recovery_producers(struct recovery *recovery)
     for (size_t i = recovery->first_walked; i < log->segment_count && status == STATUS_OK; i++) {
         status = log_renew_aborted(log, log->segments[i]);
     }
-    return status == STATUS_OK ? log_reindex(log) : status;
+    status = status == STATUS_OK ? log_reindex(log) : status;
+    if (!recovery->options->clean) {
+        log->integrity.reindexed = 0; /* no damage: a crash can come between the writes of an index and its checksum */
+    }
+    return status;
 }
 
 /* When the active segment was begun is not on disk; its first batch tells about it. */

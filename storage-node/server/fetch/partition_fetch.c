@@ -278,6 +278,7 @@ enum read_status partition_fetch_records(const struct partition_fetch *read, str
                                           .bytes_max = read->bytes_max,
                                           .aborted = read->isolation == READ_COMMITTED ? aborted_add : NULL,
                                           .context = result,
+                                          .verified = read->verified || read->every_batch, /* a mirror would stop */
                                           .remote = read->isolation != READ_REPLICA,
                                           .download = read->download};
     enum status status;

@@ -52,6 +52,7 @@ enum read_status share_read(struct share_partition *share, int64_t first, int64_
                                          .cold = &cold,
                                          .download = &share->download,
                                          .isolation = isolation,
+                                         .verified = true, /* each delivery spends an attempt */
                                          .bytes_max = bytes_max,
                                          .offset_stop = last + 1};
     enum read_status status;

@@ -2,6 +2,7 @@
 #include "tests/unit/log/world.h"
 
 #include "common/base/memory.h"
+#include "storage-node/log/compaction/compaction.h"
 #include "storage-node/log/directory/partition_directory.h"
 #include "storage-node/log/log_damage.h"
 #include "storage-node/log/log_state.h"
@@ -301,6 +302,89 @@ static void the_batches_overrule_the_epoch_file_after_a_power_failure(void **sta
     assert_false(partition_log_damage(world->log, NULL));
 }
 
+static void a_flipped_offset_does_not_move_a_truncation(void **state)
+{
+    struct world *world = *state;
+
+    fill_and_stop(world, STOP_NONE);
+    flip(world, 12, 48);
+    assert_int_equal(partition_log_truncate(world->log, 13), STATUS_CORRUPT);
+    assert_true(part_bytes(world, 12, SEGMENT_LOG)->size >= 3 * world->sent[0].bytes.size);
+}
+
+static void evicted_batches_of_the_tail_are_checked(void **state)
+{
+    struct world *world = *state;
+
+    begin(world);
+    world_fill(world, RECORDS, 100);
+    world->now_ns += 10 * NS_PER_SECOND;
+    world_work(world);
+    world->memory.cold = true;
+    flip(world, 13, 48);
+    assert_false(is_readable(world, 13));
+}
+
+static void a_verified_read_refuses_a_flipped_record(void **state)
+{
+    struct world *world = *state;
+
+    fill_and_stop(world, STOP_CLEAN);
+    flip(world, 6, 800);
+    start_as_leader(world, STOP_CLEAN);
+    partition_log_verify_reads(world->log, true);
+    expect_damage(world, 6, 7);
+}
+
+static void a_damaged_record_may_be_newer_than_its_successor(void **state)
+{
+    static const int64_t TIMES[] = {1000, 2000, 1001, 3000};
+    struct world *world = *state;
+    struct log_slice slice;
+
+    begin(world);
+    for (size_t i = 0; i < ARRAY_COUNT(TIMES); i++) {
+        const struct batch_recipe made = recipe(100, TIMES[i]);
+
+        assert_int_equal(world_append(world, &made, NULL), APPEND_OK);
+        assert_int_equal(partition_log_flush(world->log), STATUS_OK);
+    }
+    flip(world, 1, 800);
+    scrub(world, 1);
+    assert_int_equal(partition_log_find_time(world->log, 1500, 0, RECORDS, &slice), STATUS_CORRUPT);
+}
+
+static void an_unreadable_segment_counts_as_having_records(void **state)
+{
+    struct world *world = *state;
+    bool has = false;
+
+    fill_and_stop(world, STOP_CLEAN);
+    world->faults.bad_byte = 1;
+    assert_int_equal(partition_directory_has_records(&world->faults.disk, WORLD_DIRECTORY, &has), STATUS_OK);
+    assert_true(has);
+}
+
+static void expect_corrupt(struct compaction_slot *slot, const struct compaction_result *result)
+{
+    (void)slot;
+    assert_int_equal(result->status, STATUS_CORRUPT);
+}
+
+static void compaction_does_not_copy_a_flipped_epoch(void **state)
+{
+    struct world *world = *state;
+    struct compaction_slot slot = {.ended = expect_corrupt, .map_size = 1 << 16};
+
+    fill_and_stop(world, STOP_NONE);
+    world->config.compact = true;
+    partition_log_configure(world->log, &world->config);
+    flip(world, 5, 112);
+    partition_log_compact(world->log, world->wall_ms, RECORDS, &slot);
+    world_work(world);
+    assert_true(partition_log_damage(world->log, NULL));
+}
+
 /* --- aborted transactions --- */
 
 /* Producer 7 writes offset 1, and aborts after `between` other records. */
@@ -410,6 +494,20 @@ static void a_transaction_whose_marker_is_lost_does_not_count_as_committed(void 
     assert_int_equal(aborts_in(world, 0, 4), 1);
 }
 
+static void an_outdated_checksum_after_a_crash_raises_no_alarm(void **state)
+{
+    struct world *world = *state;
+
+    for (enum stop how = STOP_CLEAN; how < STOP_COUNT; how++) {
+        fill_with_abort(world, 3, 10);
+        stop(world, how);
+        part_bytes(world, 4, SEGMENT_TXN_CHECK)->size = 0;
+        start_as_leader(world, how);
+        assert_int_equal(aborts_in(world, 0, 4), 1);
+        assert_int_equal(partition_log_take_reindexed(world->log), how == STOP_CLEAN);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
 
 int main(void)
@@ -423,6 +521,13 @@ int main(void)
         TEST(a_search_by_time_does_not_pass_over_damage),
         TEST(retention_does_not_date_lost_records_by_the_earlier_ones),
         TEST(the_batches_overrule_the_epoch_file_after_a_power_failure),
+        TEST(a_flipped_offset_does_not_move_a_truncation),
+        TEST(evicted_batches_of_the_tail_are_checked),
+        TEST(a_verified_read_refuses_a_flipped_record),
+        TEST(a_damaged_record_may_be_newer_than_its_successor),
+        TEST(an_unreadable_segment_counts_as_having_records),
+        TEST(compaction_does_not_copy_a_flipped_epoch),
+        TEST(an_outdated_checksum_after_a_crash_raises_no_alarm),
         TEST(a_damaged_transaction_index_is_rebuilt),
         TEST(a_scrub_checks_an_index_without_a_checksum_against_the_markers),
         TEST(a_transaction_whose_marker_is_lost_does_not_count_as_committed),
