@@ -54,6 +54,7 @@ struct cluster {
     struct sim_world *world;
     struct cluster_options options;
     const struct archive *archive;
+    const struct damage *damage;
     struct member controllers[CLUSTER_CONTROLLERS_MAX];
     struct member nodes[CLUSTER_NODES_MAX];
 };
@@ -200,6 +201,16 @@ void cluster_restore_from_store(struct cluster *cluster, const char *id)
     cluster->options.id = id;
     cluster->controllers[0].restores = true;
     cluster->controllers[0].from_store = true;
+}
+
+void cluster_set_damage(struct cluster *cluster, const struct damage *damage)
+{
+    cluster->damage = damage;
+}
+
+const struct damage *cluster_damage(const struct cluster *cluster)
+{
+    return cluster->damage;
 }
 
 void cluster_set_archive(struct cluster *cluster, const struct archive *archive)

@@ -20,6 +20,7 @@
 struct archive;
 struct cluster;
 struct controller;
+struct damage;
 struct node;
 struct sim_store;
 
@@ -67,6 +68,9 @@ void cluster_restore_from_store(struct cluster *cluster, const char *id);
 /* What checkers know of the uploaded records (tier/archive.h); NULL without tiered storage. */
 void cluster_set_archive(struct cluster *cluster, const struct archive *archive);
 const struct archive *cluster_archive(const struct cluster *cluster);
+/* Which replicas are damaged (damage/damage.h); NULL outside scenes. */
+void cluster_set_damage(struct cluster *cluster, const struct damage *damage);
+const struct damage *cluster_damage(const struct cluster *cluster);
 
 /* A controller is active and every node is ready. */
 bool cluster_is_ready(const struct cluster *cluster);

@@ -21,6 +21,7 @@ PART(full_disk)
 PART(file_system)
 PART(unsynced_tail)
 PART(silence)
+PART(damage)
 
 /* Logs and their clients. */
 PART(bulk)

@@ -186,7 +186,17 @@ static bool scene_has(const struct scene *scene, const struct scene_part *part)
             return true;
         }
     }
-    return names_have(scene->only_parts, part->name);
+    return names_have(scene->only_parts, part->name) || (part->everywhere && part_is_drawn(part, scene->seed, false));
+}
+
+bool scene_selects(const struct scene *scene, const char *name)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(parts); i++) {
+        if (strcmp(parts[i]->name, name) == 0) {
+            return scene_has(scene, parts[i]);
+        }
+    }
+    return false;
 }
 
 void scene_parts_draw(struct scene *scene)

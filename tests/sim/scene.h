@@ -15,7 +15,7 @@
 #include "tests/sim/tally.h"
 #include "tests/sim/world/nemesis.h"
 
-#define SCENE_PARTS_MAX 32
+#define SCENE_PARTS_MAX 40
 #define SCENE_SETTINGS_MAX 64
 #define SCENE_SETTING_SIZE 256
 /* The bound for recovery from a storm, in simulated time. */
@@ -29,6 +29,7 @@ struct scene_part {
     const char *name;
     unsigned percent; /* of the seeds have this part, independently of the other parts */
     bool alone;       /* a seed that draws it has no other part */
+    bool everywhere;  /* workloads with a fixed list of parts draw it, too */
     size_t size;      /* of `state`: zeroed at first, outside all processes, freed after close */
     /* The names of parts that this one is to meet, up to NULL; may be NULL. A seed with this part draws them more
      * often, and this part's own workload draws no others. */
@@ -83,6 +84,7 @@ struct scene {
     const char *controller_hosts[CLUSTER_CONTROLLERS_MAX + 1];
     struct copies *copies;
     struct watch *watch;
+    struct damage *damage;
     struct sim_process *clients[SIM_PROCESSES_MAX];
     unsigned client_count;
     const char *favoured_topic; /* orders of part `admin` prefer it; static, may be NULL */
@@ -123,6 +125,8 @@ bool scene_verify_again(struct scene *scene);
 
 /* Whether that seed draws the part of that name. */
 bool scene_draws(uint64_t seed, const char *name);
+/* Whether the scene's seed and `only_parts` select the part of that name. */
+bool scene_selects(const struct scene *scene, const char *name);
 /* Draws the parts, then calls `shape` and `configure`. */
 void scene_parts_draw(struct scene *scene);
 void scene_parts_open(struct scene *scene);

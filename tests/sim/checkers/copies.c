@@ -8,6 +8,7 @@
 #include "storage-node/node/node_private.h"
 #include "tests/sim/checkers/stored_log.h"
 #include "tests/sim/checkers/stored_wal.h"
+#include "tests/sim/damage/damage.h"
 #include "tests/sim/tier/archive.h"
 #include "tests/sim/transactions/transfers.h"
 #include "tests/sim/world/disk.h"
@@ -350,7 +351,10 @@ static void copies_note_trimmed(struct copies *copies, const struct ledger_topic
     for (unsigned node = 0; topic->trims && node < cluster_node_count(copies->cluster); node++) {
         const int64_t start = disk_log_start(cluster_node(copies->cluster, node)->disk, &search);
 
-        copied->trimmed = start > copied->trimmed ? start : copied->trimmed;
+        if (start > copied->trimmed &&
+            !damage_has_removed(cluster_damage(copies->cluster), node, topic->id, partition)) {
+            copied->trimmed = start;
+        }
     }
 }
 
@@ -363,7 +367,7 @@ static enum presence copies_find(struct copies *copies, const struct ledger_topi
     const struct search search = copies_search(topic, partition, offset, cached);
     enum presence presence;
 
-    if (offset < copied->trimmed) {
+    if (offset < copied->trimmed || damage_has_removed(cluster_damage(copies->cluster), node, topic->id, partition)) {
         return COPY_REMOVED;
     }
     copies->counts.compared++;

@@ -14,7 +14,7 @@
  * A batch of a tiered topic may be missing once a committed pointer covers it.
  *
  * With ledger.cached, page caches stand for the disks, except for internal topics. A disk that was replaced is let off
- * until the controllers have learnt of it. */
+ * until the controllers have learnt of it, and a replica from which damage has removed records until its repair. */
 #ifndef SIM_COPIES_H
 #define SIM_COPIES_H
 

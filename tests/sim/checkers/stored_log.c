@@ -34,23 +34,7 @@ int64_t stored_segment_base(const char *name)
                : -1;
 }
 
-static const struct sim_inode *directory_find(const struct sim_process *node, const char *path)
-{
-    const struct sim_inode *inode = disk_root(node->disk);
-
-    while (inode != NULL && *path != '\0') {
-        const size_t size = strcspn(path, "/");
-        char name[DISK_PATH_MAX];
-
-        snprintf(name, sizeof(name), "%.*s", (int)size, path);
-        inode = size > 0 ? names_find(&inode->cached_names, name) : inode;
-        path += size > 0 ? size : 1;
-    }
-    return inode;
-}
-
-/* The segment with the smallest base offset above *base, which becomes its own; NULL if there is none. */
-static const struct sim_inode *segment_next(const struct sim_inode *log, int64_t *base)
+const struct sim_inode *stored_segment_next(const struct sim_inode *log, int64_t *base)
 {
     const struct sim_inode *next = NULL;
     const int64_t after = *base;
@@ -115,10 +99,10 @@ static void walk_directory(const struct walk *walk, const struct sim_inode *log)
     const struct sim_inode *segment;
     int64_t base = -1;
 
-    while ((segment = segment_next(log, &base)) != NULL) {
+    while ((segment = stored_segment_next(log, &base)) != NULL) {
         int64_t next = base;
 
-        if (walk->from == 0 || segment_next(log, &next) == NULL || next > walk->from) {
+        if (walk->from == 0 || stored_segment_next(log, &next) == NULL || next > walk->from) {
             walk_segment(walk, segment, base);
         }
     }
@@ -149,7 +133,7 @@ void stored_strays_walk(const struct cluster *cluster, int32_t node_id, const st
 static void walk_archive(const struct walk *walk, const struct archive_log *uploaded, const struct sim_inode *log)
 {
     int64_t base = -1;
-    const int64_t end = log != NULL && segment_next(log, &base) != NULL ? base : INT64_MAX;
+    const int64_t end = log != NULL && stored_segment_next(log, &base) != NULL ? base : INT64_MAX;
     const size_t first = archive_seek(uploaded, walk->from > uploaded->start ? walk->from : uploaded->start);
 
     for (size_t i = first; i < uploaded->batch_count && uploaded->batches[i].header.base_offset < end; i++) {
@@ -165,7 +149,9 @@ static void walk_replica(const struct cluster *cluster, int32_t node_id, struct 
 
     walk.node = cluster_node(cluster, (unsigned)(node_id - CLUSTER_NODE_ID_FIRST));
     /* Until its first write a log has no directory, and one of its name belongs to a deleted topic. */
-    log = partition_log_made(walk.replica->log) ? directory_find(walk.node, walk.replica->log->files.directory) : NULL;
+    log = partition_log_made(walk.replica->log)
+              ? names_resolve(disk_root(walk.node->disk), walk.replica->log->files.directory)
+              : NULL;
     if (uploaded != NULL) {
         walk_archive(&walk, uploaded, log);
     }

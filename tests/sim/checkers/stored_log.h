@@ -9,6 +9,8 @@
 
 /* The base offset in the name of a segment's .log file; -1 for any other name. */
 int64_t stored_segment_base(const char *name);
+/* The segment with the smallest base offset above *base, which becomes its own; NULL if there is none. */
+const struct sim_inode *stored_segment_next(const struct sim_inode *log, int64_t *base);
 
 /* One batch whose checksum matches. `records` is positioned before its first record. */
 typedef void (*stored_visit)(void *context, const struct batch_header *header, struct record_iterator *records);

@@ -63,7 +63,7 @@ static bool cursor_take_batch(struct cursor *cursor, struct bytes batch)
     const enum batch_error error = batch_validate(batch, &limits, &header);
 
     if (error != BATCH_ERROR_NONE) {
-        if (!ledger->rot) {
+        if (!ledger->rot && !ledger_excuses(ledger, batch)) {
             sim_fail(cursor->ledger->world, "%s-%d, offset %" PRId64 ": %s", cursor->topic->name, cursor->partition,
                      cursor->offset, batch_error_text(error));
         }

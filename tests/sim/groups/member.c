@@ -452,7 +452,8 @@ static void fetch_done(struct rpc_call *call)
         struct batch_header header;
         struct bytes batch;
 
-        while (batch_next(&rest, &batch) == STATUS_OK && batch_header_read(batch, &header) == STATUS_OK) {
+        while (batch_next(&rest, &batch) == STATUS_OK && batch_crc_matches(batch) &&
+               batch_header_read(batch, &header) == STATUS_OK) {
             run->positions[run->partition] = batch_last_offset(&header) + 1;
         }
     } else {

@@ -7,6 +7,7 @@
 #include "storage-node/node/node_private.h"
 #include "tests/sim/checkers/stored_log.h"
 #include "tests/sim/clients/keyed.h"
+#include "tests/sim/damage/damage.h"
 #include "tests/sim/situations.h"
 #include "tests/sim/transactions/transfers.h"
 #include "tests/sim/world/process.h"
@@ -55,6 +56,7 @@ struct visit {
     struct history_log *log;
     struct mirror_topic mirror;
     bool compacted;
+    bool damaged; /* this replica's files may lack records, which it must not serve as a gap */
     int64_t next; /* the offset after the last batch */
 };
 
@@ -199,7 +201,7 @@ static void visit_batch(void *context, const struct batch_header *header, struct
     const bool copied =
         mirror_is_read_only(visit->mirror.state) || header->partition_leader_epoch < visit->mirror.own_epoch;
 
-    if (copied && header->base_offset > visit->next && !visit->compacted) {
+    if (copied && header->base_offset > visit->next && !visit->compacted && !visit->damaged) {
         visit_fail(visit, "M2: the mirror lacks a record", visit->next);
     } else if (copied && header->base_offset > visit->next && visit->next >= bounds->copied_end) {
         sim_reached(visit->history->pair->world, "met: mirroring, compaction");
@@ -267,6 +269,7 @@ static void history_visit(struct history *history, const struct scene *site, uns
                            .log = log,
                            .compacted = strcmp(name, KEYED_TOPIC) == 0 ||
                                         (history->pair->plan.compaction && strcmp(name, TRANSFERS_TOPIC) == 0),
+                           .damaged = damage_has_removed(site->damage, node, leader->topic->id, leader->index),
                            .next = start > reading->end ? start : reading->end};
     (void)mirror_topic_find(image, string_of(name), &visit.mirror);
     if (visit.mirror.state != MIRROR_NONE && !uuid_equal(visit.mirror.id, leader->topic->id)) {

@@ -5,6 +5,7 @@
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/checkers/watch.h"
 #include "tests/sim/clients/mover.h"
+#include "tests/sim/damage/damage.h"
 #include "tests/sim/mirror/orders.h"
 #include "tests/sim/thresholds.h"
 
@@ -70,6 +71,7 @@ static void plan_draw(struct pair *pair)
     plan->pauses = plan_has(pair, "pauses", 4);
     plan->unclean = plan_has(pair, "an unclean election", 6);
     plan->recreation = plan_has(pair, "a recreated topic", 6);
+    plan->damage = plan_has(pair, "damage", 2);
     /* A share group that has had members at a site is not copied to it. */
     plan->legs = !plan->queue && pair_chance(pair, 2) ? (unsigned)pair_draw(pair, 2, PAIR_LEGS_MAX) : 1;
     for (unsigned i = 0; i < plan->legs; i++) {
@@ -142,7 +144,9 @@ static void site_open(struct pair *pair, unsigned index)
         bucket_configure(&pair->buckets[index], site);
         scene_set(&site->node_settings, "log.roll.ms=700");
     }
+    damage_configure(site, pair->plan.damage);
     site->cluster = cluster_create(pair->world, &site->shape);
+    site->damage = damage_create(site, &pair->ledger);
     if (pair->plan.tiered) {
         bucket_open(&pair->buckets[index], NULL);
     }
@@ -242,6 +246,7 @@ void pair_close(struct pair *pair)
     sim_world_destroy(pair->world);
     for (unsigned i = 0; i < SITES; i++) {
         cluster_destroy(pair->sites[i].cluster);
+        damage_destroy(pair->sites[i].damage);
         watch_destroy(pair->sites[i].watch);
         ledger_deinit(&pair->sites[i].ledger);
         if (pair->plan.tiered) {
@@ -314,6 +319,9 @@ static void site_storm(struct pair *pair, struct scene *site)
     faults.may[NEMESIS_JUMP] = !pair->plan.queue; /* scheduled records would be early or an hour late */
     faults.stop = site_stop_member;
     faults.context = site->cluster;
+    if (pair->plan.damage && site->replicas > 1) {
+        damage_storm(site->damage, &faults);
+    }
     if (site->nemesis != NULL) {
         nemesis_leave(site->nemesis);
     }
@@ -359,6 +367,7 @@ void pair_calm(struct pair *pair)
     pair->storming = false;
     pair->calm_ns = sim_now_ns(pair->world);
     for (unsigned i = 0; i < SITES; i++) {
+        damage_rest(pair->sites[i].damage);
         nemesis_rest(pair->sites[i].nemesis);
         if (pair->plan.tiered) {
             bucket_rest(&pair->buckets[i]);
@@ -368,6 +377,11 @@ void pair_calm(struct pair *pair)
         }
     }
     sim_heal(pair->world);
+}
+
+bool pair_await_repairs(struct pair *pair)
+{
+    return damage_await_repairs(pair->sites[0].damage) && damage_await_repairs(pair->sites[1].damage);
 }
 
 void pair_divide(struct pair *pair, bool blocked)

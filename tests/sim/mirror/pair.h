@@ -43,6 +43,7 @@ struct plan {
     bool pauses;
     bool unclean;
     bool recreation;
+    bool damage;
     unsigned legs;
     bool fails_over[PAIR_LEGS_MAX];
 };
@@ -100,6 +101,8 @@ bool pair_create_topic(struct pair *pair, const char *name, int32_t partitions, 
 void pair_storm(struct pair *pair, uint64_t duration_ns);
 /* Ends the storm, if there is one. */
 void pair_calm(struct pair *pair);
+/* After a storm: waits until the damaged replicas of both sites are repaired. False: the world has failed. */
+bool pair_await_repairs(struct pair *pair);
 /* Blocks or opens all links between the servers of one site and those of the other. */
 void pair_divide(struct pair *pair, bool blocked);
 /* Fails the world with `what` and returns true if something that began at `since_ns` has had SCENE_PATIENCE_NS without

@@ -145,7 +145,7 @@ static void read_done(void *context, const void *body)
         pair_of(visitor)->leg == 0) {
         sim_fail(pair_of(visitor)->world, "M7: offset %" PRId64 " is out of range at the mirror", visitor->offset);
     }
-    while (batch_next(&rest, &batch) == STATUS_OK) {
+    while (batch_next(&rest, &batch) == STATUS_OK && !ledger_excuses(&pair_of(visitor)->ledger, batch)) {
         visitor_check_batch(visitor, batch);
     }
 }

@@ -22,7 +22,7 @@
 #define RESTORED_MOST_MS 4000
 
 WORKLOAD_SITUATIONS("mirror", "met: mirroring, restore", "mirror: restored to before its promotion",
-                    "mirror: reversed twice", "mirror: cut-over in a storm");
+                    "mirror: reversed twice", "mirror: cut-over in a storm", "met: mirroring, damage");
 
 /* --- restore --- */
 
@@ -161,7 +161,8 @@ static bool trial_pause_for_audit(struct trial *trial)
 
     pair_calm(pair);
     application_stop(&trial->application);
-    if (!catch_up_audit(trial) || (trial_can_restore(trial) && pair_chance(pair, 2) && !trial_restore_mirror(trial))) {
+    if (!pair_await_repairs(pair) || !catch_up_audit(trial) ||
+        (trial_can_restore(trial) && pair_chance(pair, 2) && !trial_restore_mirror(trial))) {
         return false;
     }
     if (leg_needs_cut(pair) && !(links_mend(&trial->links, true) && catch_up_audit(trial))) {
@@ -211,7 +212,8 @@ static bool trial_play(struct trial *trial)
         well = trial_leg(trial);
     }
     pair_calm(pair);
-    return well && application_audit(&trial->application) && (!pair->plan.queue || jobs_audit(&trial->jobs)) &&
+    return well && pair_await_repairs(pair) && application_audit(&trial->application) &&
+           (!pair->plan.queue || jobs_audit(&trial->jobs)) &&
            (!trial_can_restore(trial) || trial_restore_promoted(trial)) && pair_stop(pair);
 }
 

@@ -13,6 +13,7 @@
 #include "tests/sim/checkers/copies.h"
 #include "tests/sim/checkers/stored_log.h"
 #include "tests/sim/checkers/watch.h"
+#include "tests/sim/damage/damage.h"
 #include "tests/sim/scene.h"
 #include "tests/sim/situations.h"
 #include "tests/sim/world/process.h"
@@ -24,7 +25,8 @@
 #define BACKUP_SIZE_MAX (256 * 1024)
 #define SETTLE_NS (5 * NS_PER_SECOND)
 
-SITUATIONS("restored from a backup", "recovered from one controller", "restored partition has other replicas",
+SITUATIONS("met: restore, damage",
+           "restored from a backup", "recovered from one controller", "restored partition has other replicas",
            "late node keeps what the leader lacks");
 
 /* What a partition had committed. */
@@ -321,6 +323,9 @@ static bool restore_end(struct scene *scene, void *state)
         return false;
     }
     list_committed(part, peek_image(scene->cluster));
+    /* The restored metadata must have the node with the intact copy. */
+    const bool damaged = scene_state(scene, "damage") != NULL && part->late_id == 0 && damage_once(scene->damage);
+
     lose_controllers(part, from_backup);
     for (unsigned i = 0; i < scene->shape.nodes; i++) {
         sim_run_for(scene->world, sim_between(scene->world, 0, SETTLE_NS));
@@ -336,6 +341,9 @@ static bool restore_end(struct scene *scene, void *state)
         return false;
     }
     sim_run_for(scene->world, 2 * SETTLE_NS);
+    if (damaged && damage_await_repairs(scene->damage)) {
+        sim_reached(scene->world, "met: restore, damage");
+    }
     return check_committed(part) && old_controllers_are_ignored(scene);
 }
 

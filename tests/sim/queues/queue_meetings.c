@@ -4,6 +4,7 @@
 #include "storage-node/log/due/due_index.h"
 #include "storage-node/log/log_state.h"
 #include "tests/sim/checkers/peek.h"
+#include "tests/sim/damage/damage.h"
 #include "tests/sim/situations.h"
 #include "tests/sim/tier/archive.h"
 
@@ -21,7 +22,8 @@ SITUATIONS("met: transactions, retention", "met: transactions, queues", "met: tr
            "met: queues, ACLs", "met: queues, quotas", "met: queues, moves", "met: queues, restore",
            "met: queues, full disk", "met: scheduling, ACLs", "met: scheduling, quotas", "met: scheduling, moves",
            "met: scheduling, restore", "met: scheduling, full disk", "met: quotas, moves", "met: quotas, full disk",
-           "queue: due index merged before records are due");
+           "met: transactions, damage", "met: queues, damage", "met: scheduling, damage", "met: ACLs, damage",
+           "met: quotas, damage", "queue: due index merged before records are due");
 
 static const char *const names[QUEUE_FEATURES] = {
     [QUEUE_TRANSACTIONS] = "transactions", [QUEUE_COMPACTION] = "compaction",
@@ -29,7 +31,7 @@ static const char *const names[QUEUE_FEATURES] = {
     [QUEUE_SCHEDULING] = "scheduling",     [QUEUE_ACLS] = "ACLs",
     [QUEUE_QUOTAS] = "quotas",             [QUEUE_MOVES] = "moves",
     [QUEUE_RESTORE] = "restore",           [QUEUE_FULL_DISK] = "full disk",
-    [QUEUE_TIERING] = "tiering"};
+    [QUEUE_TIERING] = "tiering",           [QUEUE_DAMAGE] = "damage"};
 
 void queue_feature_acts(const struct queue *queue, int32_t partition, enum queue_feature feature)
 {
@@ -115,6 +117,7 @@ static void look_at_partition(const struct queue *queue, int32_t partition)
     own->replicas = replicas;
     acts_if(queue, partition, QUEUE_TIERING, remote_end > own->remote_end);
     own->remote_end = remote_end;
+    acts_if(queue, partition, QUEUE_DAMAGE, damage_affects(queue->scene->damage, queue->topic_id, partition));
 }
 
 static void meetings_look(void *context)

@@ -21,6 +21,7 @@ enum queue_feature {
     QUEUE_RESTORE,      /* the metadata is restored */
     QUEUE_FULL_DISK,    /* the disk of a replica is full */
     QUEUE_TIERING,      /* records are uploaded */
+    QUEUE_DAMAGE,       /* a replica is damaged and not repaired yet */
     QUEUE_FEATURES
 };
 

@@ -10,6 +10,7 @@
 #include "controller/controller.h"
 #include "tests/sim/checkers/stored_log.h"
 #include "tests/sim/clients/cursor.h"
+#include "tests/sim/damage/damage.h"
 #include "tests/sim/queues/queue_model.h"
 #include "tests/sim/situations.h"
 #include "tests/sim/tier/curator.h"
@@ -410,6 +411,7 @@ static void commit_check_start(const struct commit *commit, const struct partiti
     } else if (topic != NULL && start <= topic->partitions[log->partition].delete_asked) {
         sim_reached(commit->archive->world, "tier: DeleteRecords deletes uploaded records");
     } else if (topic != NULL && log->retention_least >= 0 && leader != NULL && start <= log->end &&
+               !damage_affects(cluster_damage(commit->archive->cluster), leader->topic->id, leader->index) &&
                partition_log_written_end(leader->log) == partition_log_end_offset(leader->log)) {
         stored_log_walk(commit->archive->cluster, leader->role.leader_id, leader, false, local_sum_add, &sum);
         if (sum.bytes < (uint64_t)log->retention_least) {

@@ -49,6 +49,9 @@ static void historian_take_batches(struct historian *historian, struct bytes rec
     struct bytes batch;
 
     for (; at < log->batch_count && batch_next(&records, &batch) == STATUS_OK; at++) {
+        if (ledger_excuses(historian->archive->ledger, batch)) {
+            return;
+        }
         if (!bytes_equal(batch, log->batches[at].bytes)) {
             historian_fail(historian, "H1: another batch is returned",
                            batch_header_read(batch, &header) == STATUS_OK ? header.base_offset : -1);

@@ -97,7 +97,8 @@ static void read_done(struct rpc_call *call)
         struct bytes batch;
 
         row->to = row->from;
-        while (batch_next(&rest, &batch) == STATUS_OK && batch_header_read(batch, &header) == STATUS_OK &&
+        while (batch_next(&rest, &batch) == STATUS_OK && batch_crc_matches(batch) &&
+               batch_header_read(batch, &header) == STATUS_OK &&
                batch_last_offset(&header) < response->responses[0].partitions[0].last_stable_offset) {
             row->to = batch_last_offset(&header) + 1;
         }

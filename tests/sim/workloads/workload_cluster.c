@@ -4,7 +4,7 @@
  *
  * Workload `replicas` is the same in small: three nodes and a controller that nobody disturbs, which has partitions led
  * by others all the time. The other workloads of this file have the same parts in every seed, and no other but a
- * part's companions. */
+ * part's companions and `damage`. */
 #include "tests/sim/checkers/copies.h"
 #include "tests/sim/checkers/orphans.h"
 #include "tests/sim/checkers/wakeups.h"
@@ -14,6 +14,7 @@
 #include "tests/sim/clients/mover.h"
 #include "tests/sim/clients/operator.h"
 #include "tests/sim/clients/producer.h"
+#include "tests/sim/damage/damage.h"
 #include "tests/sim/scene.h"
 #include "tests/sim/workloads/workload.h"
 
@@ -35,7 +36,7 @@
 /* The scene and what only this file knows of it. */
 struct core {
     struct scene scene;
-    bool small;                        /* workload `replicas`, which has no parts */
+    bool small;                        /* workload `replicas`, whose only part is `damage` */
     bool minimum_in_files;             /* the operator's topics do not set min.insync.replicas themselves */
     struct mover *mover;               /* may be NULL */
     const struct sim_process *renewed; /* the node whose disk was replaced; NULL: none's was */
@@ -128,6 +129,7 @@ static void scene_draw_shape(struct scene *scene)
     scene->ledger.replicated = scene->replicas > 1;
     if (core->small) {
         scene_set(&scene->controller_settings, "broker.session.timeout.ms=1500");
+        scene_parts_draw(scene);
         return;
     }
     scene_set(&scene->controller_settings, "metadata.log.max.record.bytes.between.snapshots=4000");
@@ -147,7 +149,9 @@ static void scene_open(struct scene *scene, const struct sim_options *options)
     /* Half of the clusters, with a group or without. */
     scene->ledger.keyed = !core->small && options->seed % 4 < 2;
     scene_draw_shape(scene);
+    damage_configure(scene, scene_state(scene, "damage") != NULL);
     scene->cluster = cluster_create(scene->world, &scene->shape);
+    scene->damage = damage_create(scene, &scene->ledger);
     for (unsigned i = 0; i < scene->shape.nodes; i++) {
         scene->hosts[i] = sim_process_name(cluster_node(scene->cluster, i));
     }
@@ -174,6 +178,7 @@ static void scene_close(struct scene *scene)
     sim_world_destroy(scene->world);
     cluster_destroy(scene->cluster);
     watch_destroy(scene->watch);
+    damage_destroy(scene->damage);
     copies_destroy(scene->copies);
     if (core->mover != NULL) {
         mover_destroy(core->mover);
@@ -341,7 +346,7 @@ static bool scene_recovers(struct scene *scene)
         well = scene_wait(scene, producer_is_finished, &core->producers[i],
                           i == 0 ? "every partition takes a record" : "every record of an idempotent producer is kept");
     }
-    well = well && scene_parts_recover(scene);
+    well = well && damage_await_repairs(scene->damage) && scene_parts_recover(scene);
     if (well && !scene_wait(scene, copies_whole, scene->copies, "every replica is in sync")) {
         copies_tell_lacking(scene->copies);
         well = false;
@@ -485,7 +490,12 @@ static void scene_run(const struct sim_options *options, struct verdict *verdict
 {
     struct core core = {.scene = {.seed = options->seed, .only_parts = only_parts}, .small = small};
     struct scene *scene = &core.scene;
+    const char *wanted = getenv("SIM_WITH");
 
+    *verdict = (struct verdict){.failed = false};
+    if (wanted != NULL && !scene_selects(scene, wanted)) {
+        return;
+    }
     scene_open(scene, options);
     verdict_take(verdict, scene->world, scene_play(scene));
     scene_tally(scene, &verdict->tally);
@@ -496,17 +506,12 @@ static void scene_run(const struct sim_options *options, struct verdict *verdict
 
 void workload_cluster(const struct sim_options *options, struct verdict *verdict)
 {
-    const char *wanted = getenv("SIM_WITH");
-
-    *verdict = (struct verdict){.failed = false};
-    if (wanted == NULL || scene_draws(options->seed, wanted)) {
-        scene_run(options, verdict, false, NULL);
-    }
+    scene_run(options, verdict, false, NULL);
 }
 
 void workload_replicas(const struct sim_options *options, struct verdict *verdict)
 {
-    scene_run(options, verdict, true, NULL);
+    scene_run(options, verdict, true, (const char *const[]){NULL});
 }
 
 void workload_fleet(const struct sim_options *options, struct verdict *verdict)
@@ -545,7 +550,6 @@ void workload_tier(const struct sim_options *options, struct verdict *verdict)
     const char *names[ARRAY_COUNT(others) + 3] = {"tier", "agreement"};
     const char *wanted = getenv("SIM_WITH");
     uint64_t state = options->seed;
-    bool runs = wanted == NULL || strcmp(wanted, "tier") == 0;
     size_t count = 2;
 
     *verdict = (struct verdict){.failed = false};
@@ -558,10 +562,7 @@ void workload_tier(const struct sim_options *options, struct verdict *verdict)
     for (size_t i = 0; i < ARRAY_COUNT(others); i++) {
         if (prng_splitmix(&state) % 100 < others[i].percent) {
             names[count++] = others[i].name;
-            runs = runs || strcmp(wanted, others[i].name) == 0;
         }
     }
-    if (runs) {
-        scene_run(options, verdict, false, names);
-    }
+    scene_run(options, verdict, false, names);
 }

@@ -4,7 +4,6 @@
 
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
-#include "common/base/memory.h"
 #include "tests/sim/world/file_system.h"
 #include "tests/sim/world/names.h"
 #include "tests/sim/world/process.h"
@@ -42,6 +41,7 @@ struct sim_disk {
     uint64_t calls;
     uint64_t changes;
     uint64_t power_cuts;
+    bool failed_reads;
     struct sim_volume volumes[SIM_VOLUMES_MAX];
 };
 
@@ -122,7 +122,15 @@ static enum status disk_gate(struct sim_disk *disk, enum disk_call call, uint64_
             return STATUS_IO;
         }
     }
-    return sim_chance(world, error_per_million[call]) ? STATUS_IO : STATUS_OK;
+    const bool fails = sim_chance(world, error_per_million[call]);
+
+    disk->failed_reads |= fails && call == CALL_READ;
+    return fails ? STATUS_IO : STATUS_OK;
+}
+
+bool disk_has_failed_reads(const struct sim_disk *disk)
+{
+    return disk->failed_reads;
 }
 
 /* Stands for the first component of an absolute path. */
@@ -286,12 +294,13 @@ static enum status handle_write(struct file *file, uint64_t offset, const struct
 static enum status handle_read_for(struct sim_handle *handle, uint64_t cold_ns, uint64_t offset, void *into,
                                    size_t size, size_t *got)
 {
-    const enum status status =
-        disk_gate(handle->disk, CALL_READ, CALL_NS + size * 1000 / CACHE_BYTES_PER_US + cold_ns);
+    enum status status = disk_gate(handle->disk, CALL_READ, CALL_NS + size * 1000 / CACHE_BYTES_PER_US + cold_ns);
 
     *got = 0;
     if (status == STATUS_OK && size > 0) {
         *got = content_read(&handle->inode->cached, offset, into, size);
+        status = flaw_read(&handle->inode->flaw, offset, into, *got, !handle->direct);
+        *got = status == STATUS_OK ? *got : 0;
     }
     return status;
 }
@@ -310,7 +319,7 @@ static enum status handle_read_cached(struct file *file, uint64_t offset, void *
     struct sim_handle *handle = handle_from(file);
     struct sim_world *world = handle->disk->process->world;
 
-    if (sim_chance(world, COLD_LOOK_PER_MILLION)) {
+    if (sim_chance(world, COLD_LOOK_PER_MILLION) || flaw_is_cold(&handle->inode->flaw, offset, size)) {
         *got = 0;
         return STATUS_COLD;
     }
@@ -328,6 +337,11 @@ static void disk_note_loss(struct sim_disk *disk, uint32_t top)
 
         handle->lost = handle->lost || handle->top == top;
     }
+}
+
+static bool handle_cached(struct file *file, uint64_t offset, uint64_t size)
+{
+    return !flaw_is_cold(&handle_from(file)->inode->flaw, offset, size);
 }
 
 static bool handle_resident(struct file *file, uint64_t offset)
@@ -426,6 +440,7 @@ static const struct file_ops handle_ops = {
     .write = handle_write,
     .read = handle_read,
     .read_cached = handle_read_cached,
+    .cached = handle_cached,
     .resident = handle_resident,
     .evict = handle_evict,
     .free_memory = handle_free_memory,
@@ -480,7 +495,7 @@ static enum status disk_open_path(struct disk *base, const char *path, unsigned 
     struct sim_inode *inode;
 
     status = changes ? disk_below(disk, path_top(path), status) : status;
-    if (status == STATUS_OK && (flags & FILE_DIRECT) != 0) {
+    if (status == STATUS_OK && (flags & FILE_DIRECT) != 0 && (flags & FILE_WRITE) != 0) {
         status = file_system_fail_frame(disk->process, STATUS_NO_DESCRIPTORS);
     }
     if (status != STATUS_OK) {
@@ -643,40 +658,6 @@ static enum status disk_sync_directory_path(struct disk *base, const char *path)
     return STATUS_OK;
 }
 
-struct told_name {
-    enum disk_kind kind;
-    char text[];
-};
-
-/* `entry` may change the directory, so it is told of a copy, which belongs to who lists: a crash in it is no leak. */
-static void disk_tell_names(const struct list *names, void (*entry)(void *context, const char *name,
-                                                                    enum disk_kind kind),
-                            void *context)
-{
-    struct told_name **told;
-    size_t count = 0;
-
-    LIST_EACH(link, names) {
-        count++;
-    }
-    told = memory_alloc_zero(count + 1, sizeof(*told));
-    count = 0;
-    LIST_EACH(link, names) {
-        const struct sim_name *name = LIST_ENTRY(link, struct sim_name, link);
-        const size_t size = strlen(name->text) + 1;
-
-        told[count] = memory_alloc(sizeof(**told) + size);
-        told[count]->kind = name->inode->kind;
-        memcpy(told[count]->text, name->text, size);
-        count++;
-    }
-    for (size_t i = 0; i < count; i++) {
-        entry(context, told[i]->text, told[i]->kind);
-        memory_free(told[i]);
-    }
-    memory_free(told);
-}
-
 static enum status disk_list_path(struct disk *base, const char *path,
                                   void (*entry)(void *context, const char *name, enum disk_kind kind), void *context)
 {
@@ -697,7 +678,7 @@ static enum status disk_list_path(struct disk *base, const char *path,
     for (uint64_t turns = prng_below(&world->prng, 8); turns > 0 && !list_empty(names); turns--) {
         list_append(names, list_take_first(names));
     }
-    disk_tell_names(names, entry, context);
+    names_list(names, entry, context);
     return STATUS_OK;
 }
 
@@ -907,6 +888,11 @@ struct disk *disk_of(struct sim_disk *disk)
 
 void disk_abandon(struct sim_disk *disk)
 {
+    LIST_EACH(link, &disk->inodes) {
+        struct sim_flaw *flaw = &LIST_ENTRY(link, struct sim_inode, all)->flaw;
+
+        flaw->to = flaw->passing ? 0 : flaw->to;
+    }
     while (!list_empty(&disk->handles)) {
         handle_free(LIST_ENTRY(disk->handles.next, struct sim_handle, link));
     }
@@ -973,6 +959,16 @@ enum status sim_disk_flip(struct sim_process *process, const char *path, uint64_
     content_flip(&inode->cached, offset, bit);
     content_flip(&inode->durable, offset, bit);
     return STATUS_OK;
+}
+
+void disk_put_back(struct sim_disk *disk, const char *path, const struct sim_inode *older)
+{
+    char name[DISK_PATH_MAX];
+    const struct name_setting setting = {disk_walk(disk, path, name), names_copy_tree(&disk->inodes, older), name};
+
+    names_change(&disk->pending, &setting, 1);
+    names_sync(&disk->pending, setting.directory);
+    inode_unref(setting.inode);
 }
 
 void disk_rot(struct sim_disk *disk)

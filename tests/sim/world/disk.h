@@ -19,6 +19,10 @@ size_t disk_open_files(const struct sim_disk *disk);
 uint64_t disk_used_bytes(const struct sim_disk *disk);
 /* What may still be written; UINT64_MAX unless a fault limits the capacity. */
 uint64_t disk_free_bytes(const struct sim_disk *disk);
+/* Whether sim_disk_faults.read_error_per_million has ever made a read fail. */
+bool disk_has_failed_reads(const struct sim_disk *disk);
+/* Replaces the file or directory at `path` with a copy of `older`, durably. */
+void disk_put_back(struct sim_disk *disk, const char *path, const struct sim_inode *older);
 /* Flips a bit of a file whose name and bytes are durable; does nothing if there is none. */
 void disk_rot(struct sim_disk *disk);
 /* For tests to change: file_system.h. */

@@ -132,6 +132,7 @@ void inode_write(struct sim_inode *inode, uint64_t offset, const uint8_t *data, 
         inode_add_write(inode, offset, data, size);
         content_write(&inode->cached, offset, data, size);
         inode_change_loans(inode, offset, data, size);
+        flaw_replace(&inode->flaw, offset, offset + size);
     }
 }
 
@@ -140,6 +141,7 @@ void inode_truncate(struct sim_inode *inode, uint64_t size)
     inode_add_write(inode, size, NULL, 0)->cut = true;
     content_truncate(&inode->cached, size);
     inode_truncate_loans(inode, size);
+    flaw_replace(&inode->flaw, size, UINT64_MAX);
 }
 
 uint64_t inode_sync(struct sim_inode *inode)

@@ -7,6 +7,7 @@
 
 #include "common/env/disk.h"
 #include "tests/sim/world/content.h"
+#include "tests/sim/world/flaw.h"
 #include "tests/sim/world/world.h"
 
 #define SIM_SECTOR_SIZE 512
@@ -30,6 +31,7 @@ struct sim_inode {
     enum disk_kind kind;
     struct sim_content cached;
     struct sim_content durable;
+    struct sim_flaw flaw;
     struct list writes; /* of struct inode_write: in the cache only */
     struct list loans;  /* of struct inode_loan */
     size_t write_count;

@@ -4,7 +4,9 @@
 #include "tests/sim/world/names.h"
 
 #include "common/base/assert.h"
+#include "common/base/memory.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #define SETTINGS_MAX 2
@@ -213,4 +215,71 @@ void names_forget(struct list *pending)
     while (!list_empty(pending)) {
         change_free(LIST_ENTRY(pending->next, struct name_change, link));
     }
+}
+
+struct told_name {
+    enum disk_kind kind;
+    char text[];
+};
+
+/* `entry` may change the directory, so it is told of a copy, which belongs to who lists: a crash in it is no leak. */
+void names_list(const struct list *names, void (*entry)(void *context, const char *name, enum disk_kind kind),
+                void *context)
+{
+    struct told_name **told;
+    size_t count = 0;
+
+    LIST_EACH(link, names) {
+        count++;
+    }
+    told = memory_alloc_zero(count + 1, sizeof(*told));
+    count = 0;
+    LIST_EACH(link, names) {
+        const struct sim_name *name = LIST_ENTRY(link, struct sim_name, link);
+        const size_t size = strlen(name->text) + 1;
+
+        told[count] = memory_alloc(sizeof(**told) + size);
+        told[count]->kind = name->inode->kind;
+        memcpy(told[count]->text, name->text, size);
+        count++;
+    }
+    for (size_t i = 0; i < count; i++) {
+        entry(context, told[i]->text, told[i]->kind);
+        memory_free(told[i]);
+    }
+    memory_free(told);
+}
+
+const struct sim_inode *names_resolve(const struct sim_inode *root, const char *path)
+{
+    const struct sim_inode *inode = root;
+
+    while (inode != NULL && *path != '\0') {
+        const size_t size = strcspn(path, "/");
+        char name[DISK_PATH_MAX];
+
+        snprintf(name, sizeof(name), "%.*s", (int)size, path);
+        inode = size > 0 ? names_find(&inode->cached_names, name) : inode;
+        path += size > 0 ? size : 1;
+    }
+    return inode;
+}
+
+struct sim_inode *names_copy_tree(struct list *inodes, const struct sim_inode *from)
+{
+    struct sim_inode *copy = inode_create(inodes, from->kind);
+
+    content_copy(&copy->cached, &from->cached);
+    content_copy(&copy->durable, &from->cached);
+    copy->written_ms = from->written_ms;
+    copy->reserved = from->reserved;
+    LIST_EACH(link, &from->cached_names) {
+        const struct sim_name *name = LIST_ENTRY(link, struct sim_name, link);
+        struct sim_inode *child = names_copy_tree(inodes, name->inode);
+
+        names_set(&copy->cached_names, name->text, child);
+        names_set(&copy->durable_names, name->text, child);
+        inode_unref(child);
+    }
+    return copy;
 }

@@ -15,6 +15,13 @@ struct sim_name {
 void names_clear(struct list *names);
 /* The inode, borrowed, or NULL. */
 struct sim_inode *names_find(const struct list *names, const char *text);
+/* The same for a path below `root`, by the cached names. `root` may be NULL. */
+const struct sim_inode *names_resolve(const struct sim_inode *root, const char *path);
+/* Calls `entry` for each name. It may change the directory. */
+void names_list(const struct list *names, void (*entry)(void *context, const char *name, enum disk_kind kind),
+                void *context);
+/* A durable copy of what the cache holds of a file or directory, with one reference. Its inodes join `inodes`. */
+struct sim_inode *names_copy_tree(struct list *inodes, const struct sim_inode *from);
 
 /* `text` in `directory` shall show `inode`, or nothing if it is NULL. */
 struct name_setting {

@@ -3,7 +3,7 @@
 #include "tests/sim/world/narration.h"
 
 #include "common/trace/trace.h"
-#include "tests/sim/world/world.h"
+#include "tests/sim/world/process.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -97,6 +97,7 @@ static bool narration_write(void *context, const char *line, size_t size)
 {
     struct sim_world *world = context;
     struct narration_ring *ring = world->options.ring;
+    const struct sim_process *speaker = world->scene.process;
     char head[NARRATION_LINE_SIZE];
 
     if (world->options.narrate) {
@@ -111,6 +112,10 @@ static bool narration_write(void *context, const char *line, size_t size)
         snprintf(head + used, NARRATION_LINE_SIZE - used, "%.*s", (int)size - 1, line);
         ring_keep(ring, head);
         ring_count_event(ring, line, size);
+    }
+    if (speaker != NULL && speaker->logged != NULL) {
+        snprintf(head, sizeof(head), "%.*s", (int)size - 1, line);
+        speaker->logged(speaker->logged_context, speaker, head);
     }
     return true;
 }

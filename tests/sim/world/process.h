@@ -73,6 +73,9 @@ struct sim_process {
     unsigned jobs;          /* submitted, `done` not called */
     struct list listeners;  /* of struct sim_listener */
     struct list accepted;   /* of struct net_accepted: belong to no loop yet */
+    /* Called from its code with each line that it logs, if the world narrates or has a ring. May be NULL. */
+    void (*logged)(void *context, const struct sim_process *process, const char *line);
+    void *logged_context;
     uint16_t next_port;
     unsigned loop_count;
     struct sim_loop loops[SIM_LOOPS_MAX];

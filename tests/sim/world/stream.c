@@ -213,6 +213,7 @@ static enum status stream_give(struct sim_stream *stream, const struct send_part
 
         if (status != STATUS_OK || got < step) {
             /* The file is shorter than what was promised to the peer, who can only be told by closing. */
+            file_suspect(part->file);
             return STATUS_IO;
         }
         socket_send(stream->socket, chunk, step, disk_inode_of(part->file), part->offset + done);
