@@ -10,7 +10,9 @@
 
 #define SETTLE_MS 2000
 #define SETTLE_POLL_MS 20
+/* For each step of connecting: this time, plus so many of the longest round trip that the session has measured. */
 #define SETTLE_CONNECT_MS 200
+#define SETTLE_CONNECT_ROUND_TRIPS 3
 
 static const struct describe_quorum_request_topics_partitions quorum_partition = {.partition_index = 0};
 static const struct describe_quorum_request_topics quorum_topic = {
@@ -19,8 +21,7 @@ static const struct describe_quorum_request_topics quorum_topic = {
     .partitions = (void *)&quorum_partition};
 const struct describe_quorum_request cluster_quorum_request = {.topics_count = 1, .topics = (void *)&quorum_topic};
 
-const struct describe_cluster_response *cluster_describe(struct server *server, int8_t endpoint_type,
-                                                         struct reply *reply)
+struct describe_cluster_request cluster_request(const struct server *server, int8_t endpoint_type)
 {
     struct describe_cluster_request request;
     const int16_t version = server_version(server, API_DESCRIBE_CLUSTER);
@@ -32,6 +33,14 @@ const struct describe_cluster_response *cluster_describe(struct server *server, 
     if (version >= 2 && endpoint_type == CLUSTER_NODES) {
         request.include_fenced_brokers = true;
     }
+    return request;
+}
+
+const struct describe_cluster_response *cluster_describe(struct server *server, int8_t endpoint_type,
+                                                         struct reply *reply)
+{
+    const struct describe_cluster_request request = cluster_request(server, endpoint_type);
+
     return server_query(server, API_DESCRIBE_CLUSTER, &request, reply);
 }
 
@@ -51,8 +60,7 @@ const struct describe_cluster_response *cluster_nodes_or_complain(struct server 
     return body;
 }
 
-bool cluster_each_node(struct cli *cli, const char *things,
-                       bool (*visit)(void *context, struct server *node, int32_t node_id), void *context)
+bool cluster_each_node(struct cli *cli, const char *things, struct kafka_call call, cluster_visit visit, void *context)
 {
     struct server *server = cli_node(cli);
     struct reply reply;
@@ -63,23 +71,33 @@ bool cluster_each_node(struct cli *cli, const char *things,
     }
     snprintf(what, sizeof(what), "list %s", things);
     const struct describe_cluster_response *cluster = cluster_nodes_or_complain(server, what, &reply);
+    const size_t count = cluster != NULL ? (size_t)cluster->brokers_count : 0;
+    struct reply *replies = memory_alloc_zero(count + 1, sizeof(*replies));
     bool done = cluster != NULL;
 
-    for (int32_t i = 0; done && i < cluster->brokers_count; i++) {
-        const struct describe_cluster_response_brokers *broker = &cluster->brokers[i];
-
-        if (broker->is_fenced) {
-            continue; /* what it coordinated has moved */
-        }
-        struct server *node = server_at_host(cli->session, broker->host, broker->port);
-
-        if (server_wait(node, cli->timeout_ms)) {
-            done = visit(context, node, broker->broker_id);
-        } else {
-            cli_error("cannot list the %s of node %d: it does not respond", things, broker->broker_id);
-            done = false;
+    call.route.kind = KAFKA_TO_SERVER;
+    call.version_max = VERSION_ANY;
+    for (size_t i = 0; i < count; i++) {
+        if (!cluster->brokers[i].is_fenced) { /* what a fenced node coordinated has moved */
+            call.route.server = server_at_host(cli->session, cluster->brokers[i].host, cluster->brokers[i].port)->peer;
+            session_start(cli->session, call, &replies[i]);
         }
     }
+    for (size_t i = 0; i < count; i++) {
+        struct server *node = done ? server_of(replies[i].call.route.server) : NULL;
+
+        if (node != NULL && !server_wait(node, cli->timeout_ms) && !replies[i].call.sent) {
+            cli_error("cannot list the %s of node %d: it does not respond", things, cluster->brokers[i].broker_id);
+            done = false;
+        } else if (node != NULL && reply_await(cli->session, &replies[i]) == NULL) {
+            server_complain_call(node, what, call.key, &replies[i]);
+            done = false;
+        } else if (node != NULL) {
+            done = visit(context, node, cluster->brokers[i].broker_id, reply_body(&replies[i]));
+        }
+        reply_deinit(&replies[i]);
+    }
+    memory_free(replies);
     reply_deinit(&reply);
     return done;
 }
@@ -166,10 +184,25 @@ static bool topics_settled(const void *context, struct server *server)
     return settled;
 }
 
+static uint32_t settle_connect_ms(const struct session *session)
+{
+    uint64_t longest_ns = 0;
+
+    LIST_EACH(link, &session->client.servers)
+    {
+        const struct rpc_channel *channel = &LIST_ENTRY(link, struct kafka_server, link)->channel;
+
+        if (rpc_channel_is_open(channel) && rpc_client_round_trip_ns(channel->client) > longest_ns) {
+            longest_ns = rpc_client_round_trip_ns(channel->client);
+        }
+    }
+    return SETTLE_CONNECT_MS + (uint32_t)(SETTLE_CONNECT_ROUND_TRIPS * longest_ns / NS_PER_MS);
+}
+
 /* A node that does not answer keeps nobody waiting. */
 static void await_node(struct server *node, uint64_t deadline, cluster_agrees agrees, const void *context)
 {
-    while (server_wait(node, SETTLE_CONNECT_MS) && !agrees(context, node) &&
+    while (server_wait(node, settle_connect_ms(node->session)) && !agrees(context, node) &&
            env_now_ns(node->session->env) <= deadline) {
         session_sleep(node->session, SETTLE_POLL_MS);
     }

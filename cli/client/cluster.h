@@ -14,6 +14,8 @@ extern const struct describe_quorum_request cluster_quorum_request;
  * controllers. The reply is for reply_deinit in any case; the body is NULL if there is none, and nothing is printed. */
 const struct describe_cluster_response *cluster_describe(struct server *server, int8_t endpoint_type,
                                                          struct reply *reply);
+/* The request that cluster_describe sends to an open server. */
+struct describe_cluster_request cluster_request(const struct server *server, int8_t endpoint_type);
 #define CLUSTER_NODES 1
 #define CLUSTER_CONTROLLERS 2
 
@@ -21,10 +23,11 @@ const struct describe_cluster_response *cluster_describe(struct server *server, 
 const struct describe_cluster_response *cluster_nodes_or_complain(struct server *server, const char *what,
                                                                   struct reply *reply);
 
-/* Calls `visit` with a connection to each node that is not fenced, until one fails. `things` is what the nodes
- * coordinate and are asked for, as in "groups". False after an error line, which `visit` prints if it returns false. */
-bool cluster_each_node(struct cli *cli, const char *things,
-                       bool (*visit)(void *context, struct server *node, int32_t node_id), void *context);
+typedef bool (*cluster_visit)(void *context, struct server *node, int32_t node_id, const void *response);
+/* Sends `call`, which needs no route or version, to all unfenced nodes at once. Calls `visit` with each response, until
+ * one fails. `things` is what they are asked for, as in "groups". False after an error line, which `visit` prints if it
+ * returns false. */
+bool cluster_each_node(struct cli *cli, const char *things, struct kafka_call call, cluster_visit visit, void *context);
 
 /* Asks for topics: `names` (count of them) or, if NULL, all. As above. */
 const struct metadata_response *cluster_topics(struct server *server, const char *const *names, int count,

@@ -14,13 +14,21 @@ struct subscription {
     struct group_positions *group;
 };
 
-/* The groups of one coordinator. */
 struct survey {
     struct arena arena;
     struct buffer found; /* of struct subscription, with repetitions */
+};
+
+/* The groups of one coordinator, and the requests that describe each kind of them. */
+struct inquiry {
+    struct inquiry *next;
     struct string *names;
     struct group_positions **groups;
     int32_t count;
+    struct describe_groups_request classic;
+    struct consumer_group_describe_request consumer;
+    struct streams_group_describe_request streams;
+    struct reply replies[3];
 };
 
 /* A group of another kind is no failure. One topic that the user may not see hides a group's other topics too. */
@@ -29,21 +37,20 @@ static bool has_failed(int16_t error)
     return error != ERROR_NONE && error != ERROR_GROUP_ID_NOT_FOUND && error != ERROR_UNSUPPORTED_VERSION;
 }
 
-/* Sends one of the requests that describe groups. False if the request as a whole has failed. */
-static bool ask(struct survey *survey, struct server *coordinator, int16_t key, const void *request)
+static void take_reply(struct session *session, struct survey *survey, const struct inquiry *asked, struct reply *reply)
 {
-    struct reply reply;
-    const void *body = server_query(coordinator, key, request, &reply);
-    const bool complete = !has_failed(kafka_call_error(&reply.call));
+    const void *body = reply_await(session, reply);
+    int16_t error = kafka_call_error(&reply->call);
     struct buffer listed;
 
     buffer_init(&listed);
-    for (int32_t i = 0; body != NULL && i < survey->count; i++) {
-        struct group_positions *group = survey->groups[i];
+    for (int32_t i = 0; i < asked->count; i++) {
+        struct group_positions *group = asked->groups[i];
 
         buffer_clear(&listed);
-        const int16_t error = subscriptions_list(key, body, survey->names[i], i, group->rows, group->count, &listed);
-
+        if (body != NULL) {
+            error = subscriptions_list(reply->call.key, body, asked->names[i], i, group->rows, group->count, &listed);
+        }
         group->partial = group->partial || has_failed(error);
         for (size_t at = 0; at < listed.size; at += sizeof(struct string)) {
             const struct string *topic = (const void *)(listed.data + at);
@@ -53,8 +60,7 @@ static bool ask(struct survey *survey, struct server *coordinator, int16_t key, 
         }
     }
     buffer_deinit(&listed);
-    reply_deinit(&reply);
-    return complete;
+    reply_deinit(reply);
 }
 
 static int compare_subscriptions(const void *a, const void *b)
@@ -84,8 +90,8 @@ static void add_rows(const struct subscription *subscription, const struct cache
     }
 }
 
-/* Looks up the topics' partitions. False if no node tells them. */
-static bool add_partitions(struct session *session, struct survey *survey)
+/* Looks up the topics' partitions. */
+static void add_partitions(struct session *session, struct survey *survey)
 {
     struct subscription *found = (void *)survey->found.data;
     const size_t count = survey->found.size / sizeof(*found);
@@ -93,7 +99,7 @@ static bool add_partitions(struct session *session, struct survey *survey)
     struct reply reply;
 
     if (count == 0) {
-        return true;
+        return;
     }
     qsort(found, count, sizeof(*found), compare_subscriptions);
     for (size_t i = 0; i < count; i++) {
@@ -107,49 +113,60 @@ static bool add_partitions(struct session *session, struct survey *survey)
                                     .request = &request};
     const bool done = session_call(session, call, &reply) == STATUS_OK;
 
-    for (size_t i = 0; i < count && done; i++) {
-        if (i == 0 || compare_subscriptions(&found[i], &found[i - 1]) != 0) {
+    for (size_t i = 0; i < count; i++) {
+        if (!done) {
+            found[i].group->partial = true;
+        } else if (i == 0 || compare_subscriptions(&found[i], &found[i - 1]) != 0) {
             add_rows(&found[i], metadata_cache_topic(&session->client.metadata, found[i].topic));
         }
     }
     reply_deinit(&reply);
-    return done;
+}
+
+/* Asks the coordinator of the first group about all its groups, and clears their `coordinator`. */
+static struct inquiry *inquire(struct arena *arena, const struct string *names, struct group_positions *groups,
+                               size_t count)
+{
+    struct server *coordinator = groups->coordinator;
+    struct inquiry *asked = arena_need(arena, 1, sizeof(*asked));
+
+    asked->names = arena_need(arena, count, sizeof(*asked->names));
+    asked->groups = (struct group_positions **)arena_need(arena, count, sizeof(struct group_positions *));
+    for (size_t i = 0; i < count; i++) {
+        if (groups[i].coordinator == coordinator) {
+            groups[i].coordinator = NULL;
+            asked->names[asked->count] = names[i];
+            asked->groups[asked->count++] = &groups[i];
+        }
+    }
+    asked->classic.groups = asked->consumer.group_ids = asked->streams.group_ids = asked->names;
+    asked->classic.groups_count = asked->consumer.group_ids_count = asked->streams.group_ids_count = asked->count;
+    server_start(coordinator, API_DESCRIBE_GROUPS, 0, &asked->classic, &asked->replies[0]);
+    server_start(coordinator, API_CONSUMER_GROUP_DESCRIBE, 0, &asked->consumer, &asked->replies[1]);
+    server_start(coordinator, API_STREAMS_GROUP_DESCRIBE, 0, &asked->streams, &asked->replies[2]);
+    return asked;
 }
 
 void group_topics_add(struct session *session, const struct string *names, struct group_positions *groups, size_t count)
 {
-    for (size_t first = 0; first < count; first++) {
-        struct server *coordinator = groups[first].coordinator;
-        struct survey survey = {.count = 0};
+    struct inquiry *first = NULL;
+    struct inquiry **last = &first;
+    struct survey survey;
 
-        if (coordinator == NULL) {
-            continue;
+    arena_init(&survey.arena, SIZE_MAX / 2);
+    buffer_init(&survey.found);
+    for (size_t i = 0; i < count; i++) {
+        if (groups[i].coordinator != NULL) {
+            *last = inquire(&survey.arena, &names[i], &groups[i], count - i);
+            last = &(*last)->next;
         }
-        arena_init(&survey.arena, SIZE_MAX / 2);
-        buffer_init(&survey.found);
-        survey.names = arena_need(&survey.arena, count, sizeof(*survey.names));
-        survey.groups = (struct group_positions **)arena_need(&survey.arena, count, sizeof(struct group_positions *));
-        for (size_t i = first; i < count; i++) {
-            if (groups[i].coordinator == coordinator) {
-                groups[i].coordinator = NULL;
-                survey.names[survey.count] = names[i];
-                survey.groups[survey.count++] = &groups[i];
-            }
-        }
-        const struct describe_groups_request classic = {.groups = survey.names, .groups_count = survey.count};
-        const struct consumer_group_describe_request consumer = {.group_ids = survey.names,
-                                                                 .group_ids_count = survey.count};
-        const struct streams_group_describe_request streams = {.group_ids = survey.names,
-                                                               .group_ids_count = survey.count};
-        const bool complete = ask(&survey, coordinator, API_DESCRIBE_GROUPS, &classic) &&
-                              ask(&survey, coordinator, API_CONSUMER_GROUP_DESCRIBE, &consumer) &&
-                              ask(&survey, coordinator, API_STREAMS_GROUP_DESCRIBE, &streams) &&
-                              add_partitions(session, &survey);
-
-        for (int32_t i = 0; i < survey.count; i++) {
-            survey.groups[i]->partial = survey.groups[i]->partial || !complete;
-        }
-        buffer_deinit(&survey.found);
-        arena_deinit(&survey.arena);
     }
+    for (struct inquiry *asked = first; asked != NULL; asked = asked->next) {
+        for (size_t i = 0; i < ARRAY_COUNT(asked->replies); i++) {
+            take_reply(session, &survey, asked, &asked->replies[i]);
+        }
+    }
+    add_partitions(session, &survey);
+    buffer_deinit(&survey.found);
+    arena_deinit(&survey.arena);
 }

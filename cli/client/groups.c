@@ -244,40 +244,58 @@ static void batch_find_coordinators(struct server *node, struct group_batch *bat
     reply_deinit(&reply);
 }
 
-static void batch_fetch_from(struct server *coordinator, struct group_batch *batch)
+static void batch_take(struct server *coordinator, const struct offset_fetch_response *body, struct group_batch *batch)
 {
-    struct offset_fetch_request_groups groups[GROUPS_PER_REQUEST];
-    struct offset_fetch_request request;
-    struct reply reply;
     int32_t index = -1;
 
-    offset_fetch_request_init(&request);
-    request.groups = groups;
-    for (int32_t i = 0; i < batch->count; i++) {
-        if (batch->coordinators[i] == coordinator) {
-            batch->coordinators[i] = NULL;
-            offset_fetch_request_groups_init(&groups[request.groups_count]);
-            groups[request.groups_count].group_id = batch->names[i];
-            groups[request.groups_count++].topics_count = -1;
+    for (int32_t i = 0; body != NULL && i < body->groups_count; i++) {
+        index = batch_index(batch, body->groups[i].group_id, index + 1);
+        if (index >= 0 && body->groups[i].error_code == ERROR_NONE && batch->positions[index].coordinator == NULL) {
+            batch->positions[index].coordinator = coordinator;
+            take_group_positions(&body->groups[i], &batch->positions[index]);
+            group_positions_sort(&batch->positions[index]);
         }
     }
-    if (!server_wait(coordinator, coordinator->session->cli->timeout_ms) ||
-        server_version(coordinator, API_OFFSET_FETCH) < OFFSETS_MANY_VERSION) {
-        return;
-    }
-    if (server_call(coordinator, API_OFFSET_FETCH, OFFSETS_MANY_VERSION, &request, &reply) == STATUS_OK) {
-        const struct offset_fetch_response *body = reply_body(&reply);
+}
 
-        for (int32_t i = 0; i < body->groups_count; i++) {
-            index = batch_index(batch, body->groups[i].group_id, index + 1);
-            if (index >= 0 && body->groups[i].error_code == ERROR_NONE && batch->positions[index].coordinator == NULL) {
-                batch->positions[index].coordinator = coordinator;
-                take_group_positions(&body->groups[i], &batch->positions[index]);
-                group_positions_sort(&batch->positions[index]);
+/* Sends one request to each coordinator, all at once. */
+static void batch_ask_coordinators(struct session *session, struct group_batch *batch)
+{
+    struct offset_fetch_request_groups groups[GROUPS_PER_REQUEST];
+    struct offset_fetch_request_groups *next = groups;
+    struct offset_fetch_request *requests = memory_alloc_zero((size_t)batch->count, sizeof(*requests));
+    struct reply *replies = memory_alloc_zero((size_t)batch->count, sizeof(*replies));
+    struct kafka_call call = {
+        .key = API_OFFSET_FETCH, .version_min = OFFSETS_MANY_VERSION, .version_max = OFFSETS_MANY_VERSION};
+    size_t asked = 0;
+
+    for (int32_t first = 0; first < batch->count; first++) {
+        const struct server *coordinator = batch->coordinators[first];
+
+        if (coordinator == NULL) {
+            continue;
+        }
+        offset_fetch_request_init(&requests[asked]);
+        requests[asked].groups = next;
+        for (int32_t i = first; i < batch->count; i++) {
+            if (batch->coordinators[i] == coordinator) {
+                batch->coordinators[i] = NULL;
+                offset_fetch_request_groups_init(next);
+                next->group_id = batch->names[i];
+                next++->topics_count = -1;
+                requests[asked].groups_count++;
             }
         }
+        call.route = (struct kafka_route){.kind = KAFKA_TO_SERVER, .server = coordinator->peer};
+        call.request = &requests[asked];
+        session_start(session, call, &replies[asked++]);
     }
-    reply_deinit(&reply);
+    for (size_t i = 0; i < asked; i++) {
+        batch_take(server_of(replies[i].call.route.server), reply_await(session, &replies[i]), batch);
+        reply_deinit(&replies[i]);
+    }
+    memory_free(replies);
+    memory_free(requests);
 }
 
 /* A group that gets an error here, because its coordinator moves or loads, is then asked for alone, with retries and an
@@ -289,11 +307,9 @@ static bool batch_fetch(struct session *session, struct group_batch *batch)
 
     if (done && batch->count > 1 && server_version(node, API_FIND_COORDINATOR) >= FIND_MANY_VERSION) {
         batch_find_coordinators(node, batch);
+        batch_ask_coordinators(session, batch);
     }
     for (int32_t i = 0; i < batch->count && done; i++) {
-        if (batch->coordinators[i] != NULL) {
-            batch_fetch_from(batch->coordinators[i], batch);
-        }
         done = batch->positions[i].coordinator != NULL ||
                group_positions_fetch(session, batch->names[i], &batch->positions[i]);
     }

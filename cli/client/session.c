@@ -286,16 +286,20 @@ static void call_is_late(void *context)
     env_timer_start(watched->session->env, &watched->timer, NODE_WATCH_PAUSE_NS);
 }
 
-enum status session_call(struct session *session, struct kafka_call call, struct reply *reply)
+void session_start(struct session *session, struct kafka_call call, struct reply *reply)
 {
-    struct watched_call watched = {.session = session};
-
     *reply = (struct reply){.call = call};
     reply->call.timeout_ms = call.timeout_ms > 0 ? call.timeout_ms : session->cli->timeout_ms;
     reply->call.done = reply_done;
     reply->call.context = session->env;
     kafka_call_start(session_client(session), &reply->call);
-    reply->call.retry = session->interrupted ? KAFKA_RETRY_NEVER : call.retry;
+}
+
+const void *reply_await(struct session *session, struct reply *reply)
+{
+    struct watched_call watched = {.session = session};
+
+    reply->call.retry = session->interrupted ? KAFKA_RETRY_NEVER : reply->call.retry;
     session->running = &reply->call;
     watched.began_ns = env_now_ns(session->env);
     env_timer_init(&watched.timer, call_is_late, &watched);
@@ -309,7 +313,25 @@ enum status session_call(struct session *session, struct kafka_call call, struct
     }
     env_timer_stop(session->env, &watched.timer);
     session->running = NULL;
+    return reply_body(reply);
+}
+
+enum status session_call(struct session *session, struct kafka_call call, struct reply *reply)
+{
+    session_start(session, call, reply);
+    (void)reply_await(session, reply);
     return reply->call.status;
+}
+
+void server_start(struct server *server, int16_t key, int16_t version_min, const void *request, struct reply *reply)
+{
+    const struct kafka_call call = {.route = {.kind = KAFKA_TO_SERVER, .server = server->peer},
+                                    .key = key,
+                                    .version_min = version_min,
+                                    .version_max = VERSION_ANY,
+                                    .request = request};
+
+    session_start(server->session, call, reply);
 }
 
 enum status server_call(struct server *server, int16_t key, int16_t version_max, const void *request,
@@ -371,27 +393,13 @@ void server_complain_call(const struct server *server, const char *what, int16_t
     }
 }
 
-const void *server_insist(struct server *server, const char *what, int16_t key, const void *request,
-                          int16_t (*error_of)(const void *response), struct reply *reply)
-{
-    const struct kafka_call call = {.route = {.kind = KAFKA_TO_SERVER, .server = server->peer},
-                                    .key = key,
-                                    .version_max = VERSION_ANY,
-                                    .request = request,
-                                    .error_of = error_of,
-                                    .retry = error_of != NULL ? KAFKA_RETRY_UNAPPLIED : KAFKA_RETRY_NEVER};
-
-    kafka_client_forget_failures(&server->session->client);
-    if (session_call(server->session, call, reply) != STATUS_OK) {
-        server_complain_call(server, what, key, reply);
-    }
-    return reply_body(reply);
-}
-
 const void *server_call_or_complain(struct server *server, const char *what, int16_t key, const void *request,
                                     struct reply *reply)
 {
-    return server_insist(server, what, key, request, NULL, reply);
+    if (server_query(server, key, request, reply) == NULL) {
+        server_complain_call(server, what, key, reply);
+    }
+    return reply_body(reply);
 }
 
 bool server_check(const struct server *server, const char *what, int16_t code, struct string message)

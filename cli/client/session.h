@@ -103,6 +103,14 @@ struct reply {
  * reply_deinit must follow. Returns the status. */
 enum status session_call(struct session *session, struct kafka_call call, struct reply *reply);
 
+/* The two halves of session_call, for asking several servers side by side. The reply must not move, and the request
+ * must live, until reply_await or reply_deinit. reply_await returns the response, or NULL with the cause in
+ * reply->call.status. */
+void session_start(struct session *session, struct kafka_call call, struct reply *reply);
+const void *reply_await(struct session *session, struct reply *reply);
+/* session_start of a request to `server`, in its newest version from `version_min` on. */
+void server_start(struct server *server, int16_t key, int16_t version_min, const void *request, struct reply *reply);
+
 /* Calls API `key` at the newest version that both sides have, at most `version_max`, and waits. STATUS_UNSUPPORTED: the
  * server does not offer it. On STATUS_OK reply_body is the decoded answer until reply_deinit, which must follow in any
  * case; reply->call.status is what was returned. */
@@ -160,10 +168,6 @@ void server_complain_call(const struct server *server, const char *what, int16_t
 /* server_query that has printed its error line, "cannot WHAT: ...", when it returns NULL. */
 MUST_USE const void *server_call_or_complain(struct server *server, const char *what, int16_t key, const void *request,
                                              struct reply *reply);
-/* Like server_call_or_complain, but repeats the request while `error_of` says that the server cannot serve it yet. The
- * last error is in reply->call.error. */
-MUST_USE const void *server_insist(struct server *server, const char *what, int16_t key, const void *request,
-                                   int16_t (*error_of)(const void *response), struct reply *reply);
 /* Whether `code`, from a response of `server`, is ERROR_NONE. False after an error line "cannot WHAT: ...". */
 bool server_check(const struct server *server, const char *what, int16_t code, struct string message);
 

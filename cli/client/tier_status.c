@@ -82,15 +82,26 @@ static void tier_ask_nodes(struct session *session, struct tier_query query, str
     }
 }
 
+void tier_status_start(struct server *node, struct string *topics, int32_t count, struct tier_status *status)
+{
+    arena_init(&status->arena, TIER_STATUS_BYTES_MAX);
+    status->query = (struct tier_query){.topics = topics, .topics_count = count};
+    session_start(node->session, tier_query_call(node, &status->query, 0, &status->request), &status->reply);
+}
+
+void tier_status_await(struct session *session, struct tier_status *status)
+{
+    (void)reply_await(session, &status->reply);
+    status->first = tier_report_of(&status->reply.call);
+    if (status->first != NULL && status->first->topics_count > 0) {
+        tier_ask_nodes(session, status->query, status);
+    }
+}
+
 void tier_status_fetch(struct server *node, struct string *topics, int32_t count, struct tier_status *status)
 {
-    const struct tier_query query = {.topics = topics, .topics_count = count};
-
-    arena_init(&status->arena, TIER_STATUS_BYTES_MAX);
-    status->first = tier_status_ask(node, query, node->session->cli->timeout_ms, &status->reply);
-    if (status->first != NULL && status->first->topics_count > 0) {
-        tier_ask_nodes(node->session, query, status);
-    }
+    tier_status_start(node, topics, count, status);
+    tier_status_await(node->session, status);
 }
 
 void tier_status_deinit(struct tier_status *status)

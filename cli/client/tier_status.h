@@ -4,6 +4,7 @@
 
 #include "cli/client/session.h"
 #include "common/tier/status.h"
+#include "wire/describe_cluster.h"
 
 /* A zeroed one is empty. */
 struct tier_status {
@@ -11,6 +12,8 @@ struct tier_status {
     struct tier_view view;
     /* Private. */
     struct arena arena;
+    struct tier_query query;
+    struct describe_cluster_request request;
     struct reply reply;
     struct kafka_call *calls;
     size_t call_count;
@@ -25,6 +28,9 @@ const struct tier_report *tier_status_ask(struct server *node, struct tier_query
  * if one of the topics is tiered. One of those that does not respond within two seconds leaves its figures unknown.
  * Call it only if `node` has just answered a query of mirrors.h: otherwise it is down or older than tiered storage. */
 void tier_status_fetch(struct server *node, struct string *topics, int32_t count, struct tier_status *status);
+/* The two halves of tier_status_fetch. Only the second waits, and it may be left out. */
+void tier_status_start(struct server *node, struct string *topics, int32_t count, struct tier_status *status);
+void tier_status_await(struct session *session, struct tier_status *status);
 void tier_status_deinit(struct tier_status *status);
 
 /* Appends "1.2 GiB remote, 80 MiB local, 3 MiB not uploaded (oldest 12 s)". */

@@ -62,22 +62,12 @@ static void format_line(const struct describe_quorum_response_balancer *balancer
                    balancer->steps_left > 0 ? work_text(balancer, work) : "");
 }
 
-void balance_describe_briefly(struct server *server, uint32_t timeout_ms, char *line, size_t size)
+void balance_describe_briefly(const struct describe_quorum_response *body, char *line, size_t size)
 {
-    struct cli *cli = server->session->cli;
-    const uint32_t usual_ms = cli->timeout_ms;
-    const struct describe_quorum_request request = request_for(BALANCER_VIEW_SUMMARY);
-    struct reply reply;
-
-    cli->timeout_ms = timeout_ms < usual_ms ? timeout_ms : usual_ms;
-    const struct describe_quorum_response *body = server_query(server, API_DESCRIBE_QUORUM, &request, &reply);
-
-    cli->timeout_ms = usual_ms;
     line[0] = '\0';
     if (body != NULL && body->error_code == ERROR_NONE && body->balancer_count > 0) {
         format_line(body->balancer, line, size);
     }
-    reply_deinit(&reply);
 }
 
 static void write_step(struct json_writer *json, const struct describe_quorum_response_balancer_steps *step)

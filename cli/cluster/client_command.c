@@ -64,18 +64,12 @@ static void add_cells(struct table *table, int32_t node_id, const struct describ
     }
 }
 
-static bool list_node(void *context, struct server *node, int32_t node_id)
+static bool list_node(void *context, struct server *node, int32_t node_id, const void *body)
 {
     struct listing *listing = context;
-    struct describe_cluster_request request;
-    const struct describe_cluster_response *response;
-    struct reply reply;
-    bool right;
+    const struct describe_cluster_response *response = body;
+    bool right = server_check(node, WHAT, response->error_code, response->error_message);
 
-    describe_cluster_request_init(&request);
-    request.include_connections = true;
-    response = server_call_or_complain(node, WHAT, API_DESCRIBE_CLUSTER, &request, &reply);
-    right = response != NULL && server_check(node, WHAT, response->error_code, response->error_message);
     if (right && response->open_connections < 0) {
         cli_error("cannot " WHAT ": %s is not a Millrace node, or runs an earlier release", node->name);
         right = false;
@@ -93,19 +87,20 @@ static bool list_node(void *context, struct server *node, int32_t node_id)
         cli_note("node %" PRId32 " has %" PRId32 " connections; only %" PRId32 " are listed", node_id,
                  response->open_connections, response->connections_count);
     }
-    reply_deinit(&reply);
     return right;
 }
 
 int client_ls_command(struct cli *cli)
 {
     struct listing listing = {.cli = cli};
+    const struct describe_cluster_request request = {.endpoint_type = CLUSTER_NODES, .include_connections = true};
+    const struct kafka_call call = {.key = API_DESCRIBE_CLUSTER, .request = &request};
     bool right;
 
     cli_rows_begin(cli, "connections",
                    "NODE> PRINCIPAL ADDRESS CLIENT-ID SOFTWARE VERSION REQUESTS/S> BYTES-IN/S> BYTES-OUT/S> THROTTLED",
                    &listing.table);
-    right = cluster_each_node(cli, "connections", list_node, &listing);
+    right = cluster_each_node(cli, "connections", call, list_node, &listing);
     cli_rows_end(cli, &listing.table, right);
     if (right && listing.hidden > 0) {
         cli_note("%zu connection%s between the cluster's servers %s hidden; to see all: millrace client ls --internal",

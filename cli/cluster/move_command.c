@@ -313,17 +313,23 @@ static void print_time_left(struct cli *cli, const struct describe_cluster_respo
 {
     struct reassignment_progress *rows;
     struct reassignment_progress now;
+    const uint64_t before_ns = env_now_ns(cli->session->env);
     size_t count;
 
     session_sleep(cli->session, RATE_MS);
     rows = reassignments_measure(cli, cluster, body, &count);
     now = sum_up(rows, count);
     memory_free(rows);
+    const int64_t seconds = reassignment_seconds_left(before, now, env_now_ns(cli->session->env) - before_ns);
+
     if (now.copied >= now.total) {
         cli_note("all data is copied; the last replicas are joining the ISR");
-    } else if (now.copied > before.copied) {
+    } else if (seconds >= 0) {
         cli_note("%.1f of %.1f MB copied, %" PRId64 " s left at the current rate", (double)now.copied / 1e6,
-                 (double)now.total / 1e6, (now.total - now.copied) / (now.copied - before.copied) * RATE_MS / 1000 + 1);
+                 (double)now.total / 1e6, seconds);
+    } else if (now.copied > before.copied) {
+        cli_note("%.1f of %.1f MB copied, not catching up: records are written faster than they are copied",
+                 (double)now.copied / 1e6, (double)now.total / 1e6);
     } else {
         cli_note("%.1f of %.1f MB copied, no progress in the last second", (double)now.copied / 1e6,
                  (double)now.total / 1e6);

@@ -1,6 +1,8 @@
 /* millrace status: one sentence, then the numbers behind it. Healthy means: every registered node and every known
  * controller answers, controllers have a leader, nodes can write, every partition has a leader and all its replicas in
- * sync, and no server reports a problem that makes it unhealthy (common/rpc/problems.h). */
+ * sync, and no server reports a problem that makes it unhealthy (common/rpc/problems.h).
+ *
+ * Each request is sent as soon as its server is known, so the number of round trips does not grow with the cluster. */
 #include "cli/client/cluster.h"
 #include "cli/client/mirrors.h"
 #include "cli/client/tier_status.h"
@@ -10,6 +12,8 @@
 #include "cli/text/integrity_text.h"
 #include "cli/text/mirror_text.h"
 #include "cli/text/text.h"
+#include "common/balance/view.h"
+#include "common/base/memory.h"
 #include "common/rpc/problems.h"
 #include "common/wire/error.h"
 #include "wire/describe_acls.h"
@@ -20,6 +24,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+/* For each step of connecting, which takes two round trips at most. */
 #define PROBE_MS 2000
 /* With less free a disk takes no batch, or none for long. */
 #define DISK_FULL_BYTES (1 << 20)
@@ -45,6 +50,27 @@ struct health {
     struct integrity_totals integrity;
 };
 
+/* What every server is asked. */
+struct probe {
+    struct server *server;
+    struct reply problems;
+    struct reply details; /* of a controller: its leader; of a node: its log directories */
+};
+
+/* What one node is asked about the whole cluster. */
+struct overview {
+    struct server *server; /* NULL: none responds */
+    struct describe_cluster_request nodes_request;
+    struct metadata_request topics_request;
+    struct describe_quorum_request quorum_request;
+    struct reply nodes;
+    struct reply topics;
+    struct reply access;
+    struct reply quorum;
+    struct mirror_status_call mirrors;
+    struct session_flag mirrors_done;
+};
+
 static void reason(struct health *health, const char *format, ...) PRINTF_LIKE(2, 3);
 
 static void reason(struct health *health, const char *format, ...)
@@ -58,47 +84,80 @@ static void reason(struct health *health, const char *format, ...)
     buffer_append_format(&health->reasons, "%s%s", health->reasons.size > 0 ? "; " : "", text);
 }
 
-/* Asks one server what it finds wrong. `name` is the server's in the output, as in "node 1". */
-static void collect_problems(struct server *server, int8_t endpoint_type, const char *name, struct health *health)
+static struct probe *probe_controllers(struct session *session)
 {
-    struct describe_cluster_request request;
-    struct reply reply;
+    static const struct describe_cluster_request problems = {.endpoint_type = CLUSTER_CONTROLLERS,
+                                                             .include_problems = true};
+    static const struct describe_cluster_request leader = {.endpoint_type = CLUSTER_CONTROLLERS};
+    const struct address_list *known = &session->cli->controllers;
+    struct probe *probes = memory_alloc_zero(known->count + 1, sizeof(*probes));
 
-    if (server_version(server, API_DESCRIBE_CLUSTER) < 1) {
-        return;
+    for (size_t i = 0; i < known->count; i++) {
+        probes[i].server = server_at(session, &known->items[i]);
+        server_start(probes[i].server, API_DESCRIBE_CLUSTER, 1, &problems, &probes[i].problems);
+        server_start(probes[i].server, API_DESCRIBE_CLUSTER, 1, &leader, &probes[i].details);
     }
-    describe_cluster_request_init(&request);
-    request.endpoint_type = endpoint_type;
-    request.include_problems = true;
-    if (server_call(server, API_DESCRIBE_CLUSTER, VERSION_ANY, &request, &reply) == STATUS_OK) {
-        problem_list_add(&health->problems, name, reply_body(&reply));
-        integrity_totals_add(&health->integrity, reply_body(&reply));
-    } else {
-        reason(health, "%s does not report its state (%s)", name, status_text(reply.call.status));
-    }
-    reply_deinit(&reply);
+    return probes;
 }
 
-/* Replaces the known controllers by the present voters, if those have changed since the cluster began. */
-static void follow_voters(struct session *session)
+static struct probe *probe_nodes(struct session *session, const struct describe_cluster_response *cluster)
+{
+    static const struct describe_cluster_request problems = {.endpoint_type = CLUSTER_NODES, .include_problems = true};
+    static const struct describe_log_dirs_request directories = {.topics_count = -1};
+    struct probe *probes = memory_alloc_zero((size_t)cluster->brokers_count + 1, sizeof(*probes));
+
+    for (int32_t i = 0; i < cluster->brokers_count; i++) {
+        probes[i].server = server_at_host(session, cluster->brokers[i].host, cluster->brokers[i].port);
+        if (!cluster->brokers[i].is_fenced) {
+            server_start(probes[i].server, API_DESCRIBE_CLUSTER, 1, &problems, &probes[i].problems);
+            server_start(probes[i].server, API_DESCRIBE_LOG_DIRS, 0, &directories, &probes[i].details);
+        }
+    }
+    return probes;
+}
+
+/* An array of probes ends with one that has no server. */
+static void probes_free(struct probe *probes)
+{
+    for (struct probe *probe = probes; probe->server != NULL; probe++) {
+        reply_deinit(&probe->problems);
+        reply_deinit(&probe->details);
+    }
+    memory_free(probes);
+}
+
+/* Whether the connection has opened, even if a request has closed it since. */
+static bool probe_connects(const struct probe *probe)
+{
+    return server_wait(probe->server, PROBE_MS) || probe->problems.call.sent;
+}
+
+/* What one server finds wrong. `name` is the server's in the output, as in "node 1". */
+static void collect_problems(struct probe *probe, const char *name, struct health *health)
+{
+    const struct describe_cluster_response *body = reply_await(probe->server->session, &probe->problems);
+
+    if (body != NULL) {
+        problem_list_add(&health->problems, name, body);
+        integrity_totals_add(&health->integrity, body);
+    } else if (probe->problems.call.status != STATUS_UNSUPPORTED) {
+        reason(health, "%s does not report its state (%s)", name, status_text(probe->problems.call.status));
+    }
+}
+
+/* Replaces the known controllers by the present voters, if those have changed since the cluster began. Returns
+ * whether it has. */
+static bool follow_voters(struct session *session, struct probe *probe)
 {
     struct address_list *known = &session->cli->controllers;
-    struct server *server = NULL;
-    struct reply reply = {.done = false};
 
-    session_check_default_controller(session);
-    for (size_t i = 0; i < known->count; i++) {
-        (void)server_at(session, &known->items[i]);
+    while (probe->server != NULL && !probe_connects(probe)) {
+        probe++;
     }
-    for (size_t i = 0; i < known->count && server == NULL; i++) {
-        server = server_at(session, &known->items[i]);
-        server = server_wait(server, PROBE_MS) ? server : NULL;
+    if (probe->server == NULL) {
+        return known->count > 0 && session_ask_for_controllers(session) != NULL;
     }
-    if (server == NULL && known->count > 0) {
-        (void)session_ask_for_controllers(session);
-    }
-    const struct describe_cluster_response *body =
-        server != NULL ? cluster_describe(server, CLUSTER_CONTROLLERS, &reply) : NULL;
+    const struct describe_cluster_response *body = reply_await(session, &probe->details);
 
     if (body != NULL && body->members_changed && body->controller_id >= 0 && body->brokers_count <= ADDRESSES_MAX) {
         known->count = (size_t)body->brokers_count;
@@ -106,28 +165,23 @@ static void follow_voters(struct session *session)
             snprintf(known->items[i].host, sizeof(known->items[i].host), "%.*s", STRING_ARGS(body->brokers[i].host));
             known->items[i].port = (uint16_t)body->brokers[i].port;
         }
+        return true;
     }
-    reply_deinit(&reply);
+    return false;
 }
 
 /* Controllers as the active one lists them, or those of the command line. */
-static void look_at_controllers(struct session *session, struct health *health)
+static void look_at_controllers(struct session *session, struct probe *probes, struct health *health)
 {
-    const struct address_list *known = &session->cli->controllers;
     bool responded = false;
 
     health->leader = -1;
-    /* Connections are opened side by side; waiting for one gives the others time too. */
-    for (size_t i = 0; i < known->count; i++) {
-        (void)server_at(session, &known->items[i]);
-    }
-    for (size_t i = 0; i < known->count; i++) {
-        struct server *server = server_at(session, &known->items[i]);
+    for (struct probe *probe = probes; probe->server != NULL; probe++) {
+        const struct server *server = probe->server;
         char name[sizeof("controller ") + sizeof(server->name)];
-        struct reply reply;
 
         health->controllers++;
-        if (!server_wait(server, PROBE_MS)) {
+        if (!probe_connects(probe)) {
             reason(health, "controller %s does not respond (%s)", server->name, status_text(server_why(server)));
             continue;
         }
@@ -137,11 +191,11 @@ static void look_at_controllers(struct session *session, struct health *health)
         }
         health->controllers_up++;
         snprintf(name, sizeof(name), "controller %s", server->name);
-        collect_problems(server, CLUSTER_CONTROLLERS, name, health);
-        if (health->leader >= 0 || server_version(server, API_DESCRIBE_CLUSTER) < 1) {
+        collect_problems(probe, name, health);
+        if (health->leader >= 0) {
             continue;
         }
-        const struct describe_cluster_response *body = cluster_describe(server, CLUSTER_CONTROLLERS, &reply);
+        const struct describe_cluster_response *body = reply_await(session, &probe->details);
 
         responded = responded || body != NULL;
         session->controllers_deny = body != NULL && body->error_code == ERROR_CLUSTER_AUTHORIZATION_FAILED;
@@ -149,7 +203,6 @@ static void look_at_controllers(struct session *session, struct health *health)
             health->leader = body->controller_id;
             snprintf(health->cluster_id, sizeof(health->cluster_id), "%.*s", STRING_ARGS(body->cluster_id));
         }
-        reply_deinit(&reply);
     }
     /* Controllers that deny us do not name their leader; the nodes report if there is none. */
     if (responded && health->leader < 0 && !session->controllers_deny) {
@@ -158,42 +211,29 @@ static void look_at_controllers(struct session *session, struct health *health)
 }
 
 /* What keeps a node from taking records: a full disk, a directory that has failed. */
-static void look_at_directories(struct server *server, int32_t node_id, struct health *health)
+static void look_at_directories(const struct describe_log_dirs_response *body, int32_t node_id, struct health *health)
 {
-    struct describe_log_dirs_request request;
-    struct reply reply;
+    for (int32_t i = 0; body != NULL && i < body->results_count; i++) {
+        const struct describe_log_dirs_response_results *dir = &body->results[i];
 
-    if (server_version(server, API_DESCRIBE_LOG_DIRS) < 0) {
-        return;
-    }
-    describe_log_dirs_request_init(&request);
-    request.topics_count = -1;
-    if (server_call(server, API_DESCRIBE_LOG_DIRS, VERSION_ANY, &request, &reply) == STATUS_OK) {
-        const struct describe_log_dirs_response *body = reply_body(&reply);
-
-        for (int32_t i = 0; i < body->results_count; i++) {
-            const struct describe_log_dirs_response_results *dir = &body->results[i];
-
-            if (dir->usable_bytes >= 0 && dir->usable_bytes < DISK_FULL_BYTES) {
-                reason(health, "the disk of %.*s on node %d is full", STRING_ARGS(dir->log_dir), node_id);
-            } else if (dir->error_code != ERROR_NONE) {
-                reason(health, "node %d cannot write to %.*s, see its log for the cause", node_id,
-                       STRING_ARGS(dir->log_dir));
-            }
+        if (dir->usable_bytes >= 0 && dir->usable_bytes < DISK_FULL_BYTES) {
+            reason(health, "the disk of %.*s on node %d is full", STRING_ARGS(dir->log_dir), node_id);
+        } else if (dir->error_code != ERROR_NONE) {
+            reason(health, "node %d cannot write to %.*s, see its log for the cause", node_id,
+                   STRING_ARGS(dir->log_dir));
         }
     }
-    reply_deinit(&reply);
 }
 
-static void look_at_node(struct session *session, struct health *health,
+static void look_at_node(struct probe *probe, struct health *health,
                          const struct describe_cluster_response_brokers *node)
 {
-    struct server *server = server_at_host(session, node->host, node->port);
+    const struct server *server = probe->server;
 
     health->nodes++;
     if (node->is_fenced) {
         reason(health, "node %d is fenced", node->broker_id);
-    } else if (!server_wait(server, PROBE_MS)) {
+    } else if (!probe_connects(probe)) {
         reason(health, "node %d at %s does not respond (%s)", node->broker_id, server->name,
                status_text(server_why(server)));
     } else {
@@ -201,16 +241,13 @@ static void look_at_node(struct session *session, struct health *health,
 
         health->nodes_up++;
         snprintf(name, sizeof(name), "node %d", node->broker_id);
-        collect_problems(server, CLUSTER_NODES, name, health);
-        look_at_directories(server, node->broker_id, health);
+        collect_problems(probe, name, health);
+        look_at_directories(reply_await(server->session, &probe->details), node->broker_id, health);
     }
 }
 
-static void look_at_topics(struct server *server, struct health *health)
+static void look_at_topics(const struct server *server, const struct metadata_response *body, struct health *health)
 {
-    struct reply reply;
-    const struct metadata_response *body = cluster_topics(server, NULL, 0, &reply);
-
     if (body == NULL) {
         reason(health, "%s %s", server->name,
                server_is_controller(server) ? "is a controller, not a storage node" : "did not return topic metadata");
@@ -227,55 +264,38 @@ static void look_at_topics(struct server *server, struct health *health)
         reason(health, "%" PRId64 " partition%s under-replicated", health->totals.under_replicated,
                health->totals.under_replicated == 1 ? " is" : "s are");
     }
-    reply_deinit(&reply);
 }
 
-/* A server without an authorizer responds with SECURITY_DISABLED. The filter selects no ACL. */
-static void look_at_access(struct server *server, struct health *health)
+/* A server without an authorizer responds with SECURITY_DISABLED. */
+static void look_at_access(const struct describe_acls_response *body, struct health *health)
 {
-    const struct describe_acls_request request = {.resource_type_filter = ACL_CLUSTER,
-                                                  .resource_name_filter = STRING("none"),
-                                                  .pattern_type_filter = ACL_LITERAL,
-                                                  .operation = ACL_OPERATION_ANY,
-                                                  .permission_type = ACL_PERMISSION_ANY};
-    struct reply reply;
-    const struct describe_acls_response *body = server_query(server, API_DESCRIBE_ACLS, &request, &reply);
-
     health->partial = body != NULL && body->error_code == ERROR_CLUSTER_AUTHORIZATION_FAILED;
     health->acls = health->partial || (body != NULL && body->error_code == ERROR_NONE);
-    reply_deinit(&reply);
 }
 
 /* The voters as the active controller sees them, asked through a node: the command line may name only some
  * controllers, or none. */
-static void look_at_quorum(struct server *server, struct health *health)
+static void look_at_quorum(const struct server *server, struct reply *reply, struct health *health)
 {
-    struct reply reply;
-
-    if (server_version(server, API_DESCRIBE_QUORUM) < 1) {
-        return;
+    if (reply_await(server->session, reply) != NULL) {
+        quorum_reasons(reply_body(reply), &health->reasons);
+    } else if (reply->call.status != STATUS_UNSUPPORTED) {
+        reason(health, "%s did not describe the controller quorum (%s)", server->name, status_text(reply->call.status));
     }
-    if (server_call(server, API_DESCRIBE_QUORUM, VERSION_ANY, &cluster_quorum_request, &reply) == STATUS_OK) {
-        quorum_reasons(reply_body(&reply), &health->reasons);
-    } else {
-        reason(health, "%s did not describe the controller quorum (%s)", server->name, status_text(reply.call.status));
-    }
-    reply_deinit(&reply);
 }
 
 /* A mirror's problems are only notices: a lost source must not stop a rolling restart of its replacement.
  * Returns whether the node has answered. */
-static bool look_at_mirrors(struct server *server, struct health *health)
+static bool look_at_mirrors(struct session *session, struct mirror_status_call *mirrors, struct health *health)
 {
-    struct mirror_status_call mirrors = {.live = false};
     struct mirror_remarks remarks;
-    const bool answered = mirrors_fetch(server, STRING_NULL, true, &mirrors);
+    const bool answered = mirrors_await(session, mirrors);
 
-    for (size_t i = 0; i < mirrors.view.link_count; i++) {
+    for (size_t i = 0; i < mirrors->view.link_count; i++) {
         buffer_append_format(&health->mirrors, "%s", i > 0 ? "; " : "");
-        mirror_append_summary(&health->mirrors, &mirrors.view.links[i]);
+        mirror_append_summary(&health->mirrors, &mirrors->view.links[i]);
     }
-    mirror_remarks_collect(&mirrors.view, &health->problems.arena, &remarks);
+    mirror_remarks_collect(&mirrors->view, &health->problems.arena, &remarks);
     for (size_t i = 0; i < remarks.count; i++) {
         const struct mirror_remark *remark = &remarks.items[i];
         struct describe_cluster_response_problems problem = {
@@ -285,7 +305,6 @@ static bool look_at_mirrors(struct server *server, struct health *health)
         problem_list_add(&health->problems,
                          arena_format(&health->problems.arena, "link %.*s", STRING_ARGS(remark->link)).data, &response);
     }
-    mirror_status_deinit(&mirrors);
     return answered;
 }
 
@@ -294,7 +313,7 @@ static void look_at_tiering(struct server *server, struct health *health)
 {
     const struct tier_view *view = &health->tiering.view;
 
-    tier_status_fetch(server, NULL, -1, &health->tiering);
+    tier_status_await(server->session, &health->tiering);
     struct describe_cluster_response_problems problem = {
         .name = STRING("uploads_behind"),
         .severity = PROBLEM_NOTICE,
@@ -320,10 +339,61 @@ static struct server *find_node(struct session *session, const struct health *he
     return server;
 }
 
-static void look_at_nodes(struct session *session, struct health *health)
+static void overview_start(struct server *server, struct overview *overview)
 {
-    struct server *server = find_node(session, health);
-    struct reply reply;
+    static const struct describe_acls_request no_acl = {.resource_type_filter = ACL_CLUSTER,
+                                                        .resource_name_filter = {"none", sizeof("none") - 1},
+                                                        .pattern_type_filter = ACL_LITERAL,
+                                                        .operation = ACL_OPERATION_ANY,
+                                                        .permission_type = ACL_PERMISSION_ANY};
+
+    overview->server = server;
+    if (server == NULL) {
+        return;
+    }
+    overview->nodes_request = cluster_request(server, CLUSTER_NODES);
+    metadata_request_init(&overview->topics_request);
+    overview->topics_request.topics_count = -1;
+    server_start(server, API_DESCRIBE_CLUSTER, 0, &overview->nodes_request, &overview->nodes);
+    server_start(server, API_METADATA, 1, &overview->topics_request, &overview->topics);
+    server_start(server, API_DESCRIBE_ACLS, 0, &no_acl, &overview->access);
+}
+
+/* Returns whether the node was asked about the quorum. That request goes last, because the node forwards it and holds
+ * back later ones meanwhile. */
+static bool look_at_listed_nodes(struct session *session, struct overview *overview, struct health *health)
+{
+    const struct describe_cluster_response *body = reply_await(session, &overview->nodes);
+    const bool may_have_leader = health->reasons.size == 0 || health->leader >= 0;
+
+    if (body == NULL || body->error_code != ERROR_NONE) {
+        const bool anonymous = overview->nodes.call.status == STATUS_CLOSED && session->identity == NULL;
+
+        reason(health, "%s did not list the cluster's nodes%s", overview->server->name,
+               anonymous ? " (it closed the connection: perhaps it requires SASL, see -X security.protocol)" : "");
+        return false;
+    }
+    struct probe *probes = probe_nodes(session, body);
+
+    if (may_have_leader) {
+        overview->quorum_request = cluster_quorum_request;
+        overview->quorum_request.include_balancer = BALANCER_VIEW_SUMMARY;
+        server_start(overview->server, API_DESCRIBE_QUORUM, 1, &overview->quorum_request, &overview->quorum);
+    }
+    snprintf(health->cluster_id, sizeof(health->cluster_id), "%.*s", STRING_ARGS(body->cluster_id));
+    for (int32_t i = 0; i < body->brokers_count; i++) {
+        look_at_node(&probes[i], health, &body->brokers[i]);
+    }
+    if (body->brokers_count == 0) {
+        reason(health, "no node is registered");
+    }
+    probes_free(probes);
+    return may_have_leader;
+}
+
+static void look_at_nodes(struct session *session, struct overview *overview, struct health *health)
+{
+    struct server *server = overview->server;
 
     if (server == NULL && session->cli->nodes.count == 0 && health->controllers_up > 0) {
         reason(health, "no storage node responds (the controllers name none: specify one with --bootstrap)");
@@ -339,40 +409,56 @@ static void look_at_nodes(struct session *session, struct health *health)
         buffer_deinit(&why);
         return;
     }
-    const struct describe_cluster_response *body = cluster_describe(server, CLUSTER_NODES, &reply);
+    if (reply_await(session, &overview->topics) != NULL) {
+        look_at_access(reply_await(session, &overview->access), health);
+    }
+    const bool sees_all = reply_body(&overview->topics) != NULL && !health->partial;
 
-    if (body == NULL || body->error_code != ERROR_NONE) {
-        const bool anonymous = reply.call.status == STATUS_CLOSED && session->identity == NULL;
+    if (sees_all) {
+        mirrors_start(server, STRING_NULL, true, &overview->mirrors, &overview->mirrors_done);
+        tier_status_start(server, NULL, -1, &health->tiering);
+    }
+    const bool quorum_asked = look_at_listed_nodes(session, overview, health);
 
-        reason(health, "%s did not list the cluster's nodes%s", server->name,
-               anonymous ? " (it closed the connection: perhaps it requires SASL, see -X security.protocol)" : "");
-    } else {
-        snprintf(health->cluster_id, sizeof(health->cluster_id), "%.*s", STRING_ARGS(body->cluster_id));
-        for (int32_t i = 0; i < body->brokers_count; i++) {
-            (void)server_at_host(session, body->brokers[i].host, body->brokers[i].port);
-        }
-        for (int32_t i = 0; i < body->brokers_count; i++) {
-            look_at_node(session, health, &body->brokers[i]);
-        }
-        if (body->brokers_count == 0) {
-            reason(health, "no node is registered");
-        }
-    }
-    reply_deinit(&reply);
-    look_at_topics(server, health);
-    if (health->topics_known) {
-        look_at_access(server, health);
-    }
-    /* Not if the verdict stands already: without an active controller the request would wait for its timeout. */
-    if (health->reasons.size == 0 && !problem_list_unhealthy(&health->problems)) {
-        look_at_quorum(server, health);
-    }
-    if (health->topics_known && !health->partial && look_at_mirrors(server, health)) {
+    look_at_topics(server, reply_body(&overview->topics), health);
+    if (sees_all && look_at_mirrors(session, &overview->mirrors, health)) {
         look_at_tiering(server, health);
     }
-    if (health->topics_known && !health->partial && (health->controllers == 0 || health->leader >= 0)) {
-        balance_describe_briefly(server, PROBE_MS, health->balancer, sizeof(health->balancer));
+    /* Not if the verdict stands already: without an active controller the request would wait for its timeout. */
+    if (quorum_asked && health->reasons.size == 0 && !problem_list_unhealthy(&health->problems)) {
+        look_at_quorum(server, &overview->quorum, health);
     }
+    if (quorum_asked && sees_all && session_wait(session, &overview->quorum.done, PROBE_MS)) {
+        balance_describe_briefly(reply_body(&overview->quorum), health->balancer, sizeof(health->balancer));
+    }
+}
+
+static void look_at_servers(struct session *session, struct health *health)
+{
+    const bool knows_nodes = session->cli->nodes.count > 0;
+    struct overview overview = {0};
+
+    session_check_default_controller(session);
+    struct probe *controllers = probe_controllers(session);
+
+    if (knows_nodes) {
+        overview_start(session_find_node(session), &overview);
+    }
+    if (follow_voters(session, controllers)) {
+        probes_free(controllers);
+        controllers = probe_controllers(session);
+    }
+    look_at_controllers(session, controllers, health);
+    if (!knows_nodes) {
+        overview_start(find_node(session, health), &overview);
+    }
+    look_at_nodes(session, &overview, health);
+    probes_free(controllers);
+    reply_deinit(&overview.nodes);
+    reply_deinit(&overview.topics);
+    reply_deinit(&overview.access);
+    reply_deinit(&overview.quorum);
+    mirror_status_deinit(&overview.mirrors);
 }
 
 static const char *access_text(const struct cli *cli, const struct health *health)
@@ -503,9 +589,7 @@ static bool look(struct cli *cli, struct session *session, bool print)
     buffer_init(&health.reasons);
     buffer_init(&health.mirrors);
     problem_list_init(&health.problems);
-    follow_voters(session);
-    look_at_controllers(session, &health);
-    look_at_nodes(session, &health);
+    look_at_servers(session, &health);
     problem_list_reasons(&health.problems, &health.reasons);
     if (cli->cluster_id[0] != '\0' && health.cluster_id[0] != '\0' && strcmp(cli->cluster_id, health.cluster_id) != 0) {
         reason(&health, "the servers do not belong to cluster %s, which %s specifies", cli->cluster_id,

@@ -40,19 +40,15 @@ struct group_visitor {
     void *context;
 };
 
-static bool visit_groups(void *context, struct server *node, int32_t node_id)
+static bool visit_groups(void *context, struct server *node, int32_t node_id, const void *response)
 {
     const struct group_visitor *visitor = context;
-    const struct list_groups_request request = {0};
-    struct reply reply;
-    const struct list_groups_response *body =
-        server_insist(node, "list groups", API_LIST_GROUPS, &request, list_error, &reply);
-    const bool done = body != NULL && server_check(node, "list groups", body->error_code, STRING_NULL);
+    const struct list_groups_response *body = response;
+    const bool done = server_check(node, "list groups", body->error_code, STRING_NULL);
 
     for (int32_t i = 0; done && i < body->groups_count; i++) {
         visitor->each(visitor->context, &body->groups[i], node_id);
     }
-    reply_deinit(&reply);
     return done;
 }
 
@@ -60,7 +56,11 @@ bool groups_each(struct cli *cli,
                  void (*each)(void *context, const struct list_groups_response_groups *group, int32_t node_id),
                  void *context)
 {
-    return cluster_each_node(cli, "groups", visit_groups, &(struct group_visitor){each, context});
+    const struct list_groups_request request = {0};
+    const struct kafka_call call = {
+        .key = API_LIST_GROUPS, .request = &request, .error_of = list_error, .retry = KAFKA_RETRY_UNAPPLIED};
+
+    return cluster_each_node(cli, "groups", call, visit_groups, &(struct group_visitor){each, context});
 }
 
 struct listing {

@@ -40,7 +40,7 @@ void group_history_deinit(struct group_history *history)
     memory_free(history->partitions);
 }
 
-/* Asks for one kind of group after the other. Kafka before 4.0 describes a group of another kind as a classic one
+/* Asks for all kinds of group at once. Kafka before 4.0 describes a group of another kind as a classic one
  * without members, so only members end the search. False if the members are unknown. */
 static bool find_members(struct lag_details *details, struct session *session, struct string group,
                          struct member_list *members)
@@ -52,23 +52,24 @@ static bool find_members(struct lag_details *details, struct session *session, s
     const int16_t keys[] = {API_DESCRIBE_GROUPS, API_CONSUMER_GROUP_DESCRIBE, API_SHARE_GROUP_DESCRIBE,
                             API_STREAMS_GROUP_DESCRIBE};
     const void *const requests[] = {&classic, &consumer, &share, &streams};
-    struct kafka_route route = {.kind = KAFKA_TO_GROUP, .name = group};
+    struct kafka_call call = {.route = {.kind = KAFKA_TO_GROUP, .name = group}, .version_max = VERSION_ANY};
 
+    for (size_t i = 0; i < ARRAY_COUNT(keys); i++) {
+        call.key = keys[i];
+        call.request = requests[i];
+        session_start(session, call, &details->descriptions[i]);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(keys); i++) {
+        (void)reply_await(session, &details->descriptions[i]);
+    }
     for (size_t i = 0; i < ARRAY_COUNT(keys) && members->count == 0; i++) {
-        const struct kafka_call call = {
-            .route = route, .key = keys[i], .version_max = VERSION_ANY, .request = requests[i]};
-        struct reply *reply = &details->description;
-
-        reply_deinit(reply);
-        const bool responded = session_call(session, call, reply) == STATUS_OK;
+        const struct reply *reply = &details->descriptions[i];
+        const bool responded = reply->call.status == STATUS_OK;
         const int error = responded ? member_list_read(keys[i], reply_body(reply), &details->arena, members)
                                     : kafka_call_error(&reply->call);
 
         if (error != ERROR_NONE && error != ERROR_GROUP_ID_NOT_FOUND && error != ERROR_UNSUPPORTED_VERSION) {
             return false;
-        }
-        if (responded) {
-            route = (struct kafka_route){.kind = KAFKA_TO_SERVER, .server = reply->call.server};
         }
     }
     return true;
@@ -121,7 +122,9 @@ void lag_details_find(struct lag_details *details, struct session *session, stru
 
 void lag_details_deinit(struct lag_details *details)
 {
-    reply_deinit(&details->description);
+    for (size_t i = 0; i < ARRAY_COUNT(details->descriptions); i++) {
+        reply_deinit(&details->descriptions[i]);
+    }
     arena_deinit(&details->arena);
 }
 

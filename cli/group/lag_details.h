@@ -26,7 +26,7 @@ void group_history_deinit(struct group_history *history);
 /* The arrays have an element for each position. */
 struct lag_details {
     struct arena arena;
-    struct reply description;
+    struct reply descriptions[4];    /* one for each kind of group */
     struct lag_trend *trends;        /* NULL: not measured */
     struct partition_owners *owners; /* NULL: the coordinator has not described the group */
     struct lag_transaction *transactions;

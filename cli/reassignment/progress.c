@@ -65,18 +65,35 @@ static struct describe_log_dirs_request_topics *list_topics(const struct list_pa
     return topics;
 }
 
-static void query_node(struct cli *cli, const struct describe_cluster_response_brokers *node,
-                       const struct describe_log_dirs_request *request,
-                       const struct list_partition_reassignments_response *moves, struct sizes *sizes)
+/* Asks all nodes at once, after connecting to all: the sizes are compared, so they must be of the same moment. */
+static void query_nodes(struct cli *cli, const struct describe_cluster_response *cluster,
+                        const struct describe_log_dirs_request *request,
+                        const struct list_partition_reassignments_response *moves, struct sizes *sizes)
 {
-    struct server *server = server_at_host(cli->session, node->host, node->port);
-    struct reply reply = {.done = false};
+    struct {
+        struct server *server;
+        bool open;
+        struct reply reply;
+    } *nodes = memory_alloc_zero((size_t)cluster->brokers_count + 1, sizeof(*nodes));
 
-    if (!node->is_fenced && server_wait(server, cli->timeout_ms) &&
-        server_call(server, API_DESCRIBE_LOG_DIRS, VERSION_ANY, request, &reply) == STATUS_OK) {
-        take_response(reply_body(&reply), node->broker_id, moves, sizes);
+    for (int32_t i = 0; i < cluster->brokers_count; i++) {
+        nodes[i].server = server_at_host(cli->session, cluster->brokers[i].host, cluster->brokers[i].port);
     }
-    reply_deinit(&reply);
+    for (int32_t i = 0; i < cluster->brokers_count; i++) {
+        nodes[i].open = !cluster->brokers[i].is_fenced && server_wait(nodes[i].server, cli->timeout_ms);
+    }
+    for (int32_t i = 0; i < cluster->brokers_count; i++) {
+        if (nodes[i].open) {
+            server_start(nodes[i].server, API_DESCRIBE_LOG_DIRS, 0, request, &nodes[i].reply);
+        }
+    }
+    for (int32_t i = 0; i < cluster->brokers_count; i++) {
+        if (nodes[i].open && reply_await(cli->session, &nodes[i].reply) != NULL) {
+            take_response(reply_body(&nodes[i].reply), cluster->brokers[i].broker_id, moves, sizes);
+        }
+        reply_deinit(&nodes[i].reply);
+    }
+    memory_free(nodes);
 }
 
 struct reassignment_progress *reassignments_measure(struct cli *cli, const struct describe_cluster_response *cluster,
@@ -99,9 +116,7 @@ struct reassignment_progress *reassignments_measure(struct cli *cli, const struc
     describe_log_dirs_request_init(&request);
     request.topics_count = moves->topics_count;
     request.topics = list_topics(moves, &arena);
-    for (int32_t i = 0; i < cluster->brokers_count; i++) {
-        query_node(cli, &cluster->brokers[i], &request, moves, sizes);
-    }
+    query_nodes(cli, cluster, &request, moves, sizes);
     for (int32_t i = 0; i < moves->topics_count; i++) {
         for (int32_t j = 0; j < moves->topics[i].partitions_count; j++, at++) {
             rows[at].total = sizes[at].largest * moves->topics[i].partitions[j].adding_replicas_count;
@@ -110,4 +125,17 @@ struct reassignment_progress *reassignments_measure(struct cli *cli, const struc
     }
     arena_deinit(&arena);
     return rows;
+}
+
+int64_t reassignment_seconds_left(struct reassignment_progress before, struct reassignment_progress now,
+                                  uint64_t interval_ns)
+{
+    /* What retention has just deleted is no sign of the rate. */
+    const int64_t written = now.total > before.total ? now.total - before.total : 0;
+    const int64_t gained = now.copied - before.copied - written;
+
+    if (gained <= 0) {
+        return -1;
+    }
+    return (int64_t)((double)(now.total - now.copied) / (double)gained * (double)interval_ns / NS_PER_SECOND) + 1;
 }

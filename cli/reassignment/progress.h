@@ -17,4 +17,9 @@ struct reassignment_progress *reassignments_measure(struct cli *cli, const struc
                                                     const struct list_partition_reassignments_response *moves,
                                                     size_t *count);
 
+/* The seconds until the copies are complete, from two samples that are `interval_ns` apart. New writes count against
+ * the rate. -1: the remainder is not shrinking. */
+int64_t reassignment_seconds_left(struct reassignment_progress before, struct reassignment_progress now,
+                                  uint64_t interval_ns);
+
 #endif

@@ -79,18 +79,13 @@ static bool list_some(struct listing *listing, struct server *node, int32_t node
 }
 
 /* What one node coordinates. */
-static bool list_node(void *context, struct server *node, int32_t node_id)
+static bool list_node(void *context, struct server *node, int32_t node_id, const void *response)
 {
     struct listing *listing = context;
-    struct string states[] = {STRING("Ongoing"), STRING("PrepareCommit"), STRING("PrepareAbort")};
-    const struct list_transactions_request request = {
-        .state_filters = states, .state_filters_count = (int32_t)ARRAY_COUNT(states), .duration_filter = -1};
     struct string ids[DESCRIBED_AT_ONCE];
     int32_t count = 0;
-    struct reply reply;
-    const struct list_transactions_response *body =
-        server_call_or_complain(node, "list transactions", API_LIST_TRANSACTIONS, &request, &reply);
-    bool done = body != NULL && server_check(node, "list transactions", body->error_code, STRING_NULL);
+    const struct list_transactions_response *body = response;
+    bool done = server_check(node, "list transactions", body->error_code, STRING_NULL);
 
     for (int32_t i = 0; done && i < body->transaction_states_count; i++) {
         ids[count++] = body->transaction_states[i].transactional_id;
@@ -99,12 +94,15 @@ static bool list_node(void *context, struct server *node, int32_t node_id)
             count = 0;
         }
     }
-    reply_deinit(&reply);
     return done;
 }
 
 int txn_ls_command(struct cli *cli)
 {
+    struct string states[] = {STRING("Ongoing"), STRING("PrepareCommit"), STRING("PrepareAbort")};
+    const struct list_transactions_request request = {
+        .state_filters = states, .state_filters_count = (int32_t)ARRAY_COUNT(states), .duration_filter = -1};
+    const struct kafka_call call = {.key = API_LIST_TRANSACTIONS, .request = &request};
     struct session *session = cli_session(cli);
     struct listing listing = {.cli = cli};
     bool done;
@@ -114,7 +112,7 @@ int txn_ls_command(struct cli *cli)
     }
     listing.now_ms = env_wall_ms(session->env);
     cli_rows_begin(cli, "transactions", "ID STATE AGE> PRODUCER> NODE> CLIENT PARTITIONS", &listing.table);
-    done = cluster_each_node(cli, "transactions", list_node, &listing);
+    done = cluster_each_node(cli, "transactions", call, list_node, &listing);
     cli_rows_end(cli, &listing.table, done);
     return done ? EXIT_DONE : EXIT_FAILED;
 }

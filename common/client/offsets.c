@@ -18,6 +18,8 @@
 #define EXACT_TIMES_MAX 64
 /* The requests that may be spent on passing markers and aborted batches, for one time. */
 #define FETCHES_MAX 32
+/* Bounds the memory: each response has one batch. */
+#define FETCHES_AT_ONCE 16
 #define FETCH_VERSION 12 /* the last with topic names */
 #define TIME_LATEST (-1)
 #define TIME_EARLIEST (-2)
@@ -31,7 +33,10 @@ struct offsets_request {
     struct offsets_query *query;
     struct buffer asked; /* pointers to the partitions, in their order */
     struct arena arena;
-    int64_t position; /* of a Fetch */
+    /* Of a Fetch. */
+    const struct partition_offsets *partition;
+    int64_t *time;
+    int64_t position;
     int fetches;
 };
 
@@ -279,7 +284,7 @@ static void list_start(struct offsets_query *query)
 
 static void fetch_send(struct offsets_request *request, bool read_committed)
 {
-    const struct partition_offsets *partition = &request->query->partitions[request->query->fetch_partition];
+    const struct partition_offsets *partition = request->partition;
     struct fetch_request *body = arena_need(&request->arena, 1, sizeof(*body));
     struct fetch_request_topics_partitions *row = arena_need(&request->arena, 1, sizeof(*row));
 
@@ -337,7 +342,7 @@ static void fetch_done(struct kafka_call *call)
     const struct fetch_response *response = call->response;
     struct offsets_request *request = call->context;
     struct offsets_query *query = request->query;
-    const struct partition_offsets *partition = &query->partitions[query->fetch_partition];
+    const struct partition_offsets *partition = request->partition;
     const int64_t from = request->position;
 
     if (response != NULL && response->responses_count == 1 && response->responses->partitions_count == 1 &&
@@ -349,14 +354,13 @@ static void fetch_done(struct kafka_call *call)
         const bool open = request->position >= row->last_stable_offset;
 
         if (time >= 0 || (time == KAFKA_NO_RECORD && request->position >= partition->end)) {
-            partition->times[query->fetch_time] = time;
+            *request->time = time;
         } else if (time == KAFKA_NO_RECORD && request->fetches < FETCHES_MAX && call->throttle_ms == 0 &&
                    (request->position > from || (open && committed))) {
             fetch_send(request, !open);
             return;
         }
     }
-    query->fetch_time++;
     /* A user who is over the fetch quota would wait for each further record, and get none. */
     if (call->throttle_ms > 0) {
         query->fetch_partition = query->count;
@@ -364,9 +368,11 @@ static void fetch_done(struct kafka_call *call)
     request_finish(request);
 }
 
-/* Fetches one record at a time, which bounds the memory. False if none is left. */
+/* Starts a round of fetches; false if none is left. The first goes alone, in case the user is over the fetch quota. */
 static bool fetch_start(struct offsets_query *query)
 {
+    const size_t until = query->fetched == 0 ? 1 : query->fetched + FETCHES_AT_ONCE;
+
     for (; query->options.fetch && query->fetch_partition < query->count; query->fetch_partition++) {
         const struct partition_offsets *partition = &query->partitions[query->fetch_partition];
 
@@ -374,19 +380,24 @@ static bool fetch_start(struct offsets_query *query)
             const int64_t offset = partition->read_from[query->fetch_time];
             const int64_t time = partition->times[query->fetch_time];
 
+            if (query->fetched == until) {
+                return true;
+            }
             if ((time == KAFKA_UNKNOWN || (time >= 0 && query->times_total <= EXACT_TIMES_MAX)) &&
                 partition->start < partition->end && partition->leader != NULL &&
                 kafka_server_connect(partition->leader) == STATUS_OK) {
                 struct offsets_request *request = request_create(query, partition->leader, API_FETCH, fetch_done);
 
                 request->position = offset > partition->start ? offset : partition->start;
+                request->partition = partition;
+                request->time = &partition->times[query->fetch_time];
+                query->fetched++;
                 fetch_send(request, true);
-                return true;
             }
         }
         query->fetch_time = 0;
     }
-    return false;
+    return !list_empty(&query->requests);
 }
 
 /* --- stages --- */

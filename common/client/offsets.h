@@ -68,6 +68,7 @@ struct offsets_query {
     size_t times_total;
     size_t fetch_partition; /* the indexes of the time that is fetched next */
     size_t fetch_time;
+    size_t fetched; /* times for which a fetch was started */
 };
 
 void offsets_query_start(struct kafka_client *client, struct offsets_query *query);

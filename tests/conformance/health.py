@@ -9,6 +9,7 @@ import tempfile
 import wire
 from cluster import MILLRACE, UP_SECONDS, Cluster, wait_until
 from ports import cluster_port, free_port
+from round_trips import commands_ask_the_servers_side_by_side
 from suite import BUILD, command, expect, expect_in
 
 SECONDS = 120
@@ -143,7 +144,7 @@ class Health:
 
 def run(suite):
     for test in (check_reports_all_problems, check_names_keys_without_effect, check_opens_key_files,
-                 quorum_asks_for_a_majority):
+                 quorum_asks_for_a_majority, commands_ask_the_servers_side_by_side):
         suite.test(test.__name__, test)
     with tempfile.TemporaryDirectory(prefix='health-', dir=BUILD) as folder:
         health = Health(folder)
