@@ -28,8 +28,7 @@ struct forward_wait {
     void (*amend)(struct rpc_request *request, void *context);
     void *context;
     struct env_timer retry;
-    bool in_doubt; /* an attempt got no response, so it may have been applied */
-    bool given_up; /* no further attempt is made */
+    bool deserted; /* its client has gone */
 };
 
 static void forward_amend(struct rpc_request *request)
@@ -72,7 +71,7 @@ static void forward_check_client(struct rpc_request *request)
 {
     struct forward_wait *wait = request->handler_state;
 
-    wait->given_up = rpc_request_is_deserted(request);
+    wait->deserted = rpc_request_is_deserted(request);
     rpc_request_run_on(request, shard_at(shard_of_request(request), 0)->env, forward_start);
 }
 
@@ -91,22 +90,16 @@ static void forward_retry_or_fail(struct service *service, struct rpc_request *r
     const uint64_t heard_ns = controller_link_heard_ns(service->link);
     const uint64_t since_ns = heard_ns < request->received_ns ? heard_ns : request->received_ns;
 
-    if (is_retried(request) && !wait->given_up && heard_ns > 0 && env_now_ns(env) < since_ns + FORWARD_FAILOVER_NS) {
+    if (is_retried(request) && heard_ns > 0 && env_now_ns(env) < since_ns + FORWARD_FAILOVER_NS) {
         env_timer_start(env, &wait->retry, FORWARD_RETRY_NS);
     } else {
         forward_failed(request, why);
     }
 }
 
-/* After an attempt in doubt, an error such as TOPIC_ALREADY_EXISTS may be that attempt's own effect. The client must
- * not conclude that nothing has changed, so it gets the error of the lost attempt. */
 static bool forward_accepts(const struct rpc_request *request, const void *response)
 {
-    struct forward_wait *wait = request->handler_state;
-    const int16_t error = forward_first_error(request->api, response);
-
-    wait->given_up = error != ERROR_NOT_CONTROLLER;
-    return !is_retried(request) || error == ERROR_NONE || (error != ERROR_NOT_CONTROLLER && !wait->in_doubt);
+    return !is_retried(request) || forward_first_error(request->api, response) != ERROR_NOT_CONTROLLER;
 }
 
 static void forward_answered(struct rpc_request *request)
@@ -121,18 +114,18 @@ static void forward_answered(struct rpc_request *request)
     forward_next(service);
 }
 
+/* A request without a response is not repeated. It may still reach the controller, and undo a later change of a client
+ * that has seen nothing but success. */
 static void forward_lost(struct rpc_request *request, enum status why)
 {
     struct service *service = shard_of_request(request)->service;
-    struct forward_wait *wait = request->handler_state;
 
     if (why == STATUS_NOT_LEADER) {
         controller_link_hurry(service->link);
+        forward_retry_or_fail(service, request, why);
     } else {
-        wait->given_up = wait->in_doubt; /* the request itself may be what closes the shared connection */
-        wait->in_doubt = true;
+        forward_failed(request, why);
     }
-    forward_retry_or_fail(service, request, why);
     service->forwards.count--;
     forward_next(service);
 }
@@ -142,7 +135,7 @@ static void forward_pass(struct service *service, struct rpc_request *request)
     struct rpc_client *client = controller_link_client(service->link);
     const struct forward_wait *wait = request->handler_state;
 
-    if (wait->given_up || service->shards[0].replicas.stopping) {
+    if (wait->deserted || service->shards[0].replicas.stopping) {
         forward_failed(request, STATUS_CLOSED); /* a stop does not wait for all that wait */
         return;
     }

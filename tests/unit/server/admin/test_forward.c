@@ -244,35 +244,43 @@ static struct fake_stream *ask_for_one_topic(struct fixture *fixture)
     return client;
 }
 
-static void a_request_is_retried_through_a_failover(void **state)
+static void assert_topic_error(struct fake_stream *client, int16_t error)
 {
-    static const struct {
-        bool lost; /* the first attempt; otherwise it is refused */
-        int16_t second;
-        int16_t expected;
-    } CASES[] = {{false, ERROR_NONE, ERROR_NONE},
-                 {false, ERROR_TOPIC_ALREADY_EXISTS, ERROR_TOPIC_ALREADY_EXISTS},
-                 {true, ERROR_NONE, ERROR_NONE},
-                 {true, ERROR_TOPIC_ALREADY_EXISTS, ERROR_NOT_CONTROLLER}};
-    struct fixture *fixture = *state;
     struct create_topics_response response;
     struct arena arena;
 
     arena_init(&arena, 1 << 20);
-    for (size_t i = 0; i < ARRAY_COUNT(CASES); i++) {
-        struct fake_stream *client = ask_for_one_topic(fixture);
-
-        if (CASES[i].lost) {
-            stream_end(fixture->link);
-            fixture->link = NULL;
-            world_run(&fixture->box.world);
-        }
-        respond_to_attempt(fixture, (2 * i) + 1, ERROR_NOT_CONTROLLER);
-        respond_to_attempt(fixture, (2 * i) + 2, CASES[i].second);
-        assert_true(box_take(client, API_CREATE_TOPICS, 5, &arena, &response));
-        assert_int_equal(response.topics[0].error_code, CASES[i].expected);
-    }
+    assert_true(box_take(client, API_CREATE_TOPICS, 5, &arena, &response));
+    assert_int_equal(response.topics[0].error_code, error);
     arena_deinit(&arena);
+}
+
+static void a_request_is_retried_through_a_failover(void **state)
+{
+    struct fixture *fixture = *state;
+    struct world *world = &fixture->box.world;
+
+    world->on_connect = NULL;
+    stream_end(fixture->link);
+    world_run(world);
+    struct fake_stream *client = ask_for_one_topic(fixture);
+
+    world->on_connect = reach_controller;
+    world_sleep(world, NS_PER_SECOND);
+    respond_to_attempt(fixture, 1, ERROR_NOT_CONTROLLER);
+    respond_to_attempt(fixture, 2, ERROR_NONE);
+    assert_topic_error(client, ERROR_NONE);
+}
+
+static void a_request_that_may_still_be_applied_is_not_retried(void **state)
+{
+    struct fixture *fixture = *state;
+    struct fake_stream *client = ask_for_one_topic(fixture);
+
+    stream_end(fixture->link);
+    world_sleep(&fixture->box.world, NS_PER_SECOND);
+    respond_to_attempt(fixture, 1, ERROR_NONE);
+    assert_topic_error(client, ERROR_NOT_CONTROLLER);
 }
 
 static void a_request_whose_client_has_gone_is_not_retried(void **state)
@@ -456,6 +464,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_client_has_one_request_at_the_controller, setup, teardown),
         cmocka_unit_test_setup_teardown(a_request_whose_client_has_gone_is_not_retried, setup, teardown),
         cmocka_unit_test_setup_teardown(a_request_is_retried_through_a_failover, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_request_that_may_still_be_applied_is_not_retried, setup, teardown),
         cmocka_unit_test_setup_teardown(few_requests_are_at_the_controller_at_once, setup, teardown),
         cmocka_unit_test_setup_teardown(those_that_wait_are_answered_when_the_controller_goes, setup, teardown),
         cmocka_unit_test_setup_teardown(a_controller_whose_connection_broke_is_tried_again_before_the_next, setup,
