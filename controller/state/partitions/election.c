@@ -124,15 +124,16 @@ static bool replica_is_outdated(const struct election_node *node, const struct p
     return false;
 }
 
-/* Whether the last leader's log is an older copy, no replica is eligible, and all can now report their log ends. */
+/* Whether the last leader's log lacks records, no replica is eligible, and all can now report their log ends. */
 static bool logs_can_be_compared(const struct image *image, const struct partition_image *partition)
 {
     bool can = partition->last_known_elr_count > 1 && partition->isr_count == 0 && partition->elr_count == 0;
 
     for (int16_t i = 0; i < partition->replica_count && can; i++) {
         const struct broker_image *broker = image_broker(image, partition->replicas[i]);
+        const bool lost = partition->directories != NULL && uuid_equal(partition->directories[i], DIRECTORY_LOST);
 
-        can = broker == NULL || node_active(broker);
+        can = broker == NULL || (node_active(broker) && !lost);
     }
     return can;
 }
@@ -191,10 +192,8 @@ static void elect(const struct decision *decision, const struct election_node *n
         return;
     }
     partition_change(partition, &rules, &next);
-    if (outdated && next.last_known_elr_count == 1 && next.last_known_elr[0] == node->id) {
-        /* Having led last no longer makes this replica the best guess: any may have the longest log. */
-        memcpy(next.last_known_elr, next.replicas, (size_t)next.replica_count * sizeof(*next.replicas));
-        next.last_known_elr_count = next.replica_count;
+    if (outdated) {
+        partition_next_distrust(&next, node->id);
     }
     partition_change_add(decision, topic_image_id(topic), index, partition, &next);
 }

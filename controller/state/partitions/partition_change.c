@@ -216,8 +216,8 @@ static void admit_leader(const struct partition_rules *rules, struct partition_n
         next->unclean || minimum_of(rules, next) <= 1 ? 0 : ids_without(next->elr, next->elr_count, next->leader);
 }
 
-/* While the partition has no leader, last_known_elr holds its last leader, or all replicas if that one's log
- * directory is an older copy (election.c). */
+/* While the partition has no leader, last_known_elr holds its last leader, or all replicas after
+ * partition_next_distrust. */
 static void choose_last_known(const struct partition_image *partition, const struct partition_rules *rules,
                               struct partition_next *next)
 {
@@ -246,6 +246,13 @@ void partition_change(const struct partition_image *partition, const struct part
     choose_last_known(partition, &rules, next);
     next->new_leader = next->leader != partition->leader || !all_in(partition->replicas, partition->replica_count,
                                                                     next->replicas, next->replica_count);
+}
+
+void partition_next_distrust(struct partition_next *next, int32_t id)
+{
+    if (next->last_known_elr_count == 1 && next->last_known_elr[0] == id) {
+        next->last_known_elr_count = copy_ids(next->last_known_elr, next->replicas, next->replica_count);
+    }
 }
 
 /* A copy of the list for the record, or NULL if it is unchanged. */

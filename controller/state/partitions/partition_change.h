@@ -70,5 +70,8 @@ bool partition_change_add(const struct decision *decision, struct uuid topic, in
  * promised. In-sync and eligible replicas count as copies. Not if all remaining replicas are such copies. */
 bool partition_loses_needed_copy(const struct partition_image *partition, const struct partition_rules *rules,
                                  const struct partition_next *next, const int32_t *dropped, int16_t dropped_count);
+/* After partition_change, for a replica that has lost synced records. Having led last no longer makes it the best
+ * guess: if no replica is eligible, the longest log is elected once all have reported (election.c). */
+void partition_next_distrust(struct partition_next *next, int32_t id);
 
 #endif

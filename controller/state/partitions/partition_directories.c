@@ -85,6 +85,9 @@ static enum kafka_error assign_one(const struct decision *decision, const struct
         next.isr_count = ids_without(next.isr, next.isr_count, broker_id);
     }
     partition_change(&partition, &rules, &next);
+    if (reported_lost) {
+        partition_next_distrust(&next, broker_id);
+    }
     partition_change_add(decision, topic_image_id(topic), index, &partition, &next);
     return ERROR_NONE;
 }
@@ -155,6 +158,9 @@ static enum kafka_error take_over_one(const struct decision *decision, int32_t b
     rules.election = ELECTION_ANY;
     if (ids_have(partition.elr, partition.elr_count, broker_id)) {
         next.isr_count = 0; /* its members stay eligible */
+    } else if (partition.leader != broker_id) {
+        /* Otherwise a preferred election could choose it again before it has caught up. */
+        next.isr_count = ids_without(next.isr, next.isr_count, partition.leader);
     }
     partition_change(&partition, &rules, &next);
     if (next.leader != broker_id || next.unclean) {

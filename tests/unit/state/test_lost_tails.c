@@ -95,7 +95,7 @@ static void a_takeover_is_a_clean_election_in_the_named_epoch(void **state)
     assert_int_equal(take_over(fixture, member, 1), ERROR_FENCED_LEADER_EPOCH);
     assert_int_equal(take_over(fixture, member, 0), ERROR_NONE);
     assert_int_equal(partition_of(fixture, "a", 0).leader, member);
-    assert_int_equal(partition_of(fixture, "a", 0).isr_count, 2);
+    assert_int_equal(partition_of(fixture, "a", 0).isr_count, 1); /* the former leader has to catch up first */
 }
 
 int run_lost_tail_tests(void)

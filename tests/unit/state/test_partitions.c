@@ -517,7 +517,7 @@ static void who_has_lost_records_leads_no_more(void **state)
     assert_true(led > 0);
 }
 
-/* The others may have more: an unclean election is for the operator to ask for. */
+/* The others may have more: until all have reported their log ends, only an operator can force an election. */
 static void who_has_lost_records_does_not_lead_as_the_last_one(void **state)
 {
     struct fixture *fixture = *state;
@@ -528,7 +528,7 @@ static void who_has_lost_records_does_not_lead_as_the_last_one(void **state)
     assert_int_equal(partition_of(fixture, "a", 0).leader, 1);
     assert_int_equal(place(fixture, "a", DIRECTORY_LOST), ERROR_NONE);
     assert_int_equal(partition_of(fixture, "a", 0).leader, -1);
-    assert_int_equal(place(fixture, "a", uuid_of(101)), ERROR_KAFKA_STORAGE_ERROR);
+    assert_int_equal(partition_of(fixture, "a", 0).last_known_elr_count, 2);
     heartbeat(fixture, 2, false, false);
     assert_int_equal(partition_of(fixture, "a", 0).leader, -1);
     assert_int_equal(elect(fixture, 1, 0), ERROR_NONE);
