@@ -363,7 +363,7 @@ static void link_follow(struct controller_link *link, int16_t error)
     }
 }
 
-static void link_log_outdated(const struct broker_registration_response *response)
+static void link_note_outdated(const struct controller_link *link, const struct broker_registration_response *response)
 {
     char id[UUID_TEXT_SIZE + 1];
 
@@ -371,6 +371,9 @@ static void link_log_outdated(const struct broker_registration_response *respons
         trace_error("log_directory_outdated", T_TEXT("directory_id", uuid_format(response->outdated_log_dirs[i], id)),
                     T_TEXT("why", "the log directory is an older copy: replicated partitions fetch what it lacks, and "
                                   "partitions with one replica have lost the records written since"));
+        if (link->handler->outdated != NULL) {
+            link->handler->outdated(link->context, response->outdated_log_dirs[i]);
+        }
     }
 }
 
@@ -385,7 +388,7 @@ static void link_registered(struct rpc_call *call)
     link->calling = false;
     if (call->status == STATUS_OK) {
         READ_CONTROLLERS(response, &places)
-        link_log_outdated(response);
+        link_note_outdated(link, response);
     }
     rpc_call_deinit(call);
     if (!link->control_open) {

@@ -91,6 +91,8 @@ struct controller_link_handler {
     void (*heard)(void *context, const struct broker_heartbeat_response *response);
     /* The link gives its controller up and tries the next. May be NULL. */
     void (*left)(void *context);
+    /* Before `registered`: this log directory is an older copy. May be NULL. */
+    void (*outdated)(void *context, struct uuid directory_id);
 };
 
 struct controller_link *controller_link_create(const struct controller_link_options *options,

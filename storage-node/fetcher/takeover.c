@@ -70,7 +70,7 @@ bool takeover_keeps_tail(struct fetch_state *follow, const struct fetch_response
     /* Catching up would end the eligibility of a replica that can take over. That one may never return. */
     const bool waits = partition->role.has_eligible && now_ns - since_ns < partition->host->replica_lag_ns;
 
-    if (!joins && !(committed && (electable || waits))) {
+    if (!joins && !((committed || (longer && same_epoch)) && (electable || waits))) {
         return false;
     }
     if (!continues && committed) {

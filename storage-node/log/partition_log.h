@@ -238,6 +238,10 @@ void partition_log_trust_head(struct partition_log *log);
  * call, which blocks to remove a file. */
 bool partition_log_may_lack_records(const struct partition_log *log);
 void partition_log_accept_loss(struct partition_log *log);
+/* Whether a recovery has cut intact batches after a bad or missing one. A torn write can leave that, but so can damage
+ * to committed records. It stays true, across restarts, until partition_log_trust_tail. */
+bool partition_log_tail_is_doubtful(const struct partition_log *log);
+void partition_log_trust_tail(struct partition_log *log);
 int64_t partition_log_end_offset(const struct partition_log *log);     /* next offset to be assigned */
 int64_t partition_log_written_end(const struct partition_log *log);    /* below: in the page cache, readable */
 int64_t partition_log_durable_end(const struct partition_log *log);    /* below: survives a power failure */

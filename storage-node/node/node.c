@@ -2,9 +2,8 @@
  *
  *     NEW --node_start--> STARTING --caught up, unfenced--> RUNNING --node_stop--> STOPPING --> STOPPED
  *
- * Listeners are bound from the start, so that a taken port is an error at once, but connections are served only when
- * the node has the cluster's metadata, up to where that tells of the node itself: before that it would answer that
- * nothing exists, and some clients never ask again. */
+ * Listeners are bound at once, so that a taken port fails the start. Connections are served only when the metadata
+ * includes this node: before that it would answer that nothing exists, and some clients never ask again. */
 #include "storage-node/node/node.h"
 
 #include "common/audit/audit_log.h"
@@ -213,6 +212,7 @@ static const struct controller_link_handler NODE_LINK_HANDLER = {
     .cluster_id = node_learned_cluster,
     .image = node_got_image,
     .registered = node_registered,
+    .outdated = node_note_outdated,
     .fenced = node_fenced,
     .may_stop = node_stop_shards,
     .refused = node_refused,

@@ -374,3 +374,14 @@ void node_loss_told(void *context, struct uuid topic_id, int32_t partition, bool
     report->message.deliver = shard_on_loss_result;
     env_post(report->shard->env, &report->message);
 }
+
+void node_note_outdated(void *context, struct uuid directory_id)
+{
+    struct node *node = context;
+
+    for (size_t i = 0; i < directories_count(node->service.directories); i++) {
+        if (uuid_equal(directories_id(node->service.directories, i), directory_id)) {
+            node->service.outdated_directories |= directory_bit((uint16_t)i);
+        }
+    }
+}

@@ -38,12 +38,20 @@ struct follower {
     uint64_t lap_ns;      /* outside the ISR: its last lap, if it had no backlog then; else 0 */
     uint32_t lap_fetches; /* the fetches of the current lap that have ended below the mark */
     bool unable;          /* as in struct follower_state; only counts while it lacks records */
+    bool takes_over;      /* as in struct follower_state */
     bool stalled;         /* it left the ISR short of its mark, and has not reached it since */
     bool in_sync;         /* a member of the committed ISR */
     bool asked;           /* a member of a proposed ISR that may be committed */
     bool overdue;         /* it lacked records at the last followers_poll, and has not fetched since */
     bool silent;          /* it was overdue, and its node gave no sign of life; only counts while it lacks records */
     bool suspect;         /* with `silent`: the controller misses its node too */
+};
+
+/* What a leader with a doubtful tail waits for. Meanwhile the ISR counts as too small. */
+enum tail_wait {
+    TAIL_WAIT_NONE,
+    TAIL_WAIT_FETCHES, /* a fetch of every follower; none joins the ISR, because it could then be elected */
+    TAIL_WAIT_TAKEOVER
 };
 
 struct followers {
@@ -63,6 +71,7 @@ struct followers {
     uint16_t turn;        /* with `apart`: index in `list` at which the search for the next candidate starts */
     uint64_t retry_ns;    /* no proposal is made before this time */
     uint64_t review_ns;   /* partition_commit.c: when the partition is due, while it is in the list `missing` */
+    enum tail_wait tail_wait; /* set by partition_tail.c */
     int16_t isr_count;    /* size of the committed ISR, including the leader */
     int16_t adding_count; /* replicas that a reassignment is adding; they do not raise the minimum ISR size */
     uint16_t count;
@@ -113,6 +122,7 @@ struct follower_state {
     int64_t fetch_offset;
     uint64_t reconnect_ns; /* how long it may need to replace its connection; 0: it does not say */
     bool unable;           /* it cannot store records now: its disk is full, or its log is damaged */
+    bool takes_over;       /* it keeps records that the leader lacks: fetcher/takeover.h */
 };
 
 /* Records a follower's fetch. False: the node is not a follower of this partition. A fetch with a lower broker epoch

@@ -163,7 +163,6 @@ struct partition {
         int64_t told_end;         /* the log was written so far when readers were told last, ... */
         uint64_t told_starts;     /* ... and this was the sum of its local and its first offset */
         bool yielding;            /* see partition_is_elected */
-        bool confirmed;           /* see partition_is_confirmed */
         bool syncing;
         bool adopting; /* partition_adopt_copy has work to do */
     } progress;
@@ -180,6 +179,12 @@ struct partition {
         struct list resigned_link; /* in host->resigned */
         uint64_t resigned_ns;      /* since when another one leads that it led before; 0: it did not */
     } handover;
+    struct partition_tail { /* partition_tail.c */
+        int64_t opened_end; /* with `opened`: the log end offset when this process first opened the log */
+        bool opened;
+        bool caught_up; /* it has reached a leader's high watermark since */
+        bool confirmed; /* see partition_is_confirmed */
+    } tail;
     struct partition_purge {    /* replica_purge.c */
         int64_t replicated_end; /* compacted topics: every assigned replica has all below */
         uint64_t settled_ns;    /* leading: when replicated_end may rise again; 0: a follower is not fetching */
@@ -360,10 +365,25 @@ static inline int64_t partition_replicated_end(const struct partition *partition
 {
     return partition->purge.replicated_end;
 }
-/* Whether this process has seen the log reach another leader's high watermark. If not, its tail may have been lost. */
+/* For partition.c, on an online partition: its log is open; its leader has responded; anything else has changed. */
+void partition_tail_opened(struct partition *partition);
+void partition_tail_followed(struct partition *partition, int64_t leader_watermark);
+void partition_tail_review(struct partition *partition);
+/* Whether the leader accepts no writes yet, because a follower may have committed records that its recovery has cut. */
+static inline bool partition_awaits_tail(const struct partition *partition)
+{
+    return partition->followers != NULL && partition->followers->tail_wait != TAIL_WAIT_NONE;
+}
+/* The log end offset when this process first opened the log; 0 before that. */
+static inline int64_t partition_opened_end(const struct partition *partition)
+{
+    return partition->tail.opened_end;
+}
+/* Whether this process has seen a leader commit a record of its own epoch, and has that record. If not, the log may
+ * lack a committed tail. */
 static inline bool partition_is_confirmed(const struct partition *partition)
 {
-    return partition->progress.confirmed;
+    return partition->tail.confirmed;
 }
 /* Counts bytes that were read for a consumer. */
 static inline void partition_count_consumed(struct partition *partition, size_t size, uint64_t now_ns)

@@ -21,7 +21,7 @@ static const struct {
     [REPAIR_WAITING] = {"replica_damaged", "waiting for repair from another replica"},
     [REPAIR_NO_SOURCE] = {"no_intact_replica", "with no intact replica available"},
     [REPAIR_COPYING] = {"replica_repairing", "being copied again from the leader"},
-    [REPAIR_LOST] = {"records_lost", "lost with the only replica (reported until the node restarts)"},
+    [REPAIR_LOST] = {"records_lost", "and no other replica has them (reported until the node restarts)"},
 };
 
 /* The state of a request that visits the shards. */
@@ -100,6 +100,9 @@ void damage_list_report(const struct damage_list *list, enum repair_state state,
     buffer_append_format(&text, ", %s", REPAIR_TEXTS[state].outlook);
     if (state == REPAIR_NO_SOURCE) {
         append_choices(&text, first);
+    } else if (state == REPAIR_COPYING && first->leaderless) {
+        buffer_append_format(&text, " once there is one: bring back all replicas, or accept a possible loss by setting "
+                                    "unclean.leader.election.enable=true on the topic");
     }
     problems_add(problems, PROBLEM_UNHEALTHY, REPAIR_TEXTS[state].name, "%s-%d is damaged: %s records at %.*s",
                  first->topic, first->partition, damage_kind_name(first->damage.kind), (int)text.size,
@@ -126,6 +129,7 @@ static void visit_replica(void *context, const struct partition *partition, cons
         .partition = partition->index,
         .directory = directories_path(visit->shard->service->directories, partition->directory),
         .can_trim = shard_can_trim(partition, &partition->topic->log),
+        .leaderless = partition->role.leader_id < 0,
         .damage = report->damage};
 
     (void)snprintf(replica.topic, sizeof(replica.topic), "%s", partition->topic->name);

@@ -17,6 +17,7 @@ struct damaged_replica {
     char topic[TOPIC_NAME_MAX + 1];
     int32_t partition;
     const char *directory; /* the log directory; borrowed */
+    bool leaderless;
     bool can_trim;
     struct log_damage damage;
 };

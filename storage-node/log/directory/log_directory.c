@@ -491,7 +491,7 @@ static bool name_is_partitions(const char *name)
            strcmp(start, JOINED_FILE_NAME) == 0 || strcmp(start, TRIMMED_FILE_NAME) == 0 ||
            strcmp(start, PARTITION_METADATA_NAME) == 0 || strcmp(start, LOST_FILE_NAME) == 0 ||
            strcmp(start, SIZES_FILE_NAME) == 0 || start_mark_parse(name, &offset) ||
-           wal_permit_name_parse(name, &permit);
+           strcmp(start, DOUBT_FILE_NAME) == 0 || wal_permit_name_parse(name, &permit);
 }
 
 static void partition_file(void *context, const char *name, enum disk_kind kind)

@@ -68,6 +68,7 @@ static void recovery_name(void *context, const char *name, enum disk_kind kind)
         recovery->compacted = recovery->compacted || strcmp(name, COMPACTED_FILE_NAME) == 0;
         recovery->joined = recovery->joined || strcmp(name, JOINED_FILE_NAME) == 0;
         recovery->log->may_lack = recovery->log->may_lack || strcmp(name, LOST_FILE_NAME) == 0;
+        recovery->log->tail_doubtful = recovery->log->tail_doubtful || strcmp(name, DOUBT_FILE_NAME) == 0;
         recovery->trimmed = recovery->trimmed || strcmp(name, TRIMMED_FILE_NAME) == 0;
         if (name_ends(name, ".deleted") || name_ends(name, ".tmp") || name_ends(name, ".cleaned") ||
             name_ends(name, SEGMENT_JOINED) || strcmp(name, LOG_MOVED_NAME) == 0) {
@@ -338,6 +339,7 @@ static enum status recovery_repair(struct recovery *recovery, struct segment *se
         recovery->shortened = true;
         if (!segment_is_marked(&log->files, segment, extent.sound)) {
             log->cut_bytes += segment->size - extent.sound;
+            recovery_judge_cut(recovery, segment, extent.sound);
         }
         segment->size = extent.sound;
         status = segment_cut(&log->files, segment);
@@ -436,6 +438,9 @@ static enum status recovery_segments(struct recovery *recovery)
 
             /* A cut without a hole took only what was in the file before: recycle.c. */
             if (hole < 0 || (segment->end_offset >= point && hole > 0 && (cut || hole <= INT32_MAX))) {
+                for (size_t later = i + 1; later < log->segment_count; later++) {
+                    recovery_judge_cut(recovery, log->segments[later], 0);
+                }
                 status = recovery_drop_behind(recovery, i + 1);
             }
         }

@@ -61,6 +61,8 @@ bool recovery_must_verify(const struct recovery *recovery, const struct segment 
  * the file holds only what a crash has left. */
 MUST_USE enum status recovery_verify(struct recovery *recovery, struct segment *segment, int64_t whole_end,
                                      uint32_t *torn);
+/* Call before the bytes of a segment from `position` on are dropped: see partition_log_tail_is_doubtful. */
+void recovery_judge_cut(struct recovery *recovery, const struct segment *segment, uint32_t position);
 /* Call before a walk adds a batch to its segment. No successor confirms the base offset of the log's last batch, so one
  * flipped bit there is recognized by the gap that it leaves. */
 void recovery_note_batch(struct recovery *recovery, const struct segment *segment, const struct batch_place *place);

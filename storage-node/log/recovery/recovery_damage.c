@@ -147,6 +147,50 @@ enum status recovery_verify(struct recovery *recovery, struct segment *segment, 
     return status == STATUS_END ? STATUS_OK : status;
 }
 
+static void note_intact(void *found, const struct batch_header *header, uint32_t position)
+{
+    (void)header;
+    (void)position;
+    *(bool *)found = true;
+}
+
+void recovery_judge_cut(struct recovery *recovery, const struct segment *segment, uint32_t position)
+{
+    struct partition_log *log = recovery->log;
+    struct segment_verify verify = {.base_offset = segment->base_offset,
+                                    .end_offset = SEGMENT_END_UNKNOWN,
+                                    .size = segment->size,
+                                    .intact = note_intact,
+                                    .context = &log->tail_doubtful,
+                                    .position = position,
+                                    .next_offset = position > 0 ? segment->end_offset : segment->base_offset};
+    enum status status = STATUS_OK;
+
+    /* In the other classes a power failure makes the replica ineligible anyway. */
+    if (log->tail_doubtful || log->config.durability != DURABILITY_FSYNC) {
+        return;
+    }
+    while (status == STATUS_OK && !log->tail_doubtful) {
+        status = segment_verify(&log->files, &verify, 1);
+    }
+    segment_damage_clear(&verify.found);
+    if (log->tail_doubtful) {
+        (void)!log_file_write(&log->files, DOUBT_FILE_NAME, ""); /* otherwise only this process knows */
+    }
+}
+
+bool partition_log_tail_is_doubtful(const struct partition_log *log)
+{
+    return log->tail_doubtful;
+}
+
+void partition_log_trust_tail(struct partition_log *log)
+{
+    log->tail_doubtful = false;
+    (void)!log_file_remove(&log->files, DOUBT_FILE_NAME); /* otherwise the next start has the doubt again */
+    log_mark_dirty(log, DIRTY_NAMES);
+}
+
 void recovery_note_batch(struct recovery *recovery, const struct segment *segment, const struct batch_place *place)
 {
     const struct partition_log_options *options = recovery->options;

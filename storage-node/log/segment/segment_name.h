@@ -37,6 +37,8 @@ enum segment_part {
 #define TRIMMED_FILE_NAME ".millrace_trimmed"
 /* Empty. A damaged write-ahead log may have had records of this log, and the controllers do not know that yet. */
 #define LOST_FILE_NAME ".millrace_lost"
+/* Empty. See partition_log_tail_is_doubtful. */
+#define DOUBT_FILE_NAME ".millrace_doubt"
 /* How far the log is compacted and purged: compaction_file.h. */
 #define COMPACTED_FILE_NAME ".millrace_compacted"
 /* The sizes of the compacted segments: segment_sizes.h. */

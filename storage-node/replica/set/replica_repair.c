@@ -22,6 +22,7 @@ struct replica_repair {
     bool copying;             /* records were discarded or lost, and the replica has not been in the ISR since */
     bool lost;                /* see REPAIR_LOST */
     int32_t damaged_leader_epoch; /* in which the leader's own copy was last found damaged; -1: none */
+    int32_t leaderless_epoch;     /* in which the loss left the partition without a leader; 0: it did not */
     uint64_t recheck_ns;          /* when the first damaged segment is verified again */
     uint64_t recheck_pause_ns;
     struct env_timer reindex_timer;
@@ -227,6 +228,23 @@ static void repair_note_damage(struct replica_repair *repair, const struct log_d
     }
 }
 
+/* The replica is in sync again. If its loss forced an election, even the longest log may have lacked records. */
+static bool repair_fell_short(struct replica_repair *repair)
+{
+    int32_t epoch;
+    int64_t end = -1;
+
+    if (repair->leaderless_epoch > 0) {
+        partition_log_epoch_end(repair->partition->log, repair->leaderless_epoch, &epoch, &end);
+        end = end >= 0 ? end : partition_log_end_offset(repair->partition->log);
+    }
+    if (end < 0 || end >= repair->damage.to) {
+        return false;
+    }
+    repair->damage.from = end;
+    return true;
+}
+
 /* The log has no damage. Ends the repair unless records are still to be copied. */
 static void repair_note_intact(struct replica_repair *repair)
 {
@@ -235,7 +253,16 @@ static void repair_note_intact(struct replica_repair *repair)
     const bool in_sync = partition->role.replica_count <= 1 ||
                          (!partition->role.lost && repair_in_isr(partition, set->options.node_id));
 
-    if (repair->copying ? in_sync : repair->damaged) {
+    if (repair->lost && repair->damage.to == 0) {
+        repair->damage.from = repair->damage.to = partition_opened_end(partition); /* noted while the log was loading */
+    }
+    if (repair->copying && partition->role.lost && partition->role.leader_id < 0) {
+        repair->leaderless_epoch = partition->role.leader_epoch;
+    }
+    if (repair->copying && in_sync && repair_fell_short(repair)) {
+        repair->lost = true;
+        repair->copying = false;
+    } else if (repair->copying ? in_sync : repair->damaged) {
         trace_info("replica_repaired", T_TEXT("topic", partition->topic->name), T_INT("partition", partition->index),
                    T_TEXT("how", repair->copying ? "the replica is in sync again"
                                                  : "the damaged records were deleted, or are readable again"));
@@ -293,6 +320,25 @@ void replica_repair_note_loss(struct partition *partition, int64_t end, int64_t 
     }
     repair->copying = partition->role.replica_count > 1;
     repair->lost = !repair->copying;
+}
+
+void replica_set_note_outdated(struct replica_set *set, uint64_t directories)
+{
+    const uint64_t added = directories & ~set->outdated;
+
+    if (added == 0 || set->stopping) {
+        return;
+    }
+    set->outdated |= added;
+    LIST_EACH(link, &set->all)
+    {
+        struct partition *partition = LIST_ENTRY(link, struct partition, set_link);
+
+        if (partition->role.replica_count <= 1 && (added & directory_bit(partition->directory)) != 0 &&
+            partition->repair.own == NULL) {
+            replica_repair_note_loss(partition, partition_opened_end(partition), 0);
+        }
+    }
 }
 
 bool replica_repair_may_discard(struct partition *partition, enum source_verdict verdict)

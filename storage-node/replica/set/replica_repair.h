@@ -18,7 +18,7 @@ enum repair_state {
     REPAIR_WAITING,   /* the log is damaged; another replica leads or is about to, and is asked to verify its copy */
     REPAIR_NO_SOURCE, /* the log is damaged, and no intact replica is available */
     REPAIR_COPYING,   /* the replica fetches its damaged or lost records again, and is not in the ISR yet */
-    /* The only replica has lost the end of its log, and continues without it. Reported until the node restarts. */
+    /* The replica has lost the end of its log, and no other had it. Reported until the node restarts. */
     REPAIR_LOST,
 };
 
@@ -39,6 +39,9 @@ void replica_set_each_repair(const struct replica_set *set,
                                           const struct repair_report *report),
                              void *context);
 struct repair_counts replica_set_repair_counts(const struct replica_set *set);
+/* These log directories, by directory_bit, are older copies. The first call for each reports REPAIR_LOST for its
+ * partitions with one replica, although they may have had no writes since the copy. */
+void replica_set_note_outdated(struct replica_set *set, uint64_t directories);
 
 /* What a leader says of its own copy. The values are part of the wire format. */
 enum source_verdict { SOURCE_NOT_YET = 0, SOURCE_INTACT = 1, SOURCE_DAMAGED = 2 };

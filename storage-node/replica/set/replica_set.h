@@ -81,6 +81,7 @@ struct replica_set {
     /* The roles come from metadata that does not have this process's registration yet. After a power cut they may name
      * this node as the leader in an epoch whose last records it has lost, and it must not replace them. */
     bool unregistered; /* set by the node */
+    uint64_t outdated; /* the directories that replica_set_note_outdated has dealt with */
 
     /* replica_open.c; replica_shutdown.c adds to the three masks while the loop leaves the set alone. */
     struct map partitions; /* by topic id and index */

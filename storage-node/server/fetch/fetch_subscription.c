@@ -183,6 +183,7 @@ static bool update_follower_state(struct followed *followed)
                                              .fetch_offset = followed->position.offset,
                                              .reconnect_ns = followed->position.reconnect_ms * NS_PER_MS,
                                              .unable = followed->position.cannot_write || followed->position.repairs,
+                                             .takes_over = followed->position.matched_end >= 0,
                                              .source = subscription};
 
         /* A read_committed consumer also needs the transaction index, and may wait long for records to be stable. */

@@ -110,15 +110,6 @@ static bool read_tail_is_unverifiable(const struct partition_fetch *read)
            position->last_fetched_epoch < partition_log_epoch_of(log, position->offset);
 }
 
-/* Whether a follower whose log continues from `offset` should take over although it cannot prove a loss. That drops
- * what the leader has accepted with acks=1 since, usually for nothing, so it is limited to the start of its epoch. */
-static bool leader_yields_at(const struct partition *leader, int64_t offset)
-{
-    return !partition_is_confirmed(leader) &&
-           (offset == partition_log_end_offset(leader->log) ||
-            env_now_ns(leader->host->env) - leader->followers->epoch_ns < leader->host->replica_lag_ns);
-}
-
 /* KIP-320: READ_REJECTED if the reader's log diverges from this one below its fetch offset. The result says where. */
 static enum read_status read_check_divergence(const struct partition_fetch *read, struct read_result *result)
 {
@@ -152,7 +143,7 @@ static enum read_status read_check_divergence(const struct partition_fetch *read
         const struct partition *leader = read->partition;
 
         result->required_end = partition_end_is_known(leader) ? leader->high_watermark : leader->followers->epoch_start;
-        result->unconfirmed = leader_yields_at(leader, end.offset);
+        result->unconfirmed = !partition_is_confirmed(leader);
     }
     return READ_REJECTED;
 }

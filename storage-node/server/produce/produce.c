@@ -290,9 +290,11 @@ void produce_item_append(struct produce_item *item, struct partition *partition)
         produce_item_refuse(item, error);
         return;
     }
-    if (part->produce->acks == -1 && partition_lacks_replicas(partition)) {
+    if ((part->produce->acks == -1 && partition_lacks_replicas(partition)) || partition_awaits_tail(partition)) {
         produce_item_refuse(item, ERROR_NOT_ENOUGH_REPLICAS);
-        answer->error_message = STRING("the partition has fewer in-sync replicas than min.insync.replicas");
+        answer->error_message = partition_awaits_tail(partition)
+                                    ? STRING("the leader waits for the other replicas after a crash")
+                                    : STRING("the partition has fewer in-sync replicas than min.insync.replicas");
         return;
     }
     if (batch_order_holds_back(item, partition)) {

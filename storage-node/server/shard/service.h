@@ -42,6 +42,7 @@ struct service {
     struct disconnected_nodes lost;
     struct peer_suspects suspects;
     _Atomic uint64_t controller_heard_ns; /* when a heartbeat was last accepted; 0: never */
+    _Atomic uint64_t outdated_directories; /* a directory_bit for each that was an older copy at the start */
     _Atomic uint32_t failed_creations; /* counts automatic topic creations that were refused or not sent */
     /* On any loop: whether others may have become leaders during a pause that has just ended. NULL: never. */
     bool (*paused_lately)(const struct service *service, uint64_t now_ns);

@@ -1,7 +1,11 @@
 /* The last leader of a partition returns first, without the tail of its log. */
+#include "common/batch/record_batch.h"
+#include "storage-node/log/recovery/wal_replay.h"
+#include "storage-node/replica/set/replica_repair.h"
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/scenarios/stage.h"
 #include "tests/sim/tests/test_world.h"
+#include "tests/sim/world/process.h"
 
 #include <stdio.h>
 
@@ -121,6 +125,9 @@ static void start(const struct rig *rig, enum role role)
 static void end_all(const struct rig *rig, enum ending ending)
 {
     for (int role = rig->replicas - 1; role >= 0; role--) {
+        if (rig->nodes[role]->state == PROCESS_DOWN) {
+            continue;
+        }
         if (ending == STOP) {
             cluster_stop(rig->cluster, rig->nodes[role]);
         } else {
@@ -157,6 +164,40 @@ static struct rig *rig_create(int16_t replicas, const char *setting)
     return rig;
 }
 
+static void rig_destroy(struct rig *rig)
+{
+    stage_destroy(rig->stage);
+    memory_free(rig);
+}
+
+static void restart_leader(const struct rig *rig)
+{
+    sim_process_crash(rig->nodes[LEADER], SIM_KILL);
+    stage_run_for(rig->stage, SETTLE_NS);
+    start(rig, LEADER);
+}
+
+static const struct partition *first_replica(const struct rig *rig)
+{
+    return peek_replica(rig->cluster, the_row(rig).replicas[LEADER], rig->topic_id, 0);
+}
+
+static void note_loss(void *from, const struct partition *partition, const struct repair_report *report)
+{
+    (void)partition;
+    assert_int_equal(report->state, REPAIR_LOST);
+    *(int64_t *)from = report->damage.from;
+}
+
+/* The offset from which `status` reports lost records; -1: it reports nothing. */
+static int64_t reported_loss(const struct rig *rig)
+{
+    int64_t from = -1;
+
+    replica_set_each_repair(first_replica(rig)->set, note_loss, &from);
+    return from;
+}
+
 static void expect_whole(struct rig *rig)
 {
     stage_run_for(rig->stage, SESSION_NS);
@@ -169,8 +210,7 @@ static void expect_whole(struct rig *rig)
         assert_string_equal(rig->errand.records[i].value, "committed");
     }
     assert_null(sim_failure(stage_world(rig->stage)));
-    stage_destroy(rig->stage);
-    memory_free(rig);
+    rig_destroy(rig);
 }
 
 /* The leader is back, with a directory from before its previous start. */
@@ -225,6 +265,7 @@ static void the_only_replica_continues(void **state)
 
     (void)state;
     rig->end -= BATCHES;
+    assert_int_equal(reported_loss(rig), rig->end);
     expect_whole(rig);
 }
 
@@ -264,23 +305,146 @@ static void an_older_partition_directory_or_segment_is_refilled(void **state)
     }
 }
 
-static void uncommitted_writes_yield_to_a_longer_log_only_at_first(void **state)
+/* The follower has crashed, so it cannot prove that its records are committed. */
+static void uncommitted_writes_yield_to_a_longer_log(void **state)
 {
-    struct rig *rig = return_with_same_epoch(KILL, MINIMUMS[1]);
+    (void)state;
+    for (int restarts = 0; restarts <= 1; restarts++) {
+        struct rig *rig = return_with_same_epoch(POWER_CUT, MINIMUMS[1]);
+
+        produce(rig, 1);
+        stage_run_for(rig->stage, TIMEOUT_NS);
+        if (restarts > 0) {
+            restart_leader(rig);
+        }
+        start(rig, OUTSIDER);
+        start(rig, ELIGIBLE);
+        expect_whole(rig);
+    }
+}
+
+/* The outsider is as short as the leader, and has caught up with it when it is elected. */
+static void following_a_short_leader_confirms_nothing(void **state)
+{
+    struct rig *rig = rig_create(NODES, MINIMUMS[1]);
 
     (void)state;
-    produce(rig, 1);
+    cluster_stop(rig->cluster, rig->nodes[OUTSIDER]);
+    stage_run_for(rig->stage, SETTLE_NS);
+    take_snapshot(rig);
+    produce(rig, -1);
+    end_all(rig, POWER_CUT);
+    put_back(rig, "");
+    start(rig, LEADER);
     start(rig, OUTSIDER);
+    restart_leader(rig);
+    assert_ptr_equal(stage_leader(rig->stage, TOPIC, 0), rig->nodes[OUTSIDER]);
     start(rig, ELIGIBLE);
     expect_whole(rig);
+}
 
-    rig = return_with_same_epoch(KILL, MINIMUMS[1]);
-    produce(rig, 1);
-    stage_run_for(rig->stage, TIMEOUT_NS);
-    start(rig, OUTSIDER);
+enum harm { FLIP_FIRST_BATCH, REMOVE_SECOND_SEGMENT, SHORTEN };
+
+static void harm_leader(const struct rig *rig, enum harm harm)
+{
+    struct disk *disk = sim_disk(rig->nodes[LEADER]);
+    char path[DISK_PATH_MAX];
+    uint8_t *data;
+    size_t size;
+
+    (void)snprintf(path, sizeof(path), "%s/" TOPIC "-0/%020d.log", rig->directory,
+                   harm == REMOVE_SECOND_SEGMENT ? BATCHES : 0);
+    assert_int_equal(disk_read_file(disk, path, FILE_SIZE_MAX, &data, &size), STATUS_OK);
+    data[RECORD_BATCH_HEADER_SIZE] ^= harm == FLIP_FIRST_BATCH;
+    assert_int_equal(harm == REMOVE_SECOND_SEGMENT
+                         ? disk_remove(disk, path)
+                         : disk_replace_file(disk, path, bytes_of(data, harm == SHORTEN ? size - 1 : size)),
+                     STATUS_OK);
+    memory_free(data);
+}
+
+/* The leader is back after a power failure, with min.insync.replicas=1. No checkpoint covers its records. */
+static struct rig *return_harmed(enum harm harm)
+{
+    struct rig *rig = rig_create(NODES, harm == REMOVE_SECOND_SEGMENT ? "segment.ms=900" : NULL);
+
+    produce(rig, -1);
+    produce(rig, -1);
+    sim_process_crash(rig->nodes[OUTSIDER], SIM_KILL);
+    sim_process_crash(rig->nodes[ELIGIBLE], SIM_KILL);
+    stage_run_for(rig->stage, SETTLE_NS);
+    end_all(rig, POWER_CUT);
+    /* The write-ahead log would otherwise undo the harm. */
+    assert_int_equal(wal_replay(sim_disk(rig->nodes[LEADER]), rig->directory, NULL, &(struct wal_replay_result){0}),
+                     STATUS_OK);
+    harm_leader(rig, harm);
+    start(rig, LEADER);
     assert_ptr_equal(stage_leader(rig->stage, TOPIC, 0), rig->nodes[LEADER]);
-    stage_destroy(rig->stage);
-    memory_free(rig);
+    return rig;
+}
+
+static bool accepts_a_write(struct rig *rig)
+{
+    rig->errand = (struct errand){.kind = ERRAND_PRODUCE, .topic = TOPIC, .count = 1, .acks = 1, .producer_id = -1};
+    rig->errand.value = STRING("written");
+    rig->errand.patience_ns = NS_PER_SECOND;
+    stage_do(rig->stage, &rig->errand);
+    return rig->errand.good;
+}
+
+static void a_leader_that_has_cut_intact_batches_waits_for_the_others(void **state)
+{
+    (void)state;
+    for (enum harm harm = FLIP_FIRST_BATCH; harm < SHORTEN; harm++) {
+        struct rig *rig = return_harmed(harm);
+
+        assert_false(accepts_a_write(rig));
+        restart_leader(rig);
+        assert_false(accepts_a_write(rig));
+        start(rig, OUTSIDER);
+        start(rig, ELIGIBLE);
+        stage_run_for(rig->stage, SETTLE_NS);
+        assert_false(partition_log_tail_is_doubtful(first_replica(rig)->log));
+        expect_whole(rig);
+    }
+}
+
+static void that_wait_is_bounded_and_a_torn_write_causes_none(void **state)
+{
+    struct rig *rig = return_harmed(FLIP_FIRST_BATCH);
+
+    (void)state;
+    stage_run_for(rig->stage, first_replica(rig)->host->replica_lag_ns);
+    assert_true(accepts_a_write(rig));
+    rig_destroy(rig);
+
+    rig = return_harmed(SHORTEN);
+    assert_true(accepts_a_write(rig));
+    rig_destroy(rig);
+}
+
+static void the_longest_log_leads_if_the_last_eligible_one_has_lost_records(void **state)
+{
+    (void)state;
+    for (int alone = 0; alone <= 1; alone++) {
+        struct rig *rig = rig_create(NODES, MINIMUMS[0]);
+
+        if (alone) {
+            cluster_stop(rig->cluster, rig->nodes[OUTSIDER]);
+            cluster_stop(rig->cluster, rig->nodes[ELIGIBLE]);
+            stage_run_for(rig->stage, SETTLE_NS);
+            produce(rig, -1);
+            rig->end--;
+        }
+        end_all(rig, STOP);
+        harm_leader(rig, SHORTEN);
+        start(rig, OUTSIDER);
+        start(rig, ELIGIBLE);
+        start(rig, LEADER);
+        stage_run_for(rig->stage, SESSION_NS);
+        assert_int_equal(reported_loss(rig), alone ? rig->end : -1);
+        expect_whole(rig);
+    }
 }
 
 /* The second start moves the beginning of the leader's epoch beyond the common prefix. */
@@ -289,9 +453,7 @@ static struct rig *return_with_other_records(void)
     struct rig *rig = return_with_same_epoch(STOP, MINIMUMS[1]);
 
     produce(rig, 1);
-    sim_process_crash(rig->nodes[LEADER], SIM_KILL);
-    stage_run_for(rig->stage, SETTLE_NS);
-    start(rig, LEADER);
+    restart_leader(rig);
     start(rig, OUTSIDER);
     assert_int_equal(the_row(rig).isr_count, 1);
     return rig;
@@ -313,8 +475,7 @@ static void that_wait_ends(void **state)
     (void)state;
     stage_run_for(rig->stage, TIMEOUT_NS);
     assert_int_equal(the_row(rig).isr_count, 2);
-    stage_destroy(rig->stage);
-    memory_free(rig);
+    rig_destroy(rig);
 }
 
 static void records_that_the_leader_has_committed_since_are_kept(void **state)
@@ -364,7 +525,11 @@ int main(void)
         cmocka_unit_test(the_only_replica_continues),
         cmocka_unit_test(any_follower_with_the_records_takes_over),
         cmocka_unit_test(an_older_partition_directory_or_segment_is_refilled),
-        cmocka_unit_test(uncommitted_writes_yield_to_a_longer_log_only_at_first),
+        cmocka_unit_test(uncommitted_writes_yield_to_a_longer_log),
+        cmocka_unit_test(following_a_short_leader_confirms_nothing),
+        cmocka_unit_test(a_leader_that_has_cut_intact_batches_waits_for_the_others),
+        cmocka_unit_test(that_wait_is_bounded_and_a_torn_write_causes_none),
+        cmocka_unit_test(the_longest_log_leads_if_the_last_eligible_one_has_lost_records),
         cmocka_unit_test(a_follower_that_cannot_take_over_waits_for_an_eligible_one),
         cmocka_unit_test(that_wait_ends),
         cmocka_unit_test(records_that_the_leader_has_committed_since_are_kept),
