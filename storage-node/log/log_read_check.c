@@ -13,6 +13,9 @@
 #define DENSE_BATCH_MAX 2048
 /* Another program may load evicted pages again, which no look-up here would notice. */
 #define TRUST_MS 300000
+/* librdkafka takes a batch that it cannot parse for an incomplete one, and silently fetches it again for ever. So one
+ * in this many consecutive reads of the same batch verifies its checksum. */
+#define REPEATS_PER_CHECKSUM 8
 
 /* The epoch cache has dropped the higher epochs of a log whose epochs descend, so a verification overrules it. */
 static bool header_has_epoch(const struct partition_log *log, const struct segment *segment,
@@ -27,6 +30,7 @@ static enum status slice_walk_headers(struct partition_log *log, struct segment 
 {
     UNINITIALIZED uint8_t buffer[CURSOR_BUFFER_SMALL];
     const uint64_t end = slice->position + slice->size;
+    const uint32_t repeats = slice->first_offset == log->integrity.last_read ? log->integrity.repeats + 1 : 1;
     uint64_t accepted = slice->position;
     int64_t next_offset = slice->first_offset;
     struct batch_cursor cursor;
@@ -44,6 +48,7 @@ static enum status slice_walk_headers(struct partition_log *log, struct segment 
     for (int left = CHECKED_HEADERS_MAX; status == STATUS_OK && cursor.position == accepted; left--) {
         const uint64_t batch_end = cursor.next;
         const int64_t offset_end = batch_last_offset(&header) + 1;
+        const bool retried = accepted == slice->position && repeats % REPEATS_PER_CHECKSUM == 0;
 
         if (accepted == end || left == 0) {
             break;
@@ -52,7 +57,7 @@ static enum status slice_walk_headers(struct partition_log *log, struct segment 
             return STATUS_CORRUPT;
         }
         cursor.sparse = batch_size(&header) >= DENSE_BATCH_MAX;
-        status = log->integrity.checksums ? batch_cursor_check(&cursor, &header) : STATUS_OK;
+        status = log->integrity.checksums || retried ? batch_cursor_check(&cursor, &header) : STATUS_OK;
         status = status == STATUS_OK ? batch_cursor_next(&cursor, &header) : status;
         if (status == STATUS_OK || status == STATUS_END) {
             accepted = batch_end;
@@ -62,6 +67,8 @@ static enum status slice_walk_headers(struct partition_log *log, struct segment 
     if (status != STATUS_OK && status != STATUS_END && (status != STATUS_COLD || accepted == slice->position)) {
         return status;
     }
+    log->integrity.last_read = slice->first_offset;
+    log->integrity.repeats = repeats;
     slice->size = (size_t)(accepted - slice->position);
     slice->next_offset = next_offset;
     return slice->size > 0 ? STATUS_OK : STATUS_CORRUPT;

@@ -336,6 +336,22 @@ static void a_verified_read_refuses_a_flipped_record(void **state)
     expect_damage(world, 6, 7);
 }
 
+static void repeated_reads_reveal_a_flipped_record(void **state)
+{
+    struct world *world = *state;
+    struct log_slice slice;
+
+    fill_and_stop(world, STOP_CLEAN);
+    flip(world, 6, 800);
+    start_as_leader(world, STOP_CLEAN);
+    for (int reads = 0; partition_log_read(world->log, 6, INT64_MAX, 1 << 20, true, &slice) == STATUS_OK; reads++) {
+        (void)slice_take(&slice);
+        assert_in_range(reads, 0, 10);
+    }
+    world_work(world);
+    expect_damage(world, 6, 7);
+}
+
 static void a_damaged_record_may_be_newer_than_its_successor(void **state)
 {
     static const int64_t TIMES[] = {1000, 2000, 1001, 3000};
@@ -524,6 +540,7 @@ int main(void)
         TEST(a_flipped_offset_does_not_move_a_truncation),
         TEST(evicted_batches_of_the_tail_are_checked),
         TEST(a_verified_read_refuses_a_flipped_record),
+        TEST(repeated_reads_reveal_a_flipped_record),
         TEST(a_damaged_record_may_be_newer_than_its_successor),
         TEST(an_unreadable_segment_counts_as_having_records),
         TEST(compaction_does_not_copy_a_flipped_epoch),
