@@ -134,6 +134,21 @@ static void metadata_judge(struct string text, struct uuid expected, struct part
     }
 }
 
+/* Operators type this file to restore a stray partition. Removes white space before each newline, in place. */
+static struct string metadata_trim_lines(char *text, size_t size)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < size; i++) {
+        while (text[i] == '\n' && kept > 0 &&
+               (text[kept - 1] == ' ' || text[kept - 1] == '\t' || text[kept - 1] == '\r')) {
+            kept--;
+        }
+        text[kept++] = text[i];
+    }
+    return (struct string){text, kept};
+}
+
 enum status partition_metadata_read(struct disk *disk, const char *path, struct uuid expected,
                                     struct partition_identity *identity)
 {
@@ -151,6 +166,9 @@ enum status partition_metadata_read(struct disk *disk, const char *path, struct 
     }
     if (status == STATUS_OK) {
         metadata_judge((struct string){(const char *)text, size}, expected, identity);
+        if (identity->owner == OWNER_UNKNOWN) {
+            metadata_judge(metadata_trim_lines((char *)text, size), expected, identity);
+        }
         memory_free(text);
     }
     return status;

@@ -340,6 +340,19 @@ static void the_first_two_lines_alone_are_believed(void **state)
     assert_int_equal(world_try_open(world, true), STATUS_EXISTS);
 }
 
+static void an_owner_may_be_typed_with_other_line_ends(void **state)
+{
+    struct world *world = *state;
+
+    world_open(world, false);
+    world_fill(world, 2, 10);
+    world_stop(world);
+    buffer_clear(file_of(world, "partition.metadata"));
+    buffer_append_format(file_of(world, "partition.metadata"), "version: 0 \r\ntopic_id: AQIDAAAAAAAAAAAAAAAAAA\r\n");
+    world_open(world, true);
+    world_check_contents(world);
+}
+
 static void no_flipped_bit_costs_a_log_its_owner(void **state)
 {
     struct world *world = *state;
@@ -956,6 +969,7 @@ int test_recovery(void)
         LOG_TEST(no_file_beside_the_segments_is_needed),
         LOG_TEST(a_directory_of_another_topic_is_refused),
         LOG_TEST(the_first_two_lines_alone_are_believed),
+        LOG_TEST(an_owner_may_be_typed_with_other_line_ends),
         LOG_TEST(no_flipped_bit_costs_a_log_its_owner),
         LOG_TEST(bits_flipped_in_both_copies_leave_an_owner_recognizable),
         LOG_TEST(records_without_an_owner_are_nobodys),
