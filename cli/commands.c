@@ -503,7 +503,11 @@ static const struct option log_dump_options[] = {
     {"records", 'r', NULL, "also print the records of each batch"},
     NO_OPTION,
 };
-static const struct option log_salvage_options[] = {YES_OPTION, NO_OPTION};
+static const struct option log_salvage_options[] = {
+    {"force", 0, NULL, "salvage although the partition has other replicas"},
+    YES_OPTION,
+    NO_OPTION,
+};
 static const struct example log_examples[] = {
     {"log dump --records .local/data/node-1/hello-0/00000000000000000000.log",
      "print the batches and records of a segment"},

@@ -179,7 +179,7 @@ static void read_records(struct reading *reading)
         if (status != STATUS_OK) {
             cli_error("a batch of %.*s-%d is damaged: %s", STRING_ARGS(consume->routes.topic),
                       reading->row->partition_index, status_text(status));
-            cli_hint("check the segment files on node %d: millrace log verify", reading->leader_id);
+            cli_hint("find and repair the damage: millrace log scrub --node %d --wait", reading->leader_id);
             consume->failed = true;
         }
     }

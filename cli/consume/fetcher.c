@@ -186,8 +186,7 @@ static void complain_damage(struct fetch_call *fetch, const struct consume_parti
 
     cli_error("the batch at offset %" PRId64 " of %.*s-%d is damaged: %s, sent by %s", partition->offset,
               STRING_ARGS(consume->routes.topic), partition->index, status_text(status), fetch->server->name);
-    cli_hint("check the segment files on that node: millrace log verify; or skip the offset: --from %" PRId64,
-             partition->offset + 1);
+    cli_hint("have the nodes find and repair the damage: millrace log scrub --wait");
     consume->failed = true;
 }
 

@@ -18,7 +18,7 @@ static const struct advice advices[] = {
     {ERROR_OFFSET_OUT_OF_RANGE, "the offset is outside the range of the partition's log",
      "start from the beginning or the end: consume --from beginning"},
     {ERROR_CORRUPT_MESSAGE, "a record batch does not match its checksum",
-     "retry; if the error persists, check the segment files: millrace log verify"},
+     "retry; if the error persists, check the stored records: millrace log scrub --wait"},
     {ERROR_UNKNOWN_TOPIC_OR_PARTITION, "this server has no such topic or partition",
      "check the name: millrace topic ls; if the topic was just created, retry shortly"},
     {ERROR_INVALID_FETCH_SIZE, "the requested fetch size is invalid", "request at least one byte"},

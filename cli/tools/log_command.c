@@ -5,6 +5,8 @@
 #include "common/base/memory.h"
 #include "common/batch/control_record.h"
 #include "common/runtime/runtime.h"
+#include "storage-node/log/directory/epoch_cache.h"
+#include "storage-node/log/directory/partition_metadata.h"
 #include "storage-node/log/offline/log_inspection.h"
 
 #include <glob.h>
@@ -332,6 +334,18 @@ static bool is_write_ahead_log(const char *path)
     return strncmp(slash != NULL ? slash + 1 : path, WAL_PREFIX, strlen(WAL_PREFIX)) == 0;
 }
 
+/* Whether it is one of the other files of a partition's directory, which would look like a damaged segment. */
+static bool is_auxiliary_file(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    const char *name = slash != NULL ? slash + 1 : path;
+    enum segment_part part;
+    int64_t base_offset;
+
+    return (segment_name_parse(name, &base_offset, &part) && part != SEGMENT_LOG) ||
+           strcmp(name, PARTITION_METADATA_NAME) == 0 || strcmp(name, EPOCH_FILE_NAME) == 0;
+}
+
 /* Says once that the segment's log directory has a write-ahead log. */
 static void note_write_ahead_log(const char *segment, bool *noted)
 {
@@ -362,6 +376,11 @@ static int walk_files(struct cli *cli, bool dump)
         if (is_write_ahead_log(walk.path)) {
             cli_error("%s is a write-ahead log, not a segment", walk.path);
             cli_hint("do not delete it: the node needs it at its next start");
+            ok = false;
+            continue;
+        }
+        if (is_auxiliary_file(walk.path)) {
+            cli_error("%s is not a segment: specify only .log files", walk.path);
             ok = false;
             continue;
         }

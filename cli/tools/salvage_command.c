@@ -97,6 +97,11 @@ static int carry_out(struct cli *cli, struct log_salvage *salvage)
     const char *directory = salvage->log->files.directory;
 
     announce(salvage);
+    if (salvage->needed && salvage->log->replicated && !arguments_has(&cli->arguments, "force")) {
+        cli_error("nothing was changed: the partition has other replicas, and a salvaged one is never repaired");
+        cli_hint("start all nodes, then: millrace log scrub --wait; add --force only if no replica has these records");
+        return EXIT_FAILED;
+    }
     if (salvage->needed && !is_confirmed(cli, directory)) {
         return EXIT_FAILED;
     }

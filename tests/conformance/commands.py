@@ -267,6 +267,21 @@ class Commands:
         lines = self.call('consume', 'lone', '--from', 'beginning', '--exit', '-J').stdout.splitlines()
         expect('records', ['first', 'third'], [json.loads(line)['payload'] for line in lines])
 
+    def replicated_log_is_not_salvaged(self):
+        self.result('topic', 'create', 'pair', '--partitions', '1', '--replicas', '2')
+        for value in ('first', 'second', 'third'):
+            expect('exit code of produce', 0, self.call('produce', 'pair', text=value).returncode)
+        self.result('dev', 'down')
+        segment, = pathlib.Path(self.cluster.directory).glob('data/node-2/pair-0/*.log')
+        damaged = segment.read_bytes().replace(b'second', b'secant')
+        segment.write_bytes(damaged)
+        self.refused('is not a segment', 'log', 'verify', str(segment.with_name('partition.metadata')))
+        self.refused('has other replicas', 'log', 'salvage', str(segment.parent), '--yes')
+        expect('the segment without --force', damaged, segment.read_bytes())
+        expect('changed', True, self.result('log', 'salvage', str(segment.parent), '--yes', '--force')['changed'])
+        self.result('dev', 'up')
+        self.result('topic', 'delete', 'pair', '--yes')
+
     def node_commands(self):
         targets = self.scrape_targets()
         expect('targets of each job', [3, 2], [len(set(job)) for job in targets])
@@ -342,7 +357,8 @@ def run(suite):
                          commands.drained_node_gets_no_replicas, commands.errors_name_their_cause,
                          commands.aborted_transaction, commands.consume_awaits_a_known_end,
                          commands.describe_tells_no_leader_from_too_few_replicas,
-                         commands.members_exit_late, commands.damaged_log_is_salvaged, commands.node_commands):
+                         commands.members_exit_late, commands.damaged_log_is_salvaged,
+                         commands.replicated_log_is_not_salvaged, commands.node_commands):
                 suite.test(test.__name__, test)
         finally:
             commands.call('dev', 'down')

@@ -48,6 +48,15 @@ static void listing_add_checkpoint(void *context, const struct checkpoint_entry 
     }
 }
 
+/* Only partitions with followers have their high watermark checkpointed. */
+static void listing_add_watermark(void *context, const struct checkpoint_entry *entry)
+{
+    const struct listing *listing = context;
+
+    listing->log->replicated |=
+        entry->partition == listing->name.partition && string_equal(entry->topic, listing->name.topic);
+}
+
 enum status log_inspection_init(struct log_inspection *log, struct disk *disk, const char *directory)
 {
     const char *slash = strrchr(directory, '/');
@@ -69,6 +78,10 @@ enum status log_inspection_init(struct log_inspection *log, struct disk *disk, c
     if (listing.name.item == LOG_DIRECTORY_PARTITION &&
         path_join(log->log_directory, CHECKPOINT_OWNERS, path) == STATUS_OK) {
         (void)!checkpoint_read_owners(disk, path, listing_add_checkpoint, &listing); /* a start does without it too */
+    }
+    if (listing.name.item == LOG_DIRECTORY_PARTITION &&
+        path_join(log->log_directory, CHECKPOINT_HIGH_WATERMARK, path) == STATUS_OK) {
+        (void)!checkpoint_read(disk, path, listing_add_watermark, &listing);
     }
     segment_sizes_read(&log->files, &log->sizes);
     offset_list_sort(&log->segments);

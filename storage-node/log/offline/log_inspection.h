@@ -14,6 +14,7 @@ struct log_inspection {
     struct offset_list snapshots;
     bool is_partition; /* otherwise the segments may be any selection, and need not be contiguous */
     bool lacks_head;
+    bool replicated; /* the last checkpoint shows that the partition has other replicas */
     bool settled; /* the node has shut down cleanly, and its next start has nothing to complete */
 
     /* Private. */
