@@ -592,6 +592,19 @@ static void test_a_lagging_follower_returns_only_with_progress(void **given)
     assert_true(wishes(state, 10, 5, LAG + 4));
 }
 
+static void test_a_removed_follower_returns_to_take_over(void **given)
+{
+    struct state *state = *given;
+    const struct follower_state longer = {
+        .id = 2, .broker_epoch = 102, .durable_end = 5, .takes_over = true, .source = state};
+
+    hear(state, 2, 5, 10, 0);
+    take_role(state, 2, 1, REPLICAS, 10, 1);
+    assert_false(wishes(state, 10, 5, 2));
+    assert_true(followers_update(state->followers, &longer, &(struct leader_state){.end = 10, .now_ns = 3}));
+    assert_true(wishes(state, 10, 5, 3));
+}
+
 static void test_an_old_mark_does_not_remove_a_new_member(void **given)
 {
     struct state *state = *given;
@@ -669,6 +682,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_fetches_during_a_slow_sync_are_no_backlog, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_damaged_follower_neither_joins_nor_is_awaited, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_lagging_follower_returns_only_with_progress, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_removed_follower_returns_to_take_over, setup, teardown),
         cmocka_unit_test_setup_teardown(test_an_old_mark_does_not_remove_a_new_member, setup, teardown),
         cmocka_unit_test_setup_teardown(test_records_that_the_leader_failed_to_write_are_no_lag, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_follower_has_time_to_reconnect, setup, teardown),
