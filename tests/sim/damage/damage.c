@@ -21,7 +21,8 @@
 
 #define LOOK_NS (50 * NS_PER_MS)
 #define INCIDENTS_MAX 256
-#define ATTEMPTS 12
+#define KINDS_TRIED 4
+#define ATTEMPTS 12 /* for each of them */
 #define NAME_SIZE 64
 #define DOWN_NS (300 * NS_PER_MS)
 #define CHECKPOINT_MS 1000
@@ -258,21 +259,34 @@ static bool damage_log_directory(struct damage *damage, const struct image *imag
 }
 
 /* The kind of file is drawn first, so that rare files are hit as often as common ones. */
+static bool damage_some_file(struct damage *damage, const struct image *image, unsigned node)
+{
+    struct sim_process *process = cluster_node(damage->scene->cluster, node);
+    const bool at_rest = process->state == PROCESS_DOWN;
+    const bool shared = at_rest && first_pending(damage) == NULL && draw(damage, 2) == 0;
+    const enum replica_file file =
+        (enum replica_file)(shared ? SHARED_WAL + draw(damage, REPLICA_FILES - SHARED_WAL)
+                                   : draw(damage, draw(damage, 2) == 0 ? REPLICA_TXNCHECK : SHARED_WAL));
+    const bool older = file == REPLICA_DIRECTORY || file == SHARED_DIRECTORY || (at_rest && draw(damage, 4) == 0);
+
+    for (int i = 0; i < ATTEMPTS; i++) {
+        const enum file_fault fault = draw(damage, 4) == 0 ? FAULT_FLIP : (enum file_fault)draw(damage, FAULT_OLDER);
+        struct file_damage order = {
+            .node = process, .older = damage->older[node], .file = file, .fault = older ? FAULT_OLDER : fault};
+
+        if (shared ? damage_log_directory(damage, image, node, &order) : damage_replica(damage, image, node, &order)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void damage_node(struct damage *damage, const struct image *image, unsigned node)
 {
-    struct file_damage order = {.node = cluster_node(damage->scene->cluster, node), .older = damage->older[node]};
-    const bool at_rest = order.node->state == PROCESS_DOWN;
-    const bool shared = at_rest && first_pending(damage) == NULL && draw(damage, 2) == 0;
-    const bool older = at_rest && draw(damage, 5) == 0;
+    bool damaged = false;
 
-    order.file = (enum replica_file)(shared ? SHARED_WAL + draw(damage, REPLICA_FILES - SHARED_WAL)
-                                            : draw(damage, draw(damage, 2) == 0 ? REPLICA_TXNCHECK : SHARED_WAL));
-    for (int i = 0; i < ATTEMPTS; i++) {
-        order.fault = draw(damage, 4) == 0 ? FAULT_FLIP : (enum file_fault)draw(damage, FILE_FAULTS);
-        order.fault = older ? FAULT_OLDER : order.fault;
-        if (shared ? damage_log_directory(damage, image, node, &order) : damage_replica(damage, image, node, &order)) {
-            return;
-        }
+    for (int i = 0; i < KINDS_TRIED && !damaged; i++) {
+        damaged = damage_some_file(damage, image, node);
     }
 }
 
@@ -420,7 +434,7 @@ static const char *incident_pending(const struct damage *damage, struct incident
         count_situations(damage, incident, replica, row);
         return defect;
     }
-    if (partition_log_damage(log, NULL) || partition_log_needs_reindex(log) || replica->lacks) {
+    if (partition_log_damage(log, NULL) || replica->repair.own != NULL || replica->lacks) {
         return "it reports damage";
     }
     if (!ids_have(row->isr, row->isr_count, id) || replica->role.partition_epoch != row->partition_epoch) {

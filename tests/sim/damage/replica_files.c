@@ -19,14 +19,14 @@
 #define UNCHECKED_HEADER_SIZE 16
 #define TXNINDEX_ENTRY_SIZE 34
 #define TXNINDEX_MARKER_AT 18
+/* Compaction or a mirror could have left a smaller gap before the last batch of a log. */
+#define PLAUSIBLE_GAP 1024
 #define PRODUCERS_MAX 256
 
 SITUATIONS("damaged: closed segment", "damaged: active segment", "damaged: .txnindex", "damaged: .txncheck",
            "damaged: .index", "damaged: .timeindex", "damaged: .snapshot", "damaged: epoch file", "damage: flipped bit",
            "damage: zeroed block", "damage: read error", "damage: cut short", "damage: missing file",
-           "damage: older version", "damage: at rest", "damage: while running", "damaged: partition directory",
-           "damaged: write-ahead log", "damaged: checkpoint", "damaged: state of a log directory",
-           "damaged: log directory");
+           "damage: older version", "damage: at rest", "damage: while running", "damaged: partition directory");
 
 static const struct {
     const char *pattern; /* of the name; NULL: the directory itself */
@@ -110,8 +110,11 @@ static int64_t checkpointed_end(const struct sim_process *node, const char *dire
     (void)snprintf(text, sizeof(text), "%.*s", (int)(name - directory), directory);
     const struct sim_inode *data = names_resolve(disk_root(node->disk), text);
     const struct sim_inode *file = names_find(&data->durable_names, "replication-offset-checkpoint");
+    const struct sim_inode *log = names_resolve(data, name);
 
-    if (file == NULL || flaw_exists(&file->flaw) || file->write_count > 0) {
+    /* After a truncation, a start does not rely on the checkpoints. */
+    if (file == NULL || flaw_exists(&file->flaw) || file->write_count > 0 ||
+        names_find(&log->durable_names, ".millrace_cut") != NULL) {
         return 0;
     }
     (void)snprintf(text, sizeof(text), "\n%s ", name + 1);
@@ -140,7 +143,9 @@ static bool header_next(const struct sim_inode *segment, uint64_t *position, str
 
 static void target_limit_to_committed(struct target *target, const struct file_damage *damage, struct prng *prng)
 {
-    const int64_t checkpointed = damage->eligible ? checkpointed_end(damage->node, damage->directory) : INT64_MAX;
+    /* A flaw may stay unnoticed until the replica is eligible again. */
+    const bool risky = damage->eligible || damage->fault <= FAULT_UNREADABLE;
+    const int64_t checkpointed = risky ? checkpointed_end(damage->node, damage->directory) : INT64_MAX;
     struct batch_header header;
     uint64_t count = 0;
     uint64_t end = 0;
@@ -159,7 +164,7 @@ static void target_limit_to_committed(struct target *target, const struct file_d
 
 /* Whether the flip gives a base offset or a leader epoch that the neighbouring batches of the segment allow. No node
  * can notice that (decision 71). */
-static bool flip_is_plausible(const struct target *target, const struct sim_flaw *flaw)
+static bool flip_is_plausible(const struct target *target, const struct sim_flaw *flaw, enum replica_file file)
 {
     struct batch_header before = {.base_offset = stored_segment_base(strrchr(target->path, '/') + 1) - 1};
     struct batch_header header = {0};
@@ -176,6 +181,7 @@ static bool flip_is_plausible(const struct target *target, const struct sim_flaw
 
     if (end >= target->size || !header_next(target->inode, &end, &after)) {
         after = (struct batch_header){.base_offset = batch_last_offset(&header), .partition_leader_epoch = INT32_MAX};
+        after.base_offset += file == REPLICA_ACTIVE_SEGMENT ? PLAUSIBLE_GAP : 0;
     }
     if (byte < sizeof(offset)) {
         return offset > batch_last_offset(&before) && offset < after.base_offset - header.last_offset_delta;
@@ -237,7 +243,7 @@ static bool target_add_flaw(struct target *target, const struct file_damage *dam
         }
         flaw.to = flaw.from + 1;
         flaw.mask = (uint8_t)(1U << prng_below(prng, 8));
-        if (damage->file <= REPLICA_ACTIVE_SEGMENT && flip_is_plausible(target, &flaw)) {
+        if (damage->file <= REPLICA_ACTIVE_SEGMENT && flip_is_plausible(target, &flaw, damage->file)) {
             return false;
         }
     } else {
@@ -250,7 +256,11 @@ static bool target_add_flaw(struct target *target, const struct file_damage *dam
             return false;
         }
     }
-    flaw.passing = flaw.from >= target->noticed;
+    /* A start can only guess the end of a log whose last page is unreadable. */
+    const bool hides_end = flaw.kind == FLAW_UNREADABLE && damage->file == REPLICA_ACTIVE_SEGMENT &&
+                           flaw.from - (flaw.from % SIM_PAGE_SIZE) + SIM_PAGE_SIZE > target->followed;
+
+    flaw.passing = flaw.from >= target->noticed || hides_end;
     if ((flaw.passing && (damage->node->state != PROCESS_RUNNING || damage->keeps_tail)) ||
         (damage->keeps_tail && damage->file == REPLICA_ACTIVE_SEGMENT && flaw.to > target->followed)) {
         return false;
@@ -347,8 +357,8 @@ void replica_files_keep_flaws(const struct sim_process *node, const char *direct
         struct batch_header header;
 
         for (uint64_t end = 0; file->flaw.passing && end <= file->flaw.from && header_next(file, &end, &header);) {
-            file->flaw.passing =
-                end <= file->flaw.from || batch_last_offset(&header) >= checkpointed_end(node, directory);
+            file->flaw.passing = file->flaw.kind == FLAW_UNREADABLE || end <= file->flaw.from ||
+                                 batch_last_offset(&header) >= checkpointed_end(node, directory);
         }
     }
 }

@@ -16,6 +16,7 @@
 #include "tests/sim/clients/producer.h"
 #include "tests/sim/damage/damage.h"
 #include "tests/sim/scene.h"
+#include "tests/sim/situations.h"
 #include "tests/sim/workloads/workload.h"
 
 #include "common/wire/error.h"
@@ -32,6 +33,10 @@
 #define SMALL_STORM_NS (8 * NS_PER_SECOND)
 #define TIER_STORM_NS (14 * NS_PER_SECOND)
 #define TIERED_MIRROR_ONE_IN 10
+
+/* Larger clusters seldom have every replica of a stopped node to spare. */
+WORKLOAD_SITUATIONS("replicas", "damaged: write-ahead log", "damaged: checkpoint", "damaged: log directory",
+                    "damaged: state of a log directory");
 
 /* The scene and what only this file knows of it. */
 struct core {
