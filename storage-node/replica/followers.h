@@ -121,7 +121,6 @@ struct follower_state {
     const void *source;  /* its fetch session; only compared, never dereferenced */
     int64_t fetch_offset;
     uint64_t reconnect_ns; /* how long it may need to replace its connection; 0: it does not say */
-    bool takes_over;       /* it has to join without fetching: see fetcher/takeover.h */
     bool unable;           /* it cannot store records now: its disk is full, or its log is damaged */
     bool takes_over;       /* it keeps records that the leader lacks: fetcher/takeover.h */
 };

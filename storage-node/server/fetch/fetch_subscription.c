@@ -182,7 +182,6 @@ static bool update_follower_state(struct followed *followed)
                                              .log_start = followed->position.log_start,
                                              .fetch_offset = followed->position.offset,
                                              .reconnect_ns = followed->position.reconnect_ms * NS_PER_MS,
-                                             .takes_over = followed->position.matched_end >= 0,
                                              .unable = followed->position.cannot_write || followed->position.repairs,
                                              .takes_over = followed->position.matched_end >= 0,
                                              .source = subscription};
