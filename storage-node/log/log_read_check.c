@@ -74,6 +74,18 @@ static enum status slice_walk_headers(struct partition_log *log, struct segment 
     return slice->size > 0 ? STATUS_OK : STATUS_CORRUPT;
 }
 
+void log_probe_cache(struct partition_log *log, struct segment *segment, int64_t offset)
+{
+    const int64_t relative = offset > segment->base_offset ? offset - segment->base_offset : 0;
+    const int64_t position = relative * (int64_t)segment->size / (segment->end_offset - segment->base_offset);
+    struct file *file;
+
+    if (offset >= log->integrity.trusted_from && segment_open(&log->files, segment, FILE_READ, &file) == STATUS_OK &&
+        !file_is_resident(file, (uint64_t)position)) {
+        log_distrust_below(log, segment->end_offset);
+    }
+}
+
 enum status log_check_slice(struct partition_log *log, struct segment *segment, struct log_slice *slice, bool recent)
 {
     struct cold_reads *cold = log->files.cold;

@@ -255,6 +255,25 @@ static void recovery_check_sizes(struct recovery *recovery)
     buffer_deinit(&sizes);
 }
 
+/* Whether damage may hide where the log ended, which the checkpoints are too old to tell after a crash: its last bytes
+ * are unreadable, or damage that was known has gone with what looked like a torn write or an unsynced file. */
+static bool recovery_end_is_damaged(const struct recovery *recovery)
+{
+    const struct offset_list *marked = &recovery->damaged;
+    const struct segment *active = log_active(recovery->log);
+    const int64_t last_marked = marked->count > 0 ? marked->offsets[marked->count - 1] : OFFSET_NONE;
+
+    if (active->damage.count > 0) {
+        const struct damaged_range *last = &active->damage.ranges[active->damage.count - 1];
+
+        if (last->kind == DAMAGE_UNREADABLE && last->end_position == active->size) {
+            return true;
+        }
+    }
+    return last_marked > active->base_offset ||
+           (last_marked == active->base_offset && (recovery->shortened || active->size == 0));
+}
+
 void recovery_record_damage(struct recovery *recovery)
 {
     struct partition_log *log = recovery->log;
@@ -263,9 +282,7 @@ void recovery_record_damage(struct recovery *recovery)
     if (recovery->compacted) {
         recovery_check_sizes(recovery);
     }
-    /* Known damage at the end of the log looks like a torn write, and the checkpoints may be too old to tell. */
-    if (marked->count > 0 && marked->offsets[marked->count - 1] >= log_active(log)->base_offset &&
-        log_active(log)->damage.count == 0 && !recovery->options->clean) {
+    if (!recovery->options->clean && recovery_end_is_damaged(recovery)) {
         log->may_lack = true;
         (void)!log_file_write(&log->files, LOST_FILE_NAME, "");
     }

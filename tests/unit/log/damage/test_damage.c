@@ -213,6 +213,24 @@ static void a_scrub_finds_a_flipped_record_and_a_restart_remembers_it(void **sta
     }
 }
 
+static void a_crash_does_not_turn_known_damage_into_a_torn_write(void **state)
+{
+    struct world *world = *state;
+
+    for (int passes = 0; passes < 2; passes++) {
+        fill_and_stop(world, STOP_NONE);
+        flip(world, RECORDS - 1, 800);
+        scrub(world, 1);
+        stop(world, STOP_KILL);
+        if (passes) {
+            flip(world, RECORDS - 1, 800);
+        }
+        world->recovery_point = 0;
+        start_as_leader(world, STOP_KILL);
+        assert_int_equal(partition_log_may_lack_records(world->log), !passes);
+    }
+}
+
 static void a_missing_or_shortened_segment_is_no_gap(void **state)
 {
     struct world *world = *state;
@@ -532,6 +550,7 @@ int main(void)
         TEST(no_flipped_bit_outside_the_checksum_reaches_a_reader),
         TEST(a_flipped_offset_of_the_last_batch_does_not_move_the_log_end),
         TEST(a_scrub_finds_a_flipped_record_and_a_restart_remembers_it),
+        TEST(a_crash_does_not_turn_known_damage_into_a_torn_write),
         TEST(a_missing_or_shortened_segment_is_no_gap),
         TEST(deleted_segments_are_not_missed_whatever_the_checkpoint_says),
         TEST(a_search_by_time_does_not_pass_over_damage),
