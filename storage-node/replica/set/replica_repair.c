@@ -8,6 +8,8 @@
 #include "storage-node/replica/set/replica_set.h"
 
 #define SOURCE_STEP_BYTES THRESHOLD("verify.source_step_bytes", 8U << 20, 100, 4000)
+/* A verification for which its follower has not asked in this time is too old to justify discarding a copy. */
+#define SOURCE_IDLE_MAX_NS (600 * NS_PER_SECOND)
 /* A log can be taken from its loop only between two syncs, so new batches are held back until the next attempt. */
 #define REINDEX_RETRY_NS (2 * NS_PER_MS)
 /* Read errors may pass, so damage that is not repaired is verified again, after pauses that double up to this. */
@@ -36,6 +38,7 @@ struct repair_source {
     struct partition *partition; /* NULL: abandoned while a step is in flight */
     int64_t from;
     int64_t end;
+    uint64_t asked_ns; /* when the follower last asked */
     int32_t follower_id;
     int32_t leader_epoch;
     enum source_phase phase;
@@ -98,6 +101,7 @@ static bool source_is_taken(const struct repair_source *source, int32_t follower
 enum source_verdict replica_repair_ask_leader(struct partition *partition, int32_t follower_id, int64_t from)
 {
     struct repair_source *source = partition->repair.source;
+    const uint64_t now_ns = env_now_ns(partition->set->env);
     const bool current = source != NULL && source->leader_epoch == partition->role.leader_epoch;
     struct log_damage damage;
 
@@ -106,13 +110,17 @@ enum source_verdict replica_repair_ask_leader(struct partition *partition, int32
         return SOURCE_NOT_YET; /* a reassignment has removed the follower */
     }
     if (partition_log_damage(partition->log, &damage) && damage.to > from) {
-        source_end(partition);
+        /* Another follower may need only the records after the damage. */
+        if (source != NULL && damage.to > source->from) {
+            source_end(partition);
+        }
         return SOURCE_DAMAGED;
     }
     if (current && source_is_taken(source, follower_id)) {
         return SOURCE_NOT_YET;
     }
-    if (!current || source->follower_id != follower_id || source->from > from || source->phase == SOURCE_GRANTED) {
+    if (!current || source->follower_id != follower_id || source->from > from || source->phase == SOURCE_GRANTED ||
+        now_ns - source->asked_ns > SOURCE_IDLE_MAX_NS) {
         source_end(partition);
         source = memory_alloc(sizeof(*source));
         *source = (struct repair_source){
@@ -127,6 +135,7 @@ enum source_verdict replica_repair_ask_leader(struct partition *partition, int32
             .leader_epoch = partition->role.leader_epoch};
         partition->repair.source = source;
     }
+    source->asked_ns = now_ns;
     if (source->phase == SOURCE_PAUSED) {
         source_step(source);
     }

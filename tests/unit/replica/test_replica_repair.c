@@ -163,6 +163,32 @@ static void a_leader_verifies_its_copy_for_one_follower_at_a_time(void **state)
     assert_int_equal(ask(*state, partition, 2), SOURCE_DAMAGED);
 }
 
+static void a_refused_follower_does_not_hold_up_the_repair_of_another(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition = damaged_leader(fixture);
+    struct wait wait;
+
+    append(fixture, partition, &wait, 1, false, NULL);
+    world_run(&fixture->world);
+    assert_int_equal(replica_repair_ask_leader(partition, 1, 2), SOURCE_NOT_YET);
+    assert_int_equal(replica_repair_ask_leader(partition, 2, 0), SOURCE_DAMAGED);
+    world_run(&fixture->world);
+    assert_int_equal(replica_repair_ask_leader(partition, 1, 2), SOURCE_INTACT);
+}
+
+static void a_follower_that_returns_much_later_gets_a_new_verification(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition = lone_leader(fixture);
+
+    assert_int_equal(replica_repair_ask_leader(partition, 1, 0), SOURCE_NOT_YET);
+    world_run(&fixture->world);
+    flip_a_record(fixture);
+    world_sleep(&fixture->world, 3600 * NS_PER_SECOND);
+    assert_int_equal(ask(fixture, partition, 1), SOURCE_DAMAGED);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -173,6 +199,8 @@ int main(void)
         TEST(records_stay_if_the_verified_leader_is_replaced_meanwhile),
         TEST(a_stop_does_not_wait_for_the_controllers),
         TEST(a_leader_verifies_its_copy_for_one_follower_at_a_time),
+        TEST(a_refused_follower_does_not_hold_up_the_repair_of_another),
+        TEST(a_follower_that_returns_much_later_gets_a_new_verification),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
