@@ -134,6 +134,25 @@ bool partition_log_needs_reindex(const struct partition_log *log)
     return log->integrity.met_damage && log_first_damaged_index(log) < log->segment_count;
 }
 
+/* Replays the batches from `offset` on, which lists the transactions that they complete. A replay across damage misses
+ * markers and would leave their transactions open for ever, so the log then keeps the producer state that it has. */
+static enum status log_replay_transactions(struct partition_log *log, int64_t offset)
+{
+    if (log_damage_from(log, 0) == NULL) {
+        return log_load_producers(log, offset);
+    }
+    const struct producer_state producers = log->producers;
+    const struct log_saved saved = log->saved;
+
+    producer_state_init(&log->producers);
+    const enum status status = log_load_producers(log, offset);
+
+    producer_state_deinit(&log->producers);
+    log->producers = producers;
+    log->saved = saved;
+    return status;
+}
+
 enum status log_reindex(struct partition_log *log)
 {
     const size_t first = log_first_damaged_index(log);
@@ -141,12 +160,15 @@ enum status log_reindex(struct partition_log *log)
     if (first == log->segment_count) {
         return STATUS_OK;
     }
-    enum status status = log_load_producers(log, log->segments[first]->base_offset);
+    enum status status = log_replay_transactions(log, log->segments[first]->base_offset);
 
     for (size_t i = first; i < log->segment_count && status == STATUS_OK; i++) {
-        if (log->segments[i]->aborted.state == TXN_INDEX_DAMAGED) {
-            status = log_renew_aborted(log, log->segments[i]);
-            log->integrity.reindexed += log->segments[i]->damage.count == 0 ? 1 : 0;
+        struct segment *segment = log->segments[i];
+        const bool had_files = segment->aborted.count > 0 || segment->aborted.has_check;
+
+        if (segment->aborted.state == TXN_INDEX_DAMAGED) {
+            status = log_renew_aborted(log, segment);
+            log->integrity.reindexed += segment->damage.count == 0 && (had_files || segment->aborted.count > 0) ? 1 : 0;
         }
     }
     return status == STATUS_OK ? log_sync_names(&log->files) : status;

@@ -132,7 +132,8 @@ static enum status recovery_remove_dropped(struct recovery *recovery)
     return status;
 }
 
-/* Index files without their segment. */
+/* Index files without their segment. After a clean shutdown that segment is lost, and may be put back from a copy: its
+ * .txncheck then shows that the transaction index is missing. */
 static enum status recovery_remove_strays(struct recovery *recovery)
 {
     enum status status = STATUS_OK;
@@ -140,9 +141,12 @@ static enum status recovery_remove_strays(struct recovery *recovery)
     for (size_t i = 0; i < recovery->others.count; i++) {
         const int64_t offset = recovery->others.offsets[i];
         const bool stray = !offset_list_has(&recovery->segments, offset);
+        const bool lost = recovery->options->clean && offset >= recovery->options->log_start_offset;
 
         for (int part = SEGMENT_OFFSET_INDEX; stray && part <= SEGMENT_PRODUCERS && status == STATUS_OK; part++) {
-            status = segment_remove_part(&recovery->log->files, offset, (enum segment_part)part, "");
+            if (part != SEGMENT_TXN_CHECK || !lost) {
+                status = segment_remove_part(&recovery->log->files, offset, (enum segment_part)part, "");
+            }
         }
     }
     return status;
@@ -575,6 +579,7 @@ static enum status recovery_producers(struct recovery *recovery)
     int64_t snapshot_max = log->log_end;
     enum status status = STATUS_OK;
 
+    recovery_doubt_restored(recovery);
     if (recovery->first_walked < log->segment_count) {
         snapshot_max = log->segments[recovery->first_walked]->base_offset;
     }

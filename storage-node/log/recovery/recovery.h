@@ -55,6 +55,8 @@ bool recovery_may_lack_head(const struct recovery *recovery, int64_t first, int6
 /* recovery_damage.c. Compares the first segment's name with the start mark, and adds an empty segment for lost ones. */
 MUST_USE enum status recovery_check_head(struct recovery *recovery);
 MUST_USE enum status recovery_load_aborted(struct recovery *recovery);
+/* Marks the transaction indexes for a rebuild that segments may lack which an operator has put back from a copy. */
+void recovery_doubt_restored(struct recovery *recovery);
 /* Whether an earlier process or attempt has met damage in the segment. */
 bool recovery_must_verify(const struct recovery *recovery, const struct segment *segment);
 /* Verifies the segment and records its damage. The offsets below `whole_end` were written completely. From *torn on,

@@ -40,8 +40,9 @@ enum status recovery_check_head(struct recovery *recovery)
     char path[DISK_PATH_MAX];
     enum status status;
 
-    if (mark == OFFSET_NONE) {
-        return STATUS_OK;
+    /* After a downgrade of the feature, an earlier release may have deleted segments without moving the mark. */
+    if (mark == OFFSET_NONE || !log->config.integrity) {
+        return log_remove_start_mark(log);
     }
     if (recovery->segments.count == 0 || mark > recovery->segments.offsets[recovery->segments.count - 1]) {
         return recovery->cutting ? recovery_finish_restart(recovery, mark) : log_remove_start_mark(log);
@@ -102,6 +103,23 @@ enum status recovery_load_aborted(struct recovery *recovery)
         }
     }
     return status;
+}
+
+void recovery_doubt_restored(struct recovery *recovery)
+{
+    struct partition_log *log = recovery->log;
+    bool restored = false;
+
+    /* A missing segment counts as damage of the one before it, and nothing records how many were missing. */
+    for (size_t i = 0; i < log->segment_count; i++) {
+        struct segment *segment = log->segments[i];
+
+        restored |= segment->damage.count == 0 && offset_list_has(&recovery->damaged, segment->base_offset);
+        if (restored && segment->aborted.count == 0) {
+            segment->aborted.state = TXN_INDEX_DAMAGED;
+        }
+        restored &= segment->damage.count == 0;
+    }
 }
 
 bool recovery_must_verify(const struct recovery *recovery, const struct segment *segment)

@@ -255,6 +255,21 @@ static void a_missing_or_shortened_segment_is_no_gap(void **state)
     }
 }
 
+static void new_records_are_not_written_to_a_lost_file(void **state)
+{
+    struct world *world = *state;
+
+    begin(world);
+    world_fill(world, RECORDS, 100);
+    remove_part(world, 12, SEGMENT_LOG);
+    scrub(world, 1);
+    world_fill(world, 1, 100);
+    stop(world, STOP_CLEAN);
+    start_as_leader(world, STOP_CLEAN);
+    assert_false(is_readable(world, RECORDS - 1));
+    assert_true(is_readable(world, RECORDS));
+}
+
 static void deleted_segments_are_not_missed_whatever_the_checkpoint_says(void **state)
 {
     struct world *world = *state;
@@ -270,6 +285,18 @@ static void deleted_segments_are_not_missed_whatever_the_checkpoint_says(void **
         assert_false(partition_log_damage(world->log, NULL));
         assert_int_equal(partition_log_start_offset(world->log), 8);
     }
+}
+
+static void segments_that_an_earlier_release_has_deleted_are_not_missed(void **state)
+{
+    struct world *world = *state;
+
+    fill_and_stop(world, STOP_KILL);
+    remove_part(world, 0, SEGMENT_LOG);
+    world->config.integrity = false;
+    start_as_leader(world, STOP_KILL);
+    assert_false(partition_log_damage(world->log, NULL));
+    assert_int_equal(partition_log_start_offset(world->log), SEGMENT_RECORDS);
 }
 
 static void a_search_by_time_does_not_pass_over_damage(void **state)
@@ -542,6 +569,40 @@ static void an_outdated_checksum_after_a_crash_raises_no_alarm(void **state)
     }
 }
 
+static void a_segment_that_is_put_back_gets_its_transaction_index_again(void **state)
+{
+    struct world *world = *state;
+
+    for (int active = 0; active <= 1; active++) {
+        fill_with_abort(world, 3, active ? 1 : 10);
+        stop(world, STOP_CLEAN);
+        if (!active) {
+            remove_part(world, 4, SEGMENT_TXN_CHECK);
+        }
+        assert_int_equal(disk_rename(&world->memory.disk, part_path(4, SEGMENT_LOG), world_path("copy")), STATUS_OK);
+        start_as_leader(world, STOP_CLEAN);
+        stop(world, STOP_CLEAN);
+        assert_int_equal(disk_rename(&world->memory.disk, world_path("copy"), part_path(4, SEGMENT_LOG)), STATUS_OK);
+        start_as_leader(world, STOP_CLEAN);
+        assert_false(partition_log_damage(world->log, NULL));
+        assert_int_equal(aborts_in(world, 0, 4), 1);
+        assert_int_equal(partition_log_take_reindexed(world->log), 1);
+    }
+}
+
+static void a_lost_marker_does_not_open_its_transaction_again(void **state)
+{
+    struct world *world = *state;
+
+    fill_with_abort(world, 3, 10);
+    stop(world, STOP_CLEAN);
+    part_bytes(world, 4, SEGMENT_LOG)->size = 0;
+    remove_part(world, 4, SEGMENT_TXN_INDEX);
+    start_as_leader(world, STOP_CLEAN);
+    assert_int_equal(aborts_in(world, 0, 4), -1);
+    assert_int_equal(partition_log_first_unstable(world->log, partition_log_end_offset(world->log)), OFFSET_NONE);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
 
 int main(void)
@@ -552,7 +613,9 @@ int main(void)
         TEST(a_scrub_finds_a_flipped_record_and_a_restart_remembers_it),
         TEST(a_crash_does_not_turn_known_damage_into_a_torn_write),
         TEST(a_missing_or_shortened_segment_is_no_gap),
+        TEST(new_records_are_not_written_to_a_lost_file),
         TEST(deleted_segments_are_not_missed_whatever_the_checkpoint_says),
+        TEST(segments_that_an_earlier_release_has_deleted_are_not_missed),
         TEST(a_search_by_time_does_not_pass_over_damage),
         TEST(retention_does_not_date_lost_records_by_the_earlier_ones),
         TEST(the_batches_overrule_the_epoch_file_after_a_power_failure),
@@ -567,6 +630,8 @@ int main(void)
         TEST(a_damaged_transaction_index_is_rebuilt),
         TEST(a_scrub_checks_an_index_without_a_checksum_against_the_markers),
         TEST(a_transaction_whose_marker_is_lost_does_not_count_as_committed),
+        TEST(a_segment_that_is_put_back_gets_its_transaction_index_again),
+        TEST(a_lost_marker_does_not_open_its_transaction_again),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
