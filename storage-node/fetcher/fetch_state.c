@@ -379,9 +379,14 @@ static void fetch_state_append(struct fetch_state *follow, struct bytes records,
                      : fetch_state_store(follow, batch, epoch_max, &epoch);
     }
     if (partition_log_end_offset(partition->log) == end) {
+        /* A request that only reports a new log start offset may cross a response, and gets its batches again. */
+        const bool duplicate = status == STATUS_OUT_OF_RANGE && follow->pause_ms == 0;
+
         follow->cannot_write = lacks_resources(status);
-        follow->bad_batch = !follow->cannot_write && status != STATUS_BUSY;
-        fetch_state_warn(follow, status_text(status));
+        follow->bad_batch = !follow->cannot_write && status != STATUS_BUSY && !duplicate;
+        if (!duplicate) {
+            fetch_state_warn(follow, status_text(status));
+        }
         fetch_state_pause(follow);
         return;
     }

@@ -410,6 +410,19 @@ static void a_disk_that_is_behind_does_not_stop_the_fetches_of_another(void **st
     assert_memory_equal(leader.request->topics[0].topic_id.data, topic_id(2).data, 16);
 }
 
+static void a_batch_that_arrives_twice_is_reported_only_if_that_persists(void **state)
+{
+    struct fixture *fixture = *state;
+
+    for (int round = 0; round < 3; round++) {
+        tell_five();
+        do {
+            world_sleep(&fixture->world, NS_PER_MS);
+        } while (!take() || leader.request->topics_count == 0);
+        assert_int_equal(named()->bad_batch, round == 2);
+    }
+}
+
 static void a_bad_batch_is_not_stored_and_asked_for_less_and_less_often(void **state)
 {
     struct fixture *fixture = *state;
@@ -835,6 +848,7 @@ int main(void)
         FOLLOWS(a_leader_that_never_served_still_doubts_its_head),
         FOLLOWS(a_disk_that_is_behind_stops_the_fetches),
         FOLLOWS(a_disk_that_is_behind_does_not_stop_the_fetches_of_another),
+        FOLLOWS(a_batch_that_arrives_twice_is_reported_only_if_that_persists),
         FOLLOWS(a_bad_batch_is_not_stored_and_asked_for_less_and_less_often),
         FOLLOWS(a_high_watermark_alone_is_no_answer),
         FOLLOWS(a_leader_that_has_deleted_records_hears_that_we_have),
