@@ -3,7 +3,8 @@
  * HOSTILE_SHIM names a file of this layout, which the test changes while the server runs:
  *
  *     0   int64    added to CLOCK_REALTIME, in milliseconds
- *     8   uint32   what fails: bit 0 writing and allocating, bit 1 syncing, bit 2 reading
+ *     8   uint32   what fails: bit 0 writing and allocating, bit 1 syncing, bit 2 reading;
+ *                  bit 3: in any file, reading the bytes SHIM_BAD_SECTOR
  *     12  uint32   with this errno; 0: EIO
  *     16  char[]   for files below this path, at most 255 bytes, zero-terminated
  *     272 uint32   if not 0: the calls do not fail, but take so many milliseconds more
@@ -22,6 +23,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/sendfile.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <sys/uio.h>
@@ -33,6 +35,8 @@
 #define SHIM_FAIL_WRITE 1U
 #define SHIM_FAIL_SYNC 2U
 #define SHIM_FAIL_READ 4U
+#define SHIM_FAIL_BAD_SECTORS 8U
+#define SHIM_BAD_SECTOR "!BADSEC!"
 #define NS_PER_S 1000000000L
 #define NS_PER_MILLISECOND 1000000L
 
@@ -210,7 +214,42 @@ int syncfs(int descriptor)
     return shim_fails(descriptor, SHIM_FAIL_SYNC) ? -1 : (int)syscall(SYS_syncfs, descriptor);
 }
 
+/* Returns the result of a read, or fails with `error` if it has met a bad sector. */
+static ssize_t shim_check_read(const void *data, ssize_t count, int error)
+{
+    if (count > 0 && shim != NULL && (shim->failing & SHIM_FAIL_BAD_SECTORS) != 0 &&
+        memmem(data, (size_t)count, SHIM_BAD_SECTOR, strlen(SHIM_BAD_SECTOR)) != NULL) {
+        errno = error;
+        return -1;
+    }
+    return count;
+}
+
 ssize_t pread(int descriptor, void *into, size_t size, off_t offset)
 {
-    return shim_fails(descriptor, SHIM_FAIL_READ) ? -1 : syscall(SYS_pread64, descriptor, into, size, offset);
+    return shim_fails(descriptor, SHIM_FAIL_READ)
+               ? -1
+               : shim_check_read(into, syscall(SYS_pread64, descriptor, into, size, offset), EIO);
+}
+
+/* The servers read one part from the page cache with this, where a bad sector never is. */
+ssize_t preadv2(int descriptor, const struct iovec *parts, int count, off_t offset, int flags)
+{
+    const ssize_t got = syscall(SYS_preadv2, descriptor, parts, (long)count, (long)offset, 0L, (long)flags);
+
+    return count == 1 ? shim_check_read(parts->iov_base, got, EAGAIN) : got;
+}
+
+ssize_t sendfile(int to, int from, off_t *offset, size_t size)
+{
+    if (shim != NULL && (shim->failing & SHIM_FAIL_BAD_SECTORS) != 0 && offset != NULL) {
+        void *copy = malloc(size);
+        const ssize_t got = pread(from, copy, size, *offset);
+
+        free(copy);
+        if (got < 0) {
+            return -1;
+        }
+    }
+    return syscall(SYS_sendfile, to, from, offset, size);
 }

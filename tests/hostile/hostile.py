@@ -16,7 +16,8 @@ import suite as conformance  # noqa: E402  pylint: disable=wrong-import-position
 PARTS = {'peers': 'peers', 'wide': 'peers_wide', 'disk': 'full_disk',
          'moves': 'moves',
          'pauses': 'pauses', 'clocks': 'clocks', 'dead': 'dead_disks',
-         'lost': 'lost_records', 'dirs': 'log_dirs', 'faults': 'faults', 'power': 'power_cuts'}
+         'lost': 'lost_records', 'dirs': 'log_dirs', 'faults': 'faults', 'power': 'power_cuts',
+         'damage': 'damage'}
 
 
 def memory_directory():

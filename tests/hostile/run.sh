@@ -3,7 +3,8 @@
 # attacked, frozen, cheated about the time, robbed of their disks. Prints a line per test and ends with
 # `N passed, N failed, N skipped`.
 #
-#   tests/hostile/run.sh [PART...]    peers wide disk moves pauses clocks dead lost dirs faults power; default: all
+#   tests/hostile/run.sh [PART...]    peers wide disk moves pauses clocks dead lost dirs faults power damage;
+#                                     default: all
 #
 # The environment may say otherwise:
 #
@@ -16,6 +17,6 @@
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 case "${1:-}" in
--h | --help) sed -n '2,15s/^# \{0,1\}//p' tests/hostile/run.sh; exit 0 ;;
+-h | --help) sed -n '2,16s/^# \{0,1\}//p' tests/hostile/run.sh; exit 0 ;;
 esac
 exec python3 -B tests/hostile/hostile.py "$@"

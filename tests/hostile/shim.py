@@ -8,7 +8,8 @@ from suite import Skip
 
 LIBRARY = os.path.join(BIN, 'hostile_shim.so')
 SIZE = 4096
-WRITE, SYNC, READ = 1, 2, 4
+WRITE, SYNC, READ, BAD_SECTORS = 1, 2, 4, 8
+BAD_SECTOR = b'!BADSEC!'
 
 
 class Shim:
@@ -35,6 +36,10 @@ class Shim:
         struct.pack_into('<I', self.memory, 272, delay_ms)
         struct.pack_into('<I', self.memory, 12, error)
         struct.pack_into('<I', self.memory, 8, kinds)
+
+    def enable_bad_sectors(self):
+        """A read that covers the bytes BAD_SECTOR fails with EIO. As on a disk, overwriting them repairs that."""
+        self.fail('', BAD_SECTORS)
 
     def heal(self):
         struct.pack_into('<I', self.memory, 8, 0)
