@@ -27,13 +27,17 @@ void partition_tail_followed(struct partition *partition, int64_t leader_waterma
 static bool tail_await_followers(struct partition *partition)
 {
     struct followers *followers = partition->followers;
-    const bool in_time = env_now_ns(partition->host->env) - followers->epoch_ns < partition->host->replica_lag_ns;
+    bool in_time = env_now_ns(partition->host->env) - followers->epoch_ns < partition->host->replica_lag_ns;
     enum tail_wait wait = TAIL_WAIT_NONE;
 
     for (uint16_t i = 0; i < followers->count; i++) {
-        if (followers->list[i].durable_end < 0) {
+        const struct follower *follower = &followers->list[i];
+
+        /* Its election needs only the controllers, and nothing can be committed before that. */
+        in_time = in_time || (follower->takes_over && follower->in_sync && follower->source != NULL);
+        if (follower->durable_end < 0) {
             wait = TAIL_WAIT_FETCHES;
-        } else if (followers->list[i].takes_over && wait == TAIL_WAIT_NONE) {
+        } else if (follower->takes_over && wait == TAIL_WAIT_NONE) {
             wait = TAIL_WAIT_TAKEOVER;
         }
     }

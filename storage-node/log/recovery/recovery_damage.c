@@ -152,6 +152,7 @@ enum status recovery_verify(struct recovery *recovery, struct segment *segment, 
             (range.kind == DAMAGE_UNREADABLE ||
              (range.kind == DAMAGE_CORRUPT && recovery->options->clean && point > range.from))) {
             range.to = point > range.from ? point : range.from + 1;
+            log->tail_doubtful |= !recovery->options->clean; /* the range may hold more offsets than that */
         }
         if ((range.from >= whole_end && range.kind != DAMAGE_UNREADABLE && range.to != recovery->suspects->log_end) ||
             (last && range.to == range.from)) {

@@ -141,8 +141,9 @@ static enum read_status read_check_divergence(const struct partition_fetch *read
     }
     if (read->isolation == READ_REPLICA && read->partition->followers != NULL) {
         const struct partition *leader = read->partition;
+        const int64_t epoch_start = leader->followers->epoch_start;
 
-        result->required_end = partition_end_is_known(leader) ? leader->high_watermark : leader->followers->epoch_start;
+        result->required_end = leader->high_watermark > epoch_start ? leader->high_watermark : epoch_start;
         result->unconfirmed = !partition_is_confirmed(leader);
     }
     return READ_REJECTED;
@@ -178,7 +179,8 @@ static enum read_status read_check(const struct partition_fetch *read, struct re
         result->preferred_replica = read->preferred_replica;
         return READ_REJECTED;
     }
-    if (read->isolation != READ_REPLICA && partition_lags_store(read->partition, read->position->offset)) {
+    if (read->isolation != READ_REPLICA &&
+        (partition_lags_store(read->partition, read->position->offset) || partition_awaits_tail(read->partition))) {
         result->error = ERROR_NOT_LEADER_OR_FOLLOWER;
         return READ_REJECTED;
     }

@@ -399,6 +399,7 @@ static void a_leader_that_has_cut_intact_batches_waits_for_the_others(void **sta
         struct rig *rig = return_harmed(harm);
 
         assert_false(accepts_a_write(rig));
+        assert_false(partition_end_is_known(first_replica(rig)));
         restart_leader(rig);
         assert_false(accepts_a_write(rig));
         start(rig, OUTSIDER);
@@ -407,6 +408,28 @@ static void a_leader_that_has_cut_intact_batches_waits_for_the_others(void **sta
         assert_false(partition_log_tail_is_doubtful(first_replica(rig)->log));
         expect_whole(rig);
     }
+}
+
+static void a_short_follower_stays_outside_during_a_takeover(void **state)
+{
+    static const int32_t ids[] = {1, 2, 3};
+    const struct partition_role role = {.replicas = ids, .replica_count = NODES, .isr = ids, .isr_count = 1};
+    struct followers *followers = followers_take_role(NULL, &role, 1, 0, 0, 0);
+    const struct leader_state leader = {.min_isr = 1};
+    struct isr_member isr[NODES];
+    size_t count;
+
+    (void)state;
+    for (int32_t id = 2; id <= NODES; id++) {
+        const struct follower_state fetch = {.id = id, .source = ids, .takes_over = id == NODES};
+
+        assert_true(followers_update(followers, &fetch, &leader));
+    }
+    followers->tail_wait = TAIL_WAIT_TAKEOVER;
+    assert_true(followers_propose_isr(followers, &leader, isr, &count));
+    assert_int_equal(count, 1);
+    assert_int_equal(isr[0].id, NODES);
+    followers_free(followers);
 }
 
 static void that_wait_is_bounded_and_a_torn_write_causes_none(void **state)
@@ -528,6 +551,7 @@ int main(void)
         cmocka_unit_test(uncommitted_writes_yield_to_a_longer_log),
         cmocka_unit_test(following_a_short_leader_confirms_nothing),
         cmocka_unit_test(a_leader_that_has_cut_intact_batches_waits_for_the_others),
+        cmocka_unit_test(a_short_follower_stays_outside_during_a_takeover),
         cmocka_unit_test(that_wait_is_bounded_and_a_torn_write_causes_none),
         cmocka_unit_test(the_longest_log_leads_if_the_last_eligible_one_has_lost_records),
         cmocka_unit_test(a_follower_that_cannot_take_over_waits_for_an_eligible_one),
