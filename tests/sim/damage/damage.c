@@ -182,10 +182,13 @@ static bool incident_prepare(const struct damage *damage, const struct topic_ima
         return false;
     }
     incident->committed = committed_elsewhere(damage, incident, &row);
+    const bool in_sync = ids_have(row.isr, row.isr_count, node_id(incident->node));
+    /* It can commit only together with a complete replica, which takes over. */
+    const bool outvoted = damage->scene->replicas_min >= 2 && !string_is(minimum, "1") &&
+                          row.isr_count - in_sync == row.replica_count - 1;
+
     order->eligible |= order->node->state != PROCESS_DOWN ||
-                       ids_have(row.isr, row.isr_count, node_id(incident->node)) ||
-                       ids_have(row.elr, row.elr_count, node_id(incident->node));
-    order->keeps_tail |= order->eligible && (damage->scene->replicas_min < 2 || string_is(minimum, "1"));
+                       (!outvoted && (in_sync || ids_have(row.elr, row.elr_count, node_id(incident->node))));
     return incident->committed >= 0 && topic_is_safe(damage, image, name) &&
            !damage_affects(damage, incident->topic_id, incident->partition);
 }
@@ -246,8 +249,7 @@ static bool damage_log_directory(struct damage *damage, const struct image *imag
         }
     }
     /* The controllers recognize only a copy from an earlier broker epoch. */
-    if (order->file == SHARED_DIRECTORY && order->eligible &&
-        (order->keeps_tail || damage->copied[node] >= damage->ready[node])) {
+    if (order->file == SHARED_DIRECTORY && order->eligible && damage->copied[node] >= damage->ready[node]) {
         return false;
     }
     (void)snprintf(order->directory, sizeof(order->directory), "/data");

@@ -61,7 +61,7 @@ struct target {
     char path[2 * REPLICA_PATH_SIZE];
     uint64_t size;     /* from the start of the file */
     uint64_t noticed;  /* a start takes damage from here on for a torn write */
-    uint64_t followed; /* where the last batch before that begins */
+    uint64_t followed; /* where the last committed batch begins; a start doubts its tail after a flaw before it */
     uint64_t boundary; /* where a random batch or entry begins */
     uint64_t position; /* of the damage */
 };
@@ -141,11 +141,20 @@ static bool header_next(const struct sim_inode *segment, uint64_t *position, str
     return true;
 }
 
+/* Whether the next segment begins with a committed batch that survives a power failure. */
+static bool next_segment_is_committed(const struct target *target, const struct file_damage *damage)
+{
+    int64_t base = stored_segment_base(strrchr(target->path, '/') + 1);
+    const struct sim_inode *next =
+        stored_segment_next(names_resolve(disk_root(damage->node->disk), damage->directory), &base);
+
+    return next != NULL && base < damage->committed && next->cached.size > 0 && next->write_count == 0;
+}
+
 static void target_limit_to_committed(struct target *target, const struct file_damage *damage, struct prng *prng)
 {
-    /* A flaw may stay unnoticed until the replica is eligible again. */
-    const bool risky = damage->eligible || damage->fault <= FAULT_UNREADABLE;
-    const int64_t checkpointed = risky ? checkpointed_end(damage->node, damage->directory) : INT64_MAX;
+    const bool traceless = damage->eligible && !next_segment_is_committed(target, damage);
+    const int64_t checkpointed = traceless ? checkpointed_end(damage->node, damage->directory) : INT64_MAX;
     struct batch_header header;
     uint64_t count = 0;
     uint64_t end = 0;
@@ -154,10 +163,8 @@ static void target_limit_to_committed(struct target *target, const struct file_d
     target->noticed = 0;
     while (header_next(target->inode, &end, &header) && batch_last_offset(&header) < damage->committed) {
         target->boundary = prng_below(prng, ++count) == 0 ? target->size : target->boundary;
-        if (batch_last_offset(&header) < checkpointed) {
-            target->followed = target->size;
-            target->noticed = end;
-        }
+        target->noticed = batch_last_offset(&header) < checkpointed ? end : target->noticed;
+        target->followed = target->size;
         target->size = end;
     }
 }
@@ -214,7 +221,7 @@ static bool target_choose(struct target *target, const struct file_damage *damag
     if (damage->file <= REPLICA_ACTIVE_SEGMENT) {
         target_limit_to_committed(target, damage, prng);
     } else if (damage->file == SHARED_WAL && damage->eligible) {
-        return damage->fault == FAULT_MISSING && !damage->keeps_tail;
+        return damage->fault == FAULT_MISSING;
     } else if (damage->file == REPLICA_TXNINDEX) {
         target->boundary = prng_below(prng, target->size) / TXNINDEX_ENTRY_SIZE * TXNINDEX_ENTRY_SIZE;
     }
@@ -256,13 +263,8 @@ static bool target_add_flaw(struct target *target, const struct file_damage *dam
             return false;
         }
     }
-    /* A start can only guess the end of a log whose last page is unreadable. */
-    const bool hides_end = flaw.kind == FLAW_UNREADABLE && damage->file == REPLICA_ACTIVE_SEGMENT &&
-                           flaw.from - (flaw.from % SIM_PAGE_SIZE) + SIM_PAGE_SIZE > target->followed;
-
-    flaw.passing = flaw.from >= target->noticed || hides_end;
-    if ((flaw.passing && (damage->node->state != PROCESS_RUNNING || damage->keeps_tail)) ||
-        (damage->keeps_tail && damage->file == REPLICA_ACTIVE_SEGMENT && flaw.to > target->followed)) {
+    flaw.passing = flaw.from >= target->noticed && flaw.to > target->followed;
+    if (flaw.passing && damage->node->state != PROCESS_RUNNING) {
         return false;
     }
     target->inode->flaw = flaw;
@@ -297,9 +299,6 @@ static bool target_damage(struct target *target, const struct file_damage *damag
 
     if (damage->fault <= FAULT_UNREADABLE) {
         return target_add_flaw(target, damage, prng);
-    }
-    if (damage->keeps_tail && damage->file == REPLICA_ACTIVE_SEGMENT) {
-        return false;
     }
     /* A device does not change the size of a file that is being written. */
     if (damage->node->state != PROCESS_DOWN &&
@@ -357,8 +356,8 @@ void replica_files_keep_flaws(const struct sim_process *node, const char *direct
         struct batch_header header;
 
         for (uint64_t end = 0; file->flaw.passing && end <= file->flaw.from && header_next(file, &end, &header);) {
-            file->flaw.passing = file->flaw.kind == FLAW_UNREADABLE || end <= file->flaw.from ||
-                                 batch_last_offset(&header) >= checkpointed_end(node, directory);
+            file->flaw.passing =
+                end <= file->flaw.from || batch_last_offset(&header) >= checkpointed_end(node, directory);
         }
     }
 }

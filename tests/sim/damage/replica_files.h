@@ -42,12 +42,9 @@ struct file_damage {
     char directory[REPLICA_PATH_SIZE]; /* of the replica, or its log directory for a shared file */
     const struct sim_inode *older;     /* an earlier copy of the disk's root; may be NULL */
     int64_t committed;                 /* another replica has the records below, durably */
-    /* The node runs, or may be elected as it is. A loss that its start would take for a torn write is then left out:
-     * only a takeover could repair that, within the limits of decision 73. */
+    /* The replica may be elected as it is, and commit without a complete one. A loss that leaves no trace at a start is
+     * then left out (decision 73). */
     bool eligible;
-    /* ... and may become the only such replica. If it then reported a lost tail, only an unclean election would give
-     * the partition a leader. */
-    bool keeps_tail;
     enum replica_file file;
     enum file_fault fault;
 };
