@@ -28,6 +28,7 @@ static const struct {
 struct damage_visit {
     struct shard *shard;
     struct damage_list lists[REPAIR_STATE_COUNT];
+    bool named_unopened;
 };
 
 static bool sorts_before(const struct damaged_replica *a, const struct damaged_replica *b)
@@ -136,6 +137,20 @@ static void visit_replica(void *context, const struct partition *partition, cons
     damage_list_add(&visit->lists[report->state], &replica);
 }
 
+/* An only replica stays the leader and in the ISR, so nothing else shows that it serves nothing. */
+static void report_unopened(struct damage_visit *visit, struct problems *problems)
+{
+    const struct partition *partition = replica_set_find_unopened(&visit->shard->replicas);
+
+    if (partition != NULL && !visit->named_unopened) {
+        visit->named_unopened = true;
+        problems_add(problems, PROBLEM_UNHEALTHY, "replica_not_open",
+                     "%s/%s-%d cannot be opened: see the node's log, and check the topic id in its partition.metadata",
+                     directories_path(visit->shard->service->directories, partition->directory), partition->topic->name,
+                     partition->index);
+    }
+}
+
 static void visit_shard(struct rpc_request *request)
 {
     struct damage_visit *visit = request->handler_state;
@@ -147,6 +162,7 @@ static void visit_shard(struct rpc_request *request)
     integrity->found += (int64_t)counts.found;
     integrity->repaired += (int64_t)counts.repaired;
     replica_set_each_repair(&shard->replicas, visit_replica, visit);
+    report_unopened(visit, &problems);
     if (shard->index + 1 < shard->count) {
         visit->shard = shard_at(shard, shard->index + 1);
         rpc_request_run_on(request, visit->shard->env, visit_shard);

@@ -282,6 +282,22 @@ class Commands:
         self.result('dev', 'up')
         self.result('topic', 'delete', 'pair', '--yes')
 
+    def status_names_an_unopened_replica(self):
+        root = pathlib.Path(self.log_dirs[0]).parent
+        own, = root.glob('**/lone-0/partition.metadata')
+        self.result('topic', 'create', 'other', '--partitions', '1', '--replicas', '2')
+        expect('exit code of produce', 0, self.call('produce', 'other', text='a').returncode)
+        self.result('dev', 'down')
+        original = own.read_bytes()
+        own.write_bytes(next(root.glob('**/other-0/partition.metadata')).read_bytes())
+        self.result('dev', 'up')
+        wait_until('the problem', SECONDS, lambda: 'lone-0 cannot be opened' in self.call('status').stdout)
+        self.result('dev', 'down')
+        own.write_bytes(original)
+        self.result('dev', 'up')
+        expect_in('records', 'third', self.call('consume', 'lone', '--from', 'beginning', '--exit').stdout)
+        self.result('topic', 'delete', 'other', '--yes')
+
     def node_commands(self):
         targets = self.scrape_targets()
         expect('targets of each job', [3, 2], [len(set(job)) for job in targets])
@@ -358,7 +374,8 @@ def run(suite):
                          commands.aborted_transaction, commands.consume_awaits_a_known_end,
                          commands.describe_tells_no_leader_from_too_few_replicas,
                          commands.members_exit_late, commands.damaged_log_is_salvaged,
-                         commands.replicated_log_is_not_salvaged, commands.node_commands):
+                         commands.replicated_log_is_not_salvaged, commands.status_names_an_unopened_replica,
+                         commands.node_commands):
                 suite.test(test.__name__, test)
         finally:
             commands.call('dev', 'down')

@@ -309,6 +309,8 @@ void replica_set_init_unopened(struct replica_set *set);
 void replica_unopened_begin(struct partition *partition);
 /* An attempt to open it has failed. */
 void replica_unopened_fail(const struct partition *partition);
+/* A replica whose log has failed to open although its log directory works; NULL: none. */
+const struct partition *replica_set_find_unopened(const struct replica_set *set);
 /* The partition is online or closing, or the set stops. */
 void replica_unopened_end(const struct partition *partition);
 /* replica_reserve.c. Keeps the space reserve of the log directory at `path` complete until the set stops. Only the set

@@ -123,6 +123,21 @@ void replica_unopened_fail(const struct partition *partition)
     }
 }
 
+const struct partition *replica_set_find_unopened(const struct replica_set *set)
+{
+    const struct unopened *unopened;
+    size_t at = 0;
+
+    while ((unopened = map_next(&set->unopened, &at)) != NULL) {
+        const struct partition *partition = unopened->partition;
+
+        if (unopened->failed && partition->opening.gap == NULL && (set->failed >> partition->directory & 1) == 0) {
+            return partition;
+        }
+    }
+    return NULL;
+}
+
 void replica_unopened_end(const struct partition *partition)
 {
     struct replica_set *set = partition->set;
