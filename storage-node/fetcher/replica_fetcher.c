@@ -32,7 +32,7 @@
 #define FETCHER_BACKFILL_DIVISOR 4
 /* A partition may ask for as much as it copies in this many round trips. More would use the link better, but the other
  * partitions' responses wait behind its records. */
-#define FETCHER_WINDOW_ROUND_TRIPS 3
+#define FETCHER_WINDOW_ROUND_TRIPS 4
 
 /* A fetch request, and then its response until all of that is stored. */
 struct fetcher_call {

@@ -105,7 +105,7 @@ static void the_window_grows_only_while_the_round_trip_limits_the_copy(void **st
     }
     assert_int_equal(named()->partition_max_bytes, 10000);
     assert_int_equal(leader.request->max_bytes, 10000);
-    assert_in_range(fill_window_after(500), 5000, 5100);
+    assert_in_range(fill_window_after(700), 5000, 5100);
     leader.fetchers->options.partition_bytes_fixed = true;
     assert_int_equal(fill_window_after(100), 1000);
     leader.fetchers->options.partition_bytes_fixed = false;
