@@ -419,6 +419,9 @@ static bool copies_precedes_loss(const struct copies *copies, const struct ledge
 {
     const struct ledger_partition *known = &topic->partitions[partition];
 
+    if (damage_affects(cluster_damage(copies->cluster), topic->id, partition)) {
+        return true; /* a repair discards records, too */
+    }
     return offset < known->place_count && known->places[offset].number != 0 &&
            known->places[offset].number <= copies->sent_before_loss;
 }

@@ -150,7 +150,8 @@ static bool deed_move(struct trial *trial)
     const struct scene *scene = &pair->sites[site];
     const int32_t nodes = (int32_t)scene->shape.nodes;
     const int32_t first = pair_draw(pair, 0, nodes - 1);
-    const int32_t count = pair_draw(pair, scene->replicas_min, nodes);
+    /* A single replica could be the damaged one. */
+    const int32_t count = pair_draw(pair, pair->plan.damage ? 2 : scene->replicas_min, nodes);
     int32_t replicas[CLUSTER_NODES_MAX];
 
     for (int32_t i = 0; i < count; i++) {
