@@ -500,6 +500,20 @@ static void core_hurry(struct core *core)
     }
 }
 
+/* A candidate's term has ended without a result. The library would begin the next without a pre-vote, and a distant
+ * candidate would then stay a term ahead of each leader that the others elect, and depose it. A hurried timeout
+ * doubles, because it may be shorter than a round trip. */
+static void core_retry_election(struct core *core, struct raft_event *timeout)
+{
+    core->raft.candidate_state.in_pre_vote = true;
+    core->raft.candidate_state.disrupt_leader = false;
+    core_step(core, timeout);
+    if (2 * core->raft.election_timeout < core->options.election_timeout_ms) {
+        core->hurry_end_ms = core->now_ms + core->options.election_timeout_ms;
+        raft_set_election_timeout(&core->raft, 2 * core->raft.election_timeout);
+    }
+}
+
 void core_lose_peer(struct core *core, uint64_t now_ms, int32_t id)
 {
     if (core_enter(core, now_ms) && core->raft.state == RAFT_FOLLOWER && core_leader_id(core) == id) {
@@ -612,7 +626,12 @@ void core_timeout(struct core *core, uint64_t now_ms)
             core_end_hurry(core);
         }
         core->ballot = (struct core_ballot){0}; /* a candidate asks anew */
-        core_step(core, &event);
+        if (core->raft.state == RAFT_CANDIDATE && !core->raft.candidate_state.in_pre_vote &&
+            core->now_ms >= raft_timeout(&core->raft)) {
+            core_retry_election(core, &event);
+        } else {
+            core_step(core, &event);
+        }
         core_settle(core);
     }
 }

@@ -1,6 +1,7 @@
 /* Whole clusters: they come up, keep what they promised, stop in good order, and do the same for the same seed. */
 #include "common/batch/compression.h"
 #include "common/pattern/pattern.h"
+#include "controller/controller.h"
 #include "storage-node/node/node_private.h"
 #include "tests/sim/clients/client.h"
 #include "tests/sim/cluster.h"
@@ -281,6 +282,29 @@ static void a_crash_releases_the_objects_of_libraries(void **state)
     sim_world_destroy(world);
 }
 
+/* A hurried election timeout is shorter than this round trip, so the votes for a term arrive after its end. */
+static void distant_controllers_elect_a_leader_within_a_few_terms(void **state)
+{
+    const struct sim_link_options far = {.latency_least_ns = 60 * NS_PER_MS, .latency_most_ns = 61 * NS_PER_MS};
+    const uint64_t seeds = 20;
+    uint64_t terms = 0;
+
+    (void)state;
+    for (uint64_t seed = 0; seed < seeds; seed++) {
+        struct town town;
+
+        town_open(&town, seed, 3, 0, 0);
+        for (unsigned i = 0; i < 3; i++) {
+            sim_link_set(cluster_controller(town.cluster, i), cluster_controller(town.cluster, (i + 1) % 3), &far);
+            sim_link_set(cluster_controller(town.cluster, (i + 1) % 3), cluster_controller(town.cluster, i), &far);
+        }
+        assert_true(sim_run_until(town.world, cluster_ready, town.cluster, 60 * NS_PER_SECOND));
+        terms += quorum_look(controller_quorum(cluster_controller_running(town.cluster, 0))).term;
+        town_close(&town);
+    }
+    assert_in_range(terms, seeds, 6 * seeds);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -294,6 +318,7 @@ int main(void)
         cmocka_unit_test(a_client_notices_a_disk_that_was_exchanged),
         cmocka_unit_test(the_same_seed_gives_the_same_cluster),
         cmocka_unit_test(a_crash_releases_the_objects_of_libraries),
+        cmocka_unit_test(distant_controllers_elect_a_leader_within_a_few_terms),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
