@@ -654,6 +654,15 @@ void fetch_state_on_disconnect(struct fetch_state *follow)
     }
 }
 
+void fetch_state_on_pipelining(struct fetch_state *follow)
+{
+    if (follow->state == FETCH_STATE_PERSISTING && follow->partition->state == PARTITION_ONLINE &&
+        fetch_state_overlaps(follow, follow->unpersisted) && fetch_state_may_list(follow)) {
+        list_remove(&follow->wait.link);
+        fetch_state_persisted(&follow->wait, STATUS_OK);
+    }
+}
+
 void fetch_state_update(struct fetch_state *follow)
 {
     struct partition *partition = follow->partition;

@@ -212,6 +212,20 @@ static void fetcher_resume(struct env_message *message)
     fetcher_process(CONTAINER_OF(message, struct fetcher_call, message));
 }
 
+static void fetcher_set_pipelined(struct replica_fetcher *fetcher, bool pipelined)
+{
+    const bool begins = pipelined && !fetcher->pipelined;
+    struct list *link = fetcher->others.next;
+
+    fetcher->pipelined = pipelined;
+    while (begins && link != &fetcher->others) {
+        struct fetch_state *follow = LIST_ENTRY(link, struct fetch_state, link);
+
+        link = link->next;
+        fetch_state_on_pipelining(follow);
+    }
+}
+
 static void fetcher_on_response(struct rpc_call *base)
 {
     struct fetcher_call *call = CONTAINER_OF(base, struct fetcher_call, call);
@@ -234,7 +248,7 @@ static void fetcher_on_response(struct rpc_call *base)
         return;
     }
     fetcher->session_id = response->session_id;
-    fetcher->pipelined = response->pipelined;
+    fetcher_set_pipelined(fetcher, response->pipelined);
     rpc_channel_reset_backoff(&fetcher->channel);
     fetcher_process(call);
 }
@@ -422,7 +436,7 @@ static void fetcher_fetch(struct replica_fetcher *fetcher)
     request.replica_state.replica_epoch = own->epoch;
     /* Until the first response arrives, the leader considers the partitions that are not listed here disconnected. */
     request.max_wait_ms = fetcher->session_id != 0 ? (int32_t)options->wait_ms : 0;
-    /* On a new connection, a partition is listed only after the running sync and that of its tail. */
+    /* On a new connection, a partition may be listed only after the running sync and that of its tail. */
     request.reconnect_ms =
         rpc_client_reconnect_ms(fetcher->channel.client) + (int32_t)(2 * fetcher->last_sync_ns / NS_PER_MS);
     request.min_bytes = 1;
@@ -499,8 +513,10 @@ static void fetcher_run(void *context)
         fetcher_end_session(fetcher);
     }
     /* Keep one fetch waiting at the leader even if no partition is due. The session's first fetch is the exception: all
-     * others wait for its response, so it is not sent empty. */
-    while (fetcher_may_fetch(fetcher) && ((fetcher->unanswered == 0 && fetcher->session_id != 0) ||
+     * others wait for its response, so it is sent empty only to learn whether partitions must wait for their syncs. */
+    const bool may_be_empty = fetcher->session_id != 0 || fetcher->fetchers->unpersisted[fetcher->directory] > 0;
+
+    while (fetcher_may_fetch(fetcher) && ((fetcher->unanswered == 0 && may_be_empty) ||
                                           !list_empty(&fetcher->due) || !list_empty(&fetcher->reports) ||
                                           fetcher->forgotten.size > 0)) {
         fetcher_fetch(fetcher);

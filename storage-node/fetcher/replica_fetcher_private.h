@@ -125,6 +125,8 @@ void fetch_state_free(struct fetch_state *follow);
 void fetch_state_update(struct fetch_state *follow);
 /* The connection was lost: a partition that was waiting for a response must be requested again. */
 void fetch_state_on_disconnect(struct fetch_state *follow);
+/* The leader on a new connection accepts fetches that overlap a sync: a partition need not wait for its sync. */
+void fetch_state_on_pipelining(struct fetch_state *follow);
 /* False if the log ends with records that are not as durable as its class demands, unless the fetcher is pipelined and
  * will report when they are. To any other leader the fetch offset would acknowledge them. */
 bool fetch_state_may_list(const struct fetch_state *follow);
