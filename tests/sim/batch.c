@@ -110,7 +110,8 @@ static void tell_failure(const struct batch_options *options, uint64_t seed, con
 
 static void run_seed(const struct batch_options *options, uint64_t seed, struct totals *totals)
 {
-    const struct sim_options sim_options = {.seed = seed, .narrate = options->trace, .ring = &ring};
+    const struct sim_options sim_options = {
+        .seed = seed, .narrate = options->trace, .ring = &ring, .draws_layout = true};
     struct verdict verdict;
 
     narration_ring_clear(&ring);
@@ -121,7 +122,7 @@ static void run_seed(const struct batch_options *options, uint64_t seed, struct 
     if (options->twice) {
         struct verdict second;
 
-        options->workload->run(&(struct sim_options){.seed = seed}, &second);
+        options->workload->run(&(struct sim_options){.seed = seed, .draws_layout = true}, &second);
         if (second.hash != verdict.hash) {
             verdict.failed = true;
             snprintf(verdict.text, sizeof(verdict.text), "two runs differ: after %" PRIu64 " and %" PRIu64 " events",

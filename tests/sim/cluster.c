@@ -11,7 +11,9 @@
 #include "controller/restore.h"
 #include "controller/quorum/quorum.h"
 #include "storage-node/node/node.h"
+#include "tests/sim/thresholds.h"
 #include "tests/sim/world/store.h"
+#include "tests/sim/world/world.h"
 
 #include <stdio.h>
 
@@ -387,6 +389,9 @@ struct cluster *cluster_create(struct sim_world *world, const struct cluster_opt
     ASSERT(options->nodes <= CLUSTER_NODES_MAX);
     /* The Raft library's blocks belong to who calls it, too. */
     quorum_use_memory();
+    if (world->layout.distance_most_ns > 0 || world->layout.slow_sync_ns > 0) {
+        thresholds_allow_slow_fetches();
+    }
     cluster->world = world;
     cluster->options = *options;
     cluster->options.mark = options->mark != NULL ? options->mark : "";

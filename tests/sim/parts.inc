@@ -22,6 +22,7 @@ PART(file_system)
 PART(unsynced_tail)
 PART(silence)
 PART(damage)
+PART(steady)
 
 /* Logs and their clients. */
 PART(bulk)

@@ -73,10 +73,11 @@ void *scene_state(const struct scene *scene, const char *name)
 bool scene_wait_within(struct scene *scene, uint64_t limit_ns, bool (*reached)(void *context), void *context,
                        const char *what)
 {
-    const bool happened = sim_run_until(scene->world, reached, context, limit_ns);
+    const uint64_t bound_ns = sim_bound_ns(scene->world, limit_ns);
+    const bool happened = sim_run_until(scene->world, reached, context, bound_ns);
 
     if (!happened) {
-        sim_fail(scene->world, "%s: not within %g s", what, (double)limit_ns / (double)NS_PER_SECOND);
+        sim_fail(scene->world, "%s: not within %g s", what, (double)bound_ns / (double)NS_PER_SECOND);
     }
     return happened;
 }

@@ -104,7 +104,8 @@ struct sim_process *scene_add_client(struct scene *scene, const char *kind, unsi
                                      const struct sim_program *program);
 /* The state of the part of that name, or NULL if this seed lacks it. */
 void *scene_state(const struct scene *scene, const char *name);
-/* Runs the world until `reached`. After `limit_ns` it fails the world with `what`, and returns false. */
+/* Runs the world until `reached`. After sim_bound_ns of `limit_ns` it fails the world with `what`, and returns
+ * false. */
 bool scene_wait_within(struct scene *scene, uint64_t limit_ns, bool (*reached)(void *context), void *context,
                        const char *what);
 /* The same within SCENE_PATIENCE_NS. */

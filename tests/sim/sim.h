@@ -44,6 +44,7 @@ struct sim_options {
     bool narrate;            /* the programs' trace lines and the simulator's own go to standard output */
     struct narration_ring *ring; /* if not NULL: keeps the last of them; borrowed for the world's life */
     uint64_t tcp_timeout_ns; /* how long a connection bears a silent peer; 0: one minute */
+    bool draws_layout;       /* the seed draws latencies and the speeds of disks (world/layout.h) */
 };
 
 struct sim_counters {
@@ -75,6 +76,11 @@ struct prng *sim_prng(struct sim_world *world);
 bool sim_chance(struct sim_world *world, uint32_t per_million);
 /* A number in [least, most], few of them near `most`. */
 uint64_t sim_between(struct sim_world *world, uint64_t least, uint64_t most);
+/* Adapts a time bound or a shortened timeout to the layout: each of its seconds grows by SIM_ROUNDS_PER_SECOND round
+ * trips between the farthest sites and as many slow syncs. With one site and no slow disk it is unchanged. */
+#define SIM_ROUNDS_PER_SECOND 5
+uint64_t sim_bound_ns(const struct sim_world *world, uint64_t near_ns);
+int32_t sim_bound_ms(const struct sim_world *world, int32_t near_ms);
 
 void sim_run_for(struct sim_world *world, uint64_t duration_ns);
 /* Runs until `reached` (asked after every event) says so; false if `limit_ns` passed before, or the run has failed. */
@@ -158,7 +164,7 @@ void sim_clock_drift(struct sim_process *process, int32_t ppm);
 /* The wall clock jumps by `delta_ms`. */
 void sim_clock_jump(struct sim_process *process, int64_t delta_ms);
 
-/* One direction of the network between two processes. */
+/* One direction of the network between two processes. The distance between their sites adds to the latency. */
 struct sim_link_options {
     uint64_t latency_least_ns;
     uint64_t latency_most_ns;

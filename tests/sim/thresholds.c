@@ -24,6 +24,7 @@ static struct {
     const char *only;
     const char *shrunk[SHRUNK_MAX];
     size_t shrunk_count;
+    bool slow;
     struct drawn drawn[DRAWN_MAX]; /* in the order of their first use */
     size_t count;
     struct drawn slots[SLOTS]; /* a cache of `drawn` by the address of the name: hot paths ask, too */
@@ -51,6 +52,23 @@ static bool is_shrunk(const char *name)
     return false;
 }
 
+/* With a few bytes or items per request or segment a distant node falls behind for ever, and results that expire within
+ * a round trip reach no client. */
+static bool needs_fast_fetches(const char *name)
+{
+    static const char *const names[] = {
+        "metadata.fetch_bytes", "metadata.block_bytes", "metadata.snapshot_piece_bytes", "reports.isr",
+        "log.checked_headers",  "log.read_headers",     "fetch.idle_results_ms",         "index.bytes",
+        "fetcher.unsynced_responses"};
+
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
+        if (strcmp(names[i], name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static struct drawn draw(const char *name, int64_t usual, int64_t least, int64_t most)
 {
     static const uint64_t eighths[] = {0, 1, 2, 4};
@@ -70,6 +88,7 @@ static struct drawn draw(const char *name, int64_t usual, int64_t least, int64_t
     if (run.only != NULL) {
         small = strstr(name, run.only) != NULL;
     }
+    small = small && !(run.slow && needs_fast_fetches(name));
     return (struct drawn){.name = name, .value = small ? draw_between(&prng, least, most) : usual, .small = small};
 }
 
@@ -107,6 +126,11 @@ void thresholds_shrink(const char *name)
         ASSERT(run.shrunk_count < SHRUNK_MAX);
         run.shrunk[run.shrunk_count++] = name;
     }
+}
+
+void thresholds_allow_slow_fetches(void)
+{
+    run.slow = true;
 }
 
 void thresholds_end(void)

@@ -15,6 +15,9 @@ void thresholds_begin(uint64_t seed, const char *only);
 /* The threshold of that name, which is static, is small in this run unless `only` was given. For a part that needs the
  * code behind it; call it before the threshold's first use. */
 void thresholds_shrink(const char *name);
+/* The run has several sites or slow disks: thresholds whose small values need fast fetches keep their usual ones.
+ * Call it before their first use. */
+void thresholds_allow_slow_fetches(void);
 /* Thresholds have their usual values again. */
 void thresholds_end(void);
 /* These two tell which thresholds were asked for and small since the last thresholds_begin: as rows "small: NAME", and

@@ -279,7 +279,7 @@ static int admin_count_listed(struct group_admin *admin)
 static bool admin_lists(struct group_admin *admin, int expected)
 {
     struct sim_world *world = admin->scene->world;
-    const uint64_t end_ns = sim_now_ns(world) + EXPIRY_NS;
+    const uint64_t end_ns = sim_now_ns(world) + sim_bound_ns(world, EXPIRY_NS);
 
     while (admin_count_listed(admin) != expected) {
         if (sim_now_ns(world) >= end_ns || sim_failure(world) != NULL) {

@@ -46,7 +46,7 @@ static void application_add_transactors(struct application *application)
     struct pair *pair = application->pair;
     const bool fails_over = memchr(pair->plan.fails_over, true, sizeof(pair->plan.fails_over)) != NULL;
     /* A failover can tear a transaction from its offsets. */
-    const struct transfers_style style = {.timeout_ms = TRANSACTION_TIMEOUT_MS,
+    const struct transfers_style style = {.timeout_ms = sim_bound_ms(application->pair->world, TRANSACTION_TIMEOUT_MS),
                                           .batches_most = 1,
                                           .compacted = pair->plan.compaction,
                                           .offsets = !fails_over};

@@ -57,7 +57,7 @@ static int16_t links_send(struct links *links, unsigned site, struct mirror_chan
     links->changes.route = links_route(links, site);
     links->changes.changes = changes;
     links->changes.count = count;
-    links->changes.timeout_ms = ORDER_TIMEOUT_MS;
+    links->changes.timeout_ms = sim_bound_ms(links->pair->world, ORDER_TIMEOUT_MS);
     links->changes.done = orders_done;
     links->changes.context = links->pair->orders;
     if (!orders_run(links->pair->orders, changes_start, links)) {
@@ -99,16 +99,19 @@ static bool links_task(struct links *links, enum mirror_task_kind kind, struct m
     struct pair *pair = links->pair;
     struct incremental_alter_configs_request request;
     struct mirror_task task;
+    /* A task connects to the source and asks it many questions in turn, so its timeout grows twice. */
+    const int32_t timeout_ms = sim_bound_ms(pair->world, sim_bound_ms(pair->world, ORDER_TIMEOUT_MS));
     const struct kafka_call call = {.key = API_INCREMENTAL_ALTER_CONFIGS,
                                     .version_min = MIRROR_REQUEST_VERSION,
                                     .request = &request,
+                                    .timeout_ms = timeout_ms,
                                     .error_of = task_error};
 
     mirror_task_init(&task);
     task.kind = (int8_t)kind;
     task.link = string_of(pair_link(pair->source));
     task.acls = pair->plan.acls;
-    task.timeout_ms = ORDER_TIMEOUT_MS * 2 / 3;
+    task.timeout_ms = timeout_ms * 2 / 3;
     mirror_task_request(&request, &task, false);
     if (!orders_insist(pair->orders, pair_mirror(pair), &call, ERROR_NONE)) {
         return false;
@@ -200,7 +203,7 @@ const struct mirror_view *links_status(struct links *links, unsigned site, bool 
     links->site = site;
     links->status.route = links_route(links, site);
     links->status.live = live;
-    links->status.timeout_ms = STATUS_TIMEOUT_MS;
+    links->status.timeout_ms = sim_bound_ms(links->pair->world, STATUS_TIMEOUT_MS);
     links->status.done = orders_done;
     links->status.context = links->pair->orders;
     if (!orders_run(links->pair->orders, status_start, links)) {

@@ -88,7 +88,9 @@ static void attempt_start(void *context)
     orders->call = *attempt->call;
     orders->call.version_max = orders->call.version_max > 0 ? orders->call.version_max : INT16_MAX;
     orders->call.retry = KAFKA_RETRY_UNAPPLIED;
-    orders->call.timeout_ms = ORDER_TIMEOUT_MS;
+    if (orders->call.timeout_ms == 0) {
+        orders->call.timeout_ms = sim_bound_ms(orders->pair->world, ORDER_TIMEOUT_MS);
+    }
     orders->call.done = attempt_done;
     orders->call.context = orders;
     kafka_call_start(&orders->clients[attempt->site], &orders->call);

@@ -94,7 +94,6 @@ static void site_configure(const struct pair *pair, struct scene *site)
     static const char *const node_settings[] = {"mirror.topics.interval.ms=2500",
                                                 "mirror.groups.interval.ms=1500",
                                                 "broker.heartbeat.interval.ms=600",
-                                                "replica.lag.time.max.ms=2000",
                                                 "log.retention.check.interval.ms=1500",
                                                 "log.message.timestamp.after.max.ms=9223372036854775807",
                                                 "log.cleaner.min.cleanable.ratio=0.01",
@@ -114,7 +113,8 @@ static void site_configure(const struct pair *pair, struct scene *site)
     scene_set(&site->node_settings, "default.replication.factor=%d", site->replicas);
     scene_set(&site->controller_settings, "default.replication.factor=%d", site->replicas);
     scene_set(&site->controller_settings, "min.insync.replicas=%d", site->replicas_min);
-    scene_set(&site->controller_settings, "broker.session.timeout.ms=2500");
+    scene_set(&site->node_settings, "replica.lag.time.max.ms=%d", sim_bound_ms(pair->world, 2000));
+    scene_set(&site->controller_settings, "broker.session.timeout.ms=%d", sim_bound_ms(pair->world, 2500));
     scene_set(&site->controller_settings, "metadata.log.max.record.bytes.between.snapshots=8000");
     if (pair->plan.acls) {
         site_set_access(&site->node_settings);
@@ -398,8 +398,10 @@ void pair_divide(struct pair *pair, bool blocked)
 
 bool pair_is_overdue(struct pair *pair, uint64_t since_ns, const char *what)
 {
-    if (sim_now_ns(pair->world) > (since_ns > pair->calm_ns ? since_ns : pair->calm_ns) + SCENE_PATIENCE_NS) {
-        sim_fail(pair->world, "%s: not within %d s without faults", what, (int)(SCENE_PATIENCE_NS / NS_PER_SECOND));
+    const uint64_t bound_ns = sim_bound_ns(pair->world, SCENE_PATIENCE_NS);
+
+    if (sim_now_ns(pair->world) > (since_ns > pair->calm_ns ? since_ns : pair->calm_ns) + bound_ns) {
+        sim_fail(pair->world, "%s: not within %d s without faults", what, (int)(bound_ns / NS_PER_SECOND));
     }
     return sim_failure(pair->world) != NULL;
 }

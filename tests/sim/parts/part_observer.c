@@ -357,7 +357,7 @@ static bool observer_scrape(struct observer *observer, const struct ledger_topic
         const unsigned node = observer_coordinator(observer);
 
         lag_model_write(model);
-        if (!scrape_until(scene, node, model->lines, LAG_NS, &missing)) {
+        if (!scrape_until(scene, node, model->lines, sim_bound_ns(scene->world, LAG_NS), &missing)) {
             return false;
         }
         if (missing == NULL) {

@@ -180,7 +180,7 @@ static int32_t partition_laggard(const struct scene *scene, const struct ledger_
 static bool tombstones_go(struct scene *scene)
 {
     const struct ledger_topic *topic = ledger_find_name(&scene->ledger, KEYED_TOPIC);
-    const uint64_t deadline_ns = sim_now_ns(scene->world) + COMPACTION_BOUND_NS;
+    const uint64_t deadline_ns = sim_now_ns(scene->world) + sim_bound_ns(scene->world, COMPACTION_BOUND_NS);
 
     if (topic == NULL || nemesis_counts(scene->nemesis)[NEMESIS_JUMP] > 0) {
         return true;

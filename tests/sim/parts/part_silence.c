@@ -1,5 +1,5 @@
 /* Part `silence`: in the calm spell, while a producer writes to every partition, servers go silent or only seem to. The
- * servers have their default timeouts (docs/replication.md).
+ * servers have the timeouts that docs/replication.md gives for their latency.
  *
  *     S1 a node that is paused or cut off, in one direction or both, holds up a partition that it follows for at most
  *        RESUME_NS, if min.insync.replicas remain without it; otherwise it stays in the ISR until it is fenced
@@ -22,6 +22,7 @@ SITUATIONS("node_silent", "node_responds", "writes resumed without a silent foll
            "controller paused without an election", "leader paused while it probed", "loop_stalled",
            "loops blocked without an election");
 
+#define SILENCE_MS 1000
 #define RESUME_NS (1500 * NS_PER_MS)
 #define FENCE_NS (2500 * NS_PER_MS)
 /* A node that can still send delivers its next heartbeat. Its fetches are signs of life too, so writes may wait until
@@ -77,6 +78,8 @@ static bool silence_configure(struct scene *scene, void *state)
 {
     (void)state;
     scene_set(&scene->controller_settings, "auto.leader.rebalance.enable=false");
+    /* S6 needs five round trips to the controller on top of the default. */
+    scene_set(&scene->node_settings, "broker.silence.timeout.ms=%d", sim_bound_ms(scene->world, SILENCE_MS));
     return true;
 }
 
@@ -263,9 +266,10 @@ static void trial_silent(struct silence *silence)
             block_link(server_at(scene, i), silence->victim);
         }
     }
-    const uint64_t fence_ns = FENCE_NS + (way == DEAF ? LAST_HEARTBEAT_NS : 0);
+    const uint64_t raised_ns = (uint64_t)(sim_bound_ms(scene->world, SILENCE_MS) - SILENCE_MS) * NS_PER_MS;
+    const uint64_t fence_ns = sim_bound_ns(scene->world, FENCE_NS) + raised_ns + (way == DEAF ? LAST_HEARTBEAT_NS : 0);
 
-    silence->resume_ns = way == DEAF ? fence_ns : RESUME_NS;
+    silence->resume_ns = way == DEAF ? fence_ns : sim_bound_ns(scene->world, RESUME_NS) + raised_ns;
     silence_run(silence, fence_ns, check_resumes);
     silence_check(silence, check_replaced);
     sim_reached(scene->world, "silent node fenced early");

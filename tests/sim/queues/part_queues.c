@@ -223,7 +223,7 @@ static bool reset_has_ended(void *context)
 
 static bool queue_drains(struct scene *scene, struct queues_part *part)
 {
-    const uint64_t end_ns = sim_now_ns(scene->world) + SCENE_PATIENCE_NS;
+    const uint64_t end_ns = sim_now_ns(scene->world) + sim_bound_ns(scene->world, SCENE_PATIENCE_NS);
 
     while (!queue_audit(&part->queue, false) && sim_failure(scene->world) == NULL) {
         if (sim_now_ns(scene->world) >= end_ns) {
@@ -238,7 +238,7 @@ static bool queue_drains(struct scene *scene, struct queues_part *part)
 /* Also waits for the records that the audit cannot tell from archived ones. */
 static bool lag_ends(struct scene *scene, struct queues_part *part)
 {
-    const uint64_t end_ns = sim_now_ns(scene->world) + SCENE_PATIENCE_NS;
+    const uint64_t end_ns = sim_now_ns(scene->world) + sim_bound_ns(scene->world, SCENE_PATIENCE_NS);
 
     for (int i = 0; i < QUEUE_GROUPS; i++) {
         int64_t lag;
@@ -398,7 +398,8 @@ static bool idle_queue_delivers(struct scene *scene, struct queues_part *part)
                                   .times = {DELIVERY_AT_ONCE, DELIVERY_NEVER},
                                   .habit = habits[draw(scene, 0, ARRAY_COUNT(habits) - 1)]};
     const int32_t again_ms = record.habit == QUEUE_NO_ACK ? 0 : 2 * group->backoff_ms;
-    const int32_t bound_ms = PROBE_SLACK_MS + delay_ms + again_ms + (record.habit == QUEUE_RENEW ? group->lock_ms : 0);
+    const int32_t bound_ms = sim_bound_ms(scene->world, PROBE_SLACK_MS) + delay_ms + again_ms +
+                             (record.habit == QUEUE_RENEW ? group->lock_ms : 0);
     int32_t leader;
 
     consumers_focus(part, record.partition);

@@ -373,8 +373,10 @@ struct stage *stage_create(const struct stage_options *options)
 
     stage->options = *options;
     stage->image_offset = -1;
-    stage->world = sim_world_create(
-        &(struct sim_options){.seed = options->seed, .narrate = options->trace, .ring = options->ring});
+    stage->world = sim_world_create(&(struct sim_options){.seed = options->seed,
+                                                          .narrate = options->trace,
+                                                          .ring = options->ring,
+                                                          .draws_layout = options->draws_layout});
     stage->cluster = cluster_create(stage->world, &cluster_options);
     for (unsigned i = 0; i < options->nodes; i++) {
         stage->hosts[i] = sim_process_name(cluster_node(stage->cluster, i));

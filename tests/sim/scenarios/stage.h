@@ -18,6 +18,7 @@ struct stage_options {
     uint64_t seed;
     bool trace; /* everything to standard output, as --trace does */
     struct narration_ring *ring; /* as in struct sim_options */
+    bool draws_layout;           /* likewise */
     unsigned controllers;
     unsigned nodes;
     unsigned loops;

@@ -281,7 +281,7 @@ static bool settling_is_over(struct settling *settling, int64_t soon_ms)
 bool bucket_settles(struct bucket *bucket)
 {
     struct sim_world *world = bucket->scene->world;
-    const uint64_t end_ns = sim_now_ns(world) + SCENE_PATIENCE_NS;
+    const uint64_t end_ns = sim_now_ns(world) + sim_bound_ns(world, SCENE_PATIENCE_NS);
     const int64_t soon_ms = bucket_align_clocks(bucket) + EXPIRES_SOON_MS;
     struct settling settling = {.bucket = bucket};
 

@@ -60,7 +60,7 @@ static int64_t ending_prepare(struct scene *scene, struct tier_part *part, const
 
 static bool offset_returns(struct scene *scene, struct tier_part *part, int64_t offset)
 {
-    const uint64_t end_ns = sim_now_ns(scene->world) + SCENE_PATIENCE_NS;
+    const uint64_t end_ns = sim_now_ns(scene->world) + sim_bound_ns(scene->world, SCENE_PATIENCE_NS);
 
     while (curator_do(&part->curator, CURATOR_FETCHES) && part->curator.offset != offset) {
         if (part->curator.offset >= 0 || sim_now_ns(scene->world) >= end_ns) {

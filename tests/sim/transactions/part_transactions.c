@@ -71,7 +71,8 @@ static bool transactions_configure(struct scene *scene, void *state)
     style->alternating = scene_draws(scene->seed, "late") && !one_in(scene, 3);
     style->scrap = one_in(scene, 4);
     style->ids_expire = one_in(scene, 5);
-    style->timeout_ms = style->slow || one_in(scene, 3) ? TIMEOUT_SHORT_MS : TIMEOUT_LONG_MS;
+    style->timeout_ms =
+        sim_bound_ms(scene->world, style->slow || one_in(scene, 3) ? TIMEOUT_SHORT_MS : TIMEOUT_LONG_MS);
     /* The same sweep deletes a group without members and offsets, whose generations then begin anew. The checkers of
      * groups take a generation for unique. */
     style->offsets_expire = style->offsets && !scene_draws(scene->seed, "group");
@@ -289,7 +290,8 @@ static bool transactions_expire(struct scene *scene, struct transactions_part *p
     if (!scene_wait(scene, transactions_go_on, part, "a producer whose ids have expired commits")) {
         return false;
     }
-    part->transfers.resting = scene->ledger.tiered; /* the store is to settle */
+    /* The ids now expire within a second, and a producer that pauses for longer loses its sequence numbers. */
+    part->transfers.resting = true;
     return true;
 }
 

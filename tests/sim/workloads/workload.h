@@ -39,6 +39,7 @@ void workload_orders(const struct sim_options *options, struct verdict *verdict)
 void workload_retention(const struct sim_options *options, struct verdict *verdict);
 void workload_replicas(const struct sim_options *options, struct verdict *verdict);
 void workload_tenants(const struct sim_options *options, struct verdict *verdict);
+void workload_steady(const struct sim_options *options, struct verdict *verdict);
 void workload_fleet(const struct sim_options *options, struct verdict *verdict);
 void workload_queues(const struct sim_options *options, struct verdict *verdict);
 void workload_tier(const struct sim_options *options, struct verdict *verdict);

@@ -116,8 +116,8 @@ static void scene_draw_shape(struct scene *scene)
                                                 "log.cleaner.io.max.bytes.per.second=200000",
                                                 NULL};
     static const char *const quick_node_settings[] = {
-        "broker.heartbeat.interval.ms=300", "replica.lag.time.max.ms=1000",    "replica.fetch.backoff.ms=50",
-        "replica.fetch.wait.max.ms=200",    "log.retention.check.interval.ms=1500", NULL};
+        "broker.heartbeat.interval.ms=300", "replica.fetch.backoff.ms=50", "replica.fetch.wait.max.ms=200",
+        "log.retention.check.interval.ms=1500", NULL};
     struct prng *prng = sim_prng(scene->world);
     struct cluster_options *options = &scene->shape;
 
@@ -133,7 +133,8 @@ static void scene_draw_shape(struct scene *scene)
     scene->replicas_min = (int16_t)(1 + (options->nodes > 2 ? prng_below(prng, 2) : 0));
     scene->ledger.replicated = scene->replicas > 1;
     if (core->small) {
-        scene_set(&scene->controller_settings, "broker.session.timeout.ms=1500");
+        scene_set(&scene->node_settings, "replica.lag.time.max.ms=%d", sim_bound_ms(scene->world, 1000));
+        scene_set(&scene->controller_settings, "broker.session.timeout.ms=%d", sim_bound_ms(scene->world, 1500));
         scene_parts_draw(scene);
         return;
     }
@@ -166,12 +167,6 @@ static void scene_open(struct scene *scene, const struct sim_options *options)
     scene->watch = watch_create(scene->world, scene->cluster, &scene->ledger);
     scene->copies = copies_create(scene->world, scene->cluster, &scene->ledger, scene->replicas_min);
     core->wakeups = wakeups_create(scene->world, scene->cluster);
-    if (scene->replicas > 1 && (core->small || prng_below(sim_prng(scene->world), 3) == 0)) {
-        const struct mover_options moves = {.pace_most_ns = (core->small ? 600 : 4000) * NS_PER_MS,
-                                            .replicas_min = scene->replicas_min};
-
-        core->mover = mover_create(scene->world, scene->cluster, &moves);
-    }
     scene_add_clients(scene);
     scene_parts_open(scene);
 }
@@ -315,6 +310,12 @@ static void scene_disturb(struct scene *scene)
     }
     if (faults.may[NEMESIS_FULL_DISK]) {
         wakeups_spare_syncs(core->wakeups);
+    }
+    if (scene->replicas > 1 && (core->small || prng_below(sim_prng(scene->world), 3) == 0)) {
+        const struct mover_options moves = {.pace_most_ns = (core->small ? 600 : 4000) * NS_PER_MS,
+                                            .replicas_min = scene->replicas_min};
+
+        core->mover = mover_create(scene->world, scene->cluster, &moves);
     }
     scene->nemesis = nemesis_create(scene->world, processes, count, &faults);
     scene->ledger.promised = scene_promised;
@@ -522,6 +523,11 @@ void workload_replicas(const struct sim_options *options, struct verdict *verdic
 void workload_fleet(const struct sim_options *options, struct verdict *verdict)
 {
     scene_run(options, verdict, false, (const char *const[]){"balance", "voters", NULL});
+}
+
+void workload_steady(const struct sim_options *options, struct verdict *verdict)
+{
+    scene_run(options, verdict, false, (const char *const[]){"steady", NULL});
 }
 
 void workload_voters(const struct sim_options *options, struct verdict *verdict)

@@ -6,6 +6,9 @@
  *
  * What three can do one with another's help two may not be able to: a voter with the longer log and an older term needs
  * the vote of one with a newer term. */
+#include "controller/controller.h"
+#include "controller/quorum/quorum_state.h"
+#include "tests/sim/checkers/peek.h"
 #include "tests/sim/checkers/watch.h"
 #include "tests/sim/scenarios/stage.h"
 #include "tests/sim/workloads/workload.h"
@@ -32,6 +35,14 @@ struct majority {
     char topic[32];
     unsigned topic_count;
 };
+
+/* A new topic needs the node, which may have been fenced and takes some round trips to return. */
+static bool node_is_unfenced(void *cluster)
+{
+    const struct image *image = peek_image(cluster);
+
+    return image != NULL && !image_broker(image, CLUSTER_NODE_ID_FIRST)->fenced;
+}
 
 static void majority_told(void *context, uint64_t ms, const char *text)
 {
@@ -189,6 +200,10 @@ static bool majority_elects(struct majority *majority)
                  (unsigned long long)(PATIENCE_NS / NS_PER_SECOND));
         return false;
     }
+    if (!stage_run_until(majority->stage, node_is_unfenced, cluster, PATIENCE_NS)) {
+        sim_fail(majority->world, "without %s the node stays fenced", sim_process_name(absent));
+        return false;
+    }
     majority_order(majority, stage_active_controller(majority->stage), PATIENCE_NS);
     /* A second attempt may find what the first has done. */
     if (!stage_run_until(majority->stage, majority_is_idle, majority, 2 * PATIENCE_NS) ||
@@ -201,12 +216,26 @@ static bool majority_elects(struct majority *majority)
     return true;
 }
 
+/* M1 holds once every voter has caught up: until then its vote does not count (core_fresh.c). */
+static bool majority_is_founded(void *cluster)
+{
+    for (unsigned i = 0; i < CONTROLLERS; i++) {
+        const struct controller *controller = cluster_controller_running(cluster, i);
+
+        if (controller == NULL || controller_quorum(controller)->core.fresh) {
+            return false;
+        }
+    }
+    return cluster_is_ready(cluster);
+}
+
 static bool majority_play(struct majority *majority)
 {
     bool well;
 
     cluster_start(stage_cluster(majority->stage));
-    well = stage_run_until(majority->stage, cluster_ready, stage_cluster(majority->stage), PATIENCE_NS);
+    well = stage_run_until(majority->stage, majority_is_founded, stage_cluster(majority->stage), PATIENCE_NS);
+    stage_run_for(majority->stage, STEP_NS); /* for the last of them to store that */
     for (unsigned i = 0; i < ROUNDS && well && sim_failure(majority->world) == NULL; i++) {
         const uint64_t steps = STEPS_LEAST + prng_below(majority->prng, STEPS_MOST - STEPS_LEAST);
 
@@ -226,6 +255,7 @@ void workload_majority(const struct sim_options *options, struct verdict *verdic
     const struct stage_options stage_options = {.seed = options->seed,
                                                 .trace = options->narrate,
                                                 .ring = options->ring,
+                                                .draws_layout = options->draws_layout,
                                                 .controllers = CONTROLLERS,
                                                 .nodes = 1,
                                                 .loops = 1,

@@ -157,6 +157,7 @@ void workload_orders(const struct sim_options *options, struct verdict *verdict)
     const struct stage_options stage_options = {.seed = options->seed,
                                                 .trace = options->narrate,
                                                 .ring = options->ring,
+                                                .draws_layout = options->draws_layout,
                                                 .controllers = CONTROLLERS,
                                                 .nodes = 1,
                                                 .loops = 1,

@@ -286,6 +286,7 @@ void workload_retention(const struct sim_options *options, struct verdict *verdi
     const struct stage_options stage_options = {.seed = options->seed,
                                                 .trace = options->narrate,
                                                 .ring = options->ring,
+                                                .draws_layout = options->draws_layout,
                                                 .controllers = 1,
                                                 .nodes = 1,
                                                 .loops = 2,

@@ -37,7 +37,7 @@ uint64_t cable_delay_ns(const struct sim_process *from, const struct sim_process
             break;
         }
     }
-    return delay_ns;
+    return delay_ns + layout_distance_ns(from, to);
 }
 
 bool cable_corrupts(const struct sim_process *from, const struct sim_process *to)

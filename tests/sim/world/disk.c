@@ -16,8 +16,6 @@
 #define CALL_NS UINT64_C(1500)
 #define CACHE_BYTES_PER_US 4000
 #define PLATTER_BYTES_PER_US 400
-#define SYNC_LEAST_NS (100 * UINT64_C(1000))
-#define SYNC_MOST_NS (4 * NS_PER_MS)
 #define COLD_READ_PER_MILLION 10000
 #define COLD_READ_MOST_NS (8 * NS_PER_MS)
 /* For who does not wait: nothing is there, or only a part. */
@@ -368,7 +366,7 @@ static enum status handle_sync(struct file *file)
 {
     struct sim_handle *handle = handle_from(file);
     struct sim_world *world = handle->disk->process->world;
-    enum status status = disk_gate(handle->disk, CALL_SYNC, sim_between(world, SYNC_LEAST_NS, SYNC_MOST_NS));
+    enum status status = disk_gate(handle->disk, CALL_SYNC, layout_sync_ns(handle->disk->process));
 
     status = disk_below(handle->disk, handle->top, status);
     world->counters.disk_syncs++;
@@ -644,7 +642,7 @@ static enum status disk_sync_directory_path(struct disk *base, const char *path)
 {
     struct sim_disk *disk = disk_from(base);
     struct sim_world *world = disk->process->world;
-    const enum status status = disk_gate(disk, CALL_SYNC, sim_between(world, SYNC_LEAST_NS, SYNC_MOST_NS));
+    const enum status status = disk_gate(disk, CALL_SYNC, layout_sync_ns(disk->process));
     struct sim_inode *directory = disk_find(disk, path);
 
     if (status != STATUS_OK) {
@@ -760,7 +758,7 @@ static enum status handle_sync_below(struct file *base)
     struct sim_handle *handle = handle_from(base);
     struct sim_disk *disk = handle->disk;
     struct sim_world *world = disk->process->world;
-    const enum status status = disk_gate(disk, CALL_SYNC, sim_between(world, SYNC_LEAST_NS, SYNC_MOST_NS));
+    const enum status status = disk_gate(disk, CALL_SYNC, layout_sync_ns(disk->process));
 
     if (disk->file_system.ignores_syncfs) {
         return STATUS_OK;

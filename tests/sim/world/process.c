@@ -43,6 +43,7 @@ struct sim_process *sim_process_add(struct sim_world *world, const char *name, u
         cable_init(world, index, i);
         cable_init(world, i, index);
     }
+    layout_place(process);
     lanes_init(process);
     return process;
 }

@@ -137,9 +137,14 @@ static void socket_end(struct sim_socket *socket)
     socket_launch(socket, SEGMENT_END, NULL, 0);
 }
 
-/* A reset overtakes and drops what is in flight. */
+/* A reset overtakes and drops what is in flight. On a long link it must not drop an earlier reset, or none would reach
+ * a peer that keeps sending. */
 static void socket_reset(struct sim_socket *socket)
 {
+    if (!list_empty(&socket->flight) && layout_distance_ns(socket->host, socket_peer(socket)->host) > 0 &&
+        LIST_ENTRY(socket->flight.next, struct sim_segment, link)->kind == SEGMENT_RESET) {
+        return;
+    }
     socket_drop_flight(socket);
     socket_launch(socket, SEGMENT_RESET, NULL, 0);
 }
@@ -467,10 +472,15 @@ static void handshake_greet(struct sim_connection *connection, struct sim_proces
     world->counters.connections++;
     sim_note(world, client->host->index, target->index);
     server->host = target;
+    /* TCP's window grows with the distance, so a distant link carries about as much as a near one. */
+    for (int i = 0; i < 2; i++) {
+        connection->ends[i].capacity *= 1 + (size_t)(layout_distance_ns(client->host, target) / NS_PER_MS);
+    }
     snprintf(server->peer, sizeof(server->peer), "%s:%u", client->host->address,
              30000U + (unsigned)(world->counters.connections % 30000));
     listener_welcome(listener, server);
-    sim_event_schedule(world, &connection->handshake, cable_delay_ns(target, client->host));
+    sim_event_schedule(world, &connection->handshake,
+                       cable_delay_ns(target, client->host) - layout_distance_ns(target, client->host));
 }
 
 static void connection_handshake(struct sim_event *event)
@@ -514,7 +524,9 @@ struct sim_socket *connection_start(struct sim_process *host, struct sim_stream 
     sim_event_init(&connection->sever, connection_sever);
     list_append(&world->connections, &connection->link);
     target = connection_target(connection);
-    sim_event_schedule(world, &connection->handshake, cable_delay_ns(host, target != NULL ? target : host));
+    target = target != NULL ? target : host;
+    /* The distance of the way back passes here too: a server accepts, and a client is refused, after a round trip. */
+    sim_event_schedule(world, &connection->handshake, cable_delay_ns(host, target) + layout_distance_ns(target, host));
     return &connection->ends[0];
 }
 

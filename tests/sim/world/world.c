@@ -105,6 +105,9 @@ struct sim_world *sim_world_create(const struct sim_options *options)
     list_init(&world->errands);
     ownership_begin(&world->ownership);
     narration_begin(world);
+    if (options->draws_layout) {
+        layout_draw(world, getenv("SIM_FAR") != NULL ? LAYOUT_FAR_ODDS : LAYOUT_USUAL_ODDS);
+    }
     return world;
 }
 

@@ -6,6 +6,7 @@
 
 #include "common/base/heap.h"
 #include "common/base/list.h"
+#include "tests/sim/world/layout.h"
 #include "tests/sim/world/ownership.h"
 
 #include <setjmp.h>
@@ -39,6 +40,7 @@ struct sim_world {
     struct sim_process *processes[SIM_PROCESSES_MAX];
     unsigned process_count;
     struct sim_link links[SIM_PROCESSES_MAX][SIM_PROCESSES_MAX]; /* [from][to] */
+    struct layout layout;
     struct list connections; /* of struct sim_connection */
     struct sim_tap tap;
     struct list errands;     /* of sim_at */
