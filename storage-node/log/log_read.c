@@ -595,6 +595,9 @@ static enum status segment_search_time(struct log_files *files, struct segment *
         return status;
     }
     while ((status = batch_cursor_next(&cursor, &header)) == STATUS_OK) {
+        if (batch_last_offset(&header) >= segment->end_offset) {
+            return STATUS_CORRUPT; /* a flipped base offset must not end the search */
+        }
         if (batch_last_offset(&header) >= search->offset_max) {
             break;
         }
