@@ -31,6 +31,7 @@ struct follower {
     int64_t broker_epoch; /* in its last fetch; -1: it has not fetched in this leader epoch */
     int64_t durable_end;  /* records below are durable on the follower; -1: it has not fetched in this leader epoch */
     int64_t fetch_offset; /* in its last fetch */
+    int32_t last_epoch;   /* of the record before that */
     int64_t log_start;    /* its log start offset */
     int64_t mark_end;     /* the leader's log end offset at mark_ns */
     uint64_t mark_ns;     /* until durable_end reaches mark_end, the follower's lag is the time since this moment */
@@ -51,7 +52,7 @@ struct follower {
 enum tail_wait {
     TAIL_WAIT_NONE,
     TAIL_WAIT_FETCHES, /* a fetch of every follower; none joins the ISR, because it could then be elected */
-    TAIL_WAIT_TAKEOVER
+    TAIL_WAIT_TAKEOVER /* only the longest logs join */
 };
 
 struct followers {
@@ -120,6 +121,7 @@ struct follower_state {
     int64_t log_start;   /* its log start offset */
     const void *source;  /* its fetch session; only compared, never dereferenced */
     int64_t fetch_offset;
+    int32_t last_epoch;    /* of the record before that */
     uint64_t reconnect_ns; /* how long it may need to replace its connection; 0: it does not say */
     bool unable;           /* it cannot store records now: its disk is full, or its log is damaged */
     bool takes_over;       /* it keeps records that the leader lacks: fetcher/takeover.h */

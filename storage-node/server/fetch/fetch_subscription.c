@@ -183,6 +183,7 @@ static bool update_follower_state(struct followed *followed)
                                              .fetch_offset = followed->position.offset,
                                              .reconnect_ns = followed->position.reconnect_ms * NS_PER_MS,
                                              .unable = followed->position.cannot_write || followed->position.repairs,
+                                             .last_epoch = followed->position.last_fetched_epoch,
                                              .takes_over = followed->position.matched_end >= 0,
                                              .source = subscription};
 

@@ -421,7 +421,7 @@ static void a_short_follower_stays_outside_during_a_takeover(void **state)
 
     (void)state;
     for (int32_t id = 2; id <= NODES; id++) {
-        const struct follower_state fetch = {.id = id, .source = ids, .takes_over = id == NODES};
+        const struct follower_state fetch = {.id = id, .source = ids, .fetch_offset = id, .takes_over = true};
 
         assert_true(followers_update(followers, &fetch, &leader));
     }
