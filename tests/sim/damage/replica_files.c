@@ -153,7 +153,9 @@ static bool next_segment_is_committed(const struct target *target, const struct 
 
 static void target_limit_to_committed(struct target *target, const struct file_damage *damage, struct prng *prng)
 {
-    const bool traceless = damage->eligible && !next_segment_is_committed(target, damage);
+    /* A flaw may stay unnoticed until the replica is eligible again. */
+    const bool risky = damage->eligible || damage->fault <= FAULT_UNREADABLE;
+    const bool traceless = risky && !next_segment_is_committed(target, damage);
     const int64_t checkpointed = traceless ? checkpointed_end(damage->node, damage->directory) : INT64_MAX;
     struct batch_header header;
     uint64_t count = 0;
