@@ -240,8 +240,8 @@ static inline bool file_is_cached(struct file *file, uint64_t offset, uint64_t s
     return file->ops->cached == NULL || size == 0 || file->ops->cached(file, offset, size);
 }
 
-/* Whether the byte at `offset` is in the page cache. Unlike file_is_cached it starts no read, but it is slower: not for
- * every read. True beyond the end of the file, and where the system does not tell. */
+/* Whether the byte at `offset` is in the page cache. Unlike file_is_cached it starts no read, but it is slower: for
+ * workers. True beyond the end of the file, and where the system does not tell. */
 static inline bool file_is_resident(struct file *file, uint64_t offset)
 {
     return file->ops->resident == NULL || file->ops->resident(file, offset);

@@ -312,9 +312,6 @@ static enum status slice_from_file(struct partition_log *log, struct segment *se
     enum status status;
 
     draft->hint = log_find_hint(log, segment, offset);
-    if (draft->hint == NULL) {
-        log_probe_cache(log, segment, offset);
-    }
     draft->near = draft->hint != NULL ? draft->hint->near : 0;
     status = slice_first(log, segment, offset, draft->hint, &place);
     if (status == STATUS_NOT_FOUND) {

@@ -1,8 +1,10 @@
 /* Checks the batch headers of a slice before it is handed out. A client cannot detect a wrong base offset or leader
  * epoch, because no checksum covers them: it would skip records, or wait for a leader of that epoch.
  *
- * Batches that this process has written in the last minutes, and since it last became the leader, are not checked
- * while they stay in the page cache. So a reader near the end of the log pays nothing. */
+ * Batches that this process has written in the last minutes, and since it last became the leader, are trusted
+ * while they stay in the page cache, so that fast readers pay nothing. That is a guess: another program may write to
+ * the file, and a fast device can serve a read that was not to wait. So all but the newest of them are checked too,
+ * within a small budget. */
 #include "storage-node/log/log_damage.h"
 #include "storage-node/log/log_state.h"
 #include "storage-node/log/segment/cold_read.h"
@@ -13,6 +15,8 @@
 #define DENSE_BATCH_MAX 2048
 /* Another program may load evicted pages again, which no look-up here would notice. */
 #define TRUST_MS 300000
+/* The budget of a loop for each log directory: 2,000 headers a second, or about a thousandth of a processor. */
+#define SPARE_CHECK_NS (NS_PER_SECOND / THRESHOLD("log.spare_checks", UINT64_C(2000), 1, 10))
 /* librdkafka takes a batch that it cannot parse for an incomplete one, and silently fetches it again for ever. So one
  * in this many consecutive reads of the same batch verifies its checksum. */
 #define REPEATS_PER_CHECKSUM 8
@@ -23,6 +27,23 @@ static bool header_has_epoch(const struct partition_log *log, const struct segme
 {
     return segment->damage.verified ||
            epoch_cache_allows(&log->epochs, header->base_offset, header->partition_leader_epoch);
+}
+
+static bool log_has_spare_checks(const struct partition_log *log)
+{
+    return log->offload.pace != NULL && log->offload.pace->checked_until_ns < env_now_ns(log->env) + NS_PER_SECOND;
+}
+
+static void log_charge_check(struct partition_log *log)
+{
+    struct disk_pace *pace = log->offload.pace;
+
+    if (pace != NULL) {
+        const uint64_t now_ns = env_now_ns(log->env);
+
+        pace->checked_until_ns = pace->checked_until_ns > now_ns ? pace->checked_until_ns : now_ns;
+        pace->checked_until_ns += pace->checked_until_ns < now_ns + (2 * NS_PER_SECOND) ? SPARE_CHECK_NS : 0;
+    }
 }
 
 /* A batch is accepted once the header after it has confirmed its length and offsets. */
@@ -56,6 +77,7 @@ static enum status slice_walk_headers(struct partition_log *log, struct segment 
         if (batch_end > end || offset_end > slice->next_offset || !header_has_epoch(log, segment, &header)) {
             return STATUS_CORRUPT;
         }
+        log_charge_check(log);
         cursor.sparse = batch_size(&header) >= DENSE_BATCH_MAX;
         status = log->integrity.checksums || retried ? batch_cursor_check(&cursor, &header) : STATUS_OK;
         status = status == STATUS_OK ? batch_cursor_next(&cursor, &header) : status;
@@ -74,18 +96,6 @@ static enum status slice_walk_headers(struct partition_log *log, struct segment 
     return slice->size > 0 ? STATUS_OK : STATUS_CORRUPT;
 }
 
-void log_probe_cache(struct partition_log *log, struct segment *segment, int64_t offset)
-{
-    const int64_t relative = offset > segment->base_offset ? offset - segment->base_offset : 0;
-    const int64_t position = relative * (int64_t)segment->size / (segment->end_offset - segment->base_offset);
-    struct file *file;
-
-    if (offset >= log->integrity.trusted_from && segment_open(&log->files, segment, FILE_READ, &file) == STATUS_OK &&
-        !file_is_resident(file, (uint64_t)position)) {
-        log_distrust_below(log, segment->end_offset);
-    }
-}
-
 enum status log_check_slice(struct partition_log *log, struct segment *segment, struct log_slice *slice, bool recent)
 {
     struct cold_reads *cold = log->files.cold;
@@ -101,7 +111,8 @@ enum status log_check_slice(struct partition_log *log, struct segment *segment, 
     if (uncached || (!recent && slice->file->backfill != NULL)) {
         log_distrust_below(log, segment->end_offset);
     }
-    if (slice->first_offset >= log->integrity.trusted_from && segment->damage.count == 0) {
+    if (slice->first_offset >= log->integrity.trusted_from && segment->damage.count == 0 &&
+        (recent || !log_has_spare_checks(log))) {
         return STATUS_OK;
     }
     if (uncached && cold != NULL && !cold_reads_have_slice(cold)) {

@@ -35,6 +35,11 @@ static enum status log_write_out(struct partition_log *log, bool sync)
 {
     enum status status = partition_log_flush(log);
 
+    if (status == STATUS_OK && !log->config.integrity) {
+        /* An earlier release may run next, and would delete segments without moving the mark. An open cannot decide
+         * that: its metadata may still be from before the feature was finalized. */
+        status = log_remove_start_mark(log);
+    }
     if (status != STATUS_OK || !partition_log_unsettled(log)) {
         return status;
     }

@@ -50,6 +50,9 @@ struct partition_log_options {
     struct log_config config;
     int64_t recovery_point;   /* from recovery-point-offset-checkpoint: below it everything is synced. 0 if unknown */
     int64_t log_start_offset; /* from log-start-offset-checkpoint, 0 if none */
+    /* Of an only copy: the offsets below were assigned, and are damage if they are gone. Consumers that are past them
+     * would skip new records with the same offsets. 0: the log may end earlier. */
+    int64_t assigned_end;
     bool clean;               /* the directory was shut down cleanly: nothing to scan */
     bool kept;                /* else: what was written is there, durable or not; only the writing process has died */
     bool taken;               /* a directory that does not say whose it is, empty or not, is somebody else's: EXISTS */
@@ -125,6 +128,7 @@ struct disk_pace {
     uint64_t suspect_until_ns; /* a write was slow: until then it is looked whether the next one sleeps */
     uint64_t grown;            /* bytes by which files have become longer since ... */
     uint64_t growing_ns;       /* ... this moment */
+    uint64_t checked_until_ns; /* log_read_check.c has spent its budget up to this time */
 };
 /* From now on partition_log_flush leaves a write to a worker while the disk is busy, and copies what is to be written.
  * Shares `pace` for the log's life. `written` is called with the context of partition_log_attach when written_end has

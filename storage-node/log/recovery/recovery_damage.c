@@ -13,22 +13,30 @@ static bool recovery_was_deleting(const struct recovery *recovery, int64_t offse
     return !recovery->options->clean && !recovery->options->kept && offset_list_has(&recovery->hidden, offset);
 }
 
+static enum status recovery_add_empty(struct recovery *recovery, int64_t offset)
+{
+    const struct log_files *files = &recovery->log->files;
+    char path[DISK_PATH_MAX];
+
+    offset_list_add(&recovery->segments, offset);
+    offset_list_sort(&recovery->segments);
+    recovery->log->made.segment = true;
+    segment_path(files, offset, SEGMENT_LOG, "", path);
+    return path_probe(files->disk, path, FILE_WRITE | FILE_CREATE);
+}
+
 /* Completes partition_log_restart: replaces all segments with an empty one at `offset`. */
 static enum status recovery_finish_restart(struct recovery *recovery, int64_t offset)
 {
     const struct log_files *files = &recovery->log->files;
     struct offset_list *segments = &recovery->segments;
     enum status status = log_sync_names(files); /* the mark may be only in the page cache */
-    char path[DISK_PATH_MAX];
 
     while (status == STATUS_OK && segments->count > 0) {
         status = segment_remove_part(files, segments->offsets[--segments->count], SEGMENT_LOG, "");
     }
     status = status == STATUS_OK ? log_sync_names(files) : status;
-    offset_list_add(segments, offset);
-    recovery->log->made.segment = true;
-    segment_path(files, offset, SEGMENT_LOG, "", path);
-    return status == STATUS_OK ? path_probe(files->disk, path, FILE_WRITE | FILE_CREATE) : status;
+    return status == STATUS_OK ? recovery_add_empty(recovery, offset) : status;
 }
 
 enum status recovery_check_head(struct recovery *recovery)
@@ -37,12 +45,13 @@ enum status recovery_check_head(struct recovery *recovery)
     const int64_t mark = log->integrity.start_mark;
     const int64_t start = recovery->options->log_start_offset;
     const int64_t expected = mark > start ? mark : start;
-    char path[DISK_PATH_MAX];
-    enum status status;
 
-    /* After a downgrade of the feature, an earlier release may have deleted segments without moving the mark. */
-    if (mark == OFFSET_NONE || !log->config.integrity) {
-        return log_remove_start_mark(log);
+    if (recovery->segments.count == 0 && log->made.identity && !recovery->cutting &&
+        segment_gap_is_damage(expected, recovery->options->assigned_end)) {
+        return recovery_add_empty(recovery, expected);
+    }
+    if (mark == OFFSET_NONE) {
+        return STATUS_OK;
     }
     if (recovery->segments.count == 0 || mark > recovery->segments.offsets[recovery->segments.count - 1]) {
         return recovery->cutting ? recovery_finish_restart(recovery, mark) : log_remove_start_mark(log);
@@ -51,15 +60,10 @@ enum status recovery_check_head(struct recovery *recovery)
 
     if (!segment_gap_is_damage(expected, first) || recovery_was_deleting(recovery, mark) ||
         recovery_may_lack_head(recovery, first, start)) {
-        status = log_move_start_mark(log, first);
-    } else {
-        /* An empty segment keeps the log start offset in place, and is then found to end too early. */
-        segment_path(&log->files, expected, SEGMENT_LOG, "", path);
-        status = path_probe(log->files.disk, path, FILE_WRITE | FILE_CREATE);
-        offset_list_add(&recovery->segments, expected);
-        offset_list_sort(&recovery->segments);
+        return log_move_start_mark(log, first);
     }
-    return status;
+    /* An empty segment keeps the log start offset in place, and is then found to end too early. */
+    return recovery_add_empty(recovery, expected);
 }
 
 enum status recovery_finish_deletion(struct recovery *recovery)
@@ -224,6 +228,21 @@ void recovery_note_batch(struct recovery *recovery, const struct segment *segmen
     recovery->unflipped_end = flipped && segment == log_active(recovery->log) ? end : 0;
 }
 
+/* Where the log should end, whatever its last batch says. */
+static int64_t recovery_true_end(const struct recovery *recovery)
+{
+    const struct partition_log *log = recovery->log;
+    const int64_t assigned_end = recovery->options->assigned_end;
+
+    if (recovery->unflipped_end > log_active(log)->base_offset && recovery->unflipped_end < log->log_end) {
+        return recovery->unflipped_end;
+    }
+    return log->made.segment && !recovery->cutting && assigned_end > log->log_end &&
+                   segment_gap_is_damage(log_active(log)->base_offset, assigned_end)
+               ? assigned_end
+               : log->log_end;
+}
+
 bool recovery_add_suspects(struct recovery *recovery, enum status status)
 {
     const struct partition_log *log = recovery->log;
@@ -243,9 +262,9 @@ bool recovery_add_suspects(struct recovery *recovery, enum status status)
             offset_list_sort(&suspects->segments);
         }
     }
-    if (status == STATUS_OK && log->segment_count > 0 && recovery->unflipped_end > log_active(log)->base_offset &&
-        recovery->unflipped_end < log_active(log)->end_offset && suspects->log_end == SEGMENT_END_UNKNOWN) {
-        suspects->log_end = recovery->unflipped_end;
+    if (status == STATUS_OK && suspects->log_end == SEGMENT_END_UNKNOWN &&
+        recovery_true_end(recovery) != log->log_end) {
+        suspects->log_end = recovery_true_end(recovery);
         offset_list_add(&suspects->segments, log_active(log)->base_offset);
         offset_list_sort(&suspects->segments);
     }

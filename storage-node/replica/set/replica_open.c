@@ -267,6 +267,7 @@ static void replica_open_later(struct replica_job *job)
     if (job->status == STATUS_EXISTS) {
         /* The name is still another topic's: so is what the checkpoints said of it. */
         job->options.recovery_point = 0;
+        job->options.assigned_end = 0;
         job->options.log_start_offset = 0;
         job->options.clean = false;
         job->options.producers = NULL;
@@ -528,6 +529,10 @@ static struct replica_job *replica_job_create(struct replica_set *set, struct pa
         job->options.config.durability = DURABILITY_MEMORY;
     }
     job->options.mirrored = partition->role.mirror.active || partition->role.mirror.first_own_epoch > 0;
+    /* A mirror copies a lost end again, and the store may have that of a tiered log. */
+    if (partition->role.replica_count <= 1 && !partition->role.mirror.active && !options->log->tiered) {
+        job->options.assigned_end = job->known_end;
+    }
     job->options.directory = job->path;
     job->options.topic = string_of(job->topic);
     if (options->producers != NULL) {

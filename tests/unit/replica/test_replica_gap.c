@@ -124,6 +124,25 @@ static void an_only_replica_asks_nobody(void **state)
     assert_int_equal(fixture->records_lost, 0);
 }
 
+static void an_only_copy_does_not_assign_its_lost_offsets_again(void **state)
+{
+    struct fixture *fixture = *state;
+    struct log_damage damage;
+
+    write_log(fixture);
+    /* First the end of the segment is gone, then the whole file. */
+    for (int64_t from = 2; from >= 0; from -= 2) {
+        const struct partition *partition = open_known(fixture, 5, 1);
+
+        assert_int_equal(partition_log_end_offset(partition->log), 5);
+        assert_true(partition_log_damage(partition->log, &damage));
+        assert_int_equal(damage.from, from);
+        stop_set(fixture);
+        start_set(fixture);
+        assert_int_equal(disk_remove(&fixture->disk.disk, "/data/events-3/00000000000000000000.log"), STATUS_OK);
+    }
+}
+
 /* A directory with records that does not say whose it is was set aside: it may have been ours. */
 static void who_begins_beside_a_directory_of_nobody_has_lost_records(void **state)
 {
@@ -259,6 +278,7 @@ int main(void)
         TEST(who_has_lost_records_waits_until_others_lead),
         TEST(a_role_alone_is_no_answer),
         TEST(who_is_the_last_one_goes_on),
+        TEST(an_only_copy_does_not_assign_its_lost_offsets_again),
         TEST(an_only_replica_asks_nobody),
         TEST(who_begins_beside_a_directory_of_nobody_has_lost_records),
         TEST(what_a_power_cut_has_left_of_nobody_is_no_loss),

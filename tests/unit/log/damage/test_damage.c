@@ -231,6 +231,18 @@ static void a_crash_does_not_turn_known_damage_into_a_torn_write(void **state)
     }
 }
 
+static void a_leader_with_little_to_do_checks_its_own_batches_too(void **state)
+{
+    static struct disk_pace pace;
+    struct world *world = *state;
+
+    world->pace = &pace;
+    fill_and_stop(world, STOP_NONE);
+    flip(world, 6, 48);
+    assert_false(is_readable(world, 4));
+    expect_damage(world, 6, 7);
+}
+
 static void a_missing_or_shortened_segment_is_no_gap(void **state)
 {
     struct world *world = *state;
@@ -245,6 +257,7 @@ static void a_missing_or_shortened_segment_is_no_gap(void **state)
                 } else {
                     part_bytes(world, base, SEGMENT_LOG)->size = world->sent[0].bytes.size * (size_t)halves / 2;
                 }
+                world->config.integrity = false; /* as in metadata from before the upgrade, which a start replays */
                 start_as_leader(world, how);
                 assert_int_equal(partition_log_damage(world->log, NULL), how != STOP_NONE);
                 (void)world_maintain(world, world->wall_ms, RECORDS);
@@ -291,9 +304,11 @@ static void segments_that_an_earlier_release_has_deleted_are_not_missed(void **s
 {
     struct world *world = *state;
 
-    fill_and_stop(world, STOP_KILL);
-    remove_part(world, 0, SEGMENT_LOG);
+    fill_and_stop(world, STOP_NONE);
     world->config.integrity = false;
+    partition_log_configure(world->log, &world->config);
+    stop(world, STOP_CLEAN);
+    remove_part(world, 0, SEGMENT_LOG);
     start_as_leader(world, STOP_KILL);
     assert_false(partition_log_damage(world->log, NULL));
     assert_int_equal(partition_log_start_offset(world->log), SEGMENT_RECORDS);
@@ -612,6 +627,7 @@ int main(void)
         TEST(a_flipped_offset_of_the_last_batch_does_not_move_the_log_end),
         TEST(a_scrub_finds_a_flipped_record_and_a_restart_remembers_it),
         TEST(a_crash_does_not_turn_known_damage_into_a_torn_write),
+        TEST(a_leader_with_little_to_do_checks_its_own_batches_too),
         TEST(a_missing_or_shortened_segment_is_no_gap),
         TEST(new_records_are_not_written_to_a_lost_file),
         TEST(deleted_segments_are_not_missed_whatever_the_checkpoint_says),
