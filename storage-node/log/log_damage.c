@@ -85,6 +85,11 @@ bool partition_log_damage(const struct partition_log *log, struct log_damage *da
     return sum.ranges > 0;
 }
 
+bool partition_log_doubts_producers(const struct partition_log *log)
+{
+    return log->integrity.opened_damaged && partition_log_damage(log, NULL);
+}
+
 int64_t partition_log_repair_offset(const struct partition_log *log)
 {
     struct log_damage damage = {0};

@@ -30,6 +30,8 @@ struct log_damage {
 
 /* Whether the log has known damage. Fills `damage` if so, unless that is NULL. Constant time for an intact log. */
 bool partition_log_damage(const struct partition_log *log, struct log_damage *damage);
+/* Whether the producer state may lack batches, because the log was opened with damage and still has some. */
+bool partition_log_doubts_producers(const struct partition_log *log);
 /* The offset to which a damaged log must be truncated before it fetches the records again. */
 int64_t partition_log_repair_offset(const struct partition_log *log);
 /* Whether an aborted transaction index is damaged. Reads that depend on it fail until partition_log_reindex. */

@@ -328,6 +328,7 @@ void recovery_record_damage(struct recovery *recovery)
         struct segment *segment = log->segments[i];
 
         segment->damage.suspect = false;
+        log->integrity.opened_damaged |= segment->damage.count > 0;
         if (segment->damage.count > 0 || offset_list_has(marked, segment->base_offset)) {
             log_note_damage(log, segment);
         }

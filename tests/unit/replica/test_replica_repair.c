@@ -138,10 +138,13 @@ static void a_stop_does_not_wait_for_the_controllers(void **state)
     (void)report_loss(fixture);
     stop_set(fixture);
     start_set(fixture);
-    const struct partition *partition = replica_set_open(&fixture->set, &options);
+    struct partition *partition = replica_set_open(&fixture->set, &options);
 
     world_run(&fixture->world);
     assert_true(partition_log_damage(partition->log, NULL));
+    /* Without the damaged batch it cannot check sequence numbers, so writes wait for the other replica. */
+    set_role(partition, 0, 2, false);
+    assert_int_equal(partition_append(partition, (struct space){0}, NULL, &(struct append_result){0}), APPEND_FAILED);
 }
 
 static enum source_verdict ask(struct fixture *fixture, struct partition *partition, int32_t follower)
