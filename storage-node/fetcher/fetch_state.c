@@ -514,6 +514,7 @@ static void fetch_state_repair(struct fetch_state *follow, const struct fetch_re
     }
     follow->pause_ms = 0;
     follow->inner_start = 0;
+    follow->takeover.active = false; /* the records that it was to save are discarded too */
     follow->cut = (struct replica_cut){.offset = partition_log_repair_offset(partition->log), .repair = true};
     follow->state = FETCH_STATE_TRUNCATING;
     fetch_state_truncate_now(follow);
