@@ -14,9 +14,11 @@ void partition_tail_opened(struct partition *partition)
 void partition_tail_followed(struct partition *partition, int64_t leader_watermark)
 {
     const struct partition_log *log = partition->log;
+    const int32_t self = partition->host->node_id;
 
     if (!partition->tail.confirmed && partition_log_end_offset(log) >= leader_watermark) {
-        partition->tail.caught_up = true;
+        /* Only joining the ISR proves that the log has all that the leader was elected with. */
+        partition->tail.caught_up |= !ids_have(partition->role.isr, partition->role.isr_count, self);
         /* Until the leader commits a record of its own, its high watermark may be that of an old checkpoint. */
         partition->tail.confirmed = leader_watermark > partition_log_start_offset(log) &&
                                     partition_log_epoch_of(log, leader_watermark - 1) == partition->role.leader_epoch;

@@ -411,7 +411,15 @@ static bool is_behind(const struct damage *damage, const struct incident *incide
             return true;
         }
     }
-    return row->leader < 0 || end < committed_elsewhere(damage, incident, row);
+    const struct partition *leader =
+        row->leader >= 0 ? peek_replica(damage->scene->cluster, row->leader, incident->topic_id, incident->partition)
+                         : NULL;
+
+    /* A new leader's high watermark may be that of an old checkpoint. */
+    if (leader == NULL || (end < leader->log->written_end && !partition_is_confirmed(leader))) {
+        return true;
+    }
+    return end < committed_elsewhere(damage, incident, row);
 }
 
 static const char *incident_pending(const struct damage *damage, struct incident *incident,
