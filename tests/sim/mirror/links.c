@@ -274,14 +274,16 @@ static bool links_copy_anew(struct links *links, struct uuid topic_id)
 
 static bool links_reverse_once(struct links *links, struct string only);
 
+/* Reversing again helps only if no partition has stopped for another reason. */
 static bool links_repair(struct links *links, const struct mirror_topic_view *topic)
 {
+    int32_t unconfirmed = 0;
+
     for (int32_t i = 0; i < topic->stored->partition_count; i++) {
-        if (topic->partitions[i].stored.stop == MIRROR_STOP_UNCONFIRMED_CUT) {
-            return links_reverse_once(links, topic->stored->name);
-        }
+        unconfirmed += topic->partitions[i].stored.stop == MIRROR_STOP_UNCONFIRMED_CUT;
     }
-    return links_copy_anew(links, topic->stored->id);
+    return unconfirmed == topic->figures.stopped ? links_reverse_once(links, topic->stored->name)
+                                                 : links_copy_anew(links, topic->stored->id);
 }
 
 bool links_mend(struct links *links, bool repair)
