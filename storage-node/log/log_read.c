@@ -596,6 +596,9 @@ static enum status segment_search_time(struct log_files *files, struct segment *
             return STATUS_CORRUPT; /* a flipped base offset must not end the search */
         }
         if (batch_last_offset(&header) >= search->offset_max) {
+            /* A damaged header must not end the search. It would overlap the next batch or segment. */
+            status = batch_last_offset(&header) < segment->end_offset ? batch_cursor_next(&cursor, &header)
+                                                                      : STATUS_CORRUPT;
             break;
         }
         if (batch_last_offset(&header) < search->offset_min) {

@@ -412,6 +412,16 @@ static void repeated_reads_reveal_a_flipped_record(void **state)
     expect_damage(world, 6, 7);
 }
 
+static void a_flipped_offset_does_not_end_a_search_by_time(void **state)
+{
+    struct world *world = *state;
+    struct log_slice slice;
+
+    fill_and_stop(world, STOP_NONE);
+    flip(world, 12, 48);
+    assert_int_equal(partition_log_find_time(world->log, 1012, 0, RECORDS, &slice), STATUS_CORRUPT);
+}
+
 static void a_damaged_record_may_be_newer_than_its_successor(void **state)
 {
     static const int64_t TIMES[] = {1000, 2000, 1001, 3000};
@@ -639,6 +649,7 @@ int main(void)
         TEST(evicted_batches_of_the_tail_are_checked),
         TEST(a_verified_read_refuses_a_flipped_record),
         TEST(repeated_reads_reveal_a_flipped_record),
+        TEST(a_flipped_offset_does_not_end_a_search_by_time),
         TEST(a_damaged_record_may_be_newer_than_its_successor),
         TEST(an_unreadable_segment_counts_as_having_records),
         TEST(compaction_does_not_copy_a_flipped_epoch),
