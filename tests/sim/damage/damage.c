@@ -161,6 +161,16 @@ static int64_t committed_elsewhere(const struct damage *damage, const struct inc
     return committed;
 }
 
+/* Whether a proposal in flight may still add the replica to the ISR. */
+static bool may_be_proposed(const struct damage *damage, const struct incident *incident, int32_t leader_id)
+{
+    const struct partition *leader =
+        leader_id >= 0 ? peek_replica(damage->scene->cluster, leader_id, incident->topic_id, incident->partition)
+                       : NULL;
+
+    return leader == NULL || leader->followers == NULL || leader->followers->asking || leader->followers->uncertain;
+}
+
 /* Fills in the incident that `order` would be for a replica of the node. False: that replica must stay intact. */
 static bool incident_prepare(const struct damage *damage, const struct topic_image *topic,
                              struct file_damage *order, struct incident *incident)
@@ -188,6 +198,7 @@ static bool incident_prepare(const struct damage *damage, const struct topic_ima
                           row.isr_count - in_sync == row.replica_count - 1;
 
     order->eligible |= order->node->state != PROCESS_DOWN ||
+                       (!in_sync && may_be_proposed(damage, incident, row.leader)) ||
                        (!outvoted && (in_sync || ids_have(row.elr, row.elr_count, node_id(incident->node))));
     return incident->committed >= 0 && topic_is_safe(damage, image, name) &&
            !damage_affects(damage, incident->topic_id, incident->partition);
