@@ -3,6 +3,7 @@
 
 #include "tests/sim/access/tenant.h"
 #include "tests/sim/situations.h"
+#include "tests/sim/world/layout.h"
 #include "wire/produce.h"
 
 #include <inttypes.h>
@@ -80,5 +81,7 @@ void flooder_add(struct flooder *flooder, struct scene *scene)
 
     *flooder = (struct flooder){.identity = tenant_identity(FLOODER_USER)};
     caller_add(&flooder->caller, "flooder", 1, &options);
+    /* With one request per long round trip it would stay within its quota. */
+    layout_place_everywhere(flooder->caller.process);
     flooder->rate = caller_draw(&flooder->caller, BYTES_MOST / 2, BYTES_MOST * 5);
 }
