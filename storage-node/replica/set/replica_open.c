@@ -42,7 +42,9 @@ struct replica_job {
     struct env_timer retry;
     int tries;
     int64_t known_end; /* of an open: the log once had all below */
-    bool unpowered;    /* ... and its class syncs, but what was not synced is gone since */
+    bool unpowered;    /* a power failure has taken what was not synced */
+    bool syncs;        /* the durability class is fsync */
+    bool excused;      /* the class allows the loss that `known_end` stands for, so it is not damage */
     bool noted;        /* ... and if it has not, the controllers know */
     bool admitted;     /* ... and so do we, who have the metadata that says so */
     int32_t source_epoch; /* of a repair: the epoch of the leader that has verified its copy */
@@ -210,7 +212,8 @@ static void replica_open_work(struct env_job *base)
 
         /* Nobody can say that it was not ours. It will be set aside. But where power was lost, what does not say so at
          * all was never synced: nothing in there was promised. */
-        job->known_end = (owner == OWNER_NOBODY && !job->unpowered) || owner == OWNER_UNKNOWN ? 1 : 0;
+        job->excused = owner == OWNER_NOBODY && job->unpowered;
+        job->known_end = (owner == OWNER_NOBODY && !(job->unpowered && job->syncs)) || owner == OWNER_UNKNOWN ? 1 : 0;
     }
 }
 
@@ -319,8 +322,10 @@ static bool replica_open_lacks(struct replica_job *job)
         (end >= job->known_end && (job->status != STATUS_OK || !partition_log_may_lack_records(job->log)))) {
         return false;
     }
-    trace_error("records_lost", T_TEXT("path", job->path), T_INT("end", end), T_INT("had", job->known_end));
-    replica_repair_note_loss(partition, end, job->known_end);
+    if (!job->excused) {
+        trace_error("records_lost", T_TEXT("path", job->path), T_INT("end", end), T_INT("had", job->known_end));
+        replica_repair_note_loss(partition, end, job->known_end);
+    }
     if (partition->role.replica_count <= 1 || set->options.records_lost == NULL) {
         return false;
     }
@@ -522,8 +527,9 @@ static struct replica_job *replica_job_create(struct replica_set *set, struct pa
     job->topic = memory_copy_text(options->topic.data, options->topic.size);
     job->options = replica_log_options(set, options);
     job->known_end = options->fresh ? 0 : replica_known_end(options);
-    job->unpowered = !options->clean && !options->kept && options->log->durability == DURABILITY_FSYNC;
-    if (job->unpowered && options->unsynced) {
+    job->unpowered = !options->clean && !options->kept;
+    job->syncs = options->log->durability == DURABILITY_FSYNC;
+    if (job->unpowered && job->syncs && options->unsynced) {
         /* The class was raised shortly before the power failure, so recovery must not rely on what fsync guarantees.
          * The controllers have taken the replica out of the ISR. The log gets its real class when it is open. */
         job->options.config.durability = DURABILITY_MEMORY;

@@ -178,6 +178,24 @@ static void what_a_power_cut_has_left_of_nobody_is_no_loss(void **state)
     assert_int_equal(partition->state, PARTITION_ONLINE);
 }
 
+/* The controllers are told, so that a longer log is elected. */
+static void a_loss_that_the_durability_class_allows_is_no_damage(void **state)
+{
+    struct fixture *fixture = *state;
+    struct replica_options options = options_of(fixture, 0);
+
+    write_log(fixture);
+    assert_int_equal(disk_remove(&fixture->disk.disk, "/data/events-3/partition.metadata"), STATUS_OK);
+    fixture->log.durability = DURABILITY_MEMORY;
+    options.kept = false;
+    (void)open_as(fixture, &options);
+    replica_set_keep_directory(&fixture->set, "/data/events-3");
+    world_sleep(&fixture->world, 100 * NS_PER_MS);
+    world_run(&fixture->world);
+    assert_int_equal(fixture->records_lost, 1);
+    assert_int_equal(replica_set_repair_counts(&fixture->set).found, 0);
+}
+
 /* It was kept, and cut because another leader had something else there: checkpoints may be older than that. */
 static void what_was_not_committed_is_no_loss(void **state)
 {
@@ -282,6 +300,7 @@ int main(void)
         TEST(an_only_replica_asks_nobody),
         TEST(who_begins_beside_a_directory_of_nobody_has_lost_records),
         TEST(what_a_power_cut_has_left_of_nobody_is_no_loss),
+        TEST(a_loss_that_the_durability_class_allows_is_no_damage),
         TEST(what_was_not_committed_is_no_loss),
         TEST(what_was_committed_is_a_loss),
         TEST(a_stop_does_not_forget_a_loss),
