@@ -265,7 +265,7 @@ static bool target_add_flaw(struct target *target, const struct file_damage *dam
             return false;
         }
     }
-    flaw.passing = flaw.from >= target->noticed && flaw.to > target->followed;
+    flaw.passing = flaw.kind != FLAW_UNREADABLE && flaw.from >= target->noticed && flaw.to > target->followed;
     if (flaw.passing && damage->node->state != PROCESS_RUNNING) {
         return false;
     }
