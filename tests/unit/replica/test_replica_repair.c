@@ -1,6 +1,8 @@
 /* The steps of a repair, and the conditions under which a damaged replica keeps its records. */
 #include "tests/unit/fixtures/replicas.h"
 
+#include "common/base/memory.h"
+
 static const int32_t NODES[] = {0, 1, 2};
 static int resignations;
 
@@ -142,9 +144,17 @@ static void a_stop_does_not_wait_for_the_controllers(void **state)
 
     world_run(&fixture->world);
     assert_true(partition_log_damage(partition->log, NULL));
-    /* Without the damaged batch it cannot check sequence numbers, so writes wait for the other replica. */
-    set_role(partition, 0, 2, false);
-    assert_int_equal(partition_append(partition, (struct space){0}, NULL, &(struct append_result){0}), APPEND_FAILED);
+    /* Without the damaged batch it cannot check sequence numbers, so idempotent writes wait for another replica. */
+    const struct space batch = batch_make(&(struct batch_recipe){.records = 1, .producer_id = 7});
+    struct wait wait;
+
+    for (int16_t isr_count = 2; isr_count > 0; isr_count--) {
+        set_role(partition, 0, isr_count, false);
+        assert_int_equal(partition_append(partition, batch, NULL, &(struct append_result){0}), APPEND_FAILED);
+    }
+    memory_free(batch.data);
+    append(fixture, partition, &wait, 1, false, NULL);
+    world_run(&fixture->world);
 }
 
 static enum source_verdict ask(struct fixture *fixture, struct partition *partition, int32_t follower)
