@@ -109,7 +109,9 @@ static void fetch_state_truncate_now(struct fetch_state *follow)
 {
     struct partition *partition = follow->partition;
 
+    /* Damage may have been found since the response. The next fetch then asks for a repair. */
     if (partition->state == PARTITION_ONLINE &&
+        (follow->cut.restart || !partition_log_is_damaged_below(partition->log, follow->cut.offset)) &&
         !replica_set_cut(follow->fetchers->options.replicas, partition, &follow->cut)) {
         env_timer_start(follow->fetchers->options.env, &follow->timer, FETCH_STATE_TRUNCATE_RETRY_NS);
         return;

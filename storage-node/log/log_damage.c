@@ -85,6 +85,13 @@ bool partition_log_damage(const struct partition_log *log, struct log_damage *da
     return sum.ranges > 0;
 }
 
+bool partition_log_is_damaged_below(const struct partition_log *log, int64_t offset)
+{
+    struct log_damage damage;
+
+    return partition_log_damage(log, &damage) && damage.from < offset;
+}
+
 bool partition_log_doubts_producers(const struct partition_log *log)
 {
     return log->integrity.opened_damaged && partition_log_damage(log, NULL);

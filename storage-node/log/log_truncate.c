@@ -109,15 +109,31 @@ struct cut_place {
     int64_t offset;
 };
 
+/* A log must end with an intact batch: a start would take damage at its end for a torn write. */
+static void cut_exclude_damage(const struct segment_damage *damage, struct cut_place *cut)
+{
+    for (uint32_t i = damage->count; i > 0; i--) {
+        if (damage->ranges[i - 1].end_position == cut->position && damage->ranges[i - 1].from <= cut->offset) {
+            cut->position = damage->ranges[i - 1].position;
+            cut->offset = damage->ranges[i - 1].from;
+        }
+    }
+}
+
 static enum status log_find_cut(struct partition_log *log, int64_t offset, struct cut_place *cut)
 {
     size_t i = log_segment_at(log, offset);
     struct segment *segment = log->segments[i];
+    const struct damaged_range *range = segment_damage_from(&segment->damage, offset - 1);
     struct batch_place place;
 
     *cut = (struct cut_place){.segment = i, .offset = segment->base_offset};
-    if (offset == segment->base_offset || segment->damage.count > 0) {
-        return STATUS_OK; /* a damaged segment goes as a whole */
+    if (offset == segment->base_offset) {
+        return STATUS_OK;
+    }
+    if (range != NULL && range->from <= offset) {
+        *cut = (struct cut_place){.segment = i, .position = range->position, .offset = range->from};
+        return STATUS_OK;
     }
     const enum status status = segment_find(&log->files, segment, offset, &place);
 
@@ -126,7 +142,9 @@ static enum status log_find_cut(struct partition_log *log, int64_t offset, struc
         cut->position = place.position;
         /* In the middle of a batch all of it goes. */
         cut->offset = place.base_offset < offset ? place.base_offset : offset;
-        return log_confirm_place(log, segment, &place);
+        if (range == NULL || range->position != place.position + place.size) {
+            return log_confirm_place(log, segment, &place);
+        }
     }
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
@@ -201,12 +219,30 @@ static enum status log_delete_after(struct partition_log *log, size_t last)
     return status == STATUS_OK ? disk_sync_directory(log->files.disk, log->files.directory) : status;
 }
 
+/* Forgets the damage that a truncation has removed from `segment`. */
+static void log_cut_damage(struct partition_log *log, struct segment *segment)
+{
+    struct segment_damage *damage = &segment->damage;
+
+    while (damage->count > 0 && damage->ranges[damage->count - 1].position >= segment->size) {
+        damage->count--;
+    }
+    if (damage->count == 0) {
+        segment_damage_clear(damage);
+    }
+    if (damage->count == 0 && segment->aborted.state == TXN_INDEX_PARTIAL) {
+        segment->aborted.state = TXN_INDEX_DAMAGED; /* it can be rebuilt completely now */
+    }
+    log_note_damage(log, segment);
+}
+
 static enum status log_cut(struct partition_log *log, int64_t offset)
 {
     struct segment *segment;
     struct cut_place cut;
     enum status status = log_find_cut(log, offset, &cut);
 
+    cut_exclude_damage(&log->segments[cut.segment]->damage, &cut);
     if (status == STATUS_OK && cut.offset < log->log_start) {
         /* The batch holds the log's start too, so nothing stays. */
         return partition_log_restart(log, cut.offset);
@@ -227,8 +263,7 @@ static enum status log_cut(struct partition_log *log, int64_t offset)
         status = txn_index_truncate(&log->files, &segment->aborted, cut.offset);
     }
     if (status == STATUS_OK && segment->damage.count > 0) {
-        segment_damage_clear(&segment->damage);
-        log_note_damage(log, segment);
+        log_cut_damage(log, segment);
     }
     if (status == STATUS_OK && segment->end_offset < log->log_start) {
         return partition_log_restart(log, cut.offset); /* the start lies in a gap, and nothing behind it stays */

@@ -7,6 +7,7 @@
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/log/compacted_end.h"
+#include "storage-node/log/log_damage.h"
 #include "storage-node/mirror/copy/copier_private.h"
 #include "storage-node/replica/partition_read.h"
 #include "storage-node/replica/remote_log.h"
@@ -309,6 +310,10 @@ static void copy_cut(struct copy *copy, const struct copy_plan *plan, const stru
 
     if (overtaken && partition_is_tiered(partition) && partition_start_offset(partition) < uploaded_end &&
         !copy_delete_before(partition, uploaded_end)) {
+        return;
+    }
+    if (!cut.restart && partition_log_is_damaged_below(partition->log, cut.offset)) {
+        copy_pause(copy, "the log is damaged, and the reversal waits for an intact replica");
         return;
     }
     if (!replica_set_cut(partition->set, partition, &cut)) {

@@ -372,6 +372,34 @@ static void a_flipped_offset_does_not_move_a_truncation(void **state)
     assert_true(part_bytes(world, 12, SEGMENT_LOG)->size >= 3 * world->sent[0].bytes.size);
 }
 
+static void a_truncation_keeps_the_intact_records_of_a_damaged_segment(void **state)
+{
+    static const struct {
+        int64_t damaged, start, offset, end;
+    } CASES[] = {{7, 0, 5, 5}, {7, 0, 6, 6}, {6, 0, 6, 6}, {6, 0, 7, 6}, {5, 0, 7, 7}, {4, 5, 7, 7}};
+    struct world *world = *state;
+
+    for (size_t i = 0; i < ARRAY_COUNT(CASES); i++) {
+        const int64_t damaged = CASES[i].damaged;
+
+        fill_and_stop(world, STOP_NONE);
+        flip(world, damaged, 64);
+        scrub(world, 1 << 20);
+        world->log_start = CASES[i].start;
+        assert_int_equal(partition_log_delete_before(world->log, CASES[i].start, RECORDS), STATUS_OK);
+        assert_int_equal(partition_log_is_damaged_below(world->log, CASES[i].offset),
+                         damaged >= CASES[i].start && damaged < CASES[i].offset);
+        assert_int_equal(partition_log_truncate(world->log, CASES[i].offset), STATUS_OK);
+        assert_int_equal(partition_log_damage(world->log, NULL), damaged >= CASES[i].start && damaged < CASES[i].end);
+        stop(world, STOP_POWER);
+        start_as_leader(world, STOP_POWER);
+        assert_int_equal(partition_log_end_offset(world->log), CASES[i].end);
+        for (int64_t offset = CASES[i].start; offset < CASES[i].end; offset++) {
+            assert_int_equal(is_readable(world, offset), offset != damaged);
+        }
+    }
+}
+
 static void evicted_batches_of_the_tail_are_checked(void **state)
 {
     struct world *world = *state;
@@ -646,6 +674,7 @@ int main(void)
         TEST(retention_does_not_date_lost_records_by_the_earlier_ones),
         TEST(the_batches_overrule_the_epoch_file_after_a_power_failure),
         TEST(a_flipped_offset_does_not_move_a_truncation),
+        TEST(a_truncation_keeps_the_intact_records_of_a_damaged_segment),
         TEST(evicted_batches_of_the_tail_are_checked),
         TEST(a_verified_read_refuses_a_flipped_record),
         TEST(repeated_reads_reveal_a_flipped_record),
