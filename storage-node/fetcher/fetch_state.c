@@ -577,7 +577,8 @@ void fetch_state_on_response(struct fetch_state *follow, const struct fetch_resp
      * leader. If the leader's log start offset has advanced, the partition is requested again anyway: DeleteRecords
      * waits at the leader until the followers report their new log start offsets. */
     if (partition->state == PARTITION_ONLINE) {
-        follow->caught_up = !follow->cannot_write && partition_log_end_offset(partition->log) >= result->high_watermark;
+        follow->caught_up = !follow->cannot_write &&
+                            (result->joining || partition_log_end_offset(partition->log) >= result->high_watermark);
         partition_follow(partition, result->high_watermark);
         if (follow->state == FETCH_STATE_REQUESTED) {
             fetch_state_move_start(follow);

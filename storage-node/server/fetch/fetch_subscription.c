@@ -401,9 +401,7 @@ static bool followed_wait_for_throttle(struct followed *followed)
     const uint64_t wait_ns =
         throttle_wait(&subscription->options.shard->service->send_throttle, env_now_ns(subscription_env(subscription)));
 
-    /* The throttle must not hold up commits. What it lets pass is still charged. */
-    if (wait_ns == 0 || followers_is_joining(followed->partition->followers, subscription->options.follower_id,
-                                             env_now_ns(subscription_env(subscription)))) {
+    if (wait_ns == 0) {
         return false;
     }
     subscription_move(followed, &subscription->throttled);
@@ -520,7 +518,10 @@ static bool followed_poll(struct followed *followed, int64_t bytes_left, struct 
     moved = read.isolation != READ_REPLICA && consumer_lacks_offsets(&read, result);
     read.offsets_only = partition_fetch_end(&read) <= position->offset || (position->has_records && !moved);
     read.cold = &followed->cold;
-    if ((!read.offsets_only && throttled && followed_wait_for_throttle(followed)) ||
+    /* Neither node's throttle may hold up commits. What they let pass is still charged. */
+    result->joining = followers_is_joining(followed->partition->followers, followed->subscription->options.follower_id,
+                                           env_now_ns(read.shard->env));
+    if ((!read.offsets_only && throttled && !result->joining && followed_wait_for_throttle(followed)) ||
         !followed_read(followed, &read, result)) {
         return false;
     }

@@ -76,6 +76,7 @@ void response_builder_add(struct response_builder *builder, struct string topic,
     entry->preferred_read_replica = result->preferred_replica;
     entry->replicated_end = result->replicated_end;
     entry->purged_end = purged_end_for(builder->request->body, result);
+    entry->joining = result->joining;
     entry->first_batch_epoch = result->first_batch_epoch;
     entry->source_verdict = result->source_verdict;
     entry->producers = bytes_of(result->producers.data, result->producers.size);

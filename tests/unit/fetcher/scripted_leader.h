@@ -39,6 +39,7 @@ struct told {
     int64_t replicated_end;
     int64_t purged_end;
     int32_t first_batch_epoch;
+    bool joining;
 };
 
 extern struct leader leader;

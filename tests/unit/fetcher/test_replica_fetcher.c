@@ -716,8 +716,13 @@ static void a_throttled_replica_fetches_what_is_paid_for(void **state)
     buffer_clear(&records);
     add_batch(&records, 5, EPOCH, 4);
     tell(&(struct told){.high_watermark = 9, .records = buffer_bytes(&records)});
-    buffer_deinit(&records);
     assert_int_equal(last_fetch_offset(), 9);
+    /* The leader may also wait for a replica that needs several more fetches. */
+    buffer_clear(&records);
+    add_batch(&records, 9, EPOCH, 4);
+    tell(&(struct told){.high_watermark = 20, .joining = true, .records = buffer_bytes(&records)});
+    buffer_deinit(&records);
+    assert_int_equal(last_fetch_offset(), 13);
 }
 
 static void who_is_in_sync_is_not_throttled(void **state)

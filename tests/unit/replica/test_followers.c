@@ -538,9 +538,9 @@ static void test_a_distant_follower_is_awaited_for_two_laps(void **given)
 
     assert_int_equal(fetch_at(state, 10200, 10000, 10000), 425);
     assert_int_equal(fetch_at(state, 30000, 10200, 10200), 425);
-    assert_int_equal(fetch_at(state, 50000, 30000, 30000), 15025);
-    assert_true(followers_disconnected(state->followers, 3, state, 50001 * MS));
-    assert_false(followers_is_joining(state->followers, 3, 50001 * MS));
+    assert_int_equal(fetch_at(state, 40000, 30000, 30000), 15025);
+    assert_true(followers_disconnected(state->followers, 3, state, 40001 * MS));
+    assert_false(followers_is_joining(state->followers, 3, 40001 * MS));
 }
 
 static void test_a_follower_with_a_backlog_is_not_awaited(void **given)
@@ -554,6 +554,28 @@ static void test_a_follower_with_a_backlog_is_not_awaited(void **given)
     assert_false(followers_is_joining(state->followers, 3, 10600 * MS));
     assert_int_equal(fetch_at(state, 10700, 10600, 10600), 225);
     assert_true(followers_is_joining(state->followers, 3, 10700 * MS));
+}
+
+static void test_a_follower_that_cannot_arrive_in_time_is_not_awaited(void **given)
+{
+    struct state *state = return_after_outage(given);
+
+    (void)fetch_at(state, 26000, 10000, 10000);
+    assert_int_equal(fetch_at(state, 42000, 26000, 26000), 25);
+    assert_int_equal(fetch_at(state, 42100, 42000, 42000), 225);
+}
+
+static void test_a_new_backlog_ends_the_wait(void **given)
+{
+    struct state *state = return_after_outage(given);
+
+    assert_int_equal(fetch_at(state, 15000, 10000, 10000), 10025);
+    for (int64_t i = 1; i <= 4; i++) {
+        assert_true(followers_is_joining(state->followers, 3, 15004 * MS));
+        (void)fetch_at(state, 15000 + i, 10000 + i, 10000 + i);
+    }
+    assert_false(followers_is_joining(state->followers, 3, 15004 * MS));
+    assert_int_equal(followers_deadline(state->followers, 15004 * MS), 15025 * MS);
 }
 
 static void test_fetches_during_a_slow_sync_are_no_backlog(void **given)
@@ -679,6 +701,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_low_watermark_counts_a_proposed_follower, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_distant_follower_is_awaited_for_two_laps, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_follower_with_a_backlog_is_not_awaited, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_follower_that_cannot_arrive_in_time_is_not_awaited, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_new_backlog_ends_the_wait, setup, teardown),
         cmocka_unit_test_setup_teardown(test_fetches_during_a_slow_sync_are_no_backlog, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_damaged_follower_neither_joins_nor_is_awaited, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_lagging_follower_returns_only_with_progress, setup, teardown),

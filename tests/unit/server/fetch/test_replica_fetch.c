@@ -152,6 +152,7 @@ static void what_a_throttled_replica_gets_is_paid_for_first(void **state)
         send_fetch(fixture);
     }
     assert_in_range(tenths, 5, 15);
+    assert_false(told(fixture, 1)->joining);
     /* Who is in sync does not wait. */
     lead(fixture, 1, 1, 2);
     store(fixture, 1);
@@ -160,6 +161,21 @@ static void what_a_throttled_replica_gets_is_paid_for_first(void **state)
     while (answered(fixture) && records_of(fixture, 1) == 0) {
     }
     assert_int_not_equal(records_of(fixture, 1), 0);
+}
+
+static void a_follower_learns_that_commits_wait_for_it(void **state)
+{
+    struct fixture *fixture = *state;
+
+    lead(fixture, 1, 1, 1);
+    for (int64_t lap = 0; lap < 2; lap++) {
+        store(fixture, 1);
+        world_sleep(&fixture->box.world, 300 * NS_PER_MS);
+        (void)name(fixture, 1, lap);
+        send_fetch(fixture);
+        assert_true(answered(fixture));
+        assert_int_equal(told(fixture, 1)->joining, lap > 0);
+    }
 }
 
 static void epochs_are_checked_before_offsets(void **state)
@@ -719,6 +735,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_newer_fetch_ends_the_one_that_waits, setup, teardown),
         cmocka_unit_test_setup_teardown(a_moved_high_watermark_is_told_a_little_later, setup, teardown),
         cmocka_unit_test_setup_teardown(what_a_throttled_replica_gets_is_paid_for_first, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_follower_learns_that_commits_wait_for_it, setup, teardown),
         cmocka_unit_test_setup_teardown(epochs_are_checked_before_offsets, setup, teardown),
         cmocka_unit_test_setup_teardown(a_follower_that_knows_of_a_newer_epoch_waits_for_ours, setup, teardown),
         cmocka_unit_test_setup_teardown(a_new_replica_that_fetches_before_the_leader_knows_it_is_served, setup,
