@@ -14,6 +14,7 @@
 #include "storage-node/server/admin/admin_handlers.h"
 #include "storage-node/server/admin/forward_error.h"
 #include "storage-node/server/shard/service.h"
+#include "wire/list_partition_reassignments.h"
 
 #define FORWARD_TIMEOUT_MS 30000
 /* Longer than a failover, and short enough for the error to reach a client with Kafka's default request timeout. */
@@ -82,6 +83,17 @@ static void forward_retry_due(void *context)
     rpc_request_run_on(request, request->env, forward_check_client);
 }
 
+/* Tools list the reassignments with a short timeout to describe a topic, which must also work in an outage. */
+static bool has_time_left(const struct rpc_request *request, uint64_t now_ns)
+{
+    if (request->api->key != API_LIST_PARTITION_REASSIGNMENTS) {
+        return true;
+    }
+    const struct list_partition_reassignments_request *body = request->body;
+
+    return body->timeout_ms > 0 && now_ns < request->received_ns + ((uint64_t)body->timeout_ms * NS_PER_MS / 2);
+}
+
 /* A node that has long been without a controller fails requests at once, so that clients try another node. */
 static void forward_retry_or_fail(struct service *service, struct rpc_request *request, enum status why)
 {
@@ -90,7 +102,8 @@ static void forward_retry_or_fail(struct service *service, struct rpc_request *r
     const uint64_t heard_ns = controller_link_heard_ns(service->link);
     const uint64_t since_ns = heard_ns < request->received_ns ? heard_ns : request->received_ns;
 
-    if (is_retried(request) && heard_ns > 0 && env_now_ns(env) < since_ns + FORWARD_FAILOVER_NS) {
+    if (is_retried(request) && heard_ns > 0 && env_now_ns(env) < since_ns + FORWARD_FAILOVER_NS &&
+        has_time_left(request, env_now_ns(env))) {
         env_timer_start(env, &wait->retry, FORWARD_RETRY_NS);
     } else {
         forward_failed(request, why);

@@ -18,6 +18,7 @@
 #include "wire/api_versions.h"
 #include "wire/create_topics.h"
 #include "wire/init_producer_id.h"
+#include "wire/list_partition_reassignments.h"
 #include "wire/metadata.h"
 
 #define CLIENTS 10
@@ -217,6 +218,27 @@ static void those_that_wait_are_answered_when_the_controller_goes(void **state)
     for (size_t i = 0; i < fixture->held_count; i++) {
         rpc_request_complete(fixture->held[i]);
     }
+}
+
+static void listing_reassignments_fails_within_its_timeout(void **state)
+{
+    const struct list_partition_reassignments_request request = {.timeout_ms = 1000, .topics_count = -1};
+    struct list_partition_reassignments_response response;
+    struct fixture *fixture = *state;
+    struct fake_stream *client = box_connect(&fixture->box, 0);
+    struct arena arena;
+
+    arena_init(&arena, 1 << 20);
+    fixture->box.world.on_connect = NULL;
+    stream_end(fixture->link);
+    world_run(&fixture->box.world);
+    box_send(&fixture->box, client, API_LIST_PARTITION_REASSIGNMENTS, 0, &request);
+    world_sleep(&fixture->box.world, 200 * NS_PER_MS);
+    assert_false(box_take(client, API_LIST_PARTITION_REASSIGNMENTS, 0, &arena, &response));
+    world_sleep(&fixture->box.world, 700 * NS_PER_MS);
+    assert_true(box_take(client, API_LIST_PARTITION_REASSIGNMENTS, 0, &arena, &response));
+    assert_int_equal(response.error_code, ERROR_NOT_CONTROLLER);
+    arena_deinit(&arena);
 }
 
 /* Responds to the latest attempt, which must be the `count`th, and leaves time for the next. */
@@ -465,6 +487,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_request_whose_client_has_gone_is_not_retried, setup, teardown),
         cmocka_unit_test_setup_teardown(a_request_is_retried_through_a_failover, setup, teardown),
         cmocka_unit_test_setup_teardown(a_request_that_may_still_be_applied_is_not_retried, setup, teardown),
+        cmocka_unit_test_setup_teardown(listing_reassignments_fails_within_its_timeout, setup, teardown),
         cmocka_unit_test_setup_teardown(few_requests_are_at_the_controller_at_once, setup, teardown),
         cmocka_unit_test_setup_teardown(those_that_wait_are_answered_when_the_controller_goes, setup, teardown),
         cmocka_unit_test_setup_teardown(a_controller_whose_connection_broke_is_tried_again_before_the_next, setup,
