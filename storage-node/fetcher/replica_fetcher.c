@@ -25,6 +25,8 @@
 /* The most partitions that one fetch lists, and the most that are processed from a response in one loop iteration. */
 #define FETCHER_PARTITIONS_AT_ONCE THRESHOLD("fetcher.partitions", 1024, 1, 4)
 #define FETCHER_BYTES_AT_ONCE THRESHOLD("fetcher.bytes_per_turn", (size_t)1024 * 1024, 1, 1000)
+/* An allowance for the work of both nodes on a fetch that lists the most partitions. */
+#define FETCHER_LISTING_NS (10 * NS_PER_MS)
 /* Fetching for a log directory pauses while more than this many responses of maximum size are not yet durable. */
 #define FETCHERS_UNPERSISTED_MAX THRESHOLD("fetcher.unsynced_responses", 4, 0, 1)
 /* Other partitions' syncs wait at the disk for what a replica has just copied, so one that is far behind fetches only
@@ -76,10 +78,11 @@ static void fetcher_connect_failed(struct replica_fetcher *fetcher, enum status 
     }
 }
 
-/* The next fetch starts a new session, in which all partitions are listed again. */
+/* The next fetch starts a new session, in which all partitions are listed again. The most recently listed go first,
+ * because commits are most likely to wait for them. */
 static void fetcher_end_session(struct replica_fetcher *fetcher)
 {
-    struct list *link = fetcher->others.next;
+    struct list *link = fetcher->others.previous;
 
     memset(fetcher->orphans, 0, sizeof(fetcher->orphans));
     fetcher->must_restart = false;
@@ -94,7 +97,7 @@ static void fetcher_end_session(struct replica_fetcher *fetcher)
     while (link != &fetcher->others) {
         struct fetch_state *follow = LIST_ENTRY(link, struct fetch_state, link);
 
-        link = link->next;
+        link = link->previous;
         fetch_state_on_disconnect(follow);
     }
 }
@@ -417,6 +420,17 @@ static int32_t fetcher_bytes_max(const struct replica_fetcher *fetcher)
     return share > fetchers->options.partition_bytes_max ? share : fetchers->options.partition_bytes_max;
 }
 
+/* How long a new connection may take to list a partition: it may have to wait for the running sync and that of its
+ * tail, and for the fetches that list the other partitions. */
+static int32_t fetcher_reconnect_ms(const struct replica_fetcher *fetcher)
+{
+    const uint64_t listing_ns = rpc_client_round_trip_ns(fetcher->channel.client) + FETCHER_LISTING_NS;
+    const uint64_t listings = fetcher->partition_count / (uint32_t)FETCHER_PARTITIONS_AT_ONCE;
+
+    return rpc_client_reconnect_ms(fetcher->channel.client) +
+           (int32_t)(((2 * fetcher->last_sync_ns) + (listings * listing_ns)) / NS_PER_MS);
+}
+
 static void fetcher_fetch(struct replica_fetcher *fetcher)
 {
     const struct replica_fetchers_options *options = &fetcher->fetchers->options;
@@ -436,9 +450,7 @@ static void fetcher_fetch(struct replica_fetcher *fetcher)
     request.replica_state.replica_epoch = own->epoch;
     /* Until the first response arrives, the leader considers the partitions that are not listed here disconnected. */
     request.max_wait_ms = fetcher->session_id != 0 ? (int32_t)options->wait_ms : 0;
-    /* On a new connection, a partition may be listed only after the running sync and that of its tail. */
-    request.reconnect_ms =
-        rpc_client_reconnect_ms(fetcher->channel.client) + (int32_t)(2 * fetcher->last_sync_ns / NS_PER_MS);
+    request.reconnect_ms = fetcher_reconnect_ms(fetcher);
     request.min_bytes = 1;
     request.session_id = fetcher->session_id;
     request.session_epoch = fetcher->session_epoch;
@@ -579,6 +591,7 @@ void fetcher_join(struct replica_fetchers *fetchers, int32_t node_id, struct fet
         }
     }
     follow->fetcher = fetcher != NULL ? fetcher : fetcher_create(fetchers, node_id, directory);
+    follow->fetcher->partition_count++;
     /* The partition may have left this fetcher with a fetch pending. The leader's response to that old fetch would be
      * taken for the response to the next one, so the session must be replaced. */
     follow->fetcher->must_restart |= ((follow->fetcher->orphans[bit / 64] >> (bit % 64)) & 1) != 0;
@@ -606,6 +619,7 @@ void fetcher_leave(struct fetch_state *follow)
 
         fetcher->orphans[bit / 64] |= UINT64_C(1) << (bit % 64);
     }
+    fetcher->partition_count--;
     follow->fetcher = NULL;
     list_remove(&follow->report_link);
     list_remove(&follow->link);

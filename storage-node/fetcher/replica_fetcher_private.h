@@ -88,6 +88,7 @@ struct replica_fetcher {
     struct list others;       /* of struct fetch_state: the fetcher's remaining partitions */
     struct list reports;      /* of struct fetch_state: requested, and now more durable than the leader knows */
     struct buffer forgotten;  /* array of struct topic_partition: to be removed from the fetch session */
+    uint32_t partition_count; /* in `due` and `others` */
     uint32_t in_flight;       /* fetches whose response is not fully processed */
     uint32_t unanswered;      /* fetches of this session whose response has not arrived */
     struct env_hook hook;     /* runs fetcher_run at the end of the loop iteration */

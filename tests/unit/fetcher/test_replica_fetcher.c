@@ -2,6 +2,7 @@
 #include "tests/unit/fetcher/scripted_leader.h"
 
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/batch/record_batch.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
@@ -740,6 +741,43 @@ static void who_is_in_sync_is_not_throttled(void **state)
     assert_int_equal(named()->fetch_offset, 5);
 }
 
+static int64_t one_partition_per_fetch(const char *name, int64_t usual, int64_t least, int64_t most UNUSED)
+{
+    return strcmp(name, "fetcher.partitions") == 0 ? least : usual;
+}
+
+static void a_full_listing_adds_to_the_reconnection_time(void **state UNUSED)
+{
+    const int32_t before_ms = leader.request->reconnect_ms;
+
+    threshold_source = one_partition_per_fetch;
+    tell_five();
+    const int64_t offset = last_fetch_offset();
+
+    threshold_source = NULL;
+    assert_int_equal(offset, 5);
+    assert_in_range(leader.request->reconnect_ms - before_ms, 10, 19);
+}
+
+static void a_new_session_lists_the_busy_partition_first(void **state)
+{
+    const struct partition_role role = role_under(LEADER_ID, EPOCH);
+    struct fixture *fixture = *state;
+
+    open_partition(fixture, 2, false, 1);
+    partition_set_role(partition_of(fixture, 2), &role);
+    replica_fetchers_on_role_change(leader.fetchers, partition_of(fixture, 2));
+    world_run(&fixture->world);
+    tell_five();
+    while (take()) {
+    }
+    stream_end(leader.stream);
+    world_sleep(&fixture->world, 100 * NS_PER_MS);
+    greet();
+    assert_int_equal(leader.request->topics_count, 2);
+    assert_true(uuid_equal(leader.request->topics[0].topic_id, topic_id(1)));
+}
+
 static void a_throttle_names_replicas(void **state)
 {
     (void)state;
@@ -868,6 +906,8 @@ int main(void)
         FOLLOWS(a_failed_disk_is_told_to_the_leader),
         FOLLOWS(a_throttled_replica_fetches_what_is_paid_for),
         FOLLOWS(who_is_in_sync_is_not_throttled),
+        FOLLOWS(a_full_listing_adds_to_the_reconnection_time),
+        FOLLOWS(a_new_session_lists_the_busy_partition_first),
         FOLLOWS(a_throttle_names_replicas),
         FOLLOWS(a_follower_below_the_leaders_purged_end_copies_from_scratch),
         FOLLOWS(a_deleted_partition_is_not_followed),
