@@ -421,13 +421,13 @@ static int32_t fetcher_bytes_max(const struct replica_fetcher *fetcher)
 }
 
 /* How long a new connection may take to list a partition: it may have to wait for the running sync and that of its
- * tail, and for the fetches that list the other partitions. */
+ * tail, and for the fetches that list the other partitions. Never 0, which identifies an earlier release. */
 static int32_t fetcher_reconnect_ms(const struct replica_fetcher *fetcher)
 {
     const uint64_t listing_ns = rpc_client_round_trip_ns(fetcher->channel.client) + FETCHER_LISTING_NS;
     const uint64_t listings = fetcher->partition_count / (uint32_t)FETCHER_PARTITIONS_AT_ONCE;
 
-    return rpc_client_reconnect_ms(fetcher->channel.client) +
+    return 1 + rpc_client_reconnect_ms(fetcher->channel.client) +
            (int32_t)(((2 * fetcher->last_sync_ns) + (listings * listing_ns)) / NS_PER_MS);
 }
 

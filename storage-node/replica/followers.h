@@ -122,7 +122,7 @@ struct follower_state {
     const void *source;  /* its fetch session; only compared, never dereferenced */
     int64_t fetch_offset;
     int32_t last_epoch;    /* of the record before that */
-    uint64_t reconnect_ns; /* how long it may need to replace its connection; 0: it does not say */
+    uint64_t reconnect_ns; /* how long it may need to replace its connection; 0: it runs an earlier release */
     bool unable;           /* it cannot store records now: its disk is full, or its log is damaged */
     bool takes_over;       /* it keeps records that the leader lacks: fetcher/takeover.h */
 };

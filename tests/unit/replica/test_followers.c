@@ -515,7 +515,7 @@ static uint64_t fetch_at(struct state *state, int64_t ms, int64_t fetch_offset, 
 {
     const struct leader_state leader = steady_leader(ms);
     const struct follower_state follower = {
-        .id = 3, .fetch_offset = fetch_offset, .durable_end = durable_end, .source = state};
+        .id = 3, .fetch_offset = fetch_offset, .durable_end = durable_end, .reconnect_ns = MS, .source = state};
 
     assert_true(followers_update(state->followers, &follower, &leader));
     if (followers_deadline(state->followers, leader.now_ns) == UINT64_MAX) {
@@ -563,6 +563,20 @@ static void test_a_follower_that_cannot_arrive_in_time_is_not_awaited(void **giv
     (void)fetch_at(state, 26000, 10000, 10000);
     assert_int_equal(fetch_at(state, 42000, 26000, 26000), 25);
     assert_int_equal(fetch_at(state, 42100, 42000, 42000), 225);
+}
+
+static void test_an_earlier_release_is_awaited_only_after_short_laps(void **given)
+{
+    struct state *state = return_after_outage(given);
+    struct leader_state leader = steady_leader(15000);
+
+    hear_as(state, 3, 10000, &leader);
+    leader = steady_leader(20000);
+    hear_as(state, 3, 15000, &leader);
+    assert_int_equal(followers_deadline(state->followers, leader.now_ns), 20025 * MS);
+    leader = steady_leader(20300);
+    hear_as(state, 3, 20000, &leader);
+    assert_int_equal(followers_deadline(state->followers, leader.now_ns), 20925 * MS);
 }
 
 static void test_a_new_backlog_ends_the_wait(void **given)
@@ -702,6 +716,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_distant_follower_is_awaited_for_two_laps, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_follower_with_a_backlog_is_not_awaited, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_follower_that_cannot_arrive_in_time_is_not_awaited, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_an_earlier_release_is_awaited_only_after_short_laps, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_new_backlog_ends_the_wait, setup, teardown),
         cmocka_unit_test_setup_teardown(test_fetches_during_a_slow_sync_are_no_backlog, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_damaged_follower_neither_joins_nor_is_awaited, setup, teardown),
