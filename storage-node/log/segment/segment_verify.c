@@ -63,6 +63,22 @@ static bool verifier_is_intact(struct verifier *verifier, uint64_t position, str
            batch_cursor_check(&verifier->cursor, header) == STATUS_OK && verifier_fits_successor(verifier, header);
 }
 
+/* Whether a zeroed block ends inside the base offset of the batch at `position`, which follows damage. The batch would
+ * claim the offsets of the damaged ones, and leave what looks like a gap from compaction. */
+static bool verifier_offset_is_zeroed(struct verifier *verifier, uint64_t position, const struct batch_header *header)
+{
+    struct batch_header next;
+    const int64_t end = verifier_header(verifier, position + batch_size(header), &next) ? next.base_offset
+                                                                                       : verifier->verify->end_offset;
+    const int64_t expected = end - header->last_offset_delta - 1;
+    bool zeroed = header->base_offset == 0;
+
+    for (int bits = 8; bits < 64 && end != SEGMENT_END_UNKNOWN && expected > header->base_offset; bits += 8) {
+        zeroed |= expected % (INT64_C(1) << bits) == header->base_offset;
+    }
+    return zeroed;
+}
+
 /* The position of the first intact batch after the damaged one at verify->position; the segment's size if there is
  * none. The damaged batch's own length is tried first, because a record's value may look like a batch. */
 static uint32_t verifier_find_intact(struct verifier *verifier, struct batch_header *header)
@@ -78,7 +94,7 @@ static uint32_t verifier_find_intact(struct verifier *verifier, struct batch_hea
         }
     }
     for (uint64_t at = verify->position + 1; at + RECORD_BATCH_HEADER_SIZE <= verifier->cursor.end; at++) {
-        if (verifier_is_intact(verifier, at, header)) {
+        if (verifier_is_intact(verifier, at, header) && !verifier_offset_is_zeroed(verifier, at, header)) {
             return (uint32_t)at;
         }
     }

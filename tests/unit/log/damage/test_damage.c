@@ -400,6 +400,26 @@ static void a_truncation_keeps_the_intact_records_of_a_damaged_segment(void **st
     }
 }
 
+static void zeros_that_end_inside_a_base_offset_damage_that_batch_too(void **state)
+{
+    struct world *world = *state;
+    struct log_damage damage;
+
+    for (size_t zeroed = 7; zeroed <= 8; zeroed++) {
+        begin(world);
+        stop(world, STOP_CLEAN);
+        world->config.segment_bytes = 1 << 20;
+        start_as_leader(world, STOP_CLEAN);
+        world_fill(world, 260, 1);
+        stop(world, STOP_NONE);
+        memset(part_bytes(world, 0, SEGMENT_LOG)->data, 0, (257 * world->sent[0].bytes.size) + zeroed);
+        scrub(world, 1 << 20);
+        assert_true(partition_log_damage(world->log, &damage));
+        assert_int_equal(damage.from, 0);
+        assert_int_equal(damage.to, 258);
+    }
+}
+
 static void evicted_batches_of_the_tail_are_checked(void **state)
 {
     struct world *world = *state;
@@ -674,6 +694,7 @@ int main(void)
         TEST(retention_does_not_date_lost_records_by_the_earlier_ones),
         TEST(the_batches_overrule_the_epoch_file_after_a_power_failure),
         TEST(a_flipped_offset_does_not_move_a_truncation),
+        TEST(zeros_that_end_inside_a_base_offset_damage_that_batch_too),
         TEST(a_truncation_keeps_the_intact_records_of_a_damaged_segment),
         TEST(evicted_batches_of_the_tail_are_checked),
         TEST(a_verified_read_refuses_a_flipped_record),
