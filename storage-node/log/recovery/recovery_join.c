@@ -93,7 +93,11 @@ enum status recovery_end_join(struct recovery *recovery)
 
     if (join_file_read(&recovery->log->files, &range)) {
         status = join_find_end(recovery, range.base_offset, &end);
-        if (status == STATUS_OK) {
+        if (status == STATUS_IO) {
+            status = join_find_end(recovery, range.base_offset, &end);
+        }
+        /* A lasting read error is damage, which a later step records. The others may have the unreadable records. */
+        if (status == STATUS_OK || status == STATUS_IO) {
             status = end >= range.end_offset ? join_drop_others(recovery, &range)
                                              : join_restore_others(recovery, &range);
         }

@@ -3,6 +3,7 @@
 
 #include "common/base/memory.h"
 #include "storage-node/log/compaction/compaction.h"
+#include "storage-node/log/directory/join_file.h"
 #include "storage-node/log/directory/partition_directory.h"
 #include "storage-node/log/log_damage.h"
 #include "storage-node/log/log_state.h"
@@ -499,6 +500,21 @@ static void an_unreadable_segment_counts_as_having_records(void **state)
     assert_true(has);
 }
 
+static void an_unreadable_segment_of_an_interrupted_join_is_damage(void **state)
+{
+    struct world *world = *state;
+
+    fill_and_stop(world, STOP_NONE);
+    assert_int_equal(join_file_write(&world->log->files, &(struct joined_range){.end_offset = 8}), STATUS_OK);
+    assert_int_equal(join_file_hide(&world->log->files, SEGMENT_RECORDS), STATUS_OK);
+    stop(world, STOP_POWER);
+    world->faults.bad_byte = part_bytes(world, 0, SEGMENT_LOG)->size - 1;
+    start_as_leader(world, STOP_POWER);
+    assert_false(is_readable(world, SEGMENT_RECORDS - 1));
+    assert_true(partition_log_damage(world->log, NULL));
+    assert_true(part_bytes(world, SEGMENT_RECORDS, SEGMENT_LOG)->size > 0);
+}
+
 static void expect_corrupt(struct compaction_slot *slot, const struct compaction_result *result)
 {
     (void)slot;
@@ -701,6 +717,7 @@ int main(void)
         TEST(repeated_reads_reveal_a_flipped_record),
         TEST(a_flipped_offset_does_not_end_a_search_by_time),
         TEST(a_damaged_record_may_be_newer_than_its_successor),
+        TEST(an_unreadable_segment_of_an_interrupted_join_is_damage),
         TEST(an_unreadable_segment_counts_as_having_records),
         TEST(compaction_does_not_copy_a_flipped_epoch),
         TEST(an_outdated_checksum_after_a_crash_raises_no_alarm),
