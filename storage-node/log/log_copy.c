@@ -21,7 +21,7 @@ struct copied {
     uint32_t copied; /* bytes of the .log that are copied */
     bool sealed;     /* the segment's files no longer change */
     bool whole;      /* all files of the sealed segment are copied and synced */
-    bool suspect;    /* its .log may be missing, too short or unreadable */
+    bool suspect;    /* one of its files may be missing, too short or unreadable */
 };
 
 struct log_copy {
@@ -196,7 +196,31 @@ static void copy_close(const struct copy_file *file)
     file_unref(file->to);
 }
 
-/* Copies and syncs a whole file. A missing source is no error. */
+/* Whether the log recognizes zeros in this file as damage, and can do without it. A transaction index may have no
+ * checksum, so it is rebuilt before it is copied. */
+static bool is_dispensable(const char *name)
+{
+    enum segment_part part;
+    int64_t offset;
+
+    return segment_name_parse(name, &offset, &part) ? part != SEGMENT_TXN_INDEX
+                                                    : strcmp(name, PARTITION_METADATA_NAME) != 0;
+}
+
+static bool is_unreadable(struct file *file, uint64_t position)
+{
+    uint8_t block[4096];
+    size_t got = sizeof(block);
+    enum status status = STATUS_OK;
+
+    for (; status == STATUS_OK && got > 0; position += got) {
+        status = file_read(file, position, block, sizeof(block), &got);
+    }
+    return status == STATUS_IO;
+}
+
+/* Copies and syncs a whole file. A missing source is no error. Nor is a lasting read error in a dispensable one, whose
+ * rest becomes zeros: a failing disk is a reason to move. */
 static enum status copy_whole(const struct log_copy *copy, const char *name)
 {
     struct copy_file file;
@@ -207,6 +231,9 @@ static enum status copy_whole(const struct log_copy *copy, const char *name)
         return status == STATUS_NOT_FOUND ? STATUS_OK : status;
     }
     status = segment_copy_bytes(file.from, file.to, &position, UINT64_MAX);
+    if (status == STATUS_IO && is_dispensable(name) && is_unreadable(file.from, position)) {
+        status = file_size(file.from, &position);
+    }
     if (status == STATUS_OK) {
         status = file_truncate(file.to, position);
     }
@@ -266,6 +293,7 @@ static enum status copy_parts(const struct log_copy *copy, struct copied *segmen
         part_name(segment->base_offset, (enum segment_part)part, name);
         status = copy_whole(copy, name);
     }
+    segment->suspect = status == STATUS_IO;
     segment->whole = status == STATUS_OK;
     return status;
 }
@@ -345,7 +373,7 @@ static void copy_remaining_file(void *context, const char *name, enum disk_kind 
     } else if (strcmp(name, EPOCH_FILE_NAME) != 0 && strcmp(name, PARTITION_METADATA_NAME) != 0 &&
                strcmp(name, CUT_FILE_NAME) != 0 && strcmp(name, COMPACTED_FILE_NAME) != 0 &&
                strcmp(name, TRIMMED_FILE_NAME) != 0 && strcmp(name, SIZES_FILE_NAME) != 0 &&
-               !start_mark_parse(name, &offset)) {
+               strcmp(name, DOUBT_FILE_NAME) != 0 && !start_mark_parse(name, &offset)) {
         return;
     }
     remainder->trimmed = remainder->trimmed || strcmp(name, TRIMMED_FILE_NAME) == 0;

@@ -104,6 +104,27 @@ static bool is_there(struct world *world, const char *path)
     return memory_disk_contents(&world->memory, path) != NULL;
 }
 
+static void an_unreadable_index_does_not_stop_a_move(void **state)
+{
+    struct world *world = *state;
+    struct log_copy *copy = copy_and_seal(world);
+
+    world->faults.bad_byte = world->config.segment_bytes; /* no read of a segment gets this far */
+    assert_int_equal(copy_all(world, copy), STATUS_OK);
+    world->faults.bad_byte = 0;
+    assert_move_is_durable(world, copy);
+}
+
+static void a_doubtful_tail_stays_doubtful_after_a_move(void **state)
+{
+    struct world *world = *state;
+    struct log_copy *copy = copy_and_seal(world);
+
+    assert_int_equal(log_file_write(&world->log->files, DOUBT_FILE_NAME, ""), STATUS_OK);
+    assert_move_is_durable(world, copy);
+    assert_true(is_there(world, TARGET "/" DOUBT_FILE_NAME));
+}
+
 /* A power cut can keep a new log's directory and lose its first segment. */
 static void a_directory_without_a_segment_moves(void **state)
 {
@@ -194,6 +215,8 @@ int test_move(void)
         MOVE(a_segment_that_was_copied_before_it_was_sealed_is_synced),
         MOVE(a_segment_whose_sync_fails_is_copied_again),
         MOVE(a_trimmed_log_is_not_doubted_after_a_move),
+        MOVE(an_unreadable_index_does_not_stop_a_move),
+        MOVE(a_doubtful_tail_stays_doubtful_after_a_move),
         MOVE(a_directory_without_a_segment_moves),
         cmocka_unit_test(a_move_survives_one_failed_call),
         cmocka_unit_test(a_move_survives_a_disk_that_keeps_failing),
