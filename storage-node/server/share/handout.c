@@ -5,7 +5,6 @@
 #include "common/base/memory.h"
 #include "common/env/disk.h"
 #include "common/wire/error.h"
-#include "storage-node/log/segment/backfill.h"
 #include "storage-node/log/segment/batch_cursor.h"
 #include "storage-node/server/share/share_read.h"
 #include "storage-node/server/share/window/repack.h"
@@ -288,8 +287,9 @@ static void prepare_work(struct env_job *job)
     for (size_t i = 0; i < handout->slice_count && !handout->failed; i++) {
         const struct log_slice *slice = &handout->slices[i];
 
-        if (!handout->repacks && cold_slice(slice)) {
-            backfill_load(slice->file, slice->position, slice->size);
+        if (!share_slice_warm(slice, &batches)) {
+            handout->failed = true;
+            break;
         }
         slice_sift(slice, &handout->sieve, &batches);
         handout->failed = handout->repacks && present->count > 0 &&

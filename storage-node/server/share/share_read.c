@@ -83,6 +83,25 @@ enum status share_slice_load(const struct log_slice *slice, struct buffer *into)
     return STATUS_OK;
 }
 
+bool share_slice_warm(const struct log_slice *slice, struct buffer *scratch)
+{
+    struct bytes batch;
+
+    if (!cold_slice(slice)) {
+        return true;
+    }
+    if (share_slice_load(slice, scratch) != STATUS_OK) {
+        return false;
+    }
+    for (struct bytes rest = buffer_bytes(scratch); rest.size > 0;) {
+        if (batch_next(&rest, &batch) != STATUS_OK || !batch_crc_matches(batch)) {
+            file_suspect(slice->file);
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Whether the first batch was damaged on this disk, so that another replica can deliver it. */
 static bool scan_met_damage(struct bytes batches)
 {

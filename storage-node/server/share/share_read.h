@@ -19,6 +19,9 @@ struct cold_reads share_take_cold(struct share_partition *share, int64_t offset)
 void share_prefetch(struct share_partition *share, int64_t offset, struct cold_reads *cold);
 /* On a worker: replaces the contents of `into` by those of the slice. */
 MUST_USE enum status share_slice_load(const struct log_slice *slice, struct buffer *into);
+/* On a worker: loads a slice that has left the page cache since share_read checked it, and verifies its checksums.
+ * False: it is damaged, and its file is now suspect. Later reads would otherwise trust the cached bytes. */
+bool share_slice_warm(const struct log_slice *slice, struct buffer *scratch);
 
 /* A walk over records on a worker, which may cover only a prefix of its range. Embedded in its owner, which zeroes it
  * and sets the callbacks and the walk's range. Without a `visit` nothing is read, and the whole range is covered. */
