@@ -373,9 +373,17 @@ static size_t position_locate(const struct partition_log *log, struct due_positi
 {
     const size_t at = log_segment_at(log, position->offset > log->log_start ? position->offset : log->log_start);
     const int64_t base_offset = log->segments[at]->base_offset;
+    const struct segment_damage *damage = &log->segments[at]->damage;
 
     if (position->segment != base_offset) {
         *position = (struct due_position){.segment = base_offset, .offset = base_offset};
+    }
+    /* Deleted records are never repaired. */
+    for (uint32_t i = 0; i < damage->count && damage->ranges[i].to <= log->log_start; i++) {
+        if (position->offset < damage->ranges[i].to) {
+            position->offset = damage->ranges[i].to;
+            position->byte = damage->ranges[i].end_position;
+        }
     }
     return at;
 }

@@ -393,6 +393,23 @@ static void a_damaged_batch_fails_searches_until_retention_deletes_it(void **sta
     assert_int_equal(search_all(world).count, 2);
 }
 
+static void damage_below_the_log_start_does_not_fail_searches(void **state)
+{
+    struct world *world = *state;
+
+    world->config = world_config(1 << 20);
+    world_open(world, false);
+    append(world, (const int64_t[]){2}, 1, COMPRESSION_NONE);
+    append(world, (const int64_t[]){3, 4}, 2, COMPRESSION_NONE);
+    assert_true(world_sync(world));
+    world->config.delivery_headers = true;
+    partition_log_configure(world->log, &world->config);
+    memory_disk_contents(&world->memory, world_path("00000000000000000000.log"))->data[70] ^= 1;
+    assert_int_equal(search_all(world).status, STATUS_CORRUPT);
+    assert_int_equal(partition_log_delete_before(world->log, 1, 1), STATUS_OK);
+    assert_int_equal(search_all(world).count, 2);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
 
 int main(void)
@@ -407,6 +424,7 @@ int main(void)
         TEST(size_retention_does_not_wait_and_says_so),
         TEST(time_retention_works_on_a_full_disk),
         TEST(a_damaged_batch_fails_searches_until_retention_deletes_it),
+        TEST(damage_below_the_log_start_does_not_fail_searches),
     };
 
     threshold_source = small_threshold;
