@@ -508,6 +508,7 @@ static enum status disk_open_path(struct disk *base, const char *path, unsigned 
             return STATUS_NOT_FOUND;
         }
         inode = disk_make(disk, directory, name, DISK_FILE);
+        inode->written_ms = clock_wall_ms(&disk->process->clock, disk->process->world->now_ns);
     } else if ((flags & FILE_CREATE) != 0 && (flags & FILE_EXCLUSIVE) != 0) {
         return STATUS_EXISTS;
     }
