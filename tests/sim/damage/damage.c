@@ -193,9 +193,10 @@ static bool incident_prepare(const struct damage *damage, const struct topic_ima
     }
     incident->committed = committed_elsewhere(damage, incident, &row);
     const bool in_sync = ids_have(row.isr, row.isr_count, node_id(incident->node));
+
+    order->commits_alone = damage->scene->replicas_min < 2 || string_is(minimum, "1");
     /* It can commit only together with a complete replica, which takes over. */
-    const bool outvoted = damage->scene->replicas_min >= 2 && !string_is(minimum, "1") &&
-                          row.isr_count - in_sync == row.replica_count - 1;
+    const bool outvoted = !order->commits_alone && row.isr_count - in_sync == row.replica_count - 1;
 
     order->eligible |= order->node->state != PROCESS_DOWN ||
                        (!in_sync && may_be_proposed(damage, incident, row.leader)) ||
@@ -410,15 +411,26 @@ static void count_situations(const struct damage *damage, struct incident *incid
     incident->start = start;
 }
 
+/* Whether `log` has another record than `other` at the last offset of that replica. */
+static bool has_other_tail(const struct partition *other, const struct partition_log *log)
+{
+    const int64_t last = other->log->written_end - 1;
+
+    return last >= int64_max(log->log_start, other->log->log_start) &&
+           partition_log_epoch_of(other->log, last) != partition_log_epoch_of(log, last);
+}
+
 /* A replica can be in the ISR without knowing that it has lost its tail, until a longer log takes over. */
 static bool is_behind(const struct damage *damage, const struct incident *incident, const struct partition_image *row,
-                      int64_t end)
+                      const struct partition_log *log)
 {
+    const int64_t end = log->written_end;
+
     for (int16_t i = 0; i < row->replica_count && row->leader == node_id(incident->node); i++) {
         const struct partition *other =
             peek_replica(damage->scene->cluster, row->replicas[i], incident->topic_id, incident->partition);
 
-        if (other == NULL || other->log->written_end > end) {
+        if (other == NULL || other->log->written_end > end || has_other_tail(other, log)) {
             return true;
         }
     }
@@ -461,7 +473,7 @@ static const char *incident_pending(const struct damage *damage, struct incident
     if (!ids_have(row->isr, row->isr_count, id) || replica->role.partition_epoch != row->partition_epoch) {
         return "it is not in sync";
     }
-    if (is_behind(damage, incident, row, log->written_end)) {
+    if (is_behind(damage, incident, row, log)) {
         return "it lacks the end of the log";
     }
     reached_if(damage, incident->start != INT64_MAX, "damage: repaired");

@@ -240,6 +240,15 @@ static bool is_zero(const struct sim_inode *inode, uint64_t from, uint64_t to)
     return byte == 0;
 }
 
+/* A read error costs its whole page, with the records in it that no other replica has yet. */
+static bool read_error_may_hit_only_copy(const struct target *target, const struct file_damage *damage, uint64_t at)
+{
+    const bool complete = damage->file == REPLICA_CLOSED_SEGMENT && target->size == target->inode->cached.size;
+
+    return damage->fault == FAULT_UNREADABLE && damage->file <= REPLICA_ACTIVE_SEGMENT && damage->commits_alone &&
+           !complete && at / SIM_PAGE_SIZE == target->size / SIM_PAGE_SIZE;
+}
+
 static bool target_add_flaw(struct target *target, const struct file_damage *damage, struct prng *prng)
 {
     struct sim_flaw flaw = {.kind = FLAW_FLIP, .from = prng_below(prng, target->size)};
@@ -261,7 +270,7 @@ static bool target_add_flaw(struct target *target, const struct file_damage *dam
         flaw.kind = damage->fault == FAULT_ZEROS ? FLAW_ZEROS : FLAW_UNREADABLE;
         flaw.from -= flaw.from % block;
         flaw.to = flaw.from + block < target->size ? flaw.from + block : target->size;
-        if (is_zero(target->inode, flaw.from, flaw.to)) {
+        if (is_zero(target->inode, flaw.from, flaw.to) || read_error_may_hit_only_copy(target, damage, flaw.from)) {
             return false;
         }
     }

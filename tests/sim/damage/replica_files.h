@@ -45,6 +45,7 @@ struct file_damage {
     /* The replica may be elected as it is, and commit without a complete one. A loss that leaves no trace at a start is
      * then left out (decision 73). */
     bool eligible;
+    bool commits_alone; /* min.insync.replicas is 1, so it may get the only copy of later records */
     enum replica_file file;
     enum file_fault fault;
 };
