@@ -492,11 +492,20 @@ static void core_end_hurry(struct core *core)
     }
 }
 
+static void core_note_leader(struct core *core)
+{
+    core->hurry_doublings = 0;
+    core_end_hurry(core);
+}
+
+/* Keeps the back-off: a proxy in front of a dead voter accepts one connection after another, and each leads here. */
 static void core_hurry(struct core *core)
 {
-    if (core->options.election_timeout_ms >= CORE_HURRY_PARTS) {
+    const unsigned shortest_ms = core->options.election_timeout_ms / CORE_HURRY_PARTS;
+
+    if (shortest_ms > 0) {
         core->hurry_end_ms = core->now_ms + core->options.election_timeout_ms;
-        raft_set_election_timeout(&core->raft, core->options.election_timeout_ms / CORE_HURRY_PARTS);
+        raft_set_election_timeout(&core->raft, shortest_ms << core->hurry_doublings);
     }
 }
 
@@ -509,8 +518,8 @@ static void core_retry_election(struct core *core, struct raft_event *timeout)
     core->raft.candidate_state.disrupt_leader = false;
     core_step(core, timeout);
     if (2 * core->raft.election_timeout < core->options.election_timeout_ms) {
-        core->hurry_end_ms = core->now_ms + core->options.election_timeout_ms;
-        raft_set_election_timeout(&core->raft, 2 * core->raft.election_timeout);
+        core->hurry_doublings++;
+        core_hurry(core);
     }
 }
 
@@ -593,7 +602,7 @@ bool core_receive(struct core *core, uint64_t now_ms, struct edge_message *messa
     case EDGE_DELIVER:
     case EDGE_HOLD:
         if (message->kind == EDGE_APPEND) {
-            core_end_hurry(core); /* somebody leads */
+            core_note_leader(core);
             core_hear_commit(core, message->term, commit_index);
             core_receive_append(core, message);
         } else if (message->kind == EDGE_SNAPSHOT_CHUNK) {
@@ -610,7 +619,7 @@ bool core_receive(struct core *core, uint64_t now_ms, struct edge_message *messa
         break;
     }
     if (core->leading) {
-        core_end_hurry(core);
+        core_note_leader(core);
     }
     core_settle(core);
     return true;

@@ -150,6 +150,7 @@ struct core {
     /* Leader, by member: since when it has done nothing but deny what it is known to have; 0: it has not. */
     uint64_t denied_ms[QUORUM_MEMBERS_MAX];
     uint64_t hurry_end_ms;       /* elections begin soon until then; 0: after the ordinary timeout */
+    unsigned hurry_doublings;    /* of the hurried timeout, since a leader was last known */
     struct log_entry **submitting; /* during a submission: what is submitted */
     struct core_incoming incoming;
 

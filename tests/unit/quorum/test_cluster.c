@@ -1,5 +1,6 @@
 /* Whole quorums of one and three nodes in the small world: election, commit, faults from many seeds. */
 #include "common/base/memory.h"
+#include "controller/quorum/quorum_state.h"
 #include "tests/support/memory_points.h"
 #include "tests/unit/quorum/world.h"
 
@@ -623,6 +624,27 @@ static void a_leader_that_resigns_is_followed_at_once(void **state)
     end_world(world);
 }
 
+/* Votes take longer than a hurried timeout, and a proxy keeps accepting connections for the dead leader. */
+static void new_connections_do_not_keep_a_slow_election_from_ending(void **state)
+{
+    struct world *world = calm_world(3);
+    const int leader = world_leader(world);
+
+    (void)state;
+    world_crash(world, leader, MEMORY_CRASH_LOSES);
+    for (int step = 0; step < 100; step++) {
+        for (int i = 1; i < 3; i++) {
+            struct world_node *node = &world->nodes[(leader + i) % 3];
+
+            node->job_ns = 150 * NS_PER_MS;
+            quorum_met(node->quorum);
+        }
+        world_run(world, 200 * NS_PER_MS);
+    }
+    assert_int_not_equal(world_leader(world), -1);
+    end_world(world);
+}
+
 static void a_leader_that_stood_still_answers_nothing_before_it_stepped_down(void **state)
 {
     struct world *world = calm_world(3);
@@ -925,6 +947,7 @@ int main(void)
         cmocka_unit_test(a_state_too_large_for_a_snapshot_keeps_its_log),
         cmocka_unit_test(a_connection_that_breaks_in_a_snapshot_starts_it_again),
         cmocka_unit_test(a_leader_that_resigns_is_followed_at_once),
+        cmocka_unit_test(new_connections_do_not_keep_a_slow_election_from_ending),
         cmocka_unit_test(a_leader_that_stood_still_answers_nothing_before_it_stepped_down),
         cmocka_unit_test(a_leader_that_stood_still_over_its_snapshot_saves_it_once),
         cmocka_unit_test(a_minority_answers_no_proposal_and_no_barrier),
