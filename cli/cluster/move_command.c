@@ -279,6 +279,7 @@ static void status_rows(struct cli *cli, struct table *table, const struct list_
                 json_member_ids(&cli->writer, "leaving", row->removing_replicas, row->removing_replicas_count);
                 json_member_number(&cli->writer, "copied_bytes", progress->copied);
                 json_member_number(&cli->writer, "total_bytes", progress->total);
+                json_member_bool(&cli->writer, "total_known", !progress->unknown);
                 json_end_object(&cli->writer);
             }
             table_string(table, body->topics[i].name);
@@ -286,8 +287,12 @@ static void status_rows(struct cli *cli, struct table *table, const struct list_
             id_list_cell(table, row->replicas, row->replicas_count);
             id_list_cell(table, row->adding_replicas, row->adding_replicas_count);
             id_list_cell(table, row->removing_replicas, row->removing_replicas_count);
-            table_cell(table, "%d%%",
-                       progress->total > 0 ? (int)(100 * (double)progress->copied / (double)progress->total) : 100);
+            if (progress->unknown) {
+                table_cell(table, "unknown");
+            } else {
+                table_cell(table, "%d%%",
+                           progress->total > 0 ? (int)(100 * (double)progress->copied / (double)progress->total) : 100);
+            }
             progress++;
         }
     }
@@ -300,6 +305,7 @@ static struct reassignment_progress sum_up(const struct reassignment_progress *r
     for (size_t i = 0; i < count; i++) {
         sum.copied += rows[i].copied;
         sum.total += rows[i].total;
+        sum.unknown = sum.unknown || rows[i].unknown;
     }
     return sum;
 }
@@ -316,6 +322,10 @@ static void print_time_left(struct cli *cli, const struct describe_cluster_respo
     const uint64_t before_ns = env_now_ns(cli->session->env);
     size_t count;
 
+    if (before.unknown) {
+        cli_note("no estimate: a partition has no available replica to copy from; check the cluster: millrace status");
+        return;
+    }
     session_sleep(cli->session, RATE_MS);
     rows = reassignments_measure(cli, cluster, body, &count);
     now = sum_up(rows, count);
@@ -324,7 +334,9 @@ static void print_time_left(struct cli *cli, const struct describe_cluster_respo
 
     if (now.copied >= now.total) {
         cli_note("all data is copied; the last replicas are joining the ISR");
-    } else if (seconds >= 0) {
+    } else if (seconds == 0) {
+        cli_note("all but the newest records are copied");
+    } else if (seconds > 0) {
         cli_note("%.1f of %.1f MB copied, %" PRId64 " s left at the current rate", (double)now.copied / 1e6,
                  (double)now.total / 1e6, seconds);
     } else if (now.copied > before.copied) {

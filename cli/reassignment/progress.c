@@ -10,6 +10,7 @@
 struct sizes {
     int64_t largest;
     int64_t joined; /* by the joining replicas together */
+    bool has_source;
 };
 
 /* Adds the sizes that a node reports for one topic; `sizes` begins with the topic's first partition. */
@@ -25,6 +26,7 @@ static void take_topic(const struct describe_log_dirs_response_results_topics *r
 
                 sizes[j].largest = size > sizes[j].largest ? size : sizes[j].largest;
                 sizes[j].joined += joins ? size : 0;
+                sizes[j].has_source = sizes[j].has_source || !joins;
             }
         }
     }
@@ -121,6 +123,7 @@ struct reassignment_progress *reassignments_measure(struct cli *cli, const struc
         for (int32_t j = 0; j < moves->topics[i].partitions_count; j++, at++) {
             rows[at].total = sizes[at].largest * moves->topics[i].partitions[j].adding_replicas_count;
             rows[at].copied = sizes[at].joined < rows[at].total ? sizes[at].joined : rows[at].total;
+            rows[at].unknown = !sizes[at].has_source;
         }
     }
     arena_deinit(&arena);
@@ -134,6 +137,9 @@ int64_t reassignment_seconds_left(struct reassignment_progress before, struct re
     const int64_t written = now.total > before.total ? now.total - before.total : 0;
     const int64_t gained = now.copied - before.copied - written;
 
+    if (now.copied > before.copied && now.total - now.copied <= written) {
+        return 0;
+    }
     if (gained <= 0) {
         return -1;
     }

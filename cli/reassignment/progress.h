@@ -10,6 +10,7 @@
 struct reassignment_progress {
     int64_t copied; /* bytes, by all joining replicas together */
     int64_t total;  /* that they will have */
+    bool unknown;   /* no replica to copy from has reported its size, so `total` is only a lower bound */
 };
 
 /* Rows for all partitions of `moves`, for memory_free. A node that does not respond counts as having copied nothing. */
@@ -18,7 +19,7 @@ struct reassignment_progress *reassignments_measure(struct cli *cli, const struc
                                                     size_t *count);
 
 /* The seconds until the copies are complete, from two samples that are `interval_ns` apart. New writes count against
- * the rate. -1: the remainder is not shrinking. */
+ * the rate. 0: no more remains than was written in the interval. -1: the remainder is not shrinking. */
 int64_t reassignment_seconds_left(struct reassignment_progress before, struct reassignment_progress now,
                                   uint64_t interval_ns);
 

@@ -202,6 +202,26 @@ class Commands:
             self.cluster.restart('node', 2)
             self.result('topic', 'delete', 'single', 'pair', '--yes')
 
+    def move_without_a_source_is_not_complete(self):
+        def move_to(*replicas):
+            rows = [{'topic': 'stuck', 'partition': 0, 'replicas': replicas}]
+            self.result('move', 'apply', '--force', '-', text=json.dumps({'version': 1, 'partitions': rows}))
+
+        self.result('topic', 'create', 'stuck', '--partitions', '1', '--replicas', '1')
+        move_to(2)
+        wait_until('the end of the move', SECONDS, lambda: not self.result('move', 'status')['moves'])
+        self.cluster.kill('node', 2)
+        try:
+            move_to(2, 1)
+            expect('total_known', [False], [row['total_known'] for row in self.result('move', 'status')['moves']])
+            done = subprocess.run([MILLRACE, '-b', self.cluster.bootstrap, 'move', 'status'],
+                                  capture_output=True, text=True, timeout=SECONDS, check=True)
+            expect_in('the row', 'unknown', done.stdout)
+            expect_in('the note', 'no available replica to copy from', done.stderr)
+        finally:
+            self.cluster.restart('node', 2)
+            self.result('topic', 'delete', 'stuck', '--yes')
+
     def consume_awaits_a_known_end(self):
         """A new leader cannot tell whether the records above its high watermark were acknowledged."""
         def consume(*words):
@@ -373,6 +393,7 @@ def run(suite):
                          commands.drained_node_gets_no_replicas, commands.errors_name_their_cause,
                          commands.aborted_transaction, commands.consume_awaits_a_known_end,
                          commands.describe_tells_no_leader_from_too_few_replicas,
+                         commands.move_without_a_source_is_not_complete,
                          commands.members_exit_late, commands.damaged_log_is_salvaged,
                          commands.replicated_log_is_not_salvaged, commands.status_names_an_unopened_replica,
                          commands.node_commands):
