@@ -41,12 +41,16 @@ static void forward_amend(struct rpc_request *request)
     }
 }
 
-static void forward_failed(struct rpc_request *request, enum status why)
+static void forward_fail_with(struct rpc_request *request, enum status why, const char *message)
 {
-    rpc_answer_failure(request, why == STATUS_TIMEOUT ? ERROR_REQUEST_TIMED_OUT : ERROR_NOT_CONTROLLER,
-                   "The controllers cannot be reached; try again.");
+    rpc_answer_failure(request, why == STATUS_TIMEOUT ? ERROR_REQUEST_TIMED_OUT : ERROR_NOT_CONTROLLER, message);
     forward_amend(request);
     rpc_request_complete(request);
+}
+
+static void forward_failed(struct rpc_request *request, enum status why)
+{
+    forward_fail_with(request, why, "The controllers cannot be reached; try again.");
 }
 
 /* These fail if they are repeated, and they often coincide with a change of the active controller. A node closes its
@@ -137,7 +141,7 @@ static void forward_lost(struct rpc_request *request, enum status why)
         controller_link_hurry(service->link);
         forward_retry_or_fail(service, request, why);
     } else {
-        forward_failed(request, why);
+        forward_fail_with(request, why, "The controller did not respond; a change may have been applied.");
     }
     service->forwards.count--;
     forward_next(service);

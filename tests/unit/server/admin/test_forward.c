@@ -302,7 +302,15 @@ static void a_request_that_may_still_be_applied_is_not_retried(void **state)
     stream_end(fixture->link);
     world_sleep(&fixture->box.world, NS_PER_SECOND);
     respond_to_attempt(fixture, 1, ERROR_NONE);
-    assert_topic_error(client, ERROR_NOT_CONTROLLER);
+    struct create_topics_response response;
+    struct arena arena;
+
+    arena_init(&arena, 1 << 20);
+    assert_true(box_take(client, API_CREATE_TOPICS, 5, &arena, &response));
+    assert_int_equal(response.topics[0].error_code, ERROR_NOT_CONTROLLER);
+    assert_true(
+        string_is(response.topics[0].error_message, "The controller did not respond; a change may have been applied."));
+    arena_deinit(&arena);
 }
 
 static void a_request_whose_client_has_gone_is_not_retried(void **state)
