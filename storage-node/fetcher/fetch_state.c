@@ -94,7 +94,11 @@ static bool fetch_state_wait_for_throttle(struct fetch_state *follow)
 {
     struct env *env = follow->fetchers->options.env;
     const struct throttle *throttle = follow->caught_up ? NULL : fetch_state_throttle(follow);
-    const uint64_t wait_ns = throttle != NULL ? throttle_wait(throttle, env_now_ns(env)) : 0;
+    const struct rpc_channel *channel = &follow->fetcher->channel;
+    /* Bytes are charged when they arrive, so the round trip is part of the pause. */
+    const uint64_t arrival_ns =
+        env_now_ns(env) + (channel->state == RPC_CHANNEL_OPEN ? rpc_client_round_trip_ns(channel->client) : 0);
+    const uint64_t wait_ns = throttle != NULL ? throttle_wait(throttle, arrival_ns) : 0;
 
     if (wait_ns > 0) {
         follow->state = FETCH_STATE_PAUSED;

@@ -726,6 +726,29 @@ static void a_throttled_replica_fetches_what_is_paid_for(void **state)
     assert_int_equal(last_fetch_offset(), 13);
 }
 
+static void the_round_trip_counts_towards_a_throttles_pause(void **state)
+{
+    struct partition_role role = role_under(LEADER_ID, EPOCH);
+    struct fixture *fixture = *state;
+    struct buffer records;
+
+    stream_end(leader.stream);
+    world_sleep(&fixture->world, 100 * NS_PER_MS);
+    greet();
+    throttle_the_topic();
+    role.isr = &MEMBERS[1];
+    role.isr_count = 2;
+    role.partition_epoch++;
+    partition_set_role(follower(), &role);
+    buffer_init(&records);
+    add_batch(&records, 0, EPOCH, 5);
+    throttle_set(&leader.throttle, 20 * (int64_t)records.size); /* 50 ms for the batch */
+    world_sleep(&fixture->world, 100 * NS_PER_MS);
+    tell(&(struct told){.high_watermark = 9, .records = buffer_bytes(&records)});
+    buffer_deinit(&records);
+    assert_int_equal(last_fetch_offset(), 5);
+}
+
 static void who_is_in_sync_is_not_throttled(void **state)
 {
     struct buffer records;
@@ -905,6 +928,7 @@ int main(void)
         FOLLOWS(a_raised_durability_class_does_not_lower_the_fetch_offset),
         FOLLOWS(a_failed_disk_is_told_to_the_leader),
         FOLLOWS(a_throttled_replica_fetches_what_is_paid_for),
+        FOLLOWS(the_round_trip_counts_towards_a_throttles_pause),
         FOLLOWS(who_is_in_sync_is_not_throttled),
         FOLLOWS(a_full_listing_adds_to_the_reconnection_time),
         FOLLOWS(a_new_session_lists_the_busy_partition_first),
