@@ -234,7 +234,9 @@ static bool damage_replica(struct damage *damage, const struct image *image, uns
     if (!replica_files_damage(order)) {
         return false;
     }
-    damage->ledger->damaged |= order->file <= REPLICA_ACTIVE_SEGMENT;
+    if (order->file <= REPLICA_ACTIVE_SEGMENT) {
+        damage->ledger->damaged_ns = sim_now_ns(damage->scene->world);
+    }
     damage->incidents[damage->incident_count++] = incident;
     return true;
 }

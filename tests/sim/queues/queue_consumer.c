@@ -456,6 +456,21 @@ static void check_fetch_size(const struct queue_consumer *consumer,
     }
 }
 
+/* Damage can strike after the node has checked the batches and before it sends them (docs/damage.md). The consumer then
+ * drops them, and their locks expire. */
+static bool was_damaged_in_flight(const struct queue_consumer *consumer, const struct records *records)
+{
+    struct bytes rest = bytes_of(records->data, records->size);
+    struct bytes batch;
+
+    while (consumer->queue->scene->ledger.damaged_ns >= consumer->request.sent_ns && rest.size > 0) {
+        if (batch_next(&rest, &batch) != STATUS_OK || !batch_crc_matches(batch)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void fetch_done(void *context, const void *body)
 {
     struct queue_consumer *consumer = context;
@@ -482,7 +497,8 @@ static void fetch_done(void *context, const void *body)
     note_opening(consumer, response != NULL);
     outcome_take(consumer, &outcome);
     for (int32_t i = 0; i < QUEUE_PARTITIONS_MAX; i++) {
-        const bool seen = served && (rows[i] == NULL || error_take(consumer, i, rows[i]->error_code));
+        const bool seen = served && (rows[i] == NULL || (error_take(consumer, i, rows[i]->error_code) &&
+                                                         !was_damaged_in_flight(consumer, &rows[i]->records)));
 
         consumer->group->fetching[i] -= consumer->fetched >> i & 1;
         consumer->group->unseen[i] += seen && complete ? 0 : 1;
