@@ -3,6 +3,7 @@
 
 #include "storage-node/log/directory/partition_directory.h"
 #include "storage-node/log/log_state.h"
+#include "tests/sim/damage/damage.h"
 #include "tests/sim/tier/archive.h"
 #include "tests/sim/world/disk.h"
 #include "tests/sim/world/names.h"
@@ -19,6 +20,7 @@ struct walk {
     const struct sim_process *node;
     const struct partition *replica;
     bool with_records;
+    bool damaged; /* by the simulator, and not repaired yet */
     int64_t from;
     int64_t to; /* 0: the whole log */
     stored_visit visit;
@@ -85,7 +87,7 @@ static void walk_segment(const struct walk *walk, const struct sim_inode *segmen
     struct bytes batch;
 
     while (batch_next(&rest, &batch) == STATUS_OK) {
-        if (!walk_batch(walk, batch)) {
+        if (!walk_batch(walk, batch) && !walk->damaged) {
             sim_fail(walk->node->world, "%s-%d: segment %" PRId64 " on %s has a damaged batch",
                      walk->replica->topic->name, walk->replica->index, base, sim_process_name(walk->node));
             break;
@@ -148,6 +150,8 @@ static void walk_replica(const struct cluster *cluster, int32_t node_id, struct 
     const struct sim_inode *log;
 
     walk.node = cluster_node(cluster, (unsigned)(node_id - CLUSTER_NODE_ID_FIRST));
+    walk.damaged = damage_has_removed(cluster_damage(cluster), (unsigned)(node_id - CLUSTER_NODE_ID_FIRST),
+                                      walk.replica->topic->id, walk.replica->index);
     /* Until its first write a log has no directory, and one of its name belongs to a deleted topic. */
     log = partition_log_made(walk.replica->log)
               ? names_resolve(disk_root(walk.node->disk), walk.replica->log->files.directory)
