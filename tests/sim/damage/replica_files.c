@@ -432,7 +432,7 @@ static const char *inspect_batches(struct inspection *inspection, const struct s
         const uint64_t position = (uint64_t)(batch.data - all.data);
 
         if (batch_header_read(batch, &header) != STATUS_OK || header.base_offset < inspection->next ||
-            header.partition_leader_epoch < inspection->epoch) {
+            header.base_offset >= inspection->end || header.partition_leader_epoch < inspection->epoch) {
             return "a batch has a wrong header";
         }
         inspection->next = batch_last_offset(&header) + 1;
