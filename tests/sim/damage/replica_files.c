@@ -9,6 +9,7 @@
 #include "tests/sim/world/disk.h"
 #include "tests/sim/world/names.h"
 #include "tests/sim/world/process.h"
+#include "tests/sim/world/stream.h"
 
 #include <fnmatch.h>
 #include <inttypes.h>
@@ -276,6 +277,10 @@ static bool target_add_flaw(struct target *target, const struct file_damage *dam
     }
     flaw.passing = flaw.kind != FLAW_UNREADABLE && flaw.from >= target->noticed && flaw.to > target->followed;
     if (flaw.passing && damage->node->state != PROCESS_RUNNING) {
+        return false;
+    }
+    /* The node has checked these headers, and sendfile does not show them to it again. */
+    if (flaw.kind == FLAW_FLIP && streams_will_send(damage->node, target->inode, flaw.from)) {
         return false;
     }
     target->inode->flaw = flaw;

@@ -384,6 +384,35 @@ static struct stream *stream_connect(struct net *net, const char *host, uint16_t
     return &stream->base;
 }
 
+static bool stream_will_send(const struct sim_stream *stream, const struct sim_inode *file, uint64_t position)
+{
+    LIST_EACH(link, &stream->sends) {
+        const struct send *send = LIST_ENTRY(link, struct send, link);
+
+        for (size_t i = 0; i < send->part_count; i++) {
+            const struct send_part *part = &send->parts[i];
+
+            if (part->file != NULL && position >= part->offset && position < part->offset + part->size &&
+                disk_inode_of(part->file) == file) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+bool streams_will_send(const struct sim_process *process, const struct sim_inode *file, uint64_t position)
+{
+    for (unsigned i = 0; i < process->loop_count; i++) {
+        LIST_EACH(link, &process->loops[i].streams) {
+            if (stream_will_send(LIST_ENTRY(link, struct sim_stream, all), file, position)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 void streams_close_all(struct sim_loop *loop)
 {
     LIST_EACH(link, &loop->streams) {
