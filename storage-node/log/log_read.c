@@ -22,7 +22,7 @@ struct tail_batch {
     uint32_t written_ms; /* the low bits of the monotonic clock */
 };
 /* For this long after a write, its pages are taken to be in the page cache without asking. */
-#define RECENT_MS THRESHOLD("log.recent_ms", 5000U, 0, 0)
+#define RECENT_MS THRESHOLD("log.recent_ms", 200U, 0, 0)
 #define TAIL_BATCHES_MIN 4
 #define TAIL_BATCHES_MAX THRESHOLD("log.tail_batches", 128, 4, 16)
 
@@ -593,12 +593,11 @@ static enum status segment_search_time(struct log_files *files, struct segment *
     }
     while ((status = batch_cursor_next(&cursor, &header)) == STATUS_OK) {
         if (batch_last_offset(&header) >= segment->end_offset) {
-            return STATUS_CORRUPT; /* a flipped base offset must not end the search */
+            return STATUS_CORRUPT;
         }
         if (batch_last_offset(&header) >= search->offset_max) {
-            /* A damaged header must not end the search. It would overlap the next batch or segment. */
-            status = batch_last_offset(&header) < segment->end_offset ? batch_cursor_next(&cursor, &header)
-                                                                      : STATUS_CORRUPT;
+            /* A damaged header must not end the search. It would overlap the next batch. */
+            status = batch_cursor_next(&cursor, &header);
             break;
         }
         if (batch_last_offset(&header) < search->offset_min) {

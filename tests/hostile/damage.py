@@ -7,6 +7,7 @@ import itertools
 import pathlib
 import shutil
 import subprocess
+import time
 
 import topics
 import wire
@@ -18,6 +19,7 @@ from load import Violation
 from replicas import digest
 from suite import HANG_SECONDS, Failure, expect
 
+CHECK_BUDGET_REFILL_SECONDS = 2
 COMPACTED = {'cleanup.policy': 'compact', 'min.cleanable.dirty.ratio': 0}
 TIERED = {'remote.storage.enable': 'true', 'local.retention.bytes': 1}
 WRITTEN_ONCE = tuple(kind for kind in KINDS if kind != 'older')
@@ -165,9 +167,9 @@ def partition_files(suite, stop):
             cluster.victim.start()
             cluster.wait_ready()
         check_cells(client, cells, client.lead)
-        # A fetch does not check the headers that the running leader has just written (docs/damage.md).
-        trusted = HEADER_FLIPS if stop == 'none' else ()
-        check_cells(client, [topic for topic in cells if cells[topic][1] not in trusted], client.read,
+        # A leader does not check the headers that it has just written, and checks its older ones within a budget.
+        time.sleep(CHECK_BUDGET_REFILL_SECONDS if stop == 'none' else 0)
+        check_cells(client, sorted(cells, key=lambda topic: cells[topic][1] not in HEADER_FLIPS), client.read,
                     errors_allowed=True)
         cluster.scrub()
         check_cells(client, cells, check)
