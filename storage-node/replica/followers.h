@@ -124,6 +124,7 @@ struct follower_state {
     int32_t last_epoch;    /* of the record before that */
     uint64_t reconnect_ns; /* how long it may need to replace its connection; 0: it runs an earlier release */
     bool unable;           /* it cannot store records now: its disk is full, or its log is damaged */
+    bool ineligible;       /* the controllers would refuse it: its node is fenced or shuts down */
     bool takes_over;       /* it keeps records that the leader lacks: fetcher/takeover.h */
 };
 

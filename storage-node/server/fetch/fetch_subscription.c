@@ -166,6 +166,14 @@ static struct followed *followed_latest(const struct partition *partition, int32
     return NULL;
 }
 
+static bool subscription_is_ineligible(const struct fetch_subscription *subscription)
+{
+    const struct broker_image *node =
+        image_broker(subscription->options.shard->image, subscription->options.follower_id);
+
+    return node != NULL && (node->fenced || node->in_controlled_shutdown);
+}
+
 /* Passes a follower's position to the partition. Returns false if this node's metadata does not list it as a replica.
  *
  * A position can wait a long time for this node's metadata, and the follower may have sent a newer one in another
@@ -183,6 +191,7 @@ static bool update_follower_state(struct followed *followed)
                                              .fetch_offset = followed->position.offset,
                                              .reconnect_ns = followed->position.reconnect_ms * NS_PER_MS,
                                              .unable = followed->position.cannot_write || followed->position.repairs,
+                                             .ineligible = subscription_is_ineligible(subscription),
                                              .last_epoch = followed->position.last_fetched_epoch,
                                              .takes_over = followed->position.matched_end >= 0,
                                              .source = subscription};

@@ -579,6 +579,17 @@ static void test_an_earlier_release_is_awaited_only_after_short_laps(void **give
     assert_int_equal(followers_deadline(state->followers, leader.now_ns), 20925 * MS);
 }
 
+static void test_a_fenced_follower_is_not_awaited(void **given)
+{
+    struct state *state = return_after_outage(given);
+    const struct leader_state leader = steady_leader(10200);
+    const struct follower_state fenced = {
+        .id = 3, .fetch_offset = 10000, .durable_end = 10000, .ineligible = true, .source = state};
+
+    assert_true(followers_update(state->followers, &fenced, &leader));
+    assert_int_equal(followers_deadline(state->followers, leader.now_ns), UINT64_MAX);
+}
+
 static void test_a_new_backlog_ends_the_wait(void **given)
 {
     struct state *state = return_after_outage(given);
@@ -718,6 +729,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_follower_that_cannot_arrive_in_time_is_not_awaited, setup, teardown),
         cmocka_unit_test_setup_teardown(test_an_earlier_release_is_awaited_only_after_short_laps, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_new_backlog_ends_the_wait, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_fenced_follower_is_not_awaited, setup, teardown),
         cmocka_unit_test_setup_teardown(test_fetches_during_a_slow_sync_are_no_backlog, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_damaged_follower_neither_joins_nor_is_awaited, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_lagging_follower_returns_only_with_progress, setup, teardown),
