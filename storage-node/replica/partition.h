@@ -369,7 +369,7 @@ static inline int64_t partition_replicated_end(const struct partition *partition
 void partition_tail_opened(struct partition *partition);
 void partition_tail_followed(struct partition *partition, int64_t leader_watermark);
 void partition_tail_review(struct partition *partition);
-/* Whether the leader accepts no writes yet, because a follower may have committed records that its recovery has cut. */
+/* Whether the leader serves no client yet, because a follower may have committed records that its recovery has cut. */
 static inline bool partition_awaits_tail(const struct partition *partition)
 {
     return partition->followers != NULL && partition->followers->tail_wait != TAIL_WAIT_NONE;

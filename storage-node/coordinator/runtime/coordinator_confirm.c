@@ -95,7 +95,8 @@ static void round_ask_controller(void *context)
     struct partition *partition = coordinator->partition;
     struct env *env = coordinator->set->env;
 
-    if (partition->followers != NULL && partition->followers->accepted_epoch >= confirmation->accepted_epoch) {
+    if (partition->followers != NULL && partition->followers->accepted_epoch >= confirmation->accepted_epoch &&
+        !partition_awaits_tail(partition)) {
         round_end(coordinator, ERROR_NONE);
         return;
     }

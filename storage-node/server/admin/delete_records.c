@@ -116,7 +116,7 @@ static int16_t deletion_continue(struct shard *shard, struct scatter *scatter, s
     const struct delete_records_request_topics_partitions *wanted = item->wanted;
     struct deletion *deletion = item->answer;
     struct partition *partition;
-    int16_t error = shard_partition(shard, item->topic_id, wanted->partition_index, &partition);
+    int16_t error = shard_complete_partition(shard, item->topic_id, wanted->partition_index, &partition);
 
     if (error == ERROR_NONE && !deletion->begun) {
         error = deletion_begin(deletion, partition, wanted->offset);

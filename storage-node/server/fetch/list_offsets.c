@@ -407,7 +407,7 @@ static bool offsets_answer(struct shard *shard, struct scatter *scatter, struct 
     if (offsets_park(shard, scatter, item)) {
         return false;
     }
-    answer->error_code = shard_partition(shard, item->topic_id, answer->partition_index, &partition);
+    answer->error_code = shard_complete_partition(shard, item->topic_id, answer->partition_index, &partition);
     if (answer->error_code == ERROR_NONE) {
         answer->error_code = shard_check_epoch(partition, item->current_leader_epoch);
     }

@@ -18,7 +18,7 @@ static void epoch_visit(struct shard *shard, struct scatter *scatter, struct sca
     struct partition *partition;
     struct epoch_end end;
 
-    answer->error_code = shard_partition(shard, stop->topic_id, wanted->partition, &partition);
+    answer->error_code = shard_complete_partition(shard, stop->topic_id, wanted->partition, &partition);
     if (answer->error_code == ERROR_NONE) {
         answer->error_code = shard_check_epoch(partition, wanted->current_leader_epoch);
     }

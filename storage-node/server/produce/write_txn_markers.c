@@ -109,7 +109,7 @@ static int16_t marker_append(struct marker_write *write)
     const struct space batch = {write->batch, sizeof(write->batch)};
     struct append_result result;
     struct partition *partition;
-    int16_t error = shard_partition(write->part->call.shard, write->topic_id, write->index, &partition);
+    int16_t error = shard_complete_partition(write->part->call.shard, write->topic_id, write->index, &partition);
 
     if (error != ERROR_NONE || !marker_check(write, partition, &error)) {
         return error;

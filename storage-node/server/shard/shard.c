@@ -78,6 +78,17 @@ int16_t shard_partition(const struct shard *shard, struct uuid topic_id, int32_t
     return (*partition)->role.leader ? ERROR_NONE : ERROR_NOT_LEADER_OR_FOLLOWER;
 }
 
+int16_t shard_complete_partition(const struct shard *shard, struct uuid topic_id, int32_t index,
+                                 struct partition **partition)
+{
+    const int16_t error = shard_partition(shard, topic_id, index, partition);
+
+    if (error == ERROR_NONE && partition_awaits_tail(*partition)) {
+        return ERROR_NOT_LEADER_OR_FOLLOWER;
+    }
+    return error;
+}
+
 struct partition *shard_partition_loading(const struct shard *shard, struct uuid topic_id, int32_t index)
 {
     struct partition *partition = replica_set_find(&shard->replicas, topic_id, index);

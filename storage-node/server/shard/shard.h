@@ -106,6 +106,10 @@ int16_t shard_check_epoch(const struct partition *partition, int32_t current_lea
 /* The partition that this shard owns if it is online and leads; else an error code: NOT_LEADER_OR_FOLLOWER while it is
  * loading or gone, KAFKA_STORAGE_ERROR if its directory failed. */
 int16_t shard_partition(const struct shard *shard, struct uuid topic_id, int32_t index, struct partition **partition);
+/* Like shard_partition, for a response that depends on the whole log: also NOT_LEADER_OR_FOLLOWER while
+ * partition_awaits_tail. */
+int16_t shard_complete_partition(const struct shard *shard, struct uuid topic_id, int32_t index,
+                                 struct partition **partition);
 /* The partition that this shard owns if it is loading and worth waiting for, else NULL. */
 struct partition *shard_partition_loading(const struct shard *shard, struct uuid topic_id, int32_t index);
 /* Whether this shard leads a partition of the topic that is still loading. Such a partition of an internal topic has no

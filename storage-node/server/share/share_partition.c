@@ -228,7 +228,8 @@ static bool share_enter(struct share_partition *share)
     }
     /* State that is stored before a reversal's cut would count the records that replace the tail as delivered. */
     if (!partition->role.leader || partition->role.leader_epoch != share->leader_epoch ||
-        partition->state == PARTITION_OFFLINE || partition_has_doomed_tail(partition)) {
+        partition->state == PARTITION_OFFLINE || partition_has_doomed_tail(partition) ||
+        partition_awaits_tail(partition)) {
         share_partition_close(share, ERROR_NOT_LEADER_OR_FOLLOWER);
         return false;
     }
@@ -624,7 +625,7 @@ static struct share_partition *item_enter(struct shard *shard, struct share_item
 
     *error = ERROR_NONE;
     if (share == NULL || !share_enter(share)) {
-        *error = shard_partition(shard, key.topic_id, key.partition, &partition);
+        *error = shard_complete_partition(shard, key.topic_id, key.partition, &partition);
         if (*error != ERROR_NONE || !load) {
             return NULL;
         }

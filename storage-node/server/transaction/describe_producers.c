@@ -39,7 +39,7 @@ static void producers_each(void *context, const struct producer_view *producer)
 static int16_t producers_partition(const struct shard *shard, const struct scatter_item *item, int32_t index,
                                    struct partition **partition)
 {
-    const int16_t error = shard_partition(shard, item->topic_id, index, partition);
+    const int16_t error = shard_complete_partition(shard, item->topic_id, index, partition);
 
     return error == ERROR_NOT_LEADER_OR_FOLLOWER && *partition != NULL && !shard->replicas.stopping &&
                    (*partition)->state == PARTITION_ONLINE

@@ -392,6 +392,14 @@ static bool accepts_a_write(struct rig *rig)
     return rig->errand.good;
 }
 
+static bool deletes_all_records(struct rig *rig)
+{
+    rig->errand = (struct errand){.kind = ERRAND_DELETE_RECORDS, .topic = TOPIC, .offset = -1};
+    rig->errand.patience_ns = NS_PER_SECOND;
+    stage_do(rig->stage, &rig->errand);
+    return rig->errand.good;
+}
+
 static void a_leader_that_has_cut_intact_batches_waits_for_the_others(void **state)
 {
     (void)state;
@@ -399,6 +407,7 @@ static void a_leader_that_has_cut_intact_batches_waits_for_the_others(void **sta
         struct rig *rig = return_harmed(harm);
 
         assert_false(accepts_a_write(rig));
+        assert_false(deletes_all_records(rig));
         assert_false(partition_end_is_known(first_replica(rig)));
         restart_leader(rig);
         assert_false(accepts_a_write(rig));
