@@ -1,6 +1,7 @@
 /* See replica_files.h. */
 #include "tests/sim/damage/replica_files.h"
 
+#include "common/base/crc32c.h"
 #include "common/base/endian.h"
 #include "common/base/integers.h"
 #include "common/batch/control_record.h"
@@ -288,6 +289,24 @@ static bool target_add_flaw(struct target *target, const struct file_damage *dam
     return true;
 }
 
+/* Only this file tells of a segment from before a compaction. An interrupted compaction leaves none, and a power
+ * failure soon after one may tear it. */
+static bool has_intact_sizes(const struct file_damage *damage)
+{
+    const struct sim_inode *sizes =
+        names_resolve(names_resolve(disk_root(damage->node->disk), damage->directory), ".millrace_sizes");
+
+    if (sizes == NULL || sizes->cached.size <= sizeof(uint32_t)) {
+        return false;
+    }
+    uint8_t *bytes = sim_alloc(sizes->cached.size);
+    const size_t covered = content_read(&sizes->cached, 0, bytes, sizes->cached.size) - sizeof(uint32_t);
+    const bool intact = crc32c_extend(0, bytes, covered) == load_u32(bytes + covered);
+
+    sim_free(bytes);
+    return intact;
+}
+
 static bool target_revert(struct target *target, const struct file_damage *damage)
 {
     const struct sim_inode *older = names_resolve(damage->older, target->path);
@@ -299,9 +318,8 @@ static bool target_revert(struct target *target, const struct file_damage *damag
                              (older->cached.size >= target->noticed && target->noticed < target->inode->cached.size))) {
         return false;
     }
-    /* Only this file tells of a segment from before a compaction, and an interrupted compaction leaves none. */
     if (damage->file == REPLICA_CLOSED_SEGMENT && older->cached.size >= target->inode->cached.size &&
-        names_resolve(names_resolve(disk_root(damage->node->disk), damage->directory), ".millrace_sizes") == NULL) {
+        !has_intact_sizes(damage)) {
         return false;
     }
     disk_put_back(damage->node->disk, target->path, older);
