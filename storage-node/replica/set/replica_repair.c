@@ -25,6 +25,7 @@ struct replica_repair {
     bool lost;                /* see REPAIR_LOST */
     int32_t damaged_leader_epoch; /* in which the leader's own copy was last found damaged; -1: none */
     int32_t leaderless_epoch;     /* in which the loss left the partition without a leader; 0: it did not */
+    int64_t committed_end;        /* the replica had committed records below this offset before the loss */
     uint64_t recheck_ns;          /* when the first damaged segment is verified again */
     uint64_t recheck_pause_ns;
     struct env_timer reindex_timer;
@@ -247,10 +248,11 @@ static bool repair_fell_short(struct replica_repair *repair)
         partition_log_epoch_end(repair->partition->log, repair->leaderless_epoch, &epoch, &end);
         end = end >= 0 ? end : partition_log_end_offset(repair->partition->log);
     }
-    if (end < 0 || end >= repair->damage.to) {
+    if (end < 0 || end >= repair->committed_end) {
         return false;
     }
     repair->damage.from = end;
+    repair->damage.to = repair->committed_end;
     return true;
 }
 
@@ -327,6 +329,7 @@ void replica_repair_note_loss(struct partition *partition, int64_t end, int64_t 
         repair->damage = (struct log_damage){
             .from = end, .to = known_end > end ? known_end : end, .segment = -1, .ranges = 1, .kind = DAMAGE_MISSING};
     }
+    repair->committed_end = known_end > repair->committed_end ? known_end : repair->committed_end;
     repair->copying = partition->role.replica_count > 1;
     repair->lost = !repair->copying;
 }

@@ -25,7 +25,7 @@ static void set_role(struct partition *partition, int32_t leader, int16_t isr_co
                                         .replica_count = 3,
                                         .isr_count = isr_count,
                                         .replicas = NODES,
-                                        .isr = NODES + leader};
+                                        .isr = leader >= 0 ? NODES + leader : NODES};
 
     partition_set_role(partition, &role);
 }
@@ -125,6 +125,20 @@ static void records_stay_if_the_verified_leader_is_replaced_meanwhile(void **sta
     assert_int_equal(partition_log_end_offset(partition->log), 2);
 }
 
+static void only_committed_records_count_as_lost_after_an_election(void **state)
+{
+    struct partition *partition = lone_leader(*state);
+
+    for (int64_t committed = 2; committed <= 3; committed++) {
+        replica_repair_note_loss(partition, 5, committed);
+        set_role(partition, -1, 0, true);
+        assert_true(replica_repair_review(partition));
+        set_role(partition, 0, 3, false);
+        (void)replica_repair_review(partition);
+        assert_int_equal(state_of(*state), committed > 2 ? REPAIR_LOST : -1);
+    }
+}
+
 static void a_stop_does_not_wait_for_the_controllers(void **state)
 {
     struct fixture *fixture = *state;
@@ -210,6 +224,7 @@ int main(void)
         TEST(a_damaged_leader_resigns_only_to_another_replica),
         TEST(records_are_discarded_once_the_metadata_shows_the_loss),
         TEST(records_stay_if_the_verified_leader_is_replaced_meanwhile),
+        TEST(only_committed_records_count_as_lost_after_an_election),
         TEST(a_stop_does_not_wait_for_the_controllers),
         TEST(a_leader_verifies_its_copy_for_one_follower_at_a_time),
         TEST(a_refused_follower_does_not_hold_up_the_repair_of_another),
