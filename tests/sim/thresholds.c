@@ -25,6 +25,7 @@ static struct {
     const char *shrunk[SHRUNK_MAX];
     size_t shrunk_count;
     bool slow;
+    bool quick_handshakes;
     struct drawn drawn[DRAWN_MAX]; /* in the order of their first use */
     size_t count;
     struct drawn slots[SLOTS]; /* a cache of `drawn` by the address of the name: hot paths ask, too */
@@ -69,6 +70,12 @@ static bool needs_fast_fetches(const char *name)
     return false;
 }
 
+static bool sends_messages_to_workers(const char *name)
+{
+    return strcmp(name, "rpc.large_response_bytes") == 0 || strcmp(name, "rpc.client_decode_bytes") == 0 ||
+           strcmp(name, "rpc.decoded_on_loop") == 0;
+}
+
 static struct drawn draw(const char *name, int64_t usual, int64_t least, int64_t most)
 {
     static const uint64_t eighths[] = {0, 1, 2, 4};
@@ -89,6 +96,7 @@ static struct drawn draw(const char *name, int64_t usual, int64_t least, int64_t
         small = strstr(name, run.only) != NULL;
     }
     small = small && !(run.slow && needs_fast_fetches(name));
+    small = small && !(run.quick_handshakes && sends_messages_to_workers(name));
     return (struct drawn){.name = name, .value = small ? draw_between(&prng, least, most) : usual, .small = small};
 }
 
@@ -131,6 +139,11 @@ void thresholds_shrink(const char *name)
 void thresholds_allow_slow_fetches(void)
 {
     run.slow = true;
+}
+
+void thresholds_keep_handshakes_quick(void)
+{
+    run.quick_handshakes = true;
 }
 
 void thresholds_end(void)

@@ -18,6 +18,9 @@ void thresholds_shrink(const char *name);
 /* The run has several sites or slow disks: thresholds whose small values need fast fetches keep their usual ones.
  * Call it before their first use. */
 void thresholds_allow_slow_fetches(void);
+/* Small messages are encoded and decoded on their loop, as they are in production. On a worker, a handshake can wait
+ * behind other jobs for longer than a leader waits for a reconnection. Call it before the servers start. */
+void thresholds_keep_handshakes_quick(void);
 /* Thresholds have their usual values again. */
 void thresholds_end(void);
 /* These two tell which thresholds were asked for and small since the last thresholds_begin: as rows "small: NAME", and

@@ -11,6 +11,7 @@
 #include "tests/sim/clients/caller.h"
 #include "tests/sim/clients/producer.h"
 #include "tests/sim/situations.h"
+#include "tests/sim/thresholds.h"
 #include "tests/sim/world/layout.h"
 #include "wire/create_topics.h"
 #include "wire/elect_leaders.h"
@@ -260,6 +261,7 @@ static void steady_shape(struct scene *scene, void *state)
 static bool steady_configure(struct scene *scene, void *state)
 {
     (void)state;
+    thresholds_keep_handshakes_quick();
     scene_set(&scene->node_settings, "replica.lag.time.max.ms=%d", sim_bound_ms(scene->world, LAG_MS));
     return true;
 }
