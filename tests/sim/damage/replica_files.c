@@ -445,7 +445,17 @@ static bool inspect_transaction(struct inspection *inspection, const struct batc
            control.type != CONTROL_ABORT || index_has_marker(inspection->index, header->base_offset);
 }
 
-static const char *inspect_batches(struct inspection *inspection, const struct sim_flaw *flaw, struct bytes all)
+/* A zeroed block may begin or end in bytes of a batch that are zero anyway. */
+static bool flaw_changes(const struct sim_inode *segment, uint64_t from, uint64_t to)
+{
+    const struct sim_flaw *flaw = &segment->flaw;
+
+    from = from > flaw->from ? from : flaw->from;
+    to = to < flaw->to ? to : flaw->to;
+    return from < to && (flaw->kind != FLAW_ZEROS || !is_zero(segment, from, to));
+}
+
+static const char *inspect_batches(struct inspection *inspection, const struct sim_inode *segment, struct bytes all)
 {
     struct bytes rest = all;
     struct batch_header header;
@@ -463,8 +473,7 @@ static const char *inspect_batches(struct inspection *inspection, const struct s
             continue;
         }
         inspection->epoch = header.partition_leader_epoch;
-        if (!batch_crc_matches(batch) ||
-            (flaw_exists(flaw) && flaw->to > position && flaw->from < position + batch.size)) {
+        if (!batch_crc_matches(batch) || flaw_changes(segment, position, position + batch.size)) {
             return "a batch is damaged";
         }
         if (header.transactional && (header.control || header.record_count > 0) &&
@@ -493,7 +502,7 @@ const char *replica_files_defect(const struct sim_process *node, const char *dir
 
         (void)snprintf(name, sizeof(name), "%020" PRId64 ".txnindex", base);
         inspection.index = names_find(&log->cached_names, name);
-        defect = inspect_batches(&inspection, &segment->flaw, bytes_of(bytes, segment->cached.size));
+        defect = inspect_batches(&inspection, segment, bytes_of(bytes, segment->cached.size));
         sim_free(bytes);
     }
     return defect == NULL && int64_max(inspection.next, start) < end ? "records are missing" : defect;
