@@ -135,6 +135,12 @@ enum status partition_read(const struct partition *partition, const struct parti
                            struct cold_reads *cold, struct log_slice *slice)
 {
     *slice = (struct log_slice){0};
+    /* The log can only guess the timestamps of damaged records, and another replica may know them. */
+    if ((read->kind == READ_BY_TIME || read->kind == READ_MAX_TIME) && partition->role.replica_count > 1 &&
+        partition_log_damage(partition->log, NULL)) {
+        cold_reads_clear(cold);
+        return STATUS_CORRUPT;
+    }
     const enum status status = read->remote && partition_remote(partition) != NULL
                                    ? read_anywhere(partition, *read, cold, slice)
                                    : read_local(partition->log, read, cold, slice);

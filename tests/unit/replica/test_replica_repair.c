@@ -2,6 +2,7 @@
 #include "tests/unit/fixtures/replicas.h"
 
 #include "common/base/memory.h"
+#include "storage-node/replica/partition_read.h"
 
 static const int32_t NODES[] = {0, 1, 2};
 static int resignations;
@@ -139,6 +140,19 @@ static void only_committed_records_count_as_lost_after_an_election(void **state)
     }
 }
 
+static void a_damaged_leader_leaves_searches_by_time_to_another_replica(void **state)
+{
+    const struct partition_read read = {.kind = READ_BY_TIME, .end = 4, .timestamp_ms = INT64_MAX};
+    struct fixture *fixture = *state;
+    struct partition *partition = damaged_leader(fixture);
+    struct log_slice slice;
+    struct wait wait;
+
+    append(fixture, partition, &wait, 1, false, NULL);
+    world_run(&fixture->world);
+    assert_int_equal(partition_read(partition, &read, &(struct cold_reads){0}, &slice), STATUS_CORRUPT);
+}
+
 static void a_stop_does_not_wait_for_the_controllers(void **state)
 {
     struct fixture *fixture = *state;
@@ -225,6 +239,7 @@ int main(void)
         TEST(records_are_discarded_once_the_metadata_shows_the_loss),
         TEST(records_stay_if_the_verified_leader_is_replaced_meanwhile),
         TEST(only_committed_records_count_as_lost_after_an_election),
+        TEST(a_damaged_leader_leaves_searches_by_time_to_another_replica),
         TEST(a_stop_does_not_wait_for_the_controllers),
         TEST(a_leader_verifies_its_copy_for_one_follower_at_a_time),
         TEST(a_refused_follower_does_not_hold_up_the_repair_of_another),
