@@ -22,6 +22,7 @@ struct trial {
     struct ambush ambushes[PAIR_LEGS_MAX];
     struct buffer backup;    /* of the mirror's metadata; empty: there is none */
     unsigned backup_repairs; /* links.repairs when it was taken */
+    int32_t backup_partitions; /* how many of STORM_TOPIC it has */
 };
 
 /* deeds.c: what happens to the sites while one copies the other. */

@@ -41,6 +41,7 @@ static void trial_back_up(struct trial *trial)
         uuid_parse(string_of(site->shape.id != NULL ? site->shape.id : CLUSTER_ID), &backup.cluster_id) == STATUS_OK) {
         backup_encode(&backup, &trial->backup);
         trial->backup_repairs = trial->links.repairs;
+        trial->backup_partitions = topic_image_partition_count(image_topic_by_name(backup.image, STRING(STORM_TOPIC)));
     }
 }
 
@@ -51,6 +52,16 @@ static bool site_is_restored(void *context)
 
     return image != NULL && image_restored_offset(image) >= 0 && !image_restore_is_pending(image) &&
            cluster_is_ready(site->cluster);
+}
+
+/* A partition that the backup lacks is created again, and its leader epochs start again. */
+static void forget_added_partitions(const struct trial *trial, struct ledger *ledger)
+{
+    struct ledger_topic *topic = ledger_find_name(ledger, STORM_TOPIC);
+
+    for (int32_t i = trial->backup_partitions; topic != NULL && i < LEDGER_PARTITIONS_MAX; i++) {
+        topic->partitions[i].epoch_count = 0;
+    }
 }
 
 /* The site loses its controller, which a seed with a restore has one of. */
@@ -67,6 +78,7 @@ static bool trial_restore(struct trial *trial, unsigned index)
     for (unsigned i = 0; i < site->shape.nodes; i++) {
         sim_process_crash(cluster_node(site->cluster, i), SIM_KILL);
     }
+    forget_added_partitions(trial, &site->ledger);
     return pair_await(&trial->pair, site_is_restored, site, "every restored partition has a leader");
 }
 
