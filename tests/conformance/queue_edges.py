@@ -25,7 +25,7 @@ from queue_support import (
 )
 from suite import HANG_SECONDS, expect
 
-CORRUPT_MESSAGE, INVALID_REQUEST, SHARE_SESSION_NOT_FOUND = 2, 42, 122
+INVALID_REQUEST, KAFKA_STORAGE_ERROR, SHARE_SESSION_NOT_FOUND = 42, 56, 122
 HOUR_MS = 3_600_000
 TRANSACTIONAL = 0x10  # among the attributes of a batch
 
@@ -299,7 +299,7 @@ def a_damaged_offset_does_not_pass_for_a_gap(suite):
             expect(f'{label}: error of the acknowledgement', 0, member.acknowledge(0, 2, ACCEPT))
             queue.await_lag(count - 3)
             expect(f'{label}: error and records at the damaged batch',
-                   (CORRUPT_MESSAGE if isolation == 'read_uncommitted' else 0, []),
+                   (KAFKA_STORAGE_ERROR if isolation == 'read_uncommitted' else 0, []),
                    (row['error_code'], row['acquired_records']))
             with DELETING:  # other parts read all logs of the cluster
                 topics.delete(suite.cluster, queue.name)
