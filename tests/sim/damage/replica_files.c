@@ -201,6 +201,17 @@ static bool flip_is_plausible(const struct target *target, const struct sim_flaw
            epoch >= before.partition_leader_epoch && epoch <= after.partition_leader_epoch;
 }
 
+/* A log directory with neither meta.properties nor a partition counts as a replaced disk. */
+static bool would_look_emptied(const struct target *target, const struct sim_inode *directory, enum file_fault fault)
+{
+    LIST_EACH(link, &directory->cached_names) {
+        if (LIST_ENTRY(link, struct sim_name, link)->inode->kind != DISK_FILE) {
+            return false;
+        }
+    }
+    return fault == FAULT_MISSING && target->inode == names_find(&directory->cached_names, "meta.properties");
+}
+
 static bool target_choose(struct target *target, const struct file_damage *damage, struct prng *prng)
 {
     const struct sim_inode *log = names_resolve(disk_root(damage->node->disk), damage->directory);
@@ -218,7 +229,7 @@ static bool target_choose(struct target *target, const struct file_damage *damag
             (void)snprintf(target->path, sizeof(target->path), "%s/%s", damage->directory, name->text);
         }
     }
-    if (target->inode == NULL) {
+    if (target->inode == NULL || would_look_emptied(target, log, damage->fault)) {
         return false;
     }
     target->size = target->inode->cached.size;
