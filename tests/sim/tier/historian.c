@@ -282,7 +282,7 @@ bool historian_sweep(struct historian *historian)
     historian->sweeping = true;
     historian->log_index = 0;
     historian->offset = -1;
-    if (!sim_run_until(scene->world, historian_is_idle, historian, SCENE_PATIENCE_NS)) {
+    if (!sim_run_until(scene->world, historian_is_idle, historian, sim_bound_ns(scene->world, SCENE_PATIENCE_NS))) {
         const struct archive_log *log = historian_log(historian);
 
         historian_fail(historian, "H4: it cannot be read; the high watermark is",
