@@ -279,6 +279,7 @@ static void check_start(struct partition_log *log, struct segment *segment, stru
 {
     struct check_job *job = memory_alloc_zero(1, sizeof(*job));
     const int32_t epoch = epoch_cache_latest(&log->epochs);
+    const int32_t epoch_before = epoch_cache_of(&log->epochs, segment->base_offset - 1);
 
     if (segment->check_id == 0) {
         segment->check_id = file_slot_id(log->files.cache, &(struct file_slot){0});
@@ -302,6 +303,7 @@ static void check_start(struct partition_log *log, struct segment *segment, stru
                                           .aborted = job->aborted.state != TXN_INDEX_PARTIAL ? &job->aborted : NULL,
                                           .position = check->position,
                                           .next_offset = check->offset,
+                                          .starts_epoch = check->epoch > epoch_before,
                                           .epoch = check->epoch};
     list_append(&log->integrity.checks, &job->link);
     env_submit_to(log->env, check->lane, log->files.drive, &job->job);

@@ -31,6 +31,19 @@ static bool verifier_header(struct verifier *verifier, uint64_t position, struct
     return position < verifier->cursor.end && batch_cursor_next(&verifier->cursor, header) == STATUS_OK;
 }
 
+/* Whether the two batches after the one at the cursor have lower epochs. One alone could be the damaged one. */
+static bool verifier_successors_are_older(struct verifier *verifier, int32_t epoch)
+{
+    struct batch_header next;
+    bool older = true;
+
+    for (int i = 0; i < 2 && older; i++) {
+        older = verifier_header(verifier, verifier->cursor.next, &next) && next.partition_leader_epoch >= 0 &&
+                next.partition_leader_epoch < epoch;
+    }
+    return older;
+}
+
 /* Whether the batch at the cursor fits before its successor. Epochs may descend after controllers were put back from a
  * copy, so only an epoch outside two ordered neighbours is wrong. */
 static bool verifier_fits_successor(struct verifier *verifier, const struct batch_header *header)
@@ -42,7 +55,9 @@ static bool verifier_fits_successor(struct verifier *verifier, const struct batc
     struct batch_header next;
 
     if (!gap && epoch == verify->epoch) {
-        return true;
+        /* Recovery may have taken a flipped epoch from this very batch. */
+        return verifier->cursor.position > 0 || !verify->starts_epoch ||
+               !verifier_successors_are_older(verifier, epoch);
     }
     if (verifier_header(verifier, verifier->cursor.next, &next)) {
         if (gap && next.base_offset <= batch_last_offset(header) && next.base_offset > verify->next_offset) {

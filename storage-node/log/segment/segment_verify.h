@@ -17,6 +17,7 @@ struct segment_verify {
     int64_t end_offset; /* the next segment's base offset, the log end offset, or SEGMENT_END_UNKNOWN */
     uint32_t size;      /* bytes that the .log should have */
     int32_t epoch_end;  /* all leader epochs of the log are below it; 0: unknown */
+    bool starts_epoch;  /* the initial `epoch` is that of the first batch, and no earlier batch confirms it */
     const struct txn_index *aborted; /* borrowed; NULL: the index is not verified */
     /* Called for each intact batch, in order. May be NULL. */
     void (*intact)(void *context, const struct batch_header *header, uint32_t position);

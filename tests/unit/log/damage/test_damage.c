@@ -535,6 +535,18 @@ static void compaction_does_not_copy_a_flipped_epoch(void **state)
     assert_true(partition_log_damage(world->log, NULL));
 }
 
+static void a_flipped_first_epoch_does_not_confirm_itself(void **state)
+{
+    struct world *world = *state;
+
+    fill_and_stop(world, STOP_NONE);
+    part_bytes(world, 0, SEGMENT_LOG)->data[15] ^= 2;
+    assert_true(epoch_cache_start(&world->log->epochs, EPOCH ^ 2, 0)); /* as a start does that reads this header */
+    partition_log_suspect(world->log, 0);
+    world_work(world);
+    assert_true(partition_log_damage(world->log, NULL));
+}
+
 /* --- aborted transactions --- */
 
 /* Producer 7 writes offset 1, and aborts after `between` other records. */
@@ -719,6 +731,7 @@ int main(void)
         TEST(a_damaged_record_may_be_newer_than_its_successor),
         TEST(an_unreadable_segment_of_an_interrupted_join_is_damage),
         TEST(an_unreadable_segment_counts_as_having_records),
+        TEST(a_flipped_first_epoch_does_not_confirm_itself),
         TEST(compaction_does_not_copy_a_flipped_epoch),
         TEST(an_outdated_checksum_after_a_crash_raises_no_alarm),
         TEST(a_damaged_transaction_index_is_rebuilt),
