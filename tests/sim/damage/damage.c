@@ -49,6 +49,7 @@ struct incident {
     unsigned node;
     uint32_t incarnation; /* of the node, when it happened */
     bool removes;         /* records are gone from its files */
+    bool in_segment; /* a move or a truncation may copy the bad bytes into a new file */
     bool elects;          /* it is made the leader whenever it is in sync */
     int64_t committed;    /* another replica had the records below */
     int64_t start;        /* the log start offset when it was last seen */
@@ -116,7 +117,8 @@ bool damage_has_removed(const struct damage *damage, unsigned node, struct uuid 
     char directory[REPLICA_PATH_SIZE];
 
     return incident->removes || incident->incarnation != process->incarnation ||
-           !replica_files_find(process, incident->name, directory) || strcmp(directory, incident->directory) != 0;
+           !replica_files_find(process, incident->name, directory) || strcmp(directory, incident->directory) != 0 ||
+           (incident->in_segment && !replica_files_have_flaw(process, directory));
 }
 
 /* NULL also if the only controller that believes itself active was deposed. */
@@ -185,6 +187,7 @@ static bool incident_prepare(const struct damage *damage, const struct topic_ima
     incident->incarnation = order->node->incarnation;
     incident->removes =
         order->file >= REPLICA_DIRECTORY || (order->file <= REPLICA_ACTIVE_SEGMENT && order->fault >= FAULT_SHORT);
+    incident->in_segment = order->file <= REPLICA_ACTIVE_SEGMENT;
     incident->elects = draw(damage, 2) == 0;
     incident->start = INT64_MAX;
     incident->pending = "it was just damaged";

@@ -409,6 +409,18 @@ void replica_files_keep_flaws(const struct sim_process *node, const char *direct
 
 /* --- inspecting --- */
 
+bool replica_files_have_flaw(const struct sim_process *node, const char *directory)
+{
+    const struct sim_inode *log = names_resolve(disk_root(node->disk), directory);
+    int64_t base = -1;
+    const struct sim_inode *segment = stored_segment_next(log, &base);
+
+    while (segment != NULL && !flaw_exists(&segment->flaw)) {
+        segment = stored_segment_next(log, &base);
+    }
+    return segment != NULL;
+}
+
 struct inspection {
     int64_t start;
     int64_t end;

@@ -58,5 +58,7 @@ bool replica_files_damage(const struct file_damage *damage);
 void replica_files_keep_flaws(const struct sim_process *node, const char *directory);
 /* What is wrong with the segments and aborted transaction indexes of a log with the offsets [start, end), or NULL. */
 const char *replica_files_defect(const struct sim_process *node, const char *directory, int64_t start, int64_t end);
+/* Whether a segment in this directory, which must exist, lies on a bad spot of the device. */
+bool replica_files_have_flaw(const struct sim_process *node, const char *directory);
 
 #endif
