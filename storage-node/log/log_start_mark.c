@@ -3,7 +3,8 @@
  * the rename alone, but then the deleted segment is still there as .log.deleted: that name is removed only after a
  * sync of the directory.
  *
- * A log gets the mark with its second segment, or when it restarts. Until then, a lost first segment is a lost end. */
+ * A log gets the mark with its second segment, or when it restarts. Until then, a lost first segment is a lost end.
+ * With class fsync the mark also waits for the first sync, so that no power failure explains a missing segment. */
 #include "storage-node/log/log_state.h"
 
 enum status log_remove_start_mark(struct partition_log *log)
@@ -53,7 +54,8 @@ enum status log_move_start_mark(struct partition_log *log, int64_t offset)
 
 void log_create_start_mark(struct partition_log *log)
 {
-    if (log->config.integrity && log->integrity.start_mark == OFFSET_NONE && log->segment_count > 1) {
+    if (log->config.integrity && log->integrity.start_mark == OFFSET_NONE && log->segment_count > 1 &&
+        (log->config.durability != DURABILITY_FSYNC || log->sync.durable_end > log->segments[0]->base_offset)) {
         (void)!log_set_start_mark(log, log->segments[0]->base_offset);
     }
 }

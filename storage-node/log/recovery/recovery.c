@@ -404,8 +404,9 @@ static enum status recovery_segments(struct recovery *recovery)
 {
     struct partition_log *log = recovery->log;
     const int64_t marked = recovery->cutting ? log_cut_point(&log->files) : INT64_MAX;
-    const int64_t point =
-        marked < recovery->options->recovery_point ? marked : recovery->options->recovery_point;
+    const int64_t checkpointed = recovery->options->recovery_point;
+    const int64_t trusted = checkpointed > recovery->lost_head_end ? checkpointed : recovery->lost_head_end;
+    const int64_t point = marked < trusted ? marked : trusted;
     enum status status;
     size_t i = 0;
 

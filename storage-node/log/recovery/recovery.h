@@ -38,6 +38,7 @@ struct recovery {
     bool compacted;          /* the file that says up to where */
     bool joined;             /* the process ended while segments were made one */
     bool trimmed;            /* TRIMMED_FILE_NAME: there has been a .log that was renamed for deletion */
+    int64_t lost_head_end;   /* the start mark proves that the segments below are lost, whatever the checkpoint says */
     int32_t last_epoch;      /* of the last batch that recovery_resume has seen; EPOCH_NONE: it has seen none */
     bool saved;              /* the log journal's entry speaks of this log: up to there it knows all epochs */
 };

@@ -59,10 +59,11 @@ enum status recovery_check_head(struct recovery *recovery)
     const int64_t first = recovery->segments.offsets[0];
 
     if (!segment_gap_is_damage(expected, first) || recovery_was_deleting(recovery, mark) ||
-        recovery_may_lack_head(recovery, first, start)) {
+        (log->config.durability != DURABILITY_FSYNC && recovery_may_lack_head(recovery, first, start))) {
         return log_move_start_mark(log, first);
     }
     /* An empty segment keeps the log start offset in place, and is then found to end too early. */
+    recovery->lost_head_end = first;
     return recovery_add_empty(recovery, expected);
 }
 

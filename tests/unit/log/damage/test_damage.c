@@ -284,6 +284,17 @@ static void new_records_are_not_written_to_a_lost_file(void **state)
     assert_true(is_readable(world, RECORDS));
 }
 
+static void a_first_segment_is_missed_before_the_first_checkpoint(void **state)
+{
+    struct world *world = *state;
+
+    fill_and_stop(world, STOP_POWER);
+    remove_part(world, 0, SEGMENT_LOG);
+    world->recovery_point = 0;
+    start_as_leader(world, STOP_POWER);
+    expect_damage(world, 0, SEGMENT_RECORDS);
+}
+
 static void deleted_segments_are_not_missed_whatever_the_checkpoint_says(void **state)
 {
     struct world *world = *state;
@@ -716,6 +727,7 @@ int main(void)
         TEST(a_leader_with_little_to_do_checks_its_own_batches_too),
         TEST(a_missing_or_shortened_segment_is_no_gap),
         TEST(new_records_are_not_written_to_a_lost_file),
+        TEST(a_first_segment_is_missed_before_the_first_checkpoint),
         TEST(deleted_segments_are_not_missed_whatever_the_checkpoint_says),
         TEST(segments_that_an_earlier_release_has_deleted_are_not_missed),
         TEST(a_search_by_time_does_not_pass_over_damage),
