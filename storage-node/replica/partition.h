@@ -162,6 +162,7 @@ struct partition {
         int64_t leader_watermark; /* as the leader told it: a follower's own is that as far as its log reaches */
         int64_t told_end;         /* the log was written so far when readers were told last, ... */
         uint64_t told_starts;     /* ... and this was the sum of its local and its first offset */
+        bool told_unknown;        /* ... and partition_end_is_known was false */
         bool yielding;            /* see partition_is_elected */
         bool syncing;
         bool adopting; /* partition_adopt_copy has work to do */
@@ -181,6 +182,7 @@ struct partition {
     } handover;
     struct partition_tail { /* partition_tail.c */
         int64_t opened_end; /* with `opened`: the log end offset when this process first opened the log */
+        uint64_t unproven_until_ns; /* after a crash, no other replica has accepted its end yet; 0: not waiting */
         bool opened;
         bool caught_up; /* it has reached a leader's high watermark since */
         bool confirmed; /* see partition_is_confirmed */
@@ -365,6 +367,8 @@ static inline int64_t partition_replicated_end(const struct partition *partition
 {
     return partition->purge.replicated_end;
 }
+/* Call before partition_tail_opened if the log was recovered after a crash. */
+void partition_tail_recovered(struct partition *partition);
 /* For partition.c, on an online partition: its log is open; its leader has responded; anything else has changed. */
 void partition_tail_opened(struct partition *partition);
 void partition_tail_followed(struct partition *partition, int64_t leader_watermark);

@@ -3,6 +3,13 @@
 #include "common/trace/trace.h"
 #include "storage-node/replica/partition.h"
 
+void partition_tail_recovered(struct partition *partition)
+{
+    if (!partition->tail.opened) {
+        partition->tail.unproven_until_ns = env_now_ns(partition->host->env) + partition->host->replica_lag_ns;
+    }
+}
+
 void partition_tail_opened(struct partition *partition)
 {
     if (!partition->tail.opened) {
@@ -17,6 +24,7 @@ void partition_tail_followed(struct partition *partition, int64_t leader_waterma
     const int32_t self = partition->host->node_id;
 
     if (!partition->tail.confirmed && partition_log_end_offset(log) >= leader_watermark) {
+        partition->tail.unproven_until_ns = 0;
         /* Only joining the ISR proves that the log has all that the leader was elected with. */
         partition->tail.caught_up |= !ids_have(partition->role.isr, partition->role.isr_count, self);
         /* Until the leader commits a record of its own, its high watermark may be that of an old checkpoint. */
@@ -60,6 +68,26 @@ static bool tail_is_settled(struct partition *partition)
     return partition->tail.confirmed || rejoined || (partition->followers != NULL && tail_await_followers(partition));
 }
 
+/* Whether a follower has fetched, and none has records that the leader lacks. */
+static bool tail_is_accepted(const struct followers *followers)
+{
+    bool fetched = false;
+
+    for (uint16_t i = 0; followers != NULL && i < followers->count; i++) {
+        if (followers->list[i].takes_over) {
+            return false;
+        }
+        fetched = fetched || followers->list[i].durable_end >= 0;
+    }
+    return fetched;
+}
+
+/* Its first write rules out a takeover, so waiting for a follower would protect little. */
+static bool leader_commits_alone(const struct partition *partition)
+{
+    return partition->followers != NULL && partition->followers->isr_count == 1 && !partition_lacks_replicas(partition);
+}
+
 void partition_tail_review(struct partition *partition)
 {
     const struct partition_role *role = &partition->role;
@@ -67,6 +95,11 @@ void partition_tail_review(struct partition *partition)
     if (!partition->tail.confirmed && role->leader && partition->high_watermark > partition->tail.opened_end) {
         partition->tail.confirmed =
             partition_log_epoch_of(partition->log, partition->high_watermark - 1) == role->leader_epoch;
+    }
+    if (partition->tail.unproven_until_ns != 0 &&
+        (partition->tail.confirmed || tail_is_accepted(partition->followers) || leader_commits_alone(partition) ||
+         env_now_ns(partition->host->env) >= partition->tail.unproven_until_ns)) {
+        partition->tail.unproven_until_ns = 0;
     }
     if (partition_log_tail_is_doubtful(partition->log) && tail_is_settled(partition)) {
         partition_log_trust_tail(partition->log);

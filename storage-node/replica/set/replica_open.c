@@ -393,6 +393,9 @@ static void replica_open_done(struct env_job *base)
         return;
     }
     if (job->status == STATUS_OK) {
+        if (!job->options.clean && !job->options.fresh && !job->options.successor) {
+            partition_tail_recovered(partition);
+        }
         partition_take_log(partition, job->log);
     } else {
         partition->state = PARTITION_OFFLINE;

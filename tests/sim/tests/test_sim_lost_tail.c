@@ -286,6 +286,28 @@ static void any_follower_with_the_records_takes_over(void **state)
     }
 }
 
+static void a_crashed_leader_names_no_end_before_a_follower_has_fetched(void **state)
+{
+    struct rig *rig = rig_create(NODES, MINIMUMS[1]);
+
+    (void)state;
+    end_all(rig, STOP);
+    start(rig, LEADER);
+    assert_true(partition_end_is_known(first_replica(rig)));
+    for (int alone = 1; alone >= 0; alone--) {
+        restart_leader(rig);
+        assert_int_equal(first_replica(rig)->high_watermark, rig->end);
+        assert_false(partition_end_is_known(first_replica(rig)));
+        if (alone) {
+            stage_run_for(rig->stage, first_replica(rig)->host->replica_lag_ns);
+        } else {
+            start(rig, OUTSIDER);
+        }
+        assert_true(partition_end_is_known(first_replica(rig)));
+    }
+    rig_destroy(rig);
+}
+
 static void an_older_partition_directory_or_segment_is_refilled(void **state)
 {
     static const char *const parts[] = {"/" TOPIC "-0", "/" TOPIC "-0/00000000000000000000.log"};
@@ -556,6 +578,7 @@ int main(void)
         cmocka_unit_test(a_directory_with_an_older_epoch_does_not_lead),
         cmocka_unit_test(the_only_replica_continues),
         cmocka_unit_test(any_follower_with_the_records_takes_over),
+        cmocka_unit_test(a_crashed_leader_names_no_end_before_a_follower_has_fetched),
         cmocka_unit_test(an_older_partition_directory_or_segment_is_refilled),
         cmocka_unit_test(uncommitted_writes_yield_to_a_longer_log),
         cmocka_unit_test(following_a_short_leader_confirms_nothing),
