@@ -257,7 +257,8 @@ static void copy_read_last(struct copy *copy, int64_t offset)
 {
     struct mirror_copier *copier = copy->copier;
     struct batch_header header = {.base_offset = offset, .max_timestamp = TIMESTAMP_NONE};
-    const struct partition_read wanted = {.offset = offset, .end = offset + 1, .header = &header, .remote = true};
+    const struct partition_read wanted = {
+        .offset = offset, .end = offset + 1, .header = &header, .remote = true, .verified = true};
     struct log_slice slice;
 
     if ((copy->read != NULL && copy->read->waiting) || partition_log_written_end(copy->partition->log) <= offset) {
