@@ -171,6 +171,9 @@ static enum status log_fill_gap(struct partition_log *log, int64_t offset)
     struct space batch;
     enum status status;
 
+    if (offset - log->log_end > INT32_MAX) {
+        return STATUS_OK; /* no batch spans that many offsets, so the log ends before the gap */
+    }
     options.base_offset = log->log_end;
     options.partition_leader_epoch = epoch_cache_latest(&log->epochs);
     batch_builder_init(&builder, &options);

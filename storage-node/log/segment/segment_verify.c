@@ -75,6 +75,7 @@ static bool verifier_is_intact(struct verifier *verifier, uint64_t position, str
     return verifier_header(verifier, position, header) && header->base_offset >= verify->next_offset &&
            batch_last_offset(header) < verify->end_offset &&
            batch_last_offset(header) - verify->base_offset <= INT32_MAX &&
+           header->record_count - INT64_C(1) <= header->last_offset_delta &&
            batch_cursor_check(&verifier->cursor, header) == STATUS_OK && verifier_fits_successor(verifier, header);
 }
 

@@ -212,7 +212,8 @@ static void compaction(struct world *world, struct bytes text)
         done(world, compaction_file_write(&files, &first)) &&
         done(world, compaction_file_read(&files, &second, &kind))) {
         ASSERT(first.compacted_end >= 0 && first.purged_end >= 0);
-        ASSERT(kind == COMPACTION_FILE_FULL && memcmp(&first, &second, sizeof(first)) == 0);
+        /* An unreadable file counts as a missing one. */
+        ASSERT(kind == COMPACTION_FILE_FULL ? memcmp(&first, &second, sizeof(first)) == 0 : world->faults.failed);
     }
 }
 

@@ -14,7 +14,9 @@
 #include "storage-node/log/directory/epoch_cache.h"
 #include "storage-node/log/directory/log_journal.h"
 #include "storage-node/log/directory/partition_metadata.h"
+#include "storage-node/log/log_damage.h"
 #include "storage-node/log/segment/segment_name.h"
+#include "storage-node/log/segment/segment_verify.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/log/log_world.h"
 
@@ -173,7 +175,7 @@ static void segments_name(void *context, const char *name, enum disk_kind kind)
     }
 }
 
-/* The segment's batches ascend between its base and `end` and fill it. */
+/* The segment's batches ascend from its base up to `end` and fill it. */
 static bool segment_sound(const struct buffer *contents, int64_t base, int64_t end)
 {
     struct bytes rest = buffer_bytes(contents);
@@ -185,12 +187,13 @@ static bool segment_sound(const struct buffer *contents, int64_t base, int64_t e
 
         if (batch_header_read(batch, &header) != STATUS_OK || header.base_offset < next ||
             header.last_offset_delta < 0 || header.base_offset >= LOG_OFFSET_MAX - header.last_offset_delta ||
-            batch_last_offset(&header) >= end || batch_last_offset(&header) - base > INT32_MAX) {
+            batch_last_offset(&header) >= end || batch_last_offset(&header) - base > INT32_MAX ||
+            !batch_crc_matches(batch)) {
             return false;
         }
         next = batch_last_offset(&header) + 1;
     }
-    return rest.size == 0;
+    return rest.size == 0 && (end == INT64_MAX || !segment_gap_is_damage(next, end));
 }
 
 /* True if nothing but indexes, snapshots and the like may be damaged. */
@@ -215,6 +218,15 @@ static bool world_sound(struct world *world)
         }
     }
     return segments.count < SEGMENTS_MAX;
+}
+
+/* Batches that are well-formed can still be damage: a gap or a leader epoch may look like a flipped bit. */
+static void note_damage(struct world *world)
+{
+    if (partition_log_damage(world->base.log, NULL)) {
+        world->trusted = world->base.damaged = true;
+        world->sound = false;
+    }
 }
 
 /* Whole batches, ascending, within the slice's offsets. */
@@ -242,14 +254,27 @@ static void check_slice(const struct log_slice *slice, int64_t offset)
     memory_free(data);
 }
 
-static void check_contents(const struct world *world)
+/* A header that contradicts an index or the epoch file is refused until its segment has been verified. */
+static enum status read_verified(struct world *world, int64_t offset, int64_t end, struct log_slice *slice)
+{
+    const enum status status = partition_log_read(world->base.log, offset, end, 300, true, slice);
+
+    if (status != STATUS_CORRUPT) {
+        return status;
+    }
+    fuzz_loop_wait(&world->base.loop, NS_PER_SECOND);
+    note_damage(world);
+    return partition_log_read(world->base.log, offset, end, 300, true, slice);
+}
+
+static void check_contents(struct world *world)
 {
     const int64_t end = partition_log_written_end(world->base.log);
     int64_t offset = partition_log_start_offset(world->base.log);
 
     while (offset < end) {
         struct log_slice slice;
-        const enum status status = partition_log_read(world->base.log, offset, end, 300, true, &slice);
+        const enum status status = read_verified(world, offset, end, &slice);
 
         if (world->trusted && !world->sound && status != STATUS_OK) {
             ASSERT(status == STATUS_CORRUPT || status == STATUS_TRUNCATED);
@@ -558,6 +583,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     status = log_world_open(&world.base);
     if (status == STATUS_OK) {
         world.sound = world_sound(&world);
+        note_damage(&world);
         world.base.damaged = world.trusted && !world.sound;
         live(&world, (uint8_t)(flags >> 5));
     } else {

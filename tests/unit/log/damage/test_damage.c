@@ -465,7 +465,7 @@ static void repeated_reads_reveal_a_flipped_record(void **state)
     flip(world, 6, 800);
     start_as_leader(world, STOP_CLEAN);
     for (int reads = 0; partition_log_read(world->log, 6, INT64_MAX, 1 << 20, true, &slice) == STATUS_OK; reads++) {
-        (void)slice_take(&slice);
+        file_unref(slice.file);
         assert_in_range(reads, 0, 10);
     }
     world_work(world);
