@@ -100,6 +100,7 @@ static struct partition *shard_open(struct shard *shard, const struct replica_ac
         .clean = action->place->clean,
         .kept = action->place->kept,
         .producers = action->place->producers,
+        .exists = action->place->exists,
         .fresh = caught_up && !action->place->exists,
         .successor = action->successor,
         .unsynced = action->unsynced,
@@ -114,22 +115,27 @@ static struct partition *shard_open(struct shard *shard, const struct replica_ac
     return partition;
 }
 
-static uint32_t shard_close(struct shard *shard, struct partition *partition, bool remove)
+static uint32_t shard_close(struct shard *shard, struct partition *partition, bool remove, const struct image *image)
 {
     const bool on_disk = partition->log == NULL || partition_log_made(partition->log);
 
-    replica_set_close(&shard->replicas, partition, remove);
+    if (image_topic_by_id(image, partition->topic->id) != NULL) {
+        replica_set_close_reassigned(&shard->replicas, partition, remove);
+    } else {
+        replica_set_close(&shard->replicas, partition, remove);
+    }
     return on_disk ? REMOVE_COST : CLOSE_COST;
 }
 
 /* Returns what it has cost. */
-static uint32_t shard_act(struct shard *shard, const struct replica_action *action, bool caught_up)
+static uint32_t shard_act(struct shard *shard, const struct replica_action *action,
+                          const struct publication *publication)
 {
     struct partition *partition = replica_set_find(&shard->replicas, action->topic_id, action->partition);
 
     switch (action->kind) {
     case REPLICA_OPEN:
-        partition = partition != NULL ? partition : shard_open(shard, action, caught_up);
+        partition = partition != NULL ? partition : shard_open(shard, action, publication->caught_up);
         shard_components_on_partition(shard, partition, PARTITION_EVENT_ADDED);
         return OPEN_COST;
     case REPLICA_ROLE:
@@ -145,12 +151,12 @@ static uint32_t shard_act(struct shard *shard, const struct replica_action *acti
         }
         return ROLE_COST;
     case REPLICA_CLOSE:
-        return partition != NULL ? shard_close(shard, partition, action->remove) : CLOSE_COST;
+        return partition != NULL ? shard_close(shard, partition, action->remove, publication->image) : CLOSE_COST;
     case REPLICA_CONFIGURE:
         replica_set_configure(&shard->replicas, action->topic_id, action->partition_count, action->config, action->log);
         return 1 + (uint32_t)action->partition_count / CONFIGURED_PER_COST;
     case REPLICA_TOPIC_GONE:
-        if (caught_up) {
+        if (publication->caught_up) {
             group_service_topic_deleted(&shard->groups, action->topic_id);
         }
         return 1;
@@ -166,7 +172,7 @@ static void shard_go_on(struct env_step *step)
     struct shard *shard = share->shard;
 
     while (share->next != NULL) {
-        const uint32_t cost = shard_act(shard, share->next, publication->caught_up);
+        const uint32_t cost = shard_act(shard, share->next, publication);
 
         share->next = share->next->next;
         /* At the start nobody is served yet, and everybody waits for the end of it. */

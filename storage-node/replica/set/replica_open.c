@@ -42,6 +42,7 @@ struct replica_job {
     struct env_timer retry;
     int tries;
     int64_t known_end; /* of an open: the log once had all below */
+    bool crashed;      /* the log exists, and was not shut down cleanly */
     bool unpowered;    /* a power failure has taken what was not synced */
     bool syncs;        /* the durability class is fsync */
     bool excused;      /* the class allows the loss that `known_end` stands for, so it is not damage */
@@ -393,7 +394,7 @@ static void replica_open_done(struct env_job *base)
         return;
     }
     if (job->status == STATUS_OK) {
-        if (!job->options.clean && !job->options.fresh && !job->options.successor) {
+        if (job->crashed) {
             partition_tail_recovered(partition);
         }
         partition_take_log(partition, job->log);
@@ -530,6 +531,7 @@ static struct replica_job *replica_job_create(struct replica_set *set, struct pa
     job->topic = memory_copy_text(options->topic.data, options->topic.size);
     job->options = replica_log_options(set, options);
     job->known_end = options->fresh ? 0 : replica_known_end(options);
+    job->crashed = options->exists && !options->clean;
     job->unpowered = !options->clean && !options->kept;
     job->syncs = options->log->durability == DURABILITY_FSYNC;
     if (job->unpowered && job->syncs && options->unsynced) {
@@ -693,7 +695,7 @@ bool replica_set_cut(struct replica_set *set, struct partition *partition, const
     return true;
 }
 
-void replica_set_close(struct replica_set *set, struct partition *partition, bool remove)
+static void replica_close(struct replica_set *set, struct partition *partition, bool remove, enum status why)
 {
     const bool loading = partition->state == PARTITION_LOADING;
     const bool removed =
@@ -705,7 +707,7 @@ void replica_set_close(struct replica_set *set, struct partition *partition, boo
     replica_move_end(partition);
     replica_repair_end(partition);
     partition->state = PARTITION_CLOSING;
-    partition_fail_waiters(partition, STATUS_NOT_FOUND);
+    partition_fail_waiters(partition, why);
     partition->opening.remove = remove;
     list_remove(&partition->active_link);
     list_remove(&partition->writes.dirty_link);
@@ -726,6 +728,16 @@ void replica_set_close(struct replica_set *set, struct partition *partition, boo
         return;
     }
     replica_set_finish_closing(partition);
+}
+
+void replica_set_close(struct replica_set *set, struct partition *partition, bool remove)
+{
+    replica_close(set, partition, remove, STATUS_NOT_FOUND);
+}
+
+void replica_set_close_reassigned(struct replica_set *set, struct partition *partition, bool remove)
+{
+    replica_close(set, partition, remove, STATUS_CLOSED);
 }
 
 void replica_set_fail_directory(struct replica_set *set, uint16_t directory)

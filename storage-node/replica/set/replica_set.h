@@ -164,6 +164,7 @@ struct replica_options {
     bool clean;
     bool kept;  /* not clean, but no more than the process has died */
     bool taken; /* what lies there is another's, unless it says otherwise */
+    bool exists; /* the start found its directory */
     bool fresh; /* nothing lies there: the partition is online at once, and takes nothing of the disk before its first
                    record */
     bool unsynced;  /* whatever its class is now, the log may have been written without syncs */
@@ -213,6 +214,8 @@ bool replica_set_cut(struct replica_set *set, struct partition *partition, const
 /* Takes the partition out: waiters end, the log closes as soon as no sync is in flight. If `remove`, its directory is
  * retired and its files are removed on a worker. */
 void replica_set_close(struct replica_set *set, struct partition *partition, bool remove);
+/* The same for a topic that still exists: waiting writers get CLOSED instead of NOT_FOUND, and look for the leader. */
+void replica_set_close_reassigned(struct replica_set *set, struct partition *partition, bool remove);
 /* Retires the directory `path`, in which no partition of this or another loop is open: renamed now, so that its name is
  * free, removed on a worker. */
 void replica_set_remove_directory(struct replica_set *set, const char *path);
