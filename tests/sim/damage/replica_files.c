@@ -292,7 +292,8 @@ static bool target_add_flaw(struct target *target, const struct file_damage *dam
         return false;
     }
     /* The node has checked these headers, and sendfile does not show them to it again. */
-    if (flaw.kind == FLAW_FLIP && streams_will_send(damage->node, target->inode, flaw.from)) {
+    if (flaw.kind == FLAW_FLIP && (streams_will_send(damage->node, target->inode, flaw.from) ||
+                                   disk_shares_file(damage->node->disk, target->inode))) {
         return false;
     }
     target->inode->flaw = flaw;

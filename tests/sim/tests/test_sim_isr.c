@@ -176,7 +176,7 @@ static void a_killed_or_silent_follower_leaves_before_it_is_fenced(void **state 
         (void)produce(rig, 1, 1);
         assert_int_equal(the_row(rig).isr_count, replicas);
         sim_process_crash(rig->nodes[1], SIM_KILL);
-        stage_run_for(rig->stage, 30 * NS_PER_MS);
+        stage_run_for(rig->stage, 40 * NS_PER_MS); /* the controller waits for at least 50 ms */
         assert_int_equal(the_row(rig).isr_count, replicas - 1);
         rig_destroy(rig);
     }

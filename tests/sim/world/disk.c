@@ -897,6 +897,18 @@ void disk_abandon(struct sim_disk *disk)
     }
 }
 
+bool disk_shares_file(const struct sim_disk *disk, const struct sim_inode *inode)
+{
+    LIST_EACH(link, &disk->handles) {
+        const struct sim_handle *handle = LIST_ENTRY(link, struct sim_handle, link);
+
+        if (handle->inode == inode && handle->base.references > 1) {
+            return true;
+        }
+    }
+    return false;
+}
+
 size_t disk_open_files(const struct sim_disk *disk)
 {
     size_t count = 0;

@@ -16,6 +16,8 @@ struct disk *disk_of(struct sim_disk *disk);
 void disk_abandon(struct sim_disk *disk);
 void disk_power_cut(struct sim_disk *disk);
 size_t disk_open_files(const struct sim_disk *disk);
+/* Whether an open file of the inode has a second reference, such as that of a response which is not sent yet. */
+bool disk_shares_file(const struct sim_disk *disk, const struct sim_inode *inode);
 uint64_t disk_used_bytes(const struct sim_disk *disk);
 /* What may still be written; UINT64_MAX unless a fault limits the capacity. */
 uint64_t disk_free_bytes(const struct sim_disk *disk);
