@@ -187,7 +187,9 @@ void log_note_epoch(struct partition_log *log, const struct batch_header *header
     if (epoch != EPOCH_NONE && epoch < epoch_cache_of(&log->epochs, header->base_offset - 1)) {
         log->segments[log_segment_at(log, header->base_offset)]->damage.suspect = true;
     }
-    if (epoch >= 0 && epoch_cache_of(&log->epochs, header->base_offset) != epoch &&
+    if (epoch >= 0 &&
+        (epoch_cache_of(&log->epochs, header->base_offset) != epoch ||
+         epoch_cache_of(&log->epochs, batch_last_offset(header)) != epoch) &&
         epoch_cache_start(&log->epochs, epoch, header->base_offset)) {
         log_mark_dirty(log, DIRTY_EPOCHS);
     }

@@ -133,6 +133,22 @@ bool recovery_must_verify(const struct recovery *recovery, const struct segment 
            offset_list_has(&recovery->damaged, segment->base_offset);
 }
 
+/* The leader epoch before the segment at `index`. A damaged epoch file must not make its first batch look flipped. */
+static int32_t recovery_epoch_before(struct partition_log *log, size_t index)
+{
+    const int32_t cached = epoch_cache_of(&log->epochs, log->segments[index]->base_offset - 1);
+    struct segment *previous = index > 0 ? log->segments[index - 1] : NULL;
+    struct batch_header last;
+    struct batch_place place;
+
+    if (previous == NULL || previous->end_offset <= previous->base_offset ||
+        segment_find(&log->files, previous, previous->end_offset - 1, &place) != STATUS_OK ||
+        segment_read_header(&log->files, previous, place.position, &last) != STATUS_OK) {
+        return cached;
+    }
+    return last.partition_leader_epoch < cached ? last.partition_leader_epoch : cached;
+}
+
 enum status recovery_verify(struct recovery *recovery, struct segment *segment, int64_t whole_end, uint32_t *torn)
 {
     struct partition_log *log = recovery->log;
@@ -142,7 +158,7 @@ enum status recovery_verify(struct recovery *recovery, struct segment *segment, 
         .base_offset = segment->base_offset,
         .end_offset = next < log->segment_count ? log->segments[next]->base_offset : recovery->suspects->log_end,
         .size = segment->size,
-        .epoch = epoch_cache_of(&log->epochs, segment->base_offset - 1)};
+        .epoch = recovery_epoch_before(log, next - 1)};
     const enum status status = segment_verify(&log->files, &verify, UINT64_MAX);
 
     segment_damage_clear(&segment->damage);

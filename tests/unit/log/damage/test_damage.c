@@ -353,6 +353,30 @@ static void retention_does_not_date_lost_records_by_the_earlier_ones(void **stat
     assert_false(partition_log_damage(world->log, NULL));
 }
 
+static void an_epoch_that_begins_inside_a_batch_is_no_damage(void **state)
+{
+    static const char WRONG[] = "0\n2\n5 0\n6 1\n";
+    struct world *world = *state;
+    struct batch_recipe whole_segment = recipe(80, 1000);
+
+    begin(world);
+    whole_segment.records = 8;
+    assert_int_equal(world_append(world, &whole_segment, NULL), APPEND_OK);
+    world_fill(world, 1, 100);
+    world->leader_epoch++;
+    world_fill(world, 2, 100);
+    assert_int_equal(world->log->segments[1]->base_offset, 8);
+    stop(world, STOP_POWER);
+    world->recovery_point = 9;
+    assert_int_equal(
+        disk_replace_file(&world->memory.disk, world_path(EPOCH_FILE_NAME), bytes_of(WRONG, sizeof(WRONG) - 1)),
+        STATUS_OK);
+    start_as_leader(world, STOP_POWER);
+    assert_int_equal(partition_log_epoch_of(world->log, 8), EPOCH);
+    assert_int_equal(partition_log_end_offset(world->log), 11);
+    assert_false(partition_log_damage(world->log, NULL));
+}
+
 static void the_batches_overrule_the_epoch_file_after_a_power_failure(void **state)
 {
     static const char WRONG[] = "0\n2\n5 0\n6 2\n";
@@ -732,6 +756,7 @@ int main(void)
         TEST(segments_that_an_earlier_release_has_deleted_are_not_missed),
         TEST(a_search_by_time_does_not_pass_over_damage),
         TEST(retention_does_not_date_lost_records_by_the_earlier_ones),
+        TEST(an_epoch_that_begins_inside_a_batch_is_no_damage),
         TEST(the_batches_overrule_the_epoch_file_after_a_power_failure),
         TEST(a_flipped_offset_does_not_move_a_truncation),
         TEST(zeros_that_end_inside_a_base_offset_damage_that_batch_too),
