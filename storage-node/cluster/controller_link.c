@@ -23,6 +23,8 @@
 /* For a controller that was there a moment ago, in addition to the measured time of a reconnection. */
 #define LINK_AGAIN_TIMEOUT_MS 500
 #define LINK_PATIENCE_MIN_MS 1000
+/* A timeout that is noticed this much too late may be due to a stall of the node itself. */
+#define LINK_LATE_NS (100 * NS_PER_MS)
 #define LINK_RETRY_GROWTH 10
 #define LINK_RESPONSE_MAX (64 * 1024 * 1024)
 /* Without a controller: when the log says so first, and how often then. */
@@ -62,6 +64,7 @@ struct controller_link {
     uint64_t complain_ns; /* when the log says so next */
     size_t complaints;    /* made so far in this round: one for each controller, as their causes may differ */
     enum status left;     /* why we close the control connection; STATUS_OK: we do not */
+    uint64_t deadline_ns; /* of the last call on `control` */
     uint64_t heard_ns;    /* when a heartbeat was last accepted */
     uint64_t report_ns;   /* when the next heartbeat with a load report is due */
     int32_t suspects[LINK_SUSPECTS_MAX]; /* of the last heartbeat response; `suspect_count` of them */
@@ -221,6 +224,11 @@ static void link_opened(void *context)
     link_register(link);
 }
 
+static bool link_controller_is_silent(const struct controller_link *link, enum status why)
+{
+    return why == STATUS_TIMEOUT && env_now_ns(link->env) < link->deadline_ns + LINK_LATE_NS;
+}
+
 /* Tries the next controller, soon, or the same one. */
 static void link_closed(void *context, enum rpc_channel_state was, enum status why)
 {
@@ -234,7 +242,7 @@ static void link_closed(void *context, enum rpc_channel_state was, enum status w
                 T_INT("port", link->current.port), T_STATUS("why", why));
     link_complain(link, link->left != STATUS_OK ? link->left : why);
     link->left = STATUS_OK;
-    link->again = link->heard && why != STATUS_TIMEOUT;
+    link->again = link->heard && !link_controller_is_silent(link, why);
     link->heard = false;
     if (!link->again) {
         link->controllers.failures++;
@@ -314,6 +322,7 @@ static void link_call_start(struct controller_link *link, void (*done)(struct rp
         return;
     }
     link->calling = true;
+    link->deadline_ns = env_now_ns(link->env) + (link_patience_ms(link) * NS_PER_MS);
     rpc_call_init(&link->call, done, link);
     rpc_client_call(link->control.client, &link->call, key, version, request, link_patience_ms(link));
 }
@@ -717,7 +726,7 @@ static void link_feed_lost(void *context, enum status why)
 {
     struct controller_link *link = context;
 
-    link->heard = link->heard && why != STATUS_OK && why != STATUS_TIMEOUT;
+    link->heard = link->heard && why != STATUS_OK && !link_controller_is_silent(link, why);
     link_leave(link, why != STATUS_OK ? why : STATUS_NOT_LEADER);
 }
 
