@@ -576,6 +576,7 @@ void queue_accept_refused(struct queue *queue, struct queue_group *group, const 
     const uint64_t forgotten_ns = delivery->locked_ns + (uint64_t)SHARE_LATE_ACCEPT_MS * NS_PER_MS;
 
     if (group->paced && request->era == group->era && delivery->reign >= 0 && delivery->metadata >= 0 &&
+        delivery->reign == queue_reign(queue, delivery->node, record->partition) &&
         delivery->metadata == queue_calm_metadata(queue) && now_ns(queue) < last_lock_end_ns &&
         now_ns(queue) < forgotten_ns && fate->sent == 1U << QUEUE_ACCEPT &&
         record->times.expire_ms > queue_peak_ms(queue) &&
