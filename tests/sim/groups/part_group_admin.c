@@ -29,8 +29,9 @@
 #define RETENTION_MINUTES 360
 #define RETENTION_MS (RETENTION_MINUTES * INT64_C(60000))
 #define SWEEP_MS 400
-/* An offset or a group that is due has gone within this time. */
-#define EXPIRY_NS (5 * NS_PER_SECOND)
+/* An offset or a group that is due has gone within this time. The jump of the clocks rolls all segments at once, and
+ * a slow disk needs seconds for their syncs. */
+#define EXPIRY_NS (15 * NS_PER_SECOND)
 #define SWEEPS_NS (2 * SWEEP_MS * NS_PER_MS)
 /* The last version of OffsetCommit with a retention time. */
 #define RETENTION_VERSION 4

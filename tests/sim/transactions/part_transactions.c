@@ -31,6 +31,8 @@
 #define MS_PER_MINUTE INT64_C(60000)
 /* Offsets and ids that are due have expired within this time. */
 #define EXPIRED_NS (12 * NS_PER_SECOND)
+/* The admin asks for the offsets of one transfer at a time, which takes a round trip and a confirmation. */
+#define QUESTION_NS (400 * NS_PER_MS)
 
 SITUATIONS("input committed in a transaction", "offset unstable", "offset due to expire while pending",
            "pending offset deleted", "abort with batches in flight", "transaction of a dead producer",
@@ -275,11 +277,13 @@ static bool transactions_go_on(void *context)
  * audits, because the groups of other parts lose their offsets too. */
 static bool transactions_expire(struct scene *scene, struct transactions_part *part)
 {
+    const uint64_t limit_ns = EXPIRED_NS + (part->transfers.count * QUESTION_NS);
+
     for (unsigned i = 0; i < cluster_node_count(scene->cluster); i++) {
         sim_clock_jump(cluster_node(scene->cluster, i), 2 * MS_PER_MINUTE * OFFSETS_RETENTION_MINUTES);
     }
     scene->ledger.producers_expire = true;
-    if (!admin_reaches(scene, part, ADMIN_EXPIRED, EXPIRED_NS, "offsets, transactional ids and producer ids expire")) {
+    if (!admin_reaches(scene, part, ADMIN_EXPIRED, limit_ns, "offsets, transactional ids and producer ids expire")) {
         return false;
     }
     transfers_count(&part->transfers, TRANSFERS_EXPIRED);
