@@ -258,6 +258,15 @@ static void note_taken(struct world *world, int64_t base_offset, int64_t last_of
     world->taken[world->count++] = (struct taken){base_offset, last_offset, bytes_of(batch.data, batch.size)};
 }
 
+/* An epoch that descends can look like a flipped bit, and its batch would not be readable. fuzz_log_open tries such
+ * logs. */
+static int32_t ascending_epoch(const struct world *world, int32_t epoch)
+{
+    const int32_t latest = partition_log_latest_epoch(world->base.log);
+
+    return epoch > latest ? epoch : latest;
+}
+
 static void from_client(struct world *world, struct space batch)
 {
     const struct batch_limits limits = batch_limits_none(BATCH_FROM_CLIENT);
@@ -270,7 +279,7 @@ static void from_client(struct world *world, struct space batch)
         memory_free(batch.data);
         return;
     }
-    verdict = partition_log_append(world->base.log, batch, world->epoch, &result);
+    verdict = partition_log_append(world->base.log, batch, ascending_epoch(world, world->epoch), &result);
     if (!flush(world) || verdict != APPEND_OK) {
         ASSERT(partition_log_end_offset(world->base.log) == end);
         ASSERT(verdict != APPEND_DUPLICATE || (result.base_offset <= result.last_offset && result.last_offset < end));
@@ -290,6 +299,7 @@ static void from_leader(struct world *world, struct space batch)
     enum status status = STATUS_CORRUPT;
 
     if (batch_validate(bytes_of(batch.data, batch.size), &limits, &header) == BATCH_ERROR_NONE) {
+        batch_assign(batch, header.base_offset, ascending_epoch(world, header.partition_leader_epoch));
         status = partition_log_append_copy(world->base.log, bytes_of(batch.data, batch.size));
         ASSERT(status == STATUS_OUT_OF_RANGE || status == STATUS_CORRUPT || log_world_did(&world->base, status) ||
                partition_log_failure(world->base.log) != STATUS_OK);
