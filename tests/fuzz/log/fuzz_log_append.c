@@ -298,7 +298,9 @@ static void from_leader(struct world *world, struct space batch)
     struct batch_header header;
     enum status status = STATUS_CORRUPT;
 
-    if (batch_validate(bytes_of(batch.data, batch.size), &limits, &header) == BATCH_ERROR_NONE) {
+    /* In a log that is neither compacted nor mirrored, a gap of one bit before the last batch counts as damage. */
+    if (batch_validate(bytes_of(batch.data, batch.size), &limits, &header) == BATCH_ERROR_NONE &&
+        (header.base_offset < end || __builtin_popcountll((uint64_t)(header.base_offset ^ end)) != 1)) {
         batch_assign(batch, header.base_offset, ascending_epoch(world, header.partition_leader_epoch));
         status = partition_log_append_copy(world->base.log, bytes_of(batch.data, batch.size));
         ASSERT(status == STATUS_OUT_OF_RANGE || status == STATUS_CORRUPT || log_world_did(&world->base, status) ||
