@@ -25,6 +25,8 @@
 
 /* Level 1: the files and records by which servers detect damage (docs/damage.md). Kafka has no such feature. */
 #define FEATURE_INTEGRITY "millrace.integrity.version"
+/* Level 1: the owner of the cluster's folder in the store, and what else release 0.4.0 cannot read of the store. */
+#define FEATURE_STORE "millrace.store.version"
 
 /* Level 1: share groups (KIP-932). Level 2: their dead-letter queues (KIP-1191). */
 #define FEATURE_SHARE_GROUPS "share.version"

@@ -427,7 +427,7 @@ void *client_call(struct client *client, int16_t key, int16_t version, const voi
 int64_t register_broker(struct client *client, int32_t id)
 {
     struct broker_registration_request_listeners listener;
-    struct broker_registration_request_features features[8];
+    struct broker_registration_request_features features[16];
     size_t feature_count;
     const struct feature_support *supported = feature_table_supported(&feature_count);
     struct broker_registration_request request;

@@ -251,7 +251,7 @@ static void admin_delete(struct admin *admin)
 static void admin_register(struct admin *admin)
 {
     struct broker_registration_request_listeners listener;
-    struct broker_registration_request_features features[8];
+    struct broker_registration_request_features features[16];
     size_t feature_count;
     const struct feature_support *supported = feature_table_supported(&feature_count);
     struct broker_registration_request request;
