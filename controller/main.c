@@ -272,7 +272,8 @@ static int start(struct program *program, const struct arguments *arguments)
     const struct runtime_store_options store = {.config = program->config,
                                                 .environment = environ,
                                                 .workers = program->workers,
-                                                .check_folder = arguments->check};
+                                                .check_folder = arguments->check,
+                                                .offline = arguments->from_store};
 
     arena_init(&arena, SIZE_MAX / 2);
     if (controller_options_read(program->config, &arena, &options, &problem) != STATUS_OK ||

@@ -117,10 +117,7 @@ static enum status claim_store(const struct restoration *restoration)
     if (status != STATUS_OK) {
         return status;
     }
-    status = STATUS_IO;
-    for (int i = 0; i < SURVEY_ATTEMPTS && store_status_is_transient(status); i++) {
-        status = store_marker_write(restoration->store, &call, id, restoration->store_id);
-    }
+    status = store_marker_write(restoration->store, &call, id, restoration->store_id);
     if (status != STATUS_OK) {
         config_problem_set(restoration->problem, "cannot write to the store: %s", call.problem);
         return status;

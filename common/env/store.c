@@ -1,12 +1,20 @@
-/* See store.h: the checks and counters that all implementations share. */
+/* See store.h: the checks, counters and retries that all implementations share. */
 #include "common/env/store.h"
 
 #include "common/base/assert.h"
+#include "common/base/backoff.h"
 #include "common/base/crc32c.h"
 #include "common/env/disk.h"
+#include "common/env/env.h"
 
 #include <stdarg.h>
 #include <stdio.h>
+
+#define BACKOFF_MIN_MS 100
+#define BACKOFF_MAX_MS 10000
+#define OFFLINE_RETRIES 18
+/* A store that cannot be reached from the start is probably misconfigured, which the operator should learn soon. */
+#define OFFLINE_FIRST_RETRIES 6
 
 enum status store_fail(struct store_call *call, enum status status, const char *format, ...)
 {
@@ -23,6 +31,19 @@ enum status store_fail(struct store_call *call, enum status status, const char *
 bool store_status_is_transient(enum status status)
 {
     return status == STATUS_UNREACHABLE || status == STATUS_TIMEOUT || status == STATUS_BUSY || status == STATUS_IO;
+}
+
+uint64_t store_backoff_ns(uint32_t failures, uint64_t random)
+{
+    uint64_t limit_ms = 0;
+
+    ASSERT(failures > 0);
+    for (uint32_t i = 0; i < failures && limit_ms < BACKOFF_MAX_MS; i++) {
+        limit_ms = backoff_next(limit_ms, BACKOFF_MIN_MS, BACKOFF_MAX_MS);
+    }
+    const uint64_t half_ns = limit_ms * NS_PER_MS / 2;
+
+    return half_ns + (random % half_ns);
 }
 
 bool store_name_is_valid(struct string name)
@@ -42,12 +63,39 @@ bool store_name_is_valid(struct string name)
     return previous != '/' && name.size < STORE_NAME_MAX;
 }
 
+bool store_names_share_folder(const char *name, const char *other)
+{
+    while (*name != '\0' && *name == *other) {
+        name++;
+        other++;
+    }
+    return strchr(name, '/') == NULL && strchr(other, '/') == NULL;
+}
+
 static enum status store_admit(struct store_call *call, const char *name, bool valid)
 {
     if (store_call_is_cancelled(call)) {
         return STATUS_CLOSED;
     }
     return valid ? STATUS_OK : store_fail(call, STATUS_INVALID, "\"%s\" is not a valid name", name);
+}
+
+/* Whether a request that has ended with `status` is to be sent again. If so, the back-off has passed. */
+static bool store_repeats(const struct store *store, struct store_call *call, enum status status)
+{
+    if (store->offline.back_off == NULL || !store_status_is_transient(status)) {
+        call->failures = 0;
+        return false;
+    }
+    const bool never_reached = status == STATUS_UNREACHABLE && store_read_counters(store).bytes_got == 0;
+
+    if (call->failures >= (never_reached ? OFFLINE_FIRST_RETRIES : OFFLINE_RETRIES)) {
+        return false;
+    }
+    call->failures++;
+    store->offline.back_off(call);
+    call->problem[0] = '\0';
+    return true;
 }
 
 /* Counts the call and completes its problem. */
@@ -78,7 +126,9 @@ enum status store_put(struct store *store, struct store_call *call, const char *
     call->problem[0] = '\0';
     status = store_admit(call, name, store_name_is_valid(string_of(name)));
     if (status == STATUS_OK) {
-        status = store->ops->put(store, call, name, body);
+        do {
+            status = store->ops->put(store, call, name, body);
+        } while (store_repeats(store, call, status));
     }
     if (status == STATUS_OK) {
         __atomic_fetch_add(&store->counters.bytes_put, store_body_size(body), __ATOMIC_RELAXED);
@@ -104,9 +154,13 @@ static enum status store_get_range(struct store *store, struct store_call *call,
     call->problem[0] = '\0';
     status = store_admit(call, name, store_name_is_valid(string_of(name)));
     if (status == STATUS_OK) {
-        status = store->ops->get(store, call, name, range, into);
+        do {
+            into->size = before;
+            status = store->ops->get(store, call, name, range, into);
+        } while (store_repeats(store, call, status));
     }
     if (status == STATUS_OK) {
+        ASSERT(range.whole ? into->size - before <= range.size : into->size - before == range.size);
         __atomic_fetch_add(&store->counters.bytes_got, into->size - before, __ATOMIC_RELAXED);
     } else {
         into->size = before;
@@ -126,6 +180,29 @@ enum status store_get_whole(struct store *store, struct store_call *call, const 
     return store_get_range(store, call, name, (struct store_range){.size = size_max, .whole = true}, into);
 }
 
+struct store_listing {
+    struct store_call *call;
+    const char *folder;
+    store_visitor visit;
+    void *context;
+    char last[STORE_NAME_MAX]; /* visited last, or the caller's `after` */
+    bool ended;
+};
+
+/* Callers delete what they list and search it by bisection, so every implementation must filter and sort. */
+static bool store_listing_visit(void *context, const struct store_entry *entry)
+{
+    struct store_listing *listing = context;
+    const struct string name = string_of(entry->name);
+
+    ASSERT(store_name_is_valid(name) && string_starts_with(name, string_of(listing->folder)));
+    ASSERT(!listing->ended && strcmp(entry->name, listing->last) > 0);
+    memcpy(listing->last, name.data, name.size + 1);
+    listing->call->failures = 0;
+    listing->ended = !listing->visit(listing->context, entry);
+    return !listing->ended;
+}
+
 enum status store_list(struct store *store, struct store_call *call, const char *folder, const char *after,
                        store_visitor visit, void *context)
 {
@@ -137,7 +214,17 @@ enum status store_list(struct store *store, struct store_call *call, const char 
     call->problem[0] = '\0';
     status = store_admit(call, folder, valid);
     if (status == STATUS_OK) {
-        status = store->ops->list(store, call, folder, after, visit, context);
+        struct store_listing listing = {.call = call, .folder = folder, .visit = visit, .context = context};
+        char from[STORE_NAME_MAX];
+
+        /* No name sorts between a longer text and the part of it that fits. */
+        (void)snprintf(listing.last, sizeof(listing.last), "%s", after != NULL ? after : "");
+        do {
+            memcpy(from, listing.last, sizeof(from));
+            status =
+                store->ops->list(store, call, folder, from[0] != '\0' ? from : NULL, store_listing_visit, &listing);
+            status = listing.ended ? STATUS_OK : status;
+        } while (store_repeats(store, call, status));
     }
     return store_conclude(store, call, STORE_LIST, folder, status);
 }
@@ -149,9 +236,38 @@ enum status store_remove(struct store *store, struct store_call *call, const cha
     call->problem[0] = '\0';
     status = store_admit(call, name, store_name_is_valid(string_of(name)));
     if (status == STATUS_OK) {
-        status = store->ops->remove(store, call, name);
+        do {
+            status = store->ops->remove(store, call, name);
+        } while (store_repeats(store, call, status));
     }
     return store_conclude(store, call, STORE_REMOVE, name, status);
+}
+
+enum status store_remove_many(struct store *store, struct store_call *call, const char *const *names, size_t count)
+{
+    enum status status = STATUS_OK;
+
+    ASSERT(count <= STORE_REMOVE_MAX);
+    call->problem[0] = '\0';
+    for (size_t i = 0; i < count; i++) {
+        status = store_admit(call, names[i], store_name_is_valid(string_of(names[i])));
+        if (status != STATUS_OK) {
+            return store_conclude(store, call, STORE_REMOVE, names[i], status);
+        }
+    }
+    if (count > 1 && store->ops->remove_many != NULL) {
+        do {
+            status = store->ops->remove_many(store, call, names, count);
+        } while (store_repeats(store, call, status));
+        if (status != STATUS_UNSUPPORTED) {
+            return store_conclude(store, call, STORE_REMOVE, names[0], status);
+        }
+        status = STATUS_OK;
+    }
+    for (size_t i = 0; i < count && status == STATUS_OK; i++) {
+        status = store_remove(store, call, names[i]);
+    }
+    return status;
 }
 
 struct store_counters store_read_counters(const struct store *store)

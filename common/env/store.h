@@ -1,7 +1,8 @@
 /* The object store of tiered storage: an S3 bucket or a folder (common/runtime/store), or the simulator's.
  *
  * A process has one `struct store`, or none. Every call blocks, is thread-safe and makes one attempt. Make calls on
- * ENV_LANE_STORE_READ or ENV_LANE_STORE_WRITE, normally from a store_task (common/store/task.h), which retries.
+ * ENV_LANE_STORE_READ or ENV_LANE_STORE_WRITE, normally from a store_task (common/store/task.h), which retries. An
+ * offline command has no loop, so there the calls retry by themselves (struct store_offline).
  *
  * An object appears whole or not at all, is durable when store_put returns OK, and is then visible to every process.
  * A put or a removal that failed may still take effect, even much later. A name must therefore never be used for two
@@ -21,6 +22,7 @@
 
 #define STORE_NAME_MAX 160 /* with the zero byte */
 #define STORE_PROBLEM_MAX 384
+#define STORE_REMOVE_MAX 1000 /* names in one store_remove_many; S3's limit */
 
 struct file;
 struct store;
@@ -29,6 +31,7 @@ struct store;
 struct store_call {
     bool cancelled; /* any thread may set it atomically; a request to S3 then ends within about a second */
     char problem[STORE_PROBLEM_MAX]; /* after a failure: a sentence that names the object, without secrets */
+    uint32_t failures;               /* private: offline, the transient ones since the last progress */
 };
 
 /* A piece of an object: `size` bytes at `data`, or, if `file` is not NULL, of that file from `offset`. */
@@ -69,6 +72,8 @@ struct store_ops {
     enum status (*list)(struct store *store, struct store_call *call, const char *folder, const char *after,
                         store_visitor visit, void *context);
     enum status (*remove)(struct store *store, struct store_call *call, const char *name);
+    /* In one request. If it is NULL or returns UNSUPPORTED, the objects are removed one by one. */
+    enum status (*remove_many)(struct store *store, struct store_call *call, const char *const *names, size_t count);
     /* From now on every call about another name fails with UNREACHABLE while the object `name` is missing. A folder
      * thus notices that its file system is not mounted. common/store/marker.h calls it. May be NULL. */
     void (*require)(struct store *store, const char *name);
@@ -86,11 +91,22 @@ struct store_counters {
     uint64_t bytes_got;
 };
 
+/* What replaces the loop's timers and lanes in an offline command. A call then repeats its request after a transient
+ * failure, until it has backed off for more than a minute without progress. A listing continues where it has failed. */
+struct store_offline {
+    /* Sleeps for store_backoff_ns of `call->failures`. NULL: a server's store. */
+    void (*back_off)(const struct store_call *call);
+    /* Calls `run` on up to `threads` threads at once, and waits for all. NULL: only the caller's thread works. */
+    void (*run)(unsigned threads, void *(*run)(void *context), void *context);
+    unsigned threads;
+};
+
 /* Implementations embed it. */
 struct store {
     const struct store_ops *ops;
     const char *url;                /* for people: "s3://BUCKET/PREFIX at ENDPOINT" or "file:///PATH" */
     struct store_counters counters; /* read them with store_read_counters */
+    struct store_offline offline;
 };
 
 /* Creates the object. CORRUPT: a file of `body` cannot be read, or the bytes do not match the CRC. NO_SPACE. */
@@ -115,15 +131,23 @@ MUST_USE enum status store_list(struct store *store, struct store_call *call, co
 
 /* OK also if there is no such object. */
 MUST_USE enum status store_remove(struct store *store, struct store_call *call, const char *name);
+/* The same for up to STORE_REMOVE_MAX objects, in any order. After a failure, any of them may be gone. */
+MUST_USE enum status store_remove_many(struct store *store, struct store_call *call, const char *const *names,
+                                       size_t count);
 
 /* On any thread. */
 struct store_counters store_read_counters(const struct store *store);
 
 bool store_status_is_transient(enum status status);
+/* The pause after `failures` (at least 1) transient failures in a row. Its limit doubles from 100 ms to 10 s, and
+ * `random` chooses from the upper half, so that callers that failed together do not return together. */
+uint64_t store_backoff_ns(uint32_t failures, uint64_t random);
 
 /* Shorter than STORE_NAME_MAX; components of letters, digits, '-', '_' and '.', separated by single slashes, none of
  * which begins with '.'. */
 bool store_name_is_valid(struct string name);
+/* Whether only their last components differ. */
+bool store_names_share_folder(const char *name, const char *other);
 
 /* Sets the call's problem and returns `status`. */
 enum status store_fail(struct store_call *call, enum status status, const char *format, ...) PRINTF_LIKE(3, 4);

@@ -1,6 +1,7 @@
 /* See inventory.h. */
 #include "common/store/inventory.h"
 
+#include "common/base/assert.h"
 #include "common/base/memory.h"
 
 #include <stdio.h>
@@ -30,6 +31,7 @@ static bool inventory_add(void *context, const struct store_entry *entry)
 {
     struct store_inventory *inventory = context;
 
+    ASSERT(inventory->count == 0 || strcmp(inventory->items[inventory->count - 1].name.text, entry->name) < 0);
     if (inventory->count == inventory->capacity) {
         inventory->capacity = (2 * inventory->capacity) + 16;
         inventory->items = memory_resize(inventory->items, inventory->capacity, sizeof(*inventory->items));
@@ -96,11 +98,20 @@ const struct inventory_item *store_inventory_find(const struct store_inventory *
 enum status store_inventory_erase_folder(struct store *store, struct store_call *call, const char *folder)
 {
     struct store_inventory inventory = {0};
+    const char *names[STORE_REMOVE_MAX];
+    size_t count = 0;
+
+    ASSERT(folder[0] != '\0');
     enum status status = store_inventory_load(&inventory, store, call, folder);
 
-    /* Backwards, so that a manifest goes before the data objects that it names. */
+    /* Backwards and folder by folder, so that a manifest goes before the data objects that it names. */
     for (size_t i = inventory.count; i > 0 && status == STATUS_OK; i--) {
-        status = store_remove(store, call, inventory.items[i - 1].name.text);
+        names[count++] = inventory.items[i - 1].name.text;
+        if (i == 1 || count == STORE_REMOVE_MAX ||
+            !store_names_share_folder(names[0], inventory.items[i - 2].name.text)) {
+            status = store_remove_many(store, call, names, count);
+            count = 0;
+        }
     }
     store_inventory_deinit(&inventory);
     return status;

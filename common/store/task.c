@@ -2,13 +2,10 @@
 #include "common/store/task.h"
 
 #include "common/base/assert.h"
-#include "common/base/backoff.h"
-
-#define TASK_BACKOFF_MIN_MS 100
-#define TASK_BACKOFF_MAX_MS 10000
 
 static void task_end(struct store_task *task)
 {
+    ASSERT(task->running && !env_timer_active(&task->timer));
     if (task->status != STATUS_OK && store_call_is_cancelled(&task->call)) {
         task->status = store_fail(&task->call, STATUS_CLOSED, "the request to the store was cancelled");
     }
@@ -36,10 +33,7 @@ static void task_returned(struct env_job *job)
         task_end(task);
         return;
     }
-    task->backoff_ms = backoff_next(task->backoff_ms, TASK_BACKOFF_MIN_MS, TASK_BACKOFF_MAX_MS);
-    const uint64_t half_ns = task->backoff_ms * NS_PER_MS / 2;
-
-    env_timer_start(task->env, &task->timer, half_ns + env_random(task->env) % half_ns);
+    env_timer_start(task->env, &task->timer, store_backoff_ns(task->attempts, env_random(task->env)));
     if (task->retrying != NULL) {
         task->retrying(task, task->status);
     }
@@ -49,6 +43,7 @@ static void task_attempt(void *context)
 {
     struct store_task *task = context;
 
+    ASSERT(task->running && (task->attempts_max == 0 || task->attempts < task->attempts_max));
     task->attempts++;
     task->job = (struct env_job){.work = task_work, .done = task_returned};
     env_submit(task->env, task->lane, &task->job);
@@ -57,13 +52,13 @@ static void task_attempt(void *context)
 void store_task_start(struct store_task *task, struct env *env, struct store *store, enum env_lane lane)
 {
     ASSERT(!task->running);
-    ASSERT(store != NULL);
+    ASSERT(store != NULL && store->offline.back_off == NULL);
+    ASSERT(lane == ENV_LANE_STORE_READ || lane == ENV_LANE_STORE_WRITE);
     task->store = store;
     task->env = env;
     task->lane = lane;
     task->call.cancelled = false;
     task->attempts = 0;
-    task->backoff_ms = 0;
     task->running = true;
     env_timer_init(&task->timer, task_attempt, task);
     task_attempt(task);
@@ -85,4 +80,45 @@ void store_task_cancel(struct store_task *task)
         task->message.deliver = task_deliver_end;
         env_post(task->env, &task->message);
     }
+}
+
+struct shared_work {
+    enum status (*work)(void *context, size_t index, struct store_call *call);
+    void *context;
+    size_t count;
+    size_t next; /* atomic */
+    bool failed; /* atomic; the thread that sets it writes the next two */
+    enum status status;
+    struct store_call *call;
+};
+
+static void *shared_work_run(void *context)
+{
+    struct shared_work *shared = context;
+    size_t index;
+
+    while (!__atomic_load_n(&shared->failed, __ATOMIC_RELAXED) &&
+           (index = __atomic_fetch_add(&shared->next, 1, __ATOMIC_RELAXED)) < shared->count) {
+        struct store_call call = {0};
+        const enum status status = shared->work(shared->context, index, &call);
+
+        if (status != STATUS_OK && !__atomic_exchange_n(&shared->failed, true, __ATOMIC_RELAXED)) {
+            shared->status = store_fail(shared->call, status, "%s", call.problem);
+        }
+    }
+    return NULL;
+}
+
+enum status store_for_each(struct store *store, struct store_call *call, size_t count,
+                           enum status (*work)(void *context, size_t index, struct store_call *call), void *context)
+{
+    struct shared_work shared = {.work = work, .context = context, .count = count, .status = STATUS_OK, .call = call};
+
+    if (store->offline.run != NULL) {
+        store->offline.run(store->offline.threads, shared_work_run, &shared);
+    } else {
+        (void)shared_work_run(&shared);
+    }
+    ASSERT(shared.failed || shared.next >= count);
+    return shared.status;
 }

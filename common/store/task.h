@@ -1,10 +1,13 @@
 /* Work with the object store, started from a loop: runs on a worker, and again after a transient failure. The
- * back-off is a timer on the loop, so it occupies no thread. It doubles from 100 ms to 10 s, with jitter. */
+ * back-off is a timer on the loop, so it occupies no thread. store_backoff_ns has its length. */
 #ifndef STORE_TASK_H
 #define STORE_TASK_H
 
 #include "common/env/env.h"
 #include "common/env/store.h"
+
+/* The `attempts_max` of a task whose owner reports a failure, and tries again later. */
+#define STORE_ATTEMPTS 3
 
 /* Embedded in its owner, who zeroes it and sets the first four fields. It may be started again from `done` on. */
 struct store_task {
@@ -28,7 +31,6 @@ struct store_task {
     struct env *env;
     enum env_lane lane;
     enum status status;
-    uint64_t backoff_ms;
     struct env_job job;
     struct env_timer timer;
     struct env_message message;
@@ -39,5 +41,11 @@ void store_task_start(struct store_task *task, struct env *env, struct store *st
 /* Makes `done` come soon: with CLOSED, unless the present attempt succeeds. Does nothing unless the task is running.
  * An owner that stops must cancel its tasks, because timers do not fire while a loop drains. */
 void store_task_cancel(struct store_task *task);
+
+/* For an offline command: calls `work` for each index below `count`, on several threads, and waits. After the first
+ * failure no more work begins; that failure is returned, with its problem in `call`. */
+MUST_USE enum status store_for_each(struct store *store, struct store_call *call, size_t count,
+                                    enum status (*work)(void *context, size_t index, struct store_call *call),
+                                    void *context);
 
 #endif

@@ -33,11 +33,8 @@ const char *survey_time(int64_t time_ms, char text[SURVEY_TIME_SIZE])
 static enum status sources_list(struct store *store, struct buffer *sources, struct config_problem *problem)
 {
     struct store_call call = {0};
-    enum status status = STATUS_IO;
+    const enum status status = store_backup_list(store, &call, sources);
 
-    for (int i = 0; i < SURVEY_ATTEMPTS && store_status_is_transient(status); i++) {
-        status = store_backup_list(store, &call, sources);
-    }
     if (status != STATUS_OK) {
         config_problem_set(problem, "cannot read the store: %s", call.problem);
     }
@@ -70,13 +67,10 @@ static void source_consider(struct store *store, const struct backup_source *sou
 {
     struct store_call call = {0};
     struct backup backup = {0};
-    enum status status = STATUS_IO;
     char when[SURVEY_TIME_SIZE];
     size_t skipped = 0;
+    const enum status status = store_backup_load(store, &call, source, &backup, &skipped);
 
-    for (int i = 0; i < SURVEY_ATTEMPTS && store_status_is_transient(status); i++) {
-        status = store_backup_load(store, &call, source, &backup, &skipped);
-    }
     choice->matching += matches ? 1 : 0;
     if (status != STATUS_OK) {
         buffer_append_format(&choice->list, "  %s  %s\n", text, call.problem);

@@ -1,8 +1,11 @@
 /* Finds what the store holds of each partition, and reports it topic by topic; see survey.h. */
 #include "controller/store/survey.h"
 
+#include "common/base/assert.h"
+#include "common/base/memory.h"
 #include "common/metadata/acls.h"
 #include "common/metadata/restored_partitions.h"
+#include "common/store/task.h"
 #include "common/tier/copies.h"
 #include "common/tier/newest.h"
 #include "common/tier/stored.h"
@@ -21,23 +24,40 @@ struct survey_tally {
     int64_t written_ms; /* of the newest manifest */
 };
 
+/* What the restore needs of a partition. The manifests of all partitions might not fit into memory. */
+struct survey_finding {
+    struct store_location location;
+    bool tiered;
+    struct survey_tally tally;
+    struct store_name name;      /* of the manifest; the rest is zero without one */
+    struct tier_pointer pointer; /* borrows `name` */
+    int64_t first_offset;        /* of the manifest's first batch */
+};
+
 struct store_survey {
     struct store *store;
     struct store_call call;
-    struct uuid cluster_id;
+    const struct image *image;       /* while the partitions are searched */
+    struct survey_finding *findings; /* of all partitions, in the image's order */
+    size_t count;
+    size_t applied; /* of the findings */
     struct survey_tally topic;
     struct buffer restored; /* lines of the report */
     struct buffer missing;
+};
 
-    /* The current partition. */
-    struct survey_tally partition;
+/* One thread's search for one partition. */
+struct partition_search {
+    struct store *store;
+    struct store_call *call;
+    struct survey_tally tally;
     struct store_inventory inventory;
     struct store_name name;
     struct manifest manifest;
 };
 
 /* A manifest may name the objects of a former cluster or topic id, which are in other folders. */
-static enum status survey_count_missing(struct store_survey *survey, const struct object_list *objects)
+static enum status survey_count_missing(struct partition_search *search, const struct object_list *objects)
 {
     enum status status = STATUS_OK;
 
@@ -45,107 +65,167 @@ static enum status survey_count_missing(struct store_survey *survey, const struc
         const struct object_entry *entry = &objects->entries[i];
         struct store_key key;
 
-        if (entry->end_offset <= survey->manifest.start_offset) {
+        if (entry->end_offset <= search->manifest.start_offset) {
             continue;
         }
         if (store_name_parse(string_of(entry->name.text), &key)) {
             const struct store_name folder = store_folder_of_kind(&key.location, STORE_KIND_DATA);
 
-            if (strcmp(folder.text, survey->inventory.folder.text) != 0) {
-                status = store_inventory_load(&survey->inventory, survey->store, &survey->call, folder.text);
+            if (strcmp(folder.text, search->inventory.folder.text) != 0) {
+                status = store_inventory_load(&search->inventory, search->store, search->call, folder.text);
             }
         }
-        survey->partition.missing += inventory_has_object(&survey->inventory, entry) ? 0 : 1;
+        search->tally.missing += inventory_has_object(&search->inventory, entry) ? 0 : 1;
     }
     return status;
 }
 
-static enum status survey_check_objects(struct store_survey *survey)
+static enum status survey_check_objects(struct partition_search *search)
 {
-    const struct object_list *pages = &survey->manifest.pages;
+    const struct object_list *pages = &search->manifest.pages;
     enum status status = STATUS_OK;
 
     for (uint32_t i = 0; i < pages->count && status == STATUS_OK; i++) {
         struct object_list page = {0};
 
-        status = manifest_page_load(survey->store, &survey->call, &pages->entries[i], &page);
+        status = manifest_page_load(search->store, search->call, &pages->entries[i], &page);
         if (status == STATUS_OK) {
-            status = survey_count_missing(survey, &page);
+            status = survey_count_missing(search, &page);
         } else if (store_status_is_damage(status)) {
-            survey->partition.missing += pages->entries[i].object_count;
+            search->tally.missing += pages->entries[i].object_count;
             status = STATUS_OK;
         }
         object_list_deinit(&page);
     }
-    return status == STATUS_OK ? survey_count_missing(survey, &survey->manifest.objects) : status;
+    return status == STATUS_OK ? survey_count_missing(search, &search->manifest.objects) : status;
 }
 
 /* The backup's pointer may be up to an interval old. It counts if the partition has no usable manifest of its own:
  * after an undelete or an earlier restore, or because the newest data object is missing. */
-static enum status survey_find_tiered(struct store_survey *survey, const struct store_location *location,
+static enum status survey_find_tiered(struct partition_search *search, const struct store_location *location,
                                       const struct tier_pointer *known)
 {
     enum status status =
-        tier_newest_manifest(survey->store, &survey->call, location, &survey->name, &survey->manifest);
+        tier_newest_manifest(search->store, search->call, location, &search->name, &search->manifest);
     const bool none = status == STATUS_NOT_FOUND;
     const bool damaged = status == STATUS_CORRUPT;
 
-    if ((none || damaged) && store_name_set(&survey->name, known->manifest)) {
-        status = manifest_load(survey->store, &survey->call, survey->name.text, &survey->manifest);
+    if ((none || damaged) && store_name_set(&search->name, known->manifest)) {
+        status = manifest_load(search->store, search->call, search->name.text, &search->manifest);
     }
     if (status == STATUS_OK) {
-        survey->partition.found = 1;
-        survey->partition.older = damaged || survey->manifest.end_offset < known->end_offset ? 1 : 0;
-        return survey_check_objects(survey);
+        search->tally.found = 1;
+        search->tally.older = damaged || search->manifest.end_offset < known->end_offset ? 1 : 0;
+        return survey_check_objects(search);
     }
     if (status == STATUS_UNSUPPORTED || !store_status_is_damage(status)) {
         return status;
     }
-    survey->partition.lost = !none || known->manifest.size > 0 ? 1 : 0;
+    search->tally.lost = !none || known->manifest.size > 0 ? 1 : 0;
     return STATUS_OK;
 }
 
-static enum status survey_find_copy(struct store_survey *survey, const struct store_location *location)
+static enum status survey_find_copy(struct partition_search *search, const struct store_location *location)
 {
-    enum status status = store_inventory_load(&survey->inventory, survey->store, &survey->call,
+    enum status status = store_inventory_load(&search->inventory, search->store, search->call,
                                               store_folder_of_partition(location).text);
-    struct whole_copy_search search = {.inventory = &survey->inventory, .position = survey->inventory.count};
+    struct whole_copy_search copies = {.inventory = &search->inventory, .position = search->inventory.count};
 
-    status = status == STATUS_OK ? whole_copy_next(&search, survey->store, &survey->call, &survey->manifest) : status;
+    status = status == STATUS_OK ? whole_copy_next(&copies, search->store, search->call, &search->manifest) : status;
     if (status == STATUS_OK) {
-        survey->name = survey->inventory.items[search.position].name;
-        survey->partition.found = 1;
-        survey->partition.older = search.skipped > 0 ? 1 : 0;
+        search->name = search->inventory.items[copies.position].name;
+        search->tally.found = 1;
+        search->tally.older = copies.skipped > 0 ? 1 : 0;
     } else if (status == STATUS_END) {
-        survey->partition.lost = search.skipped > 0 ? 1 : 0;
+        search->tally.lost = copies.skipped > 0 ? 1 : 0;
         status = STATUS_OK;
     }
     return status;
 }
 
-static void survey_add_records(const struct store_survey *survey, const struct decision *decision,
-                               const struct store_location *location, const struct tier_pointer *known,
-                               int32_t *leader_epoch)
+static void survey_keep(const struct partition_search *search, struct survey_finding *finding)
 {
-    const struct topic_partition partition = {location->topic, location->partition};
-    const struct manifest *manifest = &survey->manifest;
-    struct restored_partition restored = {.end_offset = manifest->end_offset, .first_offset = manifest->start_offset};
+    const struct manifest *manifest = &search->manifest;
+
+    finding->tally = search->tally;
+    if (search->tally.found == 0) {
+        return;
+    }
+    finding->tally.offsets = manifest->end_offset - manifest->start_offset;
+    finding->tally.bytes = manifest_bytes(manifest);
+    finding->tally.written_ms = manifest->written_ms;
+    finding->name = search->name;
+    finding->pointer = tier_pointer_of(manifest, &finding->name);
+    finding->pointer.sequence = manifest->sequence;
+    finding->first_offset =
+        manifest->objects.count > 0 ? manifest->objects.entries[0].base_offset : manifest->start_offset;
+}
+
+/* On any thread. In a dry run the old cluster may still run, and delete a manifest that was listed: that gives BUSY. */
+static enum status survey_search(void *context, size_t index, struct store_call *call)
+{
+    const struct store_survey *survey = context;
+    struct survey_finding *finding = &survey->findings[index];
+    const struct store_location *location = &finding->location;
+    enum status status = location->copy || finding->tiered ? STATUS_BUSY : STATUS_OK;
+    struct tier_pointer known;
+
+    (void)tier_pointer_find(survey->image, (struct topic_partition){location->topic, location->partition}, &known);
+    for (int i = 0; i < STORE_ATTEMPTS && status == STATUS_BUSY; i++) {
+        struct partition_search search = {.store = survey->store, .call = call};
+
+        status = location->copy ? survey_find_copy(&search, location) : survey_find_tiered(&search, location, &known);
+        if (status == STATUS_OK) {
+            survey_keep(&search, finding);
+        }
+        manifest_deinit(&search.manifest);
+        store_inventory_deinit(&search.inventory);
+    }
+    return status;
+}
+
+static enum status survey_search_all(struct store_survey *survey, const struct backup *backup)
+{
+    const struct image *image = backup->image;
+
+    survey->image = image;
+    survey->findings = memory_alloc_zero(image_partition_count(image) + 1, sizeof(*survey->findings));
+    for (size_t i = 0; i < image_topic_count(image); i++) {
+        const struct topic_image *topic = image_topic_at(image, i);
+        const struct string name = topic_image_name(topic);
+        struct survey_finding finding = {
+            .location = {.cluster = backup->cluster_id,
+                         .topic = topic_image_id(topic),
+                         .copy = whole_copy_is_automatic(name) || tier_backup_is_enabled(image, name)},
+            .tiered = tier_is_enabled(image, name)};
+
+        for (; finding.location.partition < topic_image_partition_count(topic); finding.location.partition++) {
+            survey->findings[survey->count++] = finding;
+        }
+    }
+    return store_for_each(survey->store, &survey->call, survey->count, survey_search, survey);
+}
+
+static void survey_add_records(const struct survey_finding *finding, const struct decision *decision,
+                               const struct tier_pointer *known, int32_t *leader_epoch)
+{
+    const struct topic_partition partition = {finding->location.topic, finding->location.partition};
+    struct tier_pointer pointer = finding->pointer;
+    struct restored_partition restored = {.end_offset = pointer.end_offset, .first_offset = pointer.start_offset};
     struct store_key key = {0};
 
-    (void)!store_name_parse(string_of(survey->name.text), &key);
+    (void)!store_name_parse(pointer.manifest, &key);
     *leader_epoch = key.epoch > *leader_epoch ? key.epoch : *leader_epoch;
-    if (location->copy) {
-        restored.copy = string_of(survey->name.text);
-        if (manifest->objects.count > 0 && manifest->objects.entries[0].base_offset < manifest->start_offset) {
+    if (finding->location.copy) {
+        restored.copy = pointer.manifest;
+        if (finding->first_offset < pointer.start_offset) {
             /* DeleteRecords has cut the first batch. */
-            restored.first_offset = manifest->objects.entries[0].base_offset;
+            restored.first_offset = finding->first_offset;
             record_list_add_log_start(decision->records, decision->arena, partition,
-                                      (struct log_start){.offset = manifest->start_offset, .leader_epoch = key.epoch});
+                                      (struct log_start){.offset = pointer.start_offset, .leader_epoch = key.epoch});
         }
     } else {
-        struct tier_pointer pointer = tier_pointer_of(manifest, &survey->name);
-
-        pointer.sequence = manifest->sequence > known->sequence ? manifest->sequence : known->sequence;
+        pointer.sequence = pointer.sequence > known->sequence ? pointer.sequence : known->sequence;
         tier_pointer_store(decision->records, decision->image, partition, &pointer);
     }
     if (restored.end_offset > 0) {
@@ -153,17 +233,15 @@ static void survey_add_records(const struct store_survey *survey, const struct d
     }
 }
 
-static void survey_count(struct store_survey *survey)
+static void survey_count(struct survey_tally *sum, const struct survey_tally *partition)
 {
-    struct survey_tally *sum = &survey->topic;
-
-    sum->found += survey->partition.found;
-    sum->lost += survey->partition.lost;
-    sum->older += survey->partition.older;
-    sum->missing += survey->partition.missing;
-    sum->offsets += survey->manifest.end_offset - survey->manifest.start_offset;
-    sum->bytes += manifest_bytes(&survey->manifest);
-    sum->written_ms = survey->manifest.written_ms > sum->written_ms ? survey->manifest.written_ms : sum->written_ms;
+    sum->found += partition->found;
+    sum->lost += partition->lost;
+    sum->older += partition->older;
+    sum->missing += partition->missing;
+    sum->offsets += partition->offsets;
+    sum->bytes += partition->bytes;
+    sum->written_ms = partition->written_ms > sum->written_ms ? partition->written_ms : sum->written_ms;
 }
 
 static void survey_report_topic(struct store_survey *survey, struct string name, int32_t partitions, bool tiered,
@@ -208,46 +286,32 @@ static enum status survey_partition(void *context, const struct decision *decisi
                                     int32_t index, int32_t *leader_epoch)
 {
     struct store_survey *survey = context;
-    const struct string name = topic_image_name(topic);
+    const struct survey_finding *finding = &survey->findings[survey->applied++];
     const struct topic_partition partition = {topic_image_id(topic), index};
-    const bool tiered = tier_is_enabled(decision->image, name);
-    const bool copied = whole_copy_is_automatic(name) || tier_backup_is_enabled(decision->image, name);
-    const struct store_location location = {
-        .cluster = survey->cluster_id, .topic = partition.topic_id, .partition = index, .copy = copied};
     struct tier_pointer known;
     const bool had_manifest = tier_pointer_find(decision->image, partition, &known);
-    enum status status = STATUS_IO;
 
-    for (int i = 0; i < SURVEY_ATTEMPTS && store_status_is_transient(status); i++) {
-        survey->partition = (struct survey_tally){0};
-        manifest_deinit(&survey->manifest);
-        status = copied   ? survey_find_copy(survey, &location)
-                 : tiered ? survey_find_tiered(survey, &location, &known)
-                          : STATUS_OK;
-    }
-    if (status != STATUS_OK) {
-        return status;
-    }
-    if (had_manifest && (copied || survey->partition.found == 0)) {
+    ASSERT(uuid_equal(finding->location.topic, partition.topic_id) && finding->location.partition == index);
+    if (had_manifest && (finding->location.copy || finding->tally.found == 0)) {
         struct tier_pointer empty;
 
         tier_pointer_init(&empty);
         empty.sequence = known.sequence + 1;
         tier_pointer_store(decision->records, decision->image, partition, &empty);
     }
-    if (image_log_start(decision->image, partition).offset > survey->manifest.end_offset) {
+    if (image_log_start(decision->image, partition).offset > finding->pointer.end_offset) {
         /* The new records will reuse the offsets of deleted ones that were not restored. */
         struct log_start start = image_log_start(decision->image, partition);
 
-        start.offset = survey->manifest.end_offset;
+        start.offset = finding->pointer.end_offset;
         record_list_add_log_start(decision->records, decision->arena, partition, start);
     }
-    if (survey->partition.found > 0) {
-        survey_add_records(survey, decision, &location, &known, leader_epoch);
+    if (finding->tally.found > 0) {
+        survey_add_records(finding, decision, &known, leader_epoch);
     }
-    survey_count(survey);
+    survey_count(&survey->topic, &finding->tally);
     if (index + 1 == topic_image_partition_count(topic)) {
-        survey_report_topic(survey, name, index + 1, tiered, copied);
+        survey_report_topic(survey, topic_image_name(topic), index + 1, finding->tiered, finding->location.copy);
     }
     return STATUS_OK;
 }
@@ -255,13 +319,11 @@ static enum status survey_partition(void *context, const struct decision *decisi
 /* Reports the topic ids below `folder` that the backup does not know. */
 static enum status survey_unknown_topics(struct store_survey *survey, const struct image *image, const char *folder)
 {
-    enum status status = STATUS_IO;
+    struct store_inventory topics = {0};
+    const enum status status = store_inventory_load_folders(&topics, survey->store, &survey->call, folder);
 
-    for (int i = 0; i < SURVEY_ATTEMPTS && store_status_is_transient(status); i++) {
-        status = store_inventory_load_folders(&survey->inventory, survey->store, &survey->call, folder);
-    }
-    for (size_t i = 0; i < survey->inventory.count; i++) {
-        const char *name = survey->inventory.items[i].name.text + strlen(folder);
+    for (size_t i = 0; i < topics.count; i++) {
+        const char *name = topics.items[i].name.text + strlen(folder);
         const struct string text = {name, strlen(name) - 1};
         struct uuid id;
 
@@ -271,6 +333,7 @@ static enum status survey_unknown_topics(struct store_survey *survey, const stru
                                  STRING_ARGS(text));
         }
     }
+    store_inventory_deinit(&topics);
     return status;
 }
 
@@ -318,15 +381,16 @@ static void survey_report(const struct store_survey *survey, const struct backup
 enum status survey_partitions(struct store *store, struct backup *backup, struct uuid store_id, int32_t nodes,
                               struct buffer *report, struct config_problem *problem)
 {
-    struct store_survey survey = {.store = store, .cluster_id = backup->cluster_id};
+    struct store_survey survey = {.store = store};
     const int32_t old_nodes = image_broker_count(backup->image) > 0 ? (int32_t)image_broker_count(backup->image) : 1;
     const struct restore_origin origin = {.cluster_id = backup->cluster_id,
                                           .store_id = store_id,
                                           .nodes = nodes > 0 ? nodes : old_nodes,
                                           .find = survey_partition,
                                           .context = &survey};
-    enum status status = restore_detach(&backup->image, &origin);
+    enum status status = survey_search_all(&survey, backup);
 
+    status = status == STATUS_OK ? restore_detach(&backup->image, &origin) : status;
     if (status == STATUS_OK) {
         status = survey_unknown_topics(&survey, backup->image, store_folder_of_cluster(backup->cluster_id).text);
     }
@@ -339,8 +403,7 @@ enum status survey_partitions(struct store *store, struct backup *backup, struct
         config_problem_set(problem, "cannot restore from the store: %s",
                            survey.call.problem[0] != '\0' ? survey.call.problem : status_text(status));
     }
-    manifest_deinit(&survey.manifest);
-    store_inventory_deinit(&survey.inventory);
+    memory_free(survey.findings);
     buffer_deinit(&survey.restored);
     buffer_deinit(&survey.missing);
     return status;

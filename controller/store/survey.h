@@ -1,14 +1,11 @@
 /* Offline: finds what the store holds of an old cluster, for `millrace-controller --restore-from-store`. The functions
- * block, only read the store, and set `problem` when they fail. */
+ * block, only read the store, and set `problem` when they fail. The store retries (struct store_offline). */
 #ifndef CONTROLLER_STORE_SURVEY_H
 #define CONTROLLER_STORE_SURVEY_H
 
 #include "common/config/config.h"
 #include "common/env/store.h"
 #include "common/metadata/restore.h"
-
-/* There is no loop to wait on, so work that fails is repeated at once, up to this many attempts in all. */
-#define SURVEY_ATTEMPTS 3
 
 /* Loads the newest backup of the metadata of `source`, which is "CLUSTER-ID" or "CLUSTER-ID/HISTORY", or NULL for any
  * cluster. Unless that leaves exactly one with topics, or only one at all, it fails and lists the store's clusters in

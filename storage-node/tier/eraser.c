@@ -1,9 +1,10 @@
-/* Erases the deleted topics that tier_eraser assigns to this node, one step at a time:
+/* Erases the deleted topics that tier_eraser assigns to this node. Several topics take these steps at once:
  *
  *     expired -> TIER_ERASE -> erasing -> sweep -> pause -> sweep -> TIER_ERASED
  *
  * The second sweep finds the objects of uploads that were in flight when the topic was deleted. Once the tombstone has
  * ended, nothing proves that they may be deleted. */
+#include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/metadata/restore.h"
 #include "common/trace/trace.h"
@@ -18,28 +19,42 @@
 /* What this process has done for one tombstone. */
 struct erasure {
     struct list link;
+    struct tier_eraser *eraser;
     struct uuid topic_id;
     uint64_t due_ns;
     uint32_t sweeps; /* that have left nothing */
     bool failed;
-};
-
-struct tier_eraser {
-    struct tier *tier;
-    struct list erasures;    /* the one that was served last is at the end */
-    int64_t image_offset;    /* at which they were last compared with the tombstones */
-    int64_t expires_ms;      /* of the next tombstone that has no erasure yet */
-    struct erasure *current; /* of the task or call in flight; NULL: none is */
+    bool busy; /* the task or the call is in flight */
     struct store_task task;
     struct sweep sweep;
     struct rpc_call call;
 };
 
-/* Ends the step in flight, and begins one for another tombstone if that is due. */
-static void eraser_end_step(struct tier_eraser *eraser, uint64_t pause_ns)
+struct tier_eraser {
+    struct tier *tier;
+    struct list erasures; /* the one that was served last is at the end */
+    int64_t image_offset; /* at which they were last compared with the tombstones */
+    int64_t expires_ms;   /* of the next tombstone that has no erasure yet */
+    uint32_t busy;        /* erasures */
+    uint32_t busy_max;    /* half of the lane's threads, so that uploads go on */
+};
+
+static void eraser_mark_busy(struct erasure *erasure)
 {
-    eraser->current->due_ns = env_now_ns(eraser->tier->env) + pause_ns;
-    eraser->current = NULL;
+    ASSERT(!erasure->busy && erasure->eraser->busy < erasure->eraser->busy_max);
+    erasure->busy = true;
+    erasure->eraser->busy++;
+}
+
+/* Ends the step in flight, and begins those that are due. May free the erasure. */
+static void eraser_end_step(struct erasure *erasure, uint64_t pause_ns)
+{
+    struct tier_eraser *eraser = erasure->eraser;
+
+    ASSERT(erasure->busy);
+    erasure->due_ns = env_now_ns(eraser->tier->env) + pause_ns;
+    erasure->busy = false;
+    eraser->busy--;
     tier_eraser_visit(eraser);
 }
 
@@ -53,38 +68,38 @@ static void eraser_note_failure(struct erasure *erasure, const char *problem)
 
 static enum status eraser_work(struct store_task *task)
 {
-    return sweep_topic(&CONTAINER_OF(task, struct tier_eraser, task)->sweep, task->store, &task->call);
+    return sweep_topic(&CONTAINER_OF(task, struct erasure, task)->sweep, task->store, &task->call);
 }
 
 static void eraser_swept(struct store_task *task, enum status status)
 {
-    struct tier_eraser *eraser = CONTAINER_OF(task, struct tier_eraser, task);
-    struct erasure *erasure = eraser->current;
+    struct erasure *erasure = CONTAINER_OF(task, struct erasure, task);
+    const struct tier_eraser *eraser = erasure->eraser;
     uint64_t pause_ns = ERASER_PAUSE_NS;
 
-    eraser->tier->counters.deleted_objects += eraser->sweep.deleted_objects;
+    eraser->tier->counters.deleted_objects += erasure->sweep.deleted_objects;
     if (status != STATUS_OK && status != STATUS_CLOSED) {
         eraser->tier->counters.delete_failures++;
         eraser_note_failure(erasure, task->call.problem);
         pause_ns = TIER_BACKOFF_MAX_NS;
-    } else if (eraser->sweep.former_left) {
+    } else if (erasure->sweep.former_left) {
         eraser_note_failure(erasure, "a former cluster has objects of the topic: set " RESTORE_GONE_KEY
                                      " when that cluster no longer runs");
     } else if (status == STATUS_OK && ++erasure->sweeps == ERASER_SWEEPS) {
         pause_ns = 0;
     }
-    sweep_deinit(&eraser->sweep);
-    eraser_end_step(eraser, pause_ns);
+    sweep_deinit(&erasure->sweep);
+    eraser_end_step(erasure, pause_ns);
 }
 
 /* The image shows the outcome. */
 static void eraser_answered(struct rpc_call *call)
 {
-    struct tier_eraser *eraser = call->context;
+    struct erasure *erasure = call->context;
     const bool accepted = call->status == STATUS_OK && tier_change_error(call->response) == ERROR_NONE;
 
     rpc_call_deinit(call);
-    eraser_end_step(eraser, accepted ? TIER_BACKOFF_MIN_NS : TIER_BACKOFF_MAX_NS);
+    eraser_end_step(erasure, accepted ? TIER_BACKOFF_MIN_NS : TIER_BACKOFF_MAX_NS);
 }
 
 static void eraser_send(struct tier_eraser *eraser, struct erasure *erasure, enum tier_operation operation)
@@ -95,10 +110,10 @@ static void eraser_send(struct tier_eraser *eraser, struct erasure *erasure, enu
 
     if (client != NULL &&
         rpc_client_version(client, API_INCREMENTAL_ALTER_CONFIGS, TIER_REQUEST_VERSION) == TIER_REQUEST_VERSION) {
-        eraser->current = erasure;
+        eraser_mark_busy(erasure);
         tier_change_request(&request, &change);
-        rpc_call_init(&eraser->call, eraser_answered, eraser);
-        rpc_client_call(client, &eraser->call, API_INCREMENTAL_ALTER_CONFIGS, TIER_REQUEST_VERSION, &request,
+        rpc_call_init(&erasure->call, eraser_answered, erasure);
+        rpc_client_call(client, &erasure->call, API_INCREMENTAL_ALTER_CONFIGS, TIER_REQUEST_VERSION, &request,
                         TIER_CALL_TIMEOUT_MS);
     }
 }
@@ -114,10 +129,11 @@ static void eraser_begin_step(struct tier_eraser *eraser, struct erasure *erasur
     if (!tombstone.erasing || erasure->sweeps >= ERASER_SWEEPS) {
         eraser_send(eraser, erasure, tombstone.erasing ? TIER_ERASED : TIER_ERASE);
     } else if (tier_is_usable(tier)) {
-        eraser->current = erasure;
-        eraser->sweep = (struct sweep){0};
-        tier_prepare_sweep(tier, erasure->topic_id, &eraser->sweep);
-        store_task_start(&eraser->task, tier->env, tier_store(tier->shard), ENV_LANE_STORE_WRITE);
+        eraser_mark_busy(erasure);
+        erasure->task = (struct store_task){.work = eraser_work, .done = eraser_swept, .attempts_max = STORE_ATTEMPTS};
+        erasure->sweep = (struct sweep){0};
+        tier_prepare_sweep(tier, erasure->topic_id, &erasure->sweep);
+        store_task_start(&erasure->task, tier->env, tier_store(tier->shard), ENV_LANE_STORE_WRITE);
     }
 }
 
@@ -140,6 +156,7 @@ static void eraser_follow_image(struct tier_eraser *eraser, int64_t now_ms)
     struct list known;
     struct list *link;
 
+    eraser->image_offset = image_offset(shard->image);
     list_init(&known);
     list_move_all(&known, &eraser->erasures);
     while ((link = list_take_first(&known)) != NULL) {
@@ -149,11 +166,14 @@ static void eraser_follow_image(struct tier_eraser *eraser, int64_t now_ms)
             (tombstone.erasing || tombstone.expires_ms <= now_ms) &&
             tier_eraser(shard->image, erasure->topic_id) == shard->node_id) {
             list_append(&eraser->erasures, link);
+        } else if (erasure->busy) {
+            /* It is compared again before it can take another step. */
+            list_append(&eraser->erasures, link);
+            eraser->image_offset = -1;
         } else {
             memory_free(erasure);
         }
     }
-    eraser->image_offset = image_offset(shard->image);
     eraser->expires_ms = INT64_MAX;
     for (size_t i = 0; tier_tombstone_at(shard->image, i, &tombstone); i++) {
         if (!tombstone.erasing && tombstone.expires_ms > now_ms) {
@@ -162,6 +182,7 @@ static void eraser_follow_image(struct tier_eraser *eraser, int64_t now_ms)
                    !eraser_has(eraser, tombstone.topic_id)) {
             struct erasure *erasure = memory_alloc_zero(1, sizeof(*erasure));
 
+            erasure->eraser = eraser;
             erasure->topic_id = tombstone.topic_id;
             list_append(&eraser->erasures, &erasure->link);
         }
@@ -174,23 +195,27 @@ void tier_eraser_visit(struct tier_eraser *eraser)
     const struct image *image = tier->shard->image;
     const int64_t now_ms = env_wall_ms(tier->env);
 
-    if (tier->stopping || eraser->current != NULL || tier->shard->replicas.unregistered ||
+    if (tier->stopping || eraser->busy == eraser->busy_max || tier->shard->replicas.unregistered ||
         image_deletion_is_paused(image)) {
         return;
     }
     if (image_offset(image) != eraser->image_offset || now_ms >= eraser->expires_ms) {
         eraser_follow_image(eraser, now_ms);
     }
-    for (struct list *link = eraser->erasures.next; link != &eraser->erasures; link = link->next) {
+    struct list served;
+
+    list_init(&served);
+    for (struct list *link = eraser->erasures.next; link != &eraser->erasures && eraser->busy < eraser->busy_max;) {
         struct erasure *erasure = LIST_ENTRY(link, struct erasure, link);
 
-        if (env_now_ns(tier->env) >= erasure->due_ns) {
-            list_remove(link);
-            list_append(&eraser->erasures, link);
+        link = link->next;
+        if (!erasure->busy && env_now_ns(tier->env) >= erasure->due_ns) {
+            list_remove(&erasure->link);
+            list_append(&served, &erasure->link);
             eraser_begin_step(eraser, erasure);
-            return;
         }
     }
+    list_move_all(&eraser->erasures, &served);
 }
 
 struct tier_eraser *tier_eraser_create(struct tier *tier)
@@ -198,25 +223,30 @@ struct tier_eraser *tier_eraser_create(struct tier *tier)
     struct tier_eraser *eraser = memory_alloc_zero(1, sizeof(*eraser));
 
     eraser->tier = tier;
-    eraser->task = (struct store_task){.work = eraser_work, .done = eraser_swept, .attempts_max = TIER_ATTEMPTS};
+    eraser->busy_max =
+        ((uint32_t)config_int32(tier->shard->service->config, "remote.log.manager.copier.thread.pool.size") + 1) / 2;
     list_init(&eraser->erasures);
     return eraser;
 }
 
 void tier_eraser_stop(struct tier_eraser *eraser)
 {
-    store_task_cancel(&eraser->task);
+    LIST_EACH(link, &eraser->erasures)
+    {
+        store_task_cancel(&LIST_ENTRY(link, struct erasure, link)->task);
+    }
 }
 
 bool tier_eraser_idle(const struct tier_eraser *eraser)
 {
-    return eraser->current == NULL;
+    return eraser->busy == 0;
 }
 
 void tier_eraser_destroy(struct tier_eraser *eraser)
 {
     struct list *link;
 
+    ASSERT(eraser == NULL || tier_eraser_idle(eraser));
     while (eraser != NULL && (link = list_take_first(&eraser->erasures)) != NULL) {
         memory_free(LIST_ENTRY(link, struct erasure, link));
     }

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 /* A visitor of a listing must not call the store, so the listing is interrupted to delete this many objects. */
-#define SWEEP_NAMES_AT_ONCE THRESHOLD("tier.sweep_names", (size_t)1000, 1, 5)
+#define SWEEP_NAMES_AT_ONCE THRESHOLD("tier.sweep_names", (size_t)STORE_REMOVE_MAX, 1, 5)
 
 struct sweep_listing {
     /* The random parts of the names that stay, as ascending uint64_t; NULL: none stays. A collision only keeps an
@@ -104,10 +104,17 @@ static enum status sweep_folder(struct sweep *sweep, struct store *store, struct
     do {
         buffer_clear(&listing.doomed);
         status = store_list(store, call, folder.text, after.text[0] != '\0' ? after.text : NULL, sweep_visit, &listing);
-        for (size_t i = 0; status == STATUS_OK && i < listing.doomed.size / sizeof(after); i++) {
-            memcpy(&after, listing.doomed.data + (i * sizeof(after)), sizeof(after));
-            status = store_remove(store, call, after.text);
-            sweep->deleted_objects += status == STATUS_OK ? 1 : 0;
+        const struct store_name *doomed = (const void *)listing.doomed.data;
+        const size_t count = listing.doomed.size / sizeof(*doomed);
+        const char *names[STORE_REMOVE_MAX];
+
+        for (size_t i = 0; i < count; i++) {
+            names[i] = doomed[i].text;
+        }
+        if (status == STATUS_OK && count > 0) {
+            after = doomed[count - 1];
+            status = store_remove_many(store, call, names, count);
+            sweep->deleted_objects += status == STATUS_OK ? count : 0;
         }
     } while (status == STATUS_OK && sweep_is_full(&listing));
     buffer_deinit(&listing.doomed);

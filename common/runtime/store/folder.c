@@ -296,30 +296,47 @@ static enum status folder_get(struct store *store, struct store_call *call, cons
     return status;
 }
 
-static enum status folder_remove(struct store *store, struct store_call *call, const char *name)
+/* Removes the directories above `name` if empty, and syncs: an erased object must not return after a power cut. */
+static bool removal_complete(int root, const char *name)
 {
     char path[STORE_NAME_MAX];
+    bool emptied = true;
+
+    (void)snprintf(path, sizeof(path), "%s", name);
+    while (emptied && path_ascend(path)) {
+        emptied = unlinkat(root, path, AT_REMOVEDIR) == 0;
+    }
+    return parents_sync(root, name, true);
+}
+
+/* Consecutive names in one directory share a sync. */
+static enum status folder_remove_many(struct store *store, struct store_call *call, const char *const *names,
+                                      size_t count)
+{
     int root = -1;
-    enum status status = folder_enter(store, call, name, &root);
+    enum status status = folder_enter(store, call, names[0], &root);
 
     if (status != STATUS_OK) {
         return status;
     }
     incoming_sweep(store, root);
-    if (unlinkat(root, name, 0) != 0 && errno != ENOENT) {
-        status = folder_fail(call);
-    } else {
-        bool emptied = true;
+    for (size_t i = 0; i < count && status == STATUS_OK; i++) {
+        const bool last = i + 1 == count || !store_names_share_folder(names[i], names[i + 1]);
 
-        (void)snprintf(path, sizeof(path), "%s", name);
-        while (emptied && path_ascend(path)) {
-            emptied = unlinkat(root, path, AT_REMOVEDIR) == 0;
+        if (store_call_is_cancelled(call)) {
+            status = STATUS_CLOSED;
+        } else if ((unlinkat(root, names[i], 0) != 0 && errno != ENOENT) ||
+                   (last && !removal_complete(root, names[i]))) {
+            status = folder_fail(call);
         }
-        /* An erased object must not return after a power cut. */
-        status = parents_sync(root, name, true) ? STATUS_OK : folder_fail(call);
     }
     close(root);
     return status;
+}
+
+static enum status folder_remove(struct store *store, struct store_call *call, const char *name)
+{
+    return folder_remove_many(store, call, &name, 1);
 }
 
 /* A listing in progress. `pending` is a stack of the paths that are still to be visited, with the least on top. The
@@ -407,7 +424,8 @@ static enum status folder_list(struct store *store, struct store_call *call, con
             status = walk_expand(&walk, call, entry.name);
         } else if (fstatat(walk.root, entry.name, &found, 0) != 0) {
             status = errno == ENOENT ? STATUS_OK : folder_fail(call);
-        } else if (S_ISREG(found.st_mode)) {
+        } else if (S_ISREG(found.st_mode) && strcmp(entry.name, walk.after) > 0) {
+            walk.after = entry.name; /* readdir may return a name twice if it is replaced meanwhile */
             entry.size = (uint64_t)found.st_size;
             entry.written_ms = found.st_mtim.tv_sec * 1000 + found.st_mtim.tv_nsec / 1000000;
             wanted = visit(context, &entry);
@@ -434,6 +452,7 @@ struct store *folder_store_create(const char *path)
                                          .get = folder_get,
                                          .list = folder_list,
                                          .remove = folder_remove,
+                                         .remove_many = folder_remove_many,
                                          .require = folder_require,
                                          .destroy = folder_destroy};
     struct folder_store *folder = memory_alloc_zero(1, sizeof(*folder));

@@ -14,6 +14,7 @@ struct runtime_store_options {
     /* For --check-config: a folder must exist and be writable. A server starts without it, as it does while S3 is
      * down. */
     bool check_folder;
+    bool offline; /* for a command without a loop: see struct store_offline. Long waits are reported on stderr. */
 };
 
 /* `*store` is NULL if none is configured; then nothing is loaded. Sends no request. STATUS_INVALID with `problem` set:
