@@ -494,6 +494,7 @@ static void core_end_hurry(struct core *core)
 
 static void core_note_leader(struct core *core)
 {
+    core->has_had_leader = true;
     core->hurry_doublings = 0;
     core_end_hurry(core);
 }

@@ -107,11 +107,12 @@ struct core_goal {
     uint64_t index;
 };
 
-/* What decides whether a majority of fresh voters may elect a leader. The owner keeps it up to date. */
+/* What decides whether a majority may elect the first leader after a start. The owner keeps it up to date. */
 struct core_founding {
     bool used;              /* this log or its snapshot has a command, so the quorum has had its first start */
     uint64_t not_before_ms; /* if not used: until then, a voter that has a log may exist */
     int empty_voters;       /* not known to have any entry of a leader */
+    uint64_t unanimous_until_ms; /* if used: until then, the first election since the start needs every voter */
 };
 
 struct core {
@@ -134,6 +135,7 @@ struct core {
     struct core_goal fresh_goal; /* fresh: what the disk must have to end that */
     struct core_goal contact;    /* the first commit index since contact with the present leader began */
     struct core_ballot ballot;   /* candidate */
+    bool has_had_leader; /* since the start */
     struct core_founding founding;
     uint64_t refusal_ms;         /* when a fresh voter first refused a vote since a leader was heard; 0: none did */
     uint64_t commit_index;       /* highest seen */

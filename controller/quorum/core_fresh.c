@@ -54,6 +54,15 @@ bool core_abstains(const struct core *core)
            !uuid_equal(self->directory_id, core->options.directory_id);
 }
 
+/* A voter that starts on an older copy of its directory has forgotten acknowledgements too, and does not know it. With
+ * a voter that lags it would outvote the intact one, so all voters get some time to compare their logs. */
+static bool core_ballot_awaits_all(const struct core *core)
+{
+    return core->ballot.pre_vote && core->founding.used && !core->has_had_leader &&
+           core->now_ms < core->founding.unanimous_until_ms &&
+           __builtin_popcount(core->ballot.granted) < members_voter_count(&core->members);
+}
+
 bool core_ballot_take(struct core *core, int voter, const struct edge_message *message)
 {
     struct core_ballot *ballot = &core->ballot;
@@ -71,7 +80,7 @@ bool core_ballot_take(struct core *core, int voter, const struct edge_message *m
     }
     ballot->granted |= bit;
     ballot->fresh = message->fresh ? ballot->fresh | bit : ballot->fresh & ~bit;
-    return core_ballot_counts(core);
+    return core_ballot_counts(core) && !core_ballot_awaits_all(core);
 }
 
 void core_note_refusal(struct core *core, const struct edge_message *message)

@@ -173,7 +173,10 @@ void guard_update(struct quorum *quorum)
 {
     const struct quorum_options *options = &quorum->options;
     const struct history own = guard_history(quorum);
-    struct core_founding founding = {.used = own.stage >= HISTORY_USED, .empty_voters = own.stage == HISTORY_EMPTY};
+    const uint64_t wait_end_ms = quorum->guard.started_ms + FIRST_ELECTION_WAIT * options->election_timeout_ms;
+    struct core_founding founding = {.used = own.stage >= HISTORY_USED,
+                                     .empty_voters = own.stage == HISTORY_EMPTY,
+                                     .unanimous_until_ms = wait_end_ms};
 
     for (int i = 0; i < options->voter_count; i++) {
         const struct quorum_peer *peer = quorum_peer_of(quorum, options->voters[i].id);
@@ -183,7 +186,7 @@ void guard_update(struct quorum *quorum)
         }
         founding.empty_voters += peer == NULL || peer->announcement.history.stage == HISTORY_EMPTY;
         if (peer == NULL || !peer->history_known) {
-            founding.not_before_ms = quorum->guard.started_ms + FIRST_ELECTION_WAIT * options->election_timeout_ms;
+            founding.not_before_ms = wait_end_ms;
         }
     }
     if (quorum->refilling || find_survivor(quorum) != QUORUM_ID_UNKNOWN) {

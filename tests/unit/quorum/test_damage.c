@@ -263,11 +263,9 @@ static void damaged_voters_never_found_an_empty_quorum(void **state)
     end_world(world);
 }
 
-/* With `same_term`, the lost entries and those that would replace them differ only in their contents. */
-static void run_with_older_directory(bool same_term)
+/* Stops all voters. The one after `lagging` has an older directory; returns the last index of the third. */
+static uint64_t put_back_older_directory(struct world *world, int lagging)
 {
-    struct world *world = start_world(1, 3);
-    const int lagging = (world_leader(world) + (same_term ? 0 : 1)) % 3;
     struct world_node *older = &world->nodes[(lagging + 1) % 3];
     struct world_node *intact = &world->nodes[(lagging + 2) % 3];
     struct disk *disk = &older->disk.disk;
@@ -290,6 +288,35 @@ static void run_with_older_directory(bool same_term)
         assert_int_equal(disk_replace_file(disk, files.paths[i], buffer_bytes(&copies[i])), STATUS_OK);
         buffer_deinit(&copies[i]);
     }
+    return last_index;
+}
+
+static void an_older_directory_does_not_outvote_a_voter_that_starts_with_it(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 12; seed++) {
+        struct world *world = start_world(seed, 3);
+        const int lagging = (int)(seed % 3);
+
+        commit(world, 1);
+        (void)put_back_older_directory(world, lagging);
+        world_start_all(world);
+        world_run(world, 2 * NS_PER_SECOND);
+        assert_int_equal(world_leader(world), (lagging + 2) % 3);
+        commit(world, 2);
+        end_world(world);
+    }
+}
+
+/* With `same_term`, the lost entries and those that would replace them differ only in their contents. */
+static void run_with_older_directory(bool same_term)
+{
+    struct world *world = start_world(1, 3);
+    const int lagging = (world_leader(world) + (same_term ? 0 : 1)) % 3;
+    struct world_node *older = &world->nodes[(lagging + 1) % 3];
+    struct world_node *intact = &world->nodes[(lagging + 2) % 3];
+    const uint64_t last_index = put_back_older_directory(world, lagging);
+
     /* These two cannot know what they lack, and start a second history. */
     memset(world->leaders, 0, world->leaders_capacity * sizeof(*world->leaders));
     memset(world->history, 0, world->history_capacity * sizeof(*world->history));
@@ -354,6 +381,7 @@ int main(void)
         cmocka_unit_test(a_crash_at_any_operation_of_a_refill_is_survived),
         cmocka_unit_test(a_damaged_sole_voter_needs_recovery_which_keeps_what_is_intact),
         cmocka_unit_test(damaged_voters_never_found_an_empty_quorum),
+        cmocka_unit_test(an_older_directory_does_not_outvote_a_voter_that_starts_with_it),
         cmocka_unit_test(an_older_directory_cannot_cut_committed_entries_of_a_restarted_voter),
         cmocka_unit_test(a_quorum_survives_damage_to_any_file_among_other_faults),
     };
