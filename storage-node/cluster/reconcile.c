@@ -276,6 +276,9 @@ static void reconcile_partition(struct reconciler *reconciler, const struct topi
         .replicas = row.replicas,
         .isr = row.isr,
     };
+    for (int16_t i = 0; i < row.replica_count; i++) {
+        action->role.eligible |= ids_have(row.elr, row.elr_count, row.replicas[i]) ? 1U << i : 0;
+    }
 }
 
 /* Repeats the role of a replica whose remote log has changed. One that comes or goes has a change of its own. */

@@ -42,16 +42,17 @@ struct follower {
     bool takes_over;      /* as in struct follower_state */
     bool stalled;         /* it left the ISR short of its mark, and has not reached it since */
     bool in_sync;         /* a member of the committed ISR */
+    bool eligible;        /* an eligible leader replica */
     bool asked;           /* a member of a proposed ISR that may be committed */
     bool overdue;         /* it lacked records at the last followers_poll, and has not fetched since */
     bool silent;          /* it was overdue, and its node gave no sign of life; only counts while it lacks records */
     bool suspect;         /* with `silent`: the controller misses its node too */
 };
 
-/* What a leader with a doubtful tail waits for. Meanwhile the ISR counts as too small. */
+/* What a leader waits for after a crash. Meanwhile the ISR counts as too small. */
 enum tail_wait {
     TAIL_WAIT_NONE,
-    TAIL_WAIT_FETCHES, /* a fetch of every follower; none joins the ISR, because it could then be elected */
+    TAIL_WAIT_FETCHES, /* a fetch of a complete follower, or of all; none joins the ISR and becomes electable */
     TAIL_WAIT_TAKEOVER /* only the longest logs join */
 };
 

@@ -182,8 +182,10 @@ struct partition {
     } handover;
     struct partition_tail { /* partition_tail.c */
         int64_t opened_end; /* with `opened`: the log end offset when this process first opened the log */
-        uint64_t unproven_until_ns; /* after a crash, no other replica has accepted its end yet; 0: not waiting */
         bool opened;
+        bool crashed;   /* the log was recovered after a crash, so it may have lost its tail without a trace */
+        bool cleared;   /* such a loss is ruled out, or could no longer truncate another replica */
+        bool reported;  /* a wait for the other replicas was logged */
         bool caught_up; /* it has reached a leader's high watermark since */
         bool confirmed; /* see partition_is_confirmed */
     } tail;
@@ -372,8 +374,9 @@ void partition_tail_recovered(struct partition *partition);
 /* For partition.c, on an online partition: its log is open; its leader has responded; anything else has changed. */
 void partition_tail_opened(struct partition *partition);
 void partition_tail_followed(struct partition *partition, int64_t leader_watermark);
+void partition_tail_note_role(struct partition *partition); /* in any state */
 void partition_tail_review(struct partition *partition);
-/* Whether the leader serves no client yet, because a follower may have committed records that its recovery has cut. */
+/* Whether the leader serves no client yet, because a follower may have committed records that it lost in a crash. */
 static inline bool partition_awaits_tail(const struct partition *partition)
 {
     return partition->followers != NULL && partition->followers->tail_wait != TAIL_WAIT_NONE;

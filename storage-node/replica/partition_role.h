@@ -25,6 +25,7 @@ struct partition_role {
     bool leader;          /* this node is the leader */
     bool lost;            /* the controllers know that this node's replica has lost records; it does not lead */
     bool has_eligible;    /* there are eligible leader replicas outside the ISR (KIP-966) */
+    uint32_t eligible;    /* which ones, by index in `replicas`; it may lag behind `has_eligible` */
     int32_t leader_id;    /* -1: no leader */
     int32_t leader_epoch;
     int32_t partition_epoch;

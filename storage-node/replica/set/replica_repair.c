@@ -140,7 +140,8 @@ enum source_verdict replica_repair_ask_leader(struct partition *partition, int32
     if (source->phase == SOURCE_PAUSED) {
         source_step(source);
     }
-    if (source->phase != SOURCE_VERIFIED || repair_in_isr(partition, follower_id)) {
+    /* A leader that may have lost its tail cannot replace the follower's. */
+    if (source->phase != SOURCE_VERIFIED || repair_in_isr(partition, follower_id) || partition_awaits_tail(partition)) {
         return SOURCE_NOT_YET;
     }
     source->phase = SOURCE_GRANTED;

@@ -182,6 +182,12 @@ static const struct partition *first_replica(const struct rig *rig)
     return peek_replica(rig->cluster, the_row(rig).replicas[LEADER], rig->topic_id, 0);
 }
 
+/* Lets the leader's wait for absent replicas expire. */
+static void outwait(const struct rig *rig)
+{
+    stage_run_for(rig->stage, first_replica(rig)->host->replica_lag_ns);
+}
+
 static void note_loss(void *from, const struct partition *partition, const struct repair_report *report)
 {
     (void)partition;
@@ -279,6 +285,10 @@ static void any_follower_with_the_records_takes_over(void **state)
             const enum role first = i % 2 == 0 ? ELIGIBLE : OUTSIDER;
 
             start(rig, first);
+            if (i / 2 == 0 || (i / 2 == 1 && first == OUTSIDER)) {
+                assert_true(partition_awaits_tail(first_replica(rig))); /* the absent replica may have more */
+                outwait(rig);
+            }
             assert_ptr_equal(stage_leader(rig->stage, TOPIC, 0), rig->nodes[first]);
             start(rig, first == ELIGIBLE ? OUTSIDER : ELIGIBLE);
             expect_whole(rig);
@@ -299,9 +309,9 @@ static void a_crashed_leader_names_no_end_before_a_follower_has_fetched(void **s
         assert_int_equal(first_replica(rig)->high_watermark, rig->end);
         assert_false(partition_end_is_known(first_replica(rig)));
         if (alone) {
-            stage_run_for(rig->stage, first_replica(rig)->host->replica_lag_ns);
+            outwait(rig);
         } else {
-            start(rig, OUTSIDER);
+            start(rig, ELIGIBLE);
         }
         assert_true(partition_end_is_known(first_replica(rig)));
     }
@@ -334,6 +344,7 @@ static void uncommitted_writes_yield_to_a_longer_log(void **state)
     for (int restarts = 0; restarts <= 1; restarts++) {
         struct rig *rig = return_with_same_epoch(POWER_CUT, MINIMUMS[1]);
 
+        outwait(rig);
         produce(rig, 1);
         stage_run_for(rig->stage, TIMEOUT_NS);
         if (restarts > 0) {
@@ -359,6 +370,7 @@ static void following_a_short_leader_confirms_nothing(void **state)
     put_back(rig, "");
     start(rig, LEADER);
     start(rig, OUTSIDER);
+    outwait(rig);
     restart_leader(rig);
     assert_ptr_equal(stage_leader(rig->stage, TOPIC, 0), rig->nodes[OUTSIDER]);
     start(rig, ELIGIBLE);
@@ -422,10 +434,10 @@ static bool deletes_all_records(struct rig *rig)
     return rig->errand.good;
 }
 
-static void a_leader_that_has_cut_intact_batches_waits_for_the_others(void **state)
+static void a_crashed_leader_waits_for_the_others(void **state)
 {
     (void)state;
-    for (enum harm harm = FLIP_FIRST_BATCH; harm < SHORTEN; harm++) {
+    for (enum harm harm = FLIP_FIRST_BATCH; harm <= SHORTEN; harm++) {
         struct rig *rig = return_harmed(harm);
 
         assert_false(accepts_a_write(rig));
@@ -463,18 +475,59 @@ static void a_short_follower_stays_outside_during_a_takeover(void **state)
     followers_free(followers);
 }
 
-static void that_wait_is_bounded_and_a_torn_write_causes_none(void **state)
+static void that_wait_is_bounded(void **state)
 {
-    struct rig *rig = return_harmed(FLIP_FIRST_BATCH);
-
     (void)state;
-    stage_run_for(rig->stage, first_replica(rig)->host->replica_lag_ns);
-    assert_true(accepts_a_write(rig));
-    rig_destroy(rig);
+    for (enum harm harm = FLIP_FIRST_BATCH; harm <= SHORTEN; harm++) {
+        struct rig *rig = return_harmed(harm);
 
-    rig = return_harmed(SHORTEN);
-    assert_true(accepts_a_write(rig));
-    rig_destroy(rig);
+        outwait(rig);
+        assert_true(accepts_a_write(rig));
+        rig_destroy(rig);
+    }
+}
+
+static void a_crashed_leader_commits_nothing_with_a_lagging_follower(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < 2; i++) {
+        struct rig *rig = rig_create(NODES, MINIMUMS[i]);
+
+        cluster_stop(rig->cluster, rig->nodes[OUTSIDER]);
+        stage_run_for(rig->stage, SETTLE_NS);
+        take_snapshot(rig);
+        produce(rig, -1);
+        end_all(rig, POWER_CUT);
+        put_back(rig, "");
+        start(rig, LEADER);
+        start(rig, OUTSIDER);
+        assert_int_equal(the_row(rig).isr_count, 1);
+        assert_false(accepts_a_write(rig));
+        assert_false(partition_end_is_known(first_replica(rig)));
+        start(rig, ELIGIBLE);
+        expect_whole(rig);
+    }
+}
+
+static void a_replica_that_has_rejoined_or_is_elected_uncleanly_does_not_wait(void **state)
+{
+    (void)state;
+    for (int unclean = 0; unclean <= 1; unclean++) {
+        struct rig *rig = rig_create(2, "unclean.leader.election.enable=true");
+
+        sim_process_crash(rig->nodes[ELIGIBLE], SIM_KILL);
+        stage_run_for(rig->stage, SETTLE_NS);
+        if (!unclean) {
+            start(rig, ELIGIBLE);
+        }
+        sim_process_crash(rig->nodes[LEADER], SIM_KILL);
+        stage_run_for(rig->stage, SETTLE_NS);
+        if (unclean) {
+            start(rig, ELIGIBLE);
+        }
+        assert_true(accepts_a_write(rig));
+        rig_destroy(rig);
+    }
 }
 
 static void the_longest_log_leads_if_the_last_eligible_one_has_lost_records(void **state)
@@ -506,6 +559,7 @@ static struct rig *return_with_other_records(void)
 {
     struct rig *rig = return_with_same_epoch(STOP, MINIMUMS[1]);
 
+    outwait(rig);
     produce(rig, 1);
     restart_leader(rig);
     start(rig, OUTSIDER);
@@ -537,6 +591,7 @@ static void records_that_the_leader_has_committed_since_are_kept(void **state)
     struct rig *rig = return_with_same_epoch(STOP, MINIMUMS[0]);
 
     (void)state;
+    outwait(rig);
     rig->end -= BATCHES;
     produce(rig, -1);
     produce(rig, -1);
@@ -582,9 +637,11 @@ int main(void)
         cmocka_unit_test(an_older_partition_directory_or_segment_is_refilled),
         cmocka_unit_test(uncommitted_writes_yield_to_a_longer_log),
         cmocka_unit_test(following_a_short_leader_confirms_nothing),
-        cmocka_unit_test(a_leader_that_has_cut_intact_batches_waits_for_the_others),
+        cmocka_unit_test(a_crashed_leader_waits_for_the_others),
         cmocka_unit_test(a_short_follower_stays_outside_during_a_takeover),
-        cmocka_unit_test(that_wait_is_bounded_and_a_torn_write_causes_none),
+        cmocka_unit_test(that_wait_is_bounded),
+        cmocka_unit_test(a_crashed_leader_commits_nothing_with_a_lagging_follower),
+        cmocka_unit_test(a_replica_that_has_rejoined_or_is_elected_uncleanly_does_not_wait),
         cmocka_unit_test(the_longest_log_leads_if_the_last_eligible_one_has_lost_records),
         cmocka_unit_test(a_follower_that_cannot_take_over_waits_for_an_eligible_one),
         cmocka_unit_test(that_wait_ends),
