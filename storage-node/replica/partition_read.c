@@ -174,6 +174,15 @@ void partition_read_wait(struct env *env, struct cold_reads *cold, void (*done)(
     env_submit_to(env, ENV_LANE_READ, cold->file->drive, &wait->job);
 }
 
+void partition_note_position(const struct partition *partition, struct read_owner owner, int64_t offset)
+{
+    struct remote_reader *reader = partition->host->remote;
+
+    if (reader != NULL && partition_remote(partition) != NULL) {
+        reader->note_position(reader, partition, owner, offset);
+    }
+}
+
 bool partition_lags_store(const struct partition *partition, int64_t offset)
 {
     const struct remote_log *remote = partition_remote(partition);

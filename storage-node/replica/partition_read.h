@@ -22,6 +22,12 @@ enum read_kind {
     READ_MAX_TIME /* partition_log_find_max_time */
 };
 
+/* To whom the downloads of a read belong. All zero: to the node itself. */
+struct read_owner {
+    uint64_t user;   /* a fair_user_id */
+    uint64_t reader; /* tells that user's connections and share groups apart */
+};
+
 struct partition_read {
     enum read_kind kind;
     int64_t offset;      /* for a search by time: the batches that end below it do not count */
@@ -38,8 +44,10 @@ struct partition_read {
     bool verified; /* for a reader that cannot retry a batch with a wrong checksum: partition_log_verify_reads */
     bool remote; /* the log begins at partition_start_offset, not at the local start; not with READ_LENT */
     /* If not NULL, STATUS_PENDING moves its `link`, which must be initialized, to the download. `done` is called once
-     * when that has ended, and the reader repeats the read. list_remove cancels. No other field is used. */
+     * when that has ended, or with STATUS_PENDING while it is still queued, and the reader repeats the read.
+     * list_remove cancels. No other field is used. */
     struct partition_wait *download;
+    struct read_owner owner;
 };
 
 /* The source of the records below the local start. */
@@ -48,6 +56,8 @@ struct remote_reader {
      * the result is not among them. READ_MAX_TIME finds only a timestamp of at least `timestamp_ms`. */
     enum status (*read)(struct remote_reader *reader, const struct partition *partition,
                         const struct partition_read *read, struct cold_reads *cold, struct log_slice *slice);
+    void (*note_position)(struct remote_reader *reader, const struct partition *partition, struct read_owner owner,
+                          int64_t offset);
     /* OK, PENDING, IO or CLOSED. The result is borrowed until the caller returns to the loop. */
     enum status (*manifest)(struct remote_reader *reader, const struct partition *partition,
                             struct partition_wait *download, const struct manifest **manifest);
@@ -64,6 +74,8 @@ MUST_USE enum status partition_read(const struct partition *partition, const str
  * `cold` until then. The partition may have been truncated or closed meanwhile. */
 void partition_read_wait(struct env *env, struct cold_reads *cold, void (*done)(void *context), void *context);
 
+/* A consumer continues at `offset`, whether or not it reads now. Its downloads below that may go; the others stay. */
+void partition_note_position(const struct partition *partition, struct read_owner owner, int64_t offset);
 /* Whether this follower's log begins above `offset` and its metadata does not have that offset in the store. The upload
  * may be newer than the metadata, so only the leader can tell whether the offset is out of range. */
 bool partition_lags_store(const struct partition *partition, int64_t offset);

@@ -321,6 +321,7 @@ void handle_fetch(struct rpc_request *request)
     fetch = arena_need(&request->arena, 1, sizeof(*fetch));
     fetch->request = request;
     fetch->home = home;
+    fetch->owner = read_owner_of(request);
     fetch->committed = body->isolation_level == 1;
     fetch->bytes_max = home->service->fetch_bytes_max;
     fetch->bytes_max = body->max_bytes < fetch->bytes_max ? body->max_bytes : fetch->bytes_max;

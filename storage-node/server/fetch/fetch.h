@@ -64,6 +64,7 @@ struct fetch {
     struct scatter scatter;
     struct rpc_request *request;
     struct shard *home;
+    struct read_owner owner;
     struct fetch_session *session;
     struct fetch_part *parts; /* one for each shard, used or not */
     struct fetch_item *items;

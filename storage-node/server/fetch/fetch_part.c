@@ -52,6 +52,7 @@ static struct partition_fetch fetch_item_arguments(struct fetch_item *item, cons
                                     .partition = partition,
                                     .position = &item->position,
                                     .cold = &item->cold,
+                                    .owner = part->fetch->owner,
                                     .isolation = part->fetch->committed ? READ_COMMITTED : READ_UNCOMMITTED,
                                     .preferred_replica = item->nearest,
                                     .bytes_max = (size_t)item->position.bytes_max,

@@ -80,6 +80,7 @@ static void reader_send(struct fetch_subscriber *reader, uint32_t loop)
         .home = reader->home->env,
         .follower_id = reader->follower_id,
         .broker_epoch = reader->broker_epoch,
+        .owner = reader->owner,
         .committed = reader->committed,
         .reported = reader_result_arrived,
         .ended = reader_subscription_ended,

@@ -10,6 +10,7 @@ struct fetch_subscriber {
     struct shard *home;
     int32_t follower_id; /* -1: a consumer */
     int64_t broker_epoch;
+    struct read_owner owner; /* of a consumer */
     bool committed; /* the consumer is read_committed */
     void (*reported)(struct fetch_subscriber *reader); /* a result was added to `reports` */
     void (*ended)(struct fetch_subscriber *reader);    /* the last callback, after fetch_subscriber_end */

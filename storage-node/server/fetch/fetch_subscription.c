@@ -140,6 +140,7 @@ static struct partition_fetch followed_arguments(const struct followed *followed
     return (struct partition_fetch){.shard = followed->subscription->options.shard,
                                     .partition = followed->partition,
                                     .position = &followed->position,
+                                    .owner = followed->subscription->options.owner,
                                     .isolation = follower ? READ_REPLICA : consumer,
                                     .preferred_replica = follower ? -1 : followed->position.preferred_replica,
                                     .allow_follower = followed->position.allow_follower,
@@ -521,6 +522,9 @@ static bool followed_poll(struct followed *followed, int64_t bytes_left, struct 
     if (read.isolation == READ_REPLICA && position->bad_batch) {
         followed->position.bad_batch = false;
         partition_log_suspect(followed->partition->log, position->offset);
+    }
+    if (read.isolation != READ_REPLICA) {
+        partition_note_position(followed->partition, read.owner, position->offset);
     }
     throttled = followed_is_throttled(followed);
     read.bytes_max = bytes_max > 0 ? (size_t)bytes_max : 0;

@@ -56,6 +56,7 @@ struct fetch_result {
 struct fetch_subscription_options {
     struct shard *shard; /* the shard that owns the partitions */
     struct env *home;
+    struct read_owner owner;                                      /* of a consumer */
     int32_t follower_id;                                          /* -1: a consumer */
     int64_t broker_epoch;                                         /* of the follower */
     bool committed;                                               /* the consumer is read_committed */

@@ -13,6 +13,7 @@
 #include "storage-node/replica/partition_read.h"
 #include "storage-node/replica/remote_log.h"
 #include "storage-node/server/fetch/fetch_handlers.h"
+#include "storage-node/server/fetch/partition_fetch.h"
 #include "storage-node/server/fetch/record_time.h"
 #include "storage-node/server/shard/scatter.h"
 #include "wire/list_offsets.h"
@@ -223,10 +224,9 @@ static void offsets_downloaded(struct partition_wait *download, enum status stat
     struct offsets_progress *progress = item->scatter->context;
     struct shard *shard = scatter_shard(item->scatter);
 
-    (void)status;
     item->downloading = false;
     progress->downloading--;
-    progress->downloaded_ns = env_now_ns(shard->env);
+    progress->downloaded_ns = status == STATUS_PENDING ? progress->downloaded_ns : env_now_ns(shard->env);
     list_append(&progress->due, &download->link);
     if (env_timer_active(&progress->timer)) {
         env_timer_stop(shard->env, &progress->timer);
@@ -286,7 +286,8 @@ static bool offsets_find(struct shard *shard, struct scatter *scatter, struct of
                                         .timestamp_ms = item->time,
                                         .largest = &item->largest,
                                         .remote = true,
-                                        .download = &item->load};
+                                        .download = &item->load,
+                                        .owner = read_owner_of(scatter->request)};
     struct offsets_job *job;
     struct log_slice slice;
     enum status status;

@@ -1,6 +1,7 @@
 /* See partition_fetch.h. */
 #include "storage-node/server/fetch/partition_fetch.h"
 
+#include "common/base/fair_limit.h"
 #include "common/base/memory.h"
 #include "common/env/disk.h"
 #include "common/wire/error.h"
@@ -31,6 +32,14 @@ struct fetch_position fetch_position_of(struct uuid topic_id, const struct fetch
                                    .bad_batch = wanted->bad_batch,
                                    .cannot_write = wanted->cannot_write,
                                    .preferred_replica = -1};
+}
+
+struct read_owner read_owner_of(const struct rpc_request *request)
+{
+    const struct shard *home = shard_of_request(request);
+
+    return (struct read_owner){.user = fair_user_id(request->principal),
+                               .reader = (rpc_request_connection_serial(request) * home->count) + home->index};
 }
 
 struct read_result read_result_of(int16_t error)
@@ -273,7 +282,8 @@ enum read_status partition_fetch_records(const struct partition_fetch *read, str
                                           .context = result,
                                           .verified = read->verified || read->every_batch, /* a mirror would stop */
                                           .remote = read->isolation != READ_REPLICA,
-                                          .download = read->download};
+                                          .download = read->download,
+                                          .owner = read->owner};
     enum status status;
 
     partition_fetch_offsets(read, result);
@@ -308,5 +318,9 @@ enum read_status partition_fetch(const struct partition_fetch *read, struct read
     if (status == READ_PENDING || result->diverging_epoch >= 0) {
         partition_fetch_offsets(read, result);
     }
-    return status == READ_OK ? partition_fetch_records(read, result) : status; /* the log checks the range */
+    if (status != READ_OK) {
+        return status;
+    }
+    partition_note_position(read->partition, read->owner, read->position->offset);
+    return partition_fetch_records(read, result); /* the log checks the range */
 }

@@ -42,6 +42,9 @@ struct fetch_request_topics_partitions;
 
 struct fetch_position fetch_position_of(struct uuid topic_id, const struct fetch_request_topics_partitions *wanted);
 
+/* The request's principal and connection. */
+struct read_owner read_owner_of(const struct rpc_request *request);
+
 enum read_isolation {
     READ_UNCOMMITTED, /* up to the high watermark */
     READ_COMMITTED,   /* up to the last stable offset, with the list of aborted transactions */
@@ -55,6 +58,7 @@ struct partition_fetch {
     const struct fetch_position *position;
     struct cold_reads *cold;         /* as for partition_read */
     struct partition_wait *download; /* as in struct partition_read */
+    struct read_owner owner;
     enum read_isolation isolation;
     int32_t preferred_replica; /* KIP-392: redirect the consumer there if that replica has its offset; -1: none */
     size_t bytes_max;          /* the first batch is returned even if it is larger */

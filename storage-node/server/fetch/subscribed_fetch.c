@@ -424,8 +424,10 @@ static void consumer_ended(struct fetch_subscriber *reader)
 
 /* The session's consumer. A fetch with another isolation level or rack gets a new one, because the positions and the
  * queued results of the previous one do not hold for it. */
-static struct consumer *consumer_of(struct shard *home, struct fetch_session *session, const struct fetch_request *body)
+static struct consumer *consumer_of(const struct rpc_request *request, struct fetch_session *session)
 {
+    struct shard *home = shard_of_request(request);
+    const struct fetch_request *body = request->body;
     const bool committed = body->isolation_level == 1;
     const uint64_t rack =
         replica_selector_applies(home, body->rack_id) ? hash_keyed(body->rack_id.data, body->rack_id.size) | 1U : 0;
@@ -439,6 +441,7 @@ static struct consumer *consumer_of(struct shard *home, struct fetch_session *se
     consumer->reader = (struct fetch_subscriber){.home = home,
                                                  .follower_id = -1,
                                                  .broker_epoch = -1,
+                                                 .owner = read_owner_of(request),
                                                  .committed = committed,
                                                  .reported = consumer_reported,
                                                  .ended = consumer_ended};
@@ -478,7 +481,7 @@ void subscribed_fetch_serve(struct rpc_request *request, struct fetch_session *s
     const struct fetch_request *body = request->body;
     const uint64_t now_ns = env_now_ns(home->env);
     const uint64_t wait_ns = (uint64_t)body->max_wait_ms * NS_PER_MS;
-    struct consumer *consumer = consumer_of(home, session, body);
+    struct consumer *consumer = consumer_of(request, session);
 
     consumer_check_metadata(consumer);
     consumer->fetch = (struct waiting_fetch){.request = request,

@@ -125,6 +125,7 @@ static bool draft_read(struct draft *draft, int64_t first, int64_t last, struct 
         room = int64_min(room, GATHER_BYTES_MAX - (int64_t)handout->size);
         room = handout->slice_count < HANDOUT_SLICES_MAX ? room : 0;
     }
+    partition_note_position(draft->share->partition, draft->share->owner, first);
     if (room <= 0 && !first_of_response) {
         draft->refused = true;
         return false;

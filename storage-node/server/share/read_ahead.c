@@ -90,7 +90,8 @@ static void start_by_time(struct share_partition *share, int64_t end)
                                         .end = end,
                                         .timestamp_ms = since_ms > 0 ? since_ms : 0,
                                         .remote = true,
-                                        .download = &share->download};
+                                        .download = &share->download,
+                                        .owner = share->owner};
     struct cold_reads cold = share_take_cold(share, read.offset);
     struct log_slice slice;
     const enum status status = partition_read(share->partition, &read, &cold, &slice);

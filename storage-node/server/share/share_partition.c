@@ -678,6 +678,7 @@ void share_item_wait(struct shard *shard, struct share_item *item)
     list_append(&share->waiting, &item->waiting_link);
     share->recount |= item->demand->describes;
     if (item->fetches) {
+        share->owner = item->demand->owner;
         member_touch(share, item->demand->session);
         share_serve(share);
     }

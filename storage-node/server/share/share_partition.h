@@ -28,6 +28,7 @@ struct share_item;
 /* What the partitions of one request have in common. Other shards change only the atomic fields. */
 struct share_demand {
     struct string group_id;
+    struct read_owner owner; /* of a ShareFetch: its principal and the group */
     uint64_t session;
     int32_t max_records;
     int32_t min_bytes;
@@ -118,6 +119,7 @@ struct share_partition {
     struct cold_reads cold; /* what the read of `cold_offset` has missed; a worker has it while `prefetching` */
     int64_t cold_offset;
     struct partition_wait download; /* wakes the share-partition when the download that it last missed has ended */
+    struct read_owner owner;        /* of the last fetch */
     bool prefetching;
     /* read_ahead.c */
     bool scanning;

@@ -51,6 +51,7 @@ enum read_status share_read(struct share_partition *share, int64_t first, int64_
                                          .position = &position,
                                          .cold = &cold,
                                          .download = &share->download,
+                                         .owner = share->owner,
                                          .isolation = isolation,
                                          .verified = true, /* each delivery spends an attempt */
                                          .bytes_max = bytes_max,

@@ -12,6 +12,7 @@
  * part's wake-up always arrives before the part returns from FINISH. */
 #include "storage-node/server/share/share_request.h"
 
+#include "common/base/fair_limit.h"
 #include "common/metadata/features.h"
 #include "common/rpc/server/auth/authorizer.h"
 #include "common/rpc/server/auth/reauthorize.h"
@@ -441,6 +442,7 @@ void handle_share_fetch(struct rpc_request *request)
     share->fetch = body;
     share->acquires = body->max_records > 0 && share->epoch != SHARE_EPOCH_CLOSE;
     share->wait_ms = share->acquires ? body->max_wait_ms : 0;
+    demand->owner = (struct read_owner){fair_user_id(request->principal), fair_user_id(body->group_id)};
     demand->max_records = body->max_records;
     demand->min_bytes = body->min_bytes < body->max_bytes ? body->min_bytes : body->max_bytes;
     demand->strict = body->share_acquire_mode == 1;

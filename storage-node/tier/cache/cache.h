@@ -3,6 +3,7 @@
  *
  *     remote_read.c   finds the chunk that has an offset or a time, and reads ahead of sequential readers
  *     downloads.h     the footers and chunks that were or are being downloaded: queues, limits and eviction
+ *     holders.h       the readers and users to which they belong
  *     chunk.h         a downloaded chunk in its file, and the search for batches in it
  *
  * Manifests and their pages come from tier/tier.h. Everything here belongs to the shard's loop.

@@ -1,6 +1,7 @@
 /* See chunk.h. */
 #include "storage-node/tier/cache/chunk.h"
 
+#include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
@@ -98,6 +99,7 @@ static bool target_is_cramped(const struct chunk_target *target)
 
 enum status cached_chunk_create(struct cached_chunk *chunk, struct buffer *batches, const struct chunk_target *target)
 {
+    ASSERT(batches->size > 0 && chunk->file == NULL && chunk->marks == NULL);
     const enum status status = chunk_index(chunk, buffer_bytes(batches));
 
     if (status != STATUS_OK) {
@@ -213,6 +215,7 @@ enum status cached_chunk_extend(const struct cached_chunk *chunk, const struct p
     struct batch_header header;
     enum status status = STATUS_OK;
 
+    ASSERT(read->kind == READ_BATCHES || read->kind == READ_RECORDS);
     for (const struct chunk_mark *mark = chunk->marks; mark <= last; mark++) {
         if (mark->position > slice->position + slice->size && mark->position - slice->position <= read->bytes_max &&
             mark->base_offset <= read->end && mark->base_offset < stop) {

@@ -36,9 +36,14 @@
 /* About the memory of a footer, for each of its bytes in the store. */
 #define FOOTER_EXPANSION 2
 #define FAILED_NS (2 * NS_PER_SECOND)
-/* What no reader has asked for so long is evicted, or leaves the queue. */
+/* How long a download stays that no reader asks for: a ready one (beyond the default of max.poll.interval.ms); a spent
+ * one, or a ready one in a crowded pool; and a queued one. */
+#define UNFINISHED_NS (360 * NS_PER_SECOND)
 #define UNUSED_NS (30 * NS_PER_SECOND)
 #define UNWANTED_NS (5 * NS_PER_SECOND)
+/* How often the waiters of queued downloads have to ask again. Only that shows who is really waiting: a subscription
+ * remains a waiter between its fetches. */
+#define POLL_NS (500 * NS_PER_MS)
 /* The timer's delay while a queue waits for room, and otherwise. */
 #define QUEUE_CHECK_NS (100 * NS_PER_MS)
 #define EXPIRY_CHECK_NS NS_PER_SECOND
@@ -48,7 +53,7 @@
 enum download_state { DOWNLOAD_QUEUED, DOWNLOAD_AHEAD, DOWNLOAD_LOADING, DOWNLOAD_READY, DOWNLOAD_SPENT,
                       DOWNLOAD_FAILED };
 
-/* `name` is not hashed, so that downloads_spend finds a chunk without it. */
+/* `name` is not hashed, so that downloads_continue_at finds a chunk without it. */
 struct download_key {
     struct topic_partition partition;
     bool chunk; /* otherwise a footer */
@@ -61,6 +66,8 @@ struct download {
     struct downloads *downloads;
     struct list link; /* in the list that the state names */
     enum download_state state;
+    struct read_owner owner; /* the present or last one */
+    struct claim claim;
     struct download_key key;
     struct object_entry entry;
     struct object_chunk chunk;
@@ -69,10 +76,10 @@ struct download {
     char *directory;     /* the log directory for a chunk's file */
     uint16_t drive;
     uint32_t slot;
-    uint64_t size;    /* what it counts for in its pool */
     uint64_t used_ns; /* when a reader last asked for it */
     uint64_t ended_ns; /* when it became ready, or failed */
     bool for_memory;   /* a chunk that is not to be written to the disk */
+    bool search;       /* as in struct download_request */
     bool served;       /* a reader has had it */
     bool reserved;     /* a descriptor of the file cache */
     struct store_task task;
@@ -96,6 +103,11 @@ static bool download_has_key(const void *value, const void *wanted)
            (key->name == NULL || strcmp(own->name, key->name) == 0);
 }
 
+static struct download *downloads_find(const struct downloads *downloads, const struct download_key *key)
+{
+    return map_find(&downloads->all, download_hash(key), download_has_key, key);
+}
+
 static struct download_pool *download_pool_of(const struct download *download)
 {
     return download->key.chunk ? &download->downloads->chunks : &download->downloads->footers;
@@ -111,23 +123,34 @@ static bool download_takes_room(enum download_state state)
     return state == DOWNLOAD_LOADING || state == DOWNLOAD_READY || state == DOWNLOAD_SPENT;
 }
 
+static bool download_may_move(enum download_state from, enum download_state to)
+{
+    if (to == DOWNLOAD_READY || to == DOWNLOAD_SPENT) {
+        return to == DOWNLOAD_READY ? download_takes_room(from) : from == DOWNLOAD_READY;
+    }
+    return to == DOWNLOAD_FAILED || from == DOWNLOAD_QUEUED || from == DOWNLOAD_AHEAD;
+}
+
 /* Moves the download to the end of its new state's list, and keeps the pool's sums. */
 static void download_move(struct download *download, enum download_state state)
 {
     struct download_pool *pool = download_pool_of(download);
     struct list *const lists[] = {&pool->queued, &pool->ahead, &pool->loading,
                                   &pool->ready,  &pool->spent, &download->downloads->failed};
+    const enum claim_state claims[] = {CLAIM_QUEUED, CLAIM_AHEAD, CLAIM_LOADING, CLAIM_READY, CLAIM_NONE, CLAIM_NONE};
 
+    ASSERT(download_may_move(download->state, state));
     if (download_takes_room(download->state)) {
-        pool->bytes -= download->size;
-        pool->memory_bytes -= download->for_memory ? download->size : 0;
+        ASSERT(pool->count > 0 && pool->bytes >= download->claim.size);
+        pool->bytes -= download->claim.size;
+        pool->memory_bytes -= download->for_memory ? download->claim.size : 0;
         pool->memory_count -= download->for_memory ? 1 : 0;
         pool->loads -= download->state == DOWNLOAD_LOADING ? 1 : 0;
         pool->count--;
     }
     if (download_takes_room(state)) {
-        pool->bytes += download->size;
-        pool->memory_bytes += download->for_memory ? download->size : 0;
+        pool->bytes += download->claim.size;
+        pool->memory_bytes += download->for_memory ? download->claim.size : 0;
         pool->memory_count += download->for_memory ? 1 : 0;
         pool->loads += state == DOWNLOAD_LOADING ? 1 : 0;
         pool->count++;
@@ -135,20 +158,30 @@ static void download_move(struct download *download, enum download_state state)
     download->state = state;
     list_remove(&download->link);
     list_append(lists[state], &download->link);
+    holders_set_claim(&pool->holders, &download->claim, download->owner, claims[state]);
+    ASSERT(pool->holders.held_bytes <= pool->bytes && pool->memory_bytes <= pool->bytes);
 }
 
-/* A waiter may repeat its read at once, and so wait for this download again, or cancel another waiter. */
-static void download_wake(struct download *download)
+static void download_spend(struct download *download)
+{
+    if (download->state == DOWNLOAD_READY) {
+        download_move(download, DOWNLOAD_SPENT);
+        env_at_turn_end(download->downloads->shard->env, &download->downloads->hook);
+    }
+}
+
+/* A waiter may repeat its read at once, and so join the list again, or cancel another waiter. */
+static void waiters_wake(struct list *list, enum status status)
 {
     struct list waiters;
     struct list *link;
 
     list_init(&waiters);
-    list_move_all(&waiters, &download->waiters);
+    list_move_all(&waiters, list);
     while ((link = list_take_first(&waiters)) != NULL) {
         struct partition_wait *wait = LIST_ENTRY(link, struct partition_wait, link);
 
-        wait->done(wait, STATUS_OK);
+        wait->done(wait, status);
     }
 }
 
@@ -168,16 +201,15 @@ static void release_done(struct env_job *job)
     memory_free(download);
 }
 
-/* It must not be loading. */
 static void download_free(struct download *download)
 {
     struct downloads *downloads = download->downloads;
     const bool removed = map_remove(&downloads->all, download_hash(&download->key), download);
 
-    ASSERT(removed);
+    ASSERT(removed && download->state != DOWNLOAD_LOADING);
     download_move(download, DOWNLOAD_FAILED);
     list_remove(&download->link);
-    download_wake(download);
+    waiters_wake(&download->waiters, STATUS_OK);
     if (download->reserved) {
         file_cache_unreserve(downloads->shard->replicas.files);
     }
@@ -199,22 +231,59 @@ static bool download_is_pinned(const struct download *download)
     return download->result.chunk.in_memory && file_is_shared(download->result.chunk.file);
 }
 
-/* Frees the first of the list that is not within its hold of `hold_ns`. False: there is none. */
-static bool downloads_evict(const struct downloads *downloads, const struct list *list, uint64_t hold_ns)
+/* Frees the first of the list that has ended at least `age_ns` ago. False: there is none. */
+static bool downloads_evict(const struct downloads *downloads, const struct list *list, uint64_t age_ns)
 {
-    const uint64_t now_ns = env_now_ns(downloads->shard->env);
-
     LIST_EACH(link, list)
     {
         struct download *download = LIST_ENTRY(link, struct download, link);
-        const bool left = download->served && download->used_ns + READER_PAUSE_NS <= now_ns;
 
-        if ((left || download->ended_ns + hold_ns <= now_ns) && !download_is_pinned(download)) {
+        if (download->ended_ns + age_ns <= env_now_ns(downloads->shard->env) && !download_is_pinned(download)) {
             download_free(download);
             return true;
         }
     }
     return false;
+}
+
+/* Frees a ready download to make room for `wanted`: at once for a user with a much smaller part, and otherwise after
+ * its hold. A user that holds less than the one in need loses only what it does not use. False: there is none. */
+static bool downloads_displace(const struct download *wanted)
+{
+    const struct download_pool *pool = download_pool_of(wanted);
+    const struct fair_limit *users = &pool->holders.users;
+    const struct fair_user *donor = fair_limit_donor(users, wanted->owner.user, 1);
+    const size_t own = fair_limit_used_by(users, wanted->owner.user);
+    const uint64_t now_ns = env_now_ns(wanted->downloads->shard->env);
+
+    LIST_EACH(link, &pool->ready)
+    {
+        struct download *download = LIST_ENTRY(link, struct download, link);
+        const bool had_time = download->ended_ns + pool->hold_ns <= now_ns ||
+                              (download->served && download->used_ns + READER_PAUSE_NS <= now_ns);
+        const bool yields = donor != NULL ? download->owner.user == donor->id
+                                          : had_time && fair_limit_used_by(users, download->owner.user) >= own;
+
+        if ((yields || download->used_ns + UNUSED_NS <= now_ns) && !download_is_pinned(download)) {
+            download_free(download);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Spends unused chunks while readers other than `holder` have more than two thirds of the pool. */
+static void downloads_reclaim(const struct downloads *downloads, const struct holder *holder)
+{
+    const struct download_pool *pool = &downloads->chunks;
+    struct download *oldest;
+
+    while ((oldest = download_first(&pool->ready)) != NULL &&
+           oldest->used_ns + UNUSED_NS <= env_now_ns(downloads->shard->env) &&
+           (pool->holders.held_bytes - holder->held_bytes > pool->bytes_max / 3 * 2 ||
+            pool->holders.users.used - holder->held_count > pool->count_max * 2 / 3)) {
+        download_spend(oldest);
+    }
 }
 
 /* Frees those at the head of the list that no reader has asked for within `age_ns`. */
@@ -262,8 +331,8 @@ static void downloads_note_disk(struct downloads *downloads, uint16_t drive, boo
 /* Such chunks all have buffers of one size. */
 static bool download_is_full(const struct download *download)
 {
-    return download->key.chunk && download->size <= OBJECT_CHUNK_BYTES &&
-           download->size >= OBJECT_CHUNK_BYTES - (OBJECT_CHUNK_BYTES / 4);
+    return download->key.chunk && download->claim.size <= OBJECT_CHUNK_BYTES &&
+           download->claim.size >= OBJECT_CHUNK_BYTES - (OBJECT_CHUNK_BYTES / 4);
 }
 
 static enum status download_chunk(struct download *download)
@@ -324,15 +393,17 @@ static void download_done(struct store_task *task, enum status status)
     struct downloads *downloads = download->downloads;
     struct env *env = downloads->shard->env;
 
+    ASSERT(download->state == DOWNLOAD_LOADING);
     download_pool_of(download)->slots &= ~(1U << download->slot);
+    holder_note_progress(download->claim.holder);
     if (status != STATUS_OK) {
         download_fail(download, status, task->call.problem);
-        download_wake(download);
+        waiters_wake(&download->waiters, STATUS_OK);
         return;
     }
     if (download->key.chunk) {
         download->result.chunk.id = CHUNK_ID_FIRST + downloads->counts.chunks++;
-        downloads->counts.downloaded_bytes += download->size;
+        downloads->counts.downloaded_bytes += download->claim.size;
     }
     if (download->key.chunk && !download->for_memory) {
         downloads_note_disk(downloads, download->drive, download->result.chunk.in_memory);
@@ -341,7 +412,7 @@ static void download_done(struct store_task *task, enum status status)
     download->used_ns = download->ended_ns;
     download_move(download, DOWNLOAD_READY);
     env_at_turn_end(env, &downloads->hook);
-    download_wake(download);
+    waiters_wake(&download->waiters, STATUS_OK);
 }
 
 static void download_start(struct download *download)
@@ -349,11 +420,13 @@ static void download_start(struct download *download)
     struct shard *shard = download->downloads->shard;
     struct download_pool *pool = download_pool_of(download);
 
+    ASSERT(pool->loads < LOADS_MAX && (uint32_t)__builtin_popcount(pool->slots) == pool->loads);
     download->slot = (uint32_t)__builtin_ctz(~pool->slots);
     pool->slots |= 1U << download->slot;
     download_move(download, DOWNLOAD_LOADING);
     if (download->key.chunk) {
-        throttle_take(&shard->service->download_throttle, download->size, env_now_ns(shard->env));
+        download->downloads->turn_ns = 0;
+        throttle_take(&shard->service->download_throttle, download->claim.size, env_now_ns(shard->env));
         download->reserved = !download->for_memory && file_cache_can_reserve(shard->replicas.files);
     }
     if (download->reserved) {
@@ -363,25 +436,43 @@ static void download_start(struct download *download)
     store_task_start(&download->task, shard->env, shard->service->store, ENV_LANE_STORE_READ);
 }
 
-/* Reading ahead gets half of the pool. */
+/* Whether the reader holds less than would be free without the spent chunks; to read ahead, less than half of that. */
+static bool download_fits_part(const struct download *download)
+{
+    const struct download_pool *pool = download_pool_of(download);
+    const struct holder *holder = download->claim.holder;
+    const uint64_t weight = download->state == DOWNLOAD_AHEAD ? 2 : 1;
+
+    return pool->holders.held_bytes + (weight * holder->held_bytes) + download->claim.size <= pool->bytes_max &&
+           pool->holders.users.used + (weight * holder->held_count) < pool->count_max;
+}
+
+/* Whether the reader cannot go on with what it holds. A chunk is of no use without its footer. */
+static bool download_is_essential(const struct download *download)
+{
+    const struct holder *holder = download->claim.holder;
+
+    return download->state == DOWNLOAD_QUEUED &&
+           (!download->key.chunk || holder->held_count == 0 || (download->search && holder->loads == 0));
+}
+
 static bool download_fits(const struct download *download)
 {
     const struct download_pool *pool = download_pool_of(download);
-    const uint32_t parts = download->state == DOWNLOAD_AHEAD ? 2 : 1;
 
     if (download->key.chunk && pool->count >= CHUNK_FILES_GRANTED &&
         !file_cache_can_reserve(download->downloads->shard->replicas.files)) {
         return false;
     }
-    return (pool->count < POOL_COUNT_MIN && parts == 1) ||
-           (pool->bytes + download->size <= pool->bytes_max / parts && pool->count < pool->count_max / parts);
+    return pool->count < POOL_COUNT_MIN ||
+           (pool->bytes + download->claim.size <= pool->bytes_max && pool->count < pool->count_max);
 }
 
 /* Chunks in memory can be pinned, so they must leave most of the pool to others. */
 static bool download_fits_memory(const struct download *download)
 {
     const struct download_pool *pool = download_pool_of(download);
-    const uint64_t bytes = pool->memory_bytes + download->size;
+    const uint64_t bytes = pool->memory_bytes + download->claim.size;
 
     return download->key.chunk && bytes <= CHUNK_MEMORY_MAX &&
            bytes <= download->downloads->shard_bytes / CHUNK_MEMORY_DIVISOR &&
@@ -402,21 +493,22 @@ static void download_inherit_buffer(struct download *download)
     }
 }
 
-/* Starts the download if the limits allow that, after evictions. */
+/* Starts the download if there is room, after evictions. */
 static bool download_admit(struct download *download)
 {
     struct downloads *downloads = download->downloads;
     const struct download_pool *pool = download_pool_of(download);
-    const bool ahead = download->state == DOWNLOAD_AHEAD;
 
-    if (pool->loads >= (ahead ? LOADS_AHEAD_MAX : LOADS_MAX) ||
-        (pool == &downloads->chunks &&
-         throttle_wait(&downloads->shard->service->download_throttle, env_now_ns(downloads->shard->env)) > 0)) {
+    if (download->key.chunk) {
+        downloads_reclaim(downloads, download->claim.holder);
+    }
+    const bool essential = download_is_essential(download);
+
+    if (!essential && !download_fits_part(download)) {
         return false;
     }
     while (!download_fits(download)) {
-        if (!downloads_evict(downloads, &pool->spent, 0) &&
-            (ahead || !downloads_evict(downloads, &pool->ready, pool->hold_ns))) {
+        if (!downloads_evict(downloads, &pool->spent, 0) && !(essential && downloads_displace(download))) {
             return false;
         }
     }
@@ -430,22 +522,62 @@ static bool download_admit(struct download *download)
     return true;
 }
 
-static void pool_advance(struct downloads *downloads, struct download_pool *pool)
+/* How long the node's rate limit delays the next chunk. A shard that has waited for the limit goes on even if another
+ * one has just taken it again, or the one with the quicker timer would get all of it. */
+static uint64_t downloads_throttled_ns(struct downloads *downloads)
 {
     const uint64_t now_ns = env_now_ns(downloads->shard->env);
-    struct download *next;
+    const uint64_t wait_ns = throttle_wait(&downloads->shard->service->download_throttle, now_ns);
 
-    downloads_expire(downloads, &pool->ready, UNUSED_NS);
-    downloads_expire(downloads, &pool->spent, UNUSED_NS);
-    while ((next = download_first(&pool->queued)) != NULL) {
-        if (list_empty(&next->waiters) && next->used_ns + UNWANTED_NS <= now_ns) {
-            download_free(next);
-        } else if (!download_admit(next)) {
-            break;
+    if (wait_ns == 0 || list_empty(&downloads->chunks.queued)) {
+        downloads->turn_ns = 0;
+    } else if (downloads->turn_ns == 0 && wait_ns < NS_PER_SECOND) { /* throttle_wait does not tell a longer one */
+        downloads->turn_ns = now_ns + wait_ns;
+    }
+    if (downloads->turn_ns == 0) {
+        return wait_ns;
+    }
+    return downloads->turn_ns > now_ns ? downloads->turn_ns - now_ns : 0;
+}
+
+static bool pool_may_load(struct downloads *downloads, const struct download_pool *pool, uint32_t loads_max)
+{
+    return pool->loads < loads_max && (pool != &downloads->chunks || downloads_throttled_ns(downloads) == 0);
+}
+
+/* Drops the queued downloads that nobody wants any more, and has the waiters of the others ask again. */
+static void pool_poll(const struct download_pool *pool, uint64_t now_ns)
+{
+    struct list waiters;
+
+    list_init(&waiters);
+    for (struct list *link = pool->queued.next; link != &pool->queued;) {
+        struct download *download = LIST_ENTRY(link, struct download, link);
+
+        link = link->next;
+        if (list_empty(&download->waiters) && download->used_ns + UNWANTED_NS <= now_ns) {
+            download_free(download);
+        } else {
+            list_move_all(&waiters, &download->waiters);
         }
     }
+    waiters_wake(&waiters, STATUS_PENDING);
+}
+
+static void pool_advance(struct downloads *downloads, struct download_pool *pool)
+{
+    const struct holder *holder;
+    struct download *next;
+
+    downloads_expire(downloads, &pool->ready, UNFINISHED_NS);
+    downloads_expire(downloads, &pool->spent, UNUSED_NS);
+    while (pool_may_load(downloads, pool, LOADS_MAX) && (holder = holders_next_turn(&pool->holders)) != NULL) {
+        (void)download_admit(LIST_ENTRY(holder->queued.next, struct download, claim.link));
+    }
+    holders_end_turns(&pool->holders);
     while ((next = download_first(&pool->ahead)) != NULL) {
-        if (!list_empty(&pool->queued) || !download_admit(next)) {
+        if (!list_empty(&next->claim.holder->queued) || !pool_may_load(downloads, pool, LOADS_AHEAD_MAX) ||
+            !download_admit(next)) {
             download_free(next);
         }
     }
@@ -482,8 +614,13 @@ static void downloads_advance(void *context)
     }
     pool_advance(downloads, &downloads->footers);
     pool_advance(downloads, &downloads->chunks);
+    if (downloads->polled_ns + POLL_NS <= env_now_ns(env)) {
+        downloads->polled_ns = env_now_ns(env);
+        pool_poll(&downloads->footers, downloads->polled_ns);
+        pool_poll(&downloads->chunks, downloads->polled_ns);
+    }
     if (!list_empty(&downloads->chunks.queued) || !list_empty(&downloads->footers.queued)) {
-        const uint64_t throttled_ns = throttle_wait(&downloads->shard->service->download_throttle, env_now_ns(env));
+        const uint64_t throttled_ns = downloads_throttled_ns(downloads);
 
         env_timer_start(env, &downloads->timer,
                         throttled_ns > 0 && throttled_ns < QUEUE_CHECK_NS ? throttled_ns : QUEUE_CHECK_NS);
@@ -503,20 +640,54 @@ static struct download *download_create(struct downloads *downloads, const struc
     download->entry = *request->entry;
     download->key = *key;
     download->key.name = download->entry.name.text;
-    download->size = sizeof(*download) + ((uint64_t)request->entry->index_size * FOOTER_EXPANSION);
+    download->claim.size = sizeof(*download) + ((uint64_t)request->entry->index_size * FOOTER_EXPANSION);
     if (request->chunk != NULL) {
         download->chunk = *request->chunk;
-        download->size = request->chunk->size;
+        download->claim.size = request->chunk->size;
         download->drive = replica_drive(request->partition->directory);
         download->directory = partition_log_copy_directory(request->partition->log);
         *strrchr(download->directory, '/') = '\0';
     }
+    download->owner = request->owner;
     list_init(&download->link);
     list_init(&download->waiters);
     map_insert(&downloads->all, download_hash(key), download);
     download_move(download, DOWNLOAD_AHEAD);
     env_at_turn_end(downloads->shard->env, &downloads->hook);
     return download;
+}
+
+/* Spends all chunks of a reader that waits for others and has stopped asking for these, as after a seek. */
+static void downloads_give_up(struct holder *holder)
+{
+    for (uint32_t left = holder->held_count; left > 0; left--) { /* the holder may be freed with the last */
+        struct download *download = LIST_ENTRY(holder->held.next, struct download, claim.link);
+
+        ASSERT(download->state == DOWNLOAD_READY);
+        if (download->served && !download->search) {
+            holder_note_given_up(holder, download_hash(&download->key), download->used_ns);
+        }
+        download_spend(download);
+    }
+}
+
+/* A reader needs a download that has not started. Of several readers, the one that is likely to get its turn first
+ * has it. */
+static void download_enqueue(struct download *download, const struct download_request *request)
+{
+    struct holder *asker = holders_find(&download_pool_of(download)->holders, request->owner);
+    const struct holder *holder = download->claim.holder;
+
+    if (download->state == DOWNLOAD_AHEAD || (asker != NULL ? asker->held_count : 0) < holder->held_count ||
+        (asker != NULL ? asker->claims : 0) + 1 < holder->claims) {
+        download->owner = request->owner;
+        download->search = request->search;
+        download_move(download, DOWNLOAD_QUEUED);
+        env_at_turn_end(download->downloads->shard->env, &download->downloads->hook);
+    }
+    if (asker != NULL && download->key.chunk && holder_note_stall(asker, download->used_ns)) {
+        downloads_give_up(asker);
+    }
 }
 
 enum status downloads_get(struct downloads *downloads, const struct download_request *request,
@@ -531,55 +702,99 @@ enum status downloads_get(struct downloads *downloads, const struct download_req
     if (downloads->stopping) {
         return STATUS_CLOSED;
     }
-    struct download *download = map_find(&downloads->all, download_hash(&key), download_has_key, &key);
+    struct download *download = downloads_find(downloads, &key);
 
     download = download != NULL ? download : download_create(downloads, request, &key);
     download->used_ns = env_now_ns(downloads->shard->env);
     if (download->state == DOWNLOAD_FAILED) {
         return STATUS_IO;
     }
+    struct holder *asker = holders_find(&download_pool_of(download)->holders, request->owner);
+
+    if (asker != NULL && !request->ahead) {
+        holder_note_request(asker, download_hash(&key), download->used_ns);
+    }
     if (download->state == DOWNLOAD_READY || download->state == DOWNLOAD_SPENT) {
+        download->owner = download->state == DOWNLOAD_SPENT ? request->owner : download->owner;
         download_move(download, DOWNLOAD_READY);
         download->served |= !request->ahead;
         *result = &download->result;
         return STATUS_OK;
     }
-    if (download->state == DOWNLOAD_AHEAD && !request->ahead) {
-        download_move(download, DOWNLOAD_QUEUED);
+    if (download->state != DOWNLOAD_LOADING && !request->ahead) {
+        download_enqueue(download, request);
     }
     if (request->wait != NULL) {
+        ASSERT(!request->ahead);
         list_remove(&request->wait->link);
         list_append(&download->waiters, &request->wait->link);
     }
     return STATUS_PENDING;
 }
 
-static bool downloads_spend_key(struct downloads *downloads, const struct download_key *key)
+void downloads_note_position(struct downloads *downloads, const struct partition *partition, struct read_owner owner,
+                             int64_t offset)
 {
-    struct download *download = map_find(&downloads->all, download_hash(key), download_has_key, key);
+    struct holder *holder = holders_find(&downloads->chunks.holders, owner);
 
-    if (download != NULL && download->state == DOWNLOAD_READY) {
-        download_move(download, DOWNLOAD_SPENT);
-        env_at_turn_end(downloads->shard->env, &downloads->hook);
+    if (holder == NULL) {
+        return;
     }
-    return download != NULL;
+    struct list *link = holder->held.next;
+
+    for (uint32_t left = holder->held_count; left > 0; left--) { /* the holder may be freed with the last */
+        struct download *download = LIST_ENTRY(link, struct download, claim.link);
+
+        link = link->next;
+        if (download->key.partition.index != partition->index || download->state != DOWNLOAD_READY ||
+            !uuid_equal(download->key.partition.topic_id, partition->topic->id)) {
+            continue;
+        }
+        if (offset >= download->chunk.end_offset || offset >= partition_log_start_offset(partition->log)) {
+            download_spend(download);
+            continue;
+        }
+        download->used_ns = env_now_ns(downloads->shard->env);
+        download_move(download, DOWNLOAD_READY);
+        if (offset >= download->chunk.base_offset) {
+            holder_note_progress(holder);
+        }
+    }
 }
 
-bool downloads_spend(struct downloads *downloads, const struct partition *partition, int64_t end_offset)
+bool downloads_continue_at(struct downloads *downloads, const struct partition *partition, int64_t offset)
 {
     struct download_key key = {.partition = {.topic_id = partition->topic->id, .index = partition->index},
-                               .end_offset = end_offset};
+                               .end_offset = offset};
+    struct download *footer = downloads_find(downloads, &key);
 
-    (void)downloads_spend_key(downloads, &key);
+    if (footer != NULL) {
+        download_spend(footer);
+    }
     key.chunk = true;
-    return downloads_spend_key(downloads, &key);
+    return downloads_find(downloads, &key) != NULL;
+}
+
+static struct download *download_of(const struct downloads *downloads, const struct download_result *result)
+{
+    struct download *download = downloads_find(downloads, &CONTAINER_OF(result, const struct download, result)->key);
+
+    ASSERT(download != NULL && download->state == DOWNLOAD_READY);
+    return download;
+}
+
+void downloads_spend(struct downloads *downloads, const struct download_result *result, struct read_owner owner)
+{
+    struct download *download = download_of(downloads, result);
+
+    if (download->claim.holder == holders_find(&download_pool_of(download)->holders, owner)) {
+        download_spend(download);
+    }
 }
 
 void downloads_discard(struct downloads *downloads, const struct download_result *result, enum status status)
 {
-    const struct download_key *key = &CONTAINER_OF(result, const struct download, result)->key;
-
-    download_fail(map_find(&downloads->all, download_hash(key), download_has_key, key),
+    download_fail(download_of(downloads, result),
                   status == STATUS_CORRUPT || status == STATUS_TRUNCATED ? STATUS_IO : status,
                   "the downloaded copy on the local disk is damaged or unreadable");
 }
@@ -594,6 +809,7 @@ static void pool_init(struct download_pool *pool, uint64_t bytes_max, uint32_t c
     list_init(&pool->loading);
     list_init(&pool->ready);
     list_init(&pool->spent);
+    holders_init(&pool->holders);
 }
 
 void downloads_init(struct downloads *downloads, struct shard *shard)
@@ -629,5 +845,8 @@ bool downloads_idle(const struct downloads *downloads)
 void downloads_deinit(struct downloads *downloads)
 {
     ASSERT(downloads_idle(downloads));
+    ASSERT(downloads->chunks.bytes == 0 && downloads->footers.bytes == 0 && !env_timer_active(&downloads->timer));
+    holders_deinit(&downloads->chunks.holders);
+    holders_deinit(&downloads->footers.holders);
     map_deinit(&downloads->all);
 }

@@ -4,15 +4,16 @@
  *     queued -> loading -> ready <-> spent -> evicted
  *                      \-> failed, for two seconds
  *
- * Chunks and footers have a pool each, with its own limit and queue. Downloads start in order of arrival, when their
- * pool has room. Spent chunks make room first. A ready one does only after its readers have had time to use it: more
- * readers than the pool holds then take turns, instead of evicting each other's chunks unread. */
+ * Chunks and footers have a pool each, with its own limit. Until it is spent, a download belongs to a reader
+ * (holders.h). A reader gets another chunk only while it holds less than is free, so its partitions take turns and
+ * never evict each other's chunks. A ready download is evicted only for a reader that could not go on otherwise. */
 #ifndef TIER_CACHE_DOWNLOADS_H
 #define TIER_CACHE_DOWNLOADS_H
 
 #include "common/store/object.h"
 #include "storage-node/tier/cache/cache.h"
 #include "storage-node/tier/cache/chunk.h"
+#include "storage-node/tier/cache/holders.h"
 
 /* All pointers are borrowed for the call. */
 struct download_request {
@@ -20,6 +21,8 @@ struct download_request {
     const struct object_entry *entry;
     const struct object_chunk *chunk; /* NULL: the object's footer */
     struct partition_wait *wait;      /* as `download` in struct partition_read */
+    struct read_owner owner;
+    bool search; /* by time, which may need two chunks at once */
     bool ahead; /* no reader needs it yet: it is dropped unless it can start at once and leaves room for others */
 };
 
@@ -35,6 +38,7 @@ struct download_pool {
     struct list loading;
     struct list ready; /* the least recently used first */
     struct list spent; /* likewise */
+    struct holders holders;
     uint64_t bytes;    /* of loading, ready and spent ones */
     uint32_t count;
     uint64_t memory_bytes; /* of those that were started for memory */
@@ -58,6 +62,8 @@ struct downloads {
     struct list failed;
     struct env_hook hook;
     struct env_timer timer;
+    uint64_t polled_ns; /* when the waiters of queued downloads were last woken */
+    uint64_t turn_ns;   /* from when the node's rate limit owes this shard a chunk; 0: it does not */
     uint32_t releases; /* jobs that close files */
     bool stopping;
 };
@@ -71,9 +77,13 @@ void downloads_deinit(struct downloads *downloads);
  * has just failed. CLOSED: after downloads_stop. */
 MUST_USE enum status downloads_get(struct downloads *downloads, const struct download_request *request,
                                    const struct download_result **result);
-/* Notes that a reader has finished with the partition's chunk that ends at `end_offset`, and with the footer
- * of an object that ends there. False: there is no such chunk. */
-bool downloads_spend(struct downloads *downloads, const struct partition *partition, int64_t end_offset);
+/* As partition_note_position. */
+void downloads_note_position(struct downloads *downloads, const struct partition *partition, struct read_owner owner,
+                             int64_t offset);
+/* Whether a read at `offset` continues after a chunk in the cache. Spends the footer of an object that ends there. */
+bool downloads_continue_at(struct downloads *downloads, const struct partition *partition, int64_t offset);
+/* `owner` has finished with a result of downloads_get. */
+void downloads_spend(struct downloads *downloads, const struct download_result *result, struct read_owner owner);
 /* The file of a chunk that downloads_get has returned is damaged or unreadable. A later read downloads it again. */
 void downloads_discard(struct downloads *downloads, const struct download_result *result, enum status status);
 

@@ -3,6 +3,7 @@
  * level further. See cache.h. */
 #include "storage-node/tier/cache/cache.h"
 
+#include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/batch/record_batch.h"
 #include "common/env/disk.h"
@@ -63,6 +64,11 @@ static struct partition_wait *walk_wait(const struct remote_walk *walk)
     return walk->ahead > 0 ? NULL : walk->read->download;
 }
 
+static bool read_is_by_time(const struct partition_read *read)
+{
+    return read->kind == READ_BY_TIME || read->kind == READ_MAX_TIME;
+}
+
 static enum status walk_get(const struct remote_walk *walk, const struct object_entry *entry,
                             const struct object_chunk *chunk, const struct download_result **result)
 {
@@ -70,6 +76,8 @@ static enum status walk_get(const struct remote_walk *walk, const struct object_
                                              .entry = entry,
                                              .chunk = chunk,
                                              .wait = walk_wait(walk),
+                                             .owner = walk->read->owner,
+                                             .search = read_is_by_time(walk->read),
                                              .ahead = walk->ahead > 0};
 
     return downloads_get(walk->downloads, &request, result);
@@ -184,7 +192,7 @@ static enum status remote_read_offset(struct remote_walk *walk, const struct man
 {
     const struct partition_read *read = walk->read;
     const struct span_search search = {.offset = read->offset, .timestamp = INT64_MIN};
-    bool sequential = downloads_spend(walk->downloads, walk->partition, read->offset);
+    bool sequential = downloads_continue_at(walk->downloads, walk->partition, read->offset);
     enum status status = walk_manifest(walk, manifest, search);
 
     if (status == STATUS_OK && walk->slice.next_offset > read->end) {
@@ -207,10 +215,6 @@ static enum status remote_read_offset(struct remote_walk *walk, const struct man
         ahead.ahead = AHEAD_CHUNKS + 1; /* the first is the reader's own */
         (void)walk_manifest(&ahead, manifest, search);
     }
-    /* The reader will not come back to say so, because it continues in the local log. */
-    if (status == STATUS_OK && walk->slice.next_offset >= walk->limit) {
-        (void)downloads_spend(walk->downloads, walk->partition, walk->chunk_end);
-    }
     return status;
 }
 
@@ -229,7 +233,7 @@ static enum status remote_read_time(struct remote_walk *walk, const struct manif
         return status;
     }
     /* A request for many partitions must not fill the cache with chunks that nobody may read. */
-    (void)downloads_spend(walk->downloads, walk->partition, walk->chunk_end);
+    downloads_spend(walk->downloads, walk->chunk, read->owner);
     return walk->slice.next_offset <= read->end ? STATUS_OK : STATUS_NOT_FOUND;
 }
 
@@ -241,13 +245,14 @@ static enum status remote_read(struct remote_reader *reader, const struct partit
                                .read = read,
                                .cold = cold,
                                .limit = partition_log_start_offset(partition->log)};
-    const bool by_time = read->kind == READ_BY_TIME || read->kind == READ_MAX_TIME;
     const struct manifest *manifest;
     enum status status = remote_manifest(reader, partition, read->download, &manifest);
 
+    ASSERT(read->kind != READ_LENT && read->offset < walk.limit);
     if (status == STATUS_OK) {
-        status = by_time ? remote_read_time(&walk, manifest) : remote_read_offset(&walk, manifest);
+        status = read_is_by_time(read) ? remote_read_time(&walk, manifest) : remote_read_offset(&walk, manifest);
     }
+    ASSERT(status == reader_status(status) || status == STATUS_COLD || status == STATUS_NOT_FOUND);
     if (status == STATUS_OK) {
         *slice = walk.slice;
     }
@@ -256,6 +261,12 @@ static enum status remote_read(struct remote_reader *reader, const struct partit
         walk.downloads->counts.hits++;
     }
     return status;
+}
+
+static void remote_note_position(struct remote_reader *reader, const struct partition *partition,
+                                 struct read_owner owner, int64_t offset)
+{
+    downloads_note_position(downloads_of(reader), partition, owner, offset);
 }
 
 static int64_t remote_estimate_time(struct remote_reader *reader, const struct partition *partition, int64_t offset)
@@ -297,6 +308,7 @@ void tier_cache_create(struct shard *shard)
     struct tier_cache *cache = memory_alloc(sizeof(*cache));
 
     cache->reader = (struct remote_reader){.read = remote_read,
+                                           .note_position = remote_note_position,
                                            .manifest = remote_manifest,
                                            .peek_manifest = remote_peek_manifest,
                                            .estimate_time = remote_estimate_time};

@@ -42,6 +42,7 @@ void bucket_configure(struct bucket *bucket, struct scene *scene)
     bucket->awaits_erasure = bucket_draw(bucket, 0, 7) == 0;
     /* In a cache of two files, the chunks that two readers have abandoned would hold up all others for ten seconds. */
     thresholds_shrink("tier.cache_hold_ms");
+    thresholds_shrink("tier.cache_patience_ms");
     /* Otherwise no manifest of so small a topic has pages, and each object is one chunk. */
     if (bucket_draw(bucket, 0, 1) == 0) {
         thresholds_shrink("store.page_objects");

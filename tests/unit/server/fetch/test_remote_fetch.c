@@ -2,6 +2,7 @@
 #include "tests/unit/server/talk.h"
 
 #include "common/base/memory.h"
+#include "common/rpc/server/connection.h"
 #include "common/wire/error.h"
 #include "storage-node/replica/partition_read.h"
 #include "storage-node/server/fetch/record_time.h"
@@ -25,6 +26,8 @@
 #define CHUNK_BYTES 4000
 #define CHUNKS_PER_OBJECT 4
 #define VERSION 12
+/* After which even an unfinished chunk has left the cache. */
+#define EXPIRY_NS (362 * NS_PER_SECOND)
 
 /* Batches that differ from the usual ones. */
 struct oddities {
@@ -353,6 +356,7 @@ static void a_backfill_gets_every_batch_and_downloads_each_chunk_once(void **sta
     assert_int_equal(bucket.gets, OBJECTS * (1 + CHUNKS_PER_OBJECT));
     world_sleep(&fixture->box.world, 32 * NS_PER_SECOND);
     assert_int_equal(counts(fixture).bytes, 0);
+    world_sleep(&fixture->box.world, EXPIRY_NS);
     assert_true(tier_cache_idle(shard_of_first(fixture)));
 }
 
@@ -537,7 +541,7 @@ static void an_abandoned_session_gives_up_its_chunks_and_can_be_resumed(void **s
     fixture->box.world.hold_jobs = false;
     world_run(&fixture->box.world);
     assert_int_equal(counts(fixture).hits, 1);
-    world_sleep(&fixture->box.world, 32 * NS_PER_SECOND);
+    world_sleep(&fixture->box.world, EXPIRY_NS);
     assert_int_equal(counts(fixture).bytes, 0);
     fixture->fetch.session_epoch = 2;
     fixture->fetch.topics_count = 0;
@@ -558,28 +562,185 @@ static void expect_fetch_to_take(struct fixture *fixture, int64_t offset, uint64
     assert_int_equal(batches_from(fetched(fixture, 0), offset), offset + BATCH_OFFSETS);
 }
 
+/* The following requests use a new connection of that user. */
+static struct fake_stream *connect_as(struct fixture *fixture, const char *principal)
+{
+    fixture->stream = box_connect(&fixture->box, 0);
+    assert_true(rpc_connection_sign_in(
+        LIST_ENTRY(fixture->box.shards[0].server->connections.previous, struct rpc_connection, link),
+        string_of(principal)));
+    return fixture->stream;
+}
+
+static void expect_batch(struct fixture *fixture, int64_t offset)
+{
+    assert_int_equal(batches_from(fetch_at(fixture, offset, 1), offset), offset + BATCH_OFFSETS);
+}
+
+/* The local partition ends these fetches, so the chunk is requested and stays unread. */
+static void request_chunk(struct fixture *fixture, int32_t partition, int64_t offset)
+{
+    for (int i = 0; i < 2; i++) {
+        begin_fetch(fixture, 0);
+        add_fetch(fixture, partition, offset);
+        add_fetch(fixture, PARTITIONS - 1, 0);
+        ask_fetch(fixture, VERSION);
+    }
+}
+
 static void more_readers_than_the_cache_holds_take_turns(void **state)
 {
     bucket.files_max = 2;
     struct fixture *fixture = tier(state, (struct oddities){0});
 
-    /* The local partition ends these fetches, so their two chunks stay unread. */
-    for (int i = 0; i < 2; i++) {
-        begin_fetch(fixture, 0);
-        add_fetch(fixture, 0, 0);
-        add_fetch(fixture, 0, 300);
-        add_fetch(fixture, PARTITIONS - 1, 0);
-        ask_fetch(fixture, VERSION);
-    }
+    connect_as(fixture, "User:a");
+    request_chunk(fixture, 0, 0);
+    connect_as(fixture, "User:a");
+    request_chunk(fixture, 0, 300);
     assert_int_equal(counts(fixture).hits, 0);
+    connect_as(fixture, "User:a");
     expect_fetch_to_take(fixture, 500, 10);
-    assert_int_equal(batches_from(fetch_at(fixture, 400, 1), 400), 410);
+    connect_as(fixture, "User:a");
+    expect_batch(fixture, 400);
+    connect_as(fixture, "User:a");
     expect_fetch_to_take(fixture, 200, 2);
-    assert_int_equal(batches_from(fetch_at(fixture, 100, 1), 100), 110);
     /* A reader that moves on makes room at once. */
-    assert_int_equal(batches_from(fetch_at(fixture, 230, 1), 230), 240);
-    assert_int_equal(counts(fixture).chunks, 7);
+    expect_batch(fixture, 230);
+    assert_int_equal(counts(fixture).chunks, 6);
     assert_true(counts(fixture).bytes <= 2 * (uint64_t)CHUNK_BYTES);
+}
+
+static void a_user_that_fills_the_cache_gives_way_and_takes_nothing_back(void **state)
+{
+    bucket.files_max = 3;
+    struct fixture *fixture = tier(state, (struct oddities){0});
+
+    for (int64_t offset = 0; offset < 300; offset += OBJECT_OFFSETS) {
+        connect_as(fixture, "User:many");
+        expect_batch(fixture, offset);
+    }
+    struct fake_stream *single = connect_as(fixture, "User:single");
+
+    expect_batch(fixture, 500);
+    for (int64_t offset = 30; offset < 500; offset += OBJECT_OFFSETS) {
+        world_sleep(&fixture->box.world, 3 * NS_PER_SECOND);
+        connect_as(fixture, "User:many");
+        expect_batch(fixture, offset);
+    }
+    fixture->stream = single;
+    fixture->box.world.hold_jobs = true;
+    expect_batch(fixture, 510);
+}
+
+static void users_take_turns_at_the_rate_limit(void **state)
+{
+    struct fixture *fixture = tier(state, (struct oddities){0});
+
+    throttle_set(&fixture->box.service.download_throttle, CHUNK_BYTES);
+    for (int64_t offset = 0; offset < 500; offset += OBJECT_OFFSETS / 2) {
+        connect_as(fixture, "User:monitor");
+        send_list(fixture, TIME_BASE + offset, 1);
+    }
+    connect_as(fixture, "User:backfill");
+    expect_fetch_to_take(fixture, 500, 2);
+    assert_int_equal(counts(fixture).chunks, 3);
+    world_sleep(&fixture->box.world, 10 * NS_PER_SECOND);
+}
+
+static uint64_t chunks_of_shard(struct fixture *fixture, uint32_t index)
+{
+    return tier_cache_counts(fixture->box.shards[index].replicas.host.remote).chunks;
+}
+
+static void shards_take_turns_at_the_rate_limit(void **state)
+{
+    struct fixture *fixture = tier(state, (struct oddities){0});
+
+    throttle_set(&fixture->box.service.download_throttle, 4 * (int64_t)CHUNK_BYTES);
+    for (int64_t offset = 0; offset < REMOTE_END; offset += OBJECT_OFFSETS / 2) {
+        request_chunk(fixture, 0, offset);
+        request_chunk(fixture, 1, offset);
+    }
+    world_sleep(&fixture->box.world, 2 * NS_PER_SECOND);
+    assert_in_range(chunks_of_shard(fixture, 0), 4, 6);
+    assert_in_range(chunks_of_shard(fixture, 1), 4, 6);
+}
+
+/* Reads all tiered partitions in a session, with room for one batch and a half in each response. */
+static void expect_backfill_without_waste(struct fixture *fixture, uint64_t pause_ns)
+{
+    begin_fetch(fixture, 100);
+    fixture->fetch.session_epoch = 0;
+    fixture->fetch.max_bytes = CHUNK_BYTES / 2;
+    for (int32_t i = 0; i < PARTITIONS - 1; i++) {
+        add_fetch(fixture, i, 0);
+    }
+    for (int64_t left = (int64_t)(PARTITIONS - 1) * (REMOTE_END + BATCH_OFFSETS); left > 0;) {
+        send_fetch(fixture, VERSION);
+        world_sleep(&fixture->box.world, pause_ns);
+        assert_true(fetch_answered(fixture, VERSION));
+        assert_true(fixture->fetch.session_epoch++ < REMOTE_END);
+        fixture->fetch.session_id = fixture->fetched.session_id;
+        for (int32_t i = 0; fixture->fetched.responses_count > 0 && i < fixture->fetched.responses->partitions_count;
+             i++) {
+            const struct fetch_response_responses_partitions *row = fetched(fixture, i);
+            int64_t *offset = &fixture->fetch_rows[row->partition_index].fetch_offset;
+            const int64_t next = row->records.size > 0 ? batches_from(row, *offset) : *offset;
+
+            left -= next - *offset;
+            *offset = next;
+        }
+    }
+    assert_int_equal(chunks_of_shard(fixture, 0) + chunks_of_shard(fixture, 1),
+                     (PARTITIONS - 1) * OBJECTS * CHUNKS_PER_OBJECT);
+}
+
+static void a_slow_reader_of_more_partitions_than_its_part_downloads_each_chunk_once(void **state)
+{
+    bucket.files_max = 2;
+    expect_backfill_without_waste(tier(state, (struct oddities){0}), 20 * NS_PER_SECOND);
+}
+
+static void a_slow_subscription_downloads_each_chunk_once(void **state)
+{
+    bucket.files_max = 2;
+    bucket.subscribes = true;
+    expect_backfill_without_waste(tier(state, (struct oddities){0}), 20 * NS_PER_SECOND);
+}
+
+static void chunks_that_were_read_ahead_wait_for_a_reader_that_pauses_for_minutes(void **state)
+{
+    expect_backfill_without_waste(tier(state, (struct oddities){0}), 100 * NS_PER_SECOND);
+}
+
+static void a_reader_loses_the_chunks_that_it_leaves_and_gets_more_time_if_it_returns(void **state)
+{
+    bucket.files_max = 2;
+    struct fixture *fixture = tier(state, (struct oddities){0});
+
+    for (int round = 0; round < 2; round++) {
+        begin_fetch(fixture, 0);
+        add_fetch(fixture, 2, 0)->partition_max_bytes = 1; /* on the shard of partition 0 */
+        ask_fetch(fixture, VERSION);
+        assert_int_equal(batches_from(fetched(fixture, 0), 0), BATCH_OFFSETS);
+        expect_fetch_to_take(fixture, round == 0 ? 300 : 100, round == 0 ? 2 : 6);
+    }
+}
+
+static void the_chunks_of_readers_that_have_gone_do_not_prevent_reading_ahead(void **state)
+{
+    bucket.files_max = 10;
+    struct fixture *fixture = tier(state, (struct oddities){0});
+
+    for (int64_t offset = OBJECT_OFFSETS; offset < REMOTE_END; offset += OBJECT_OFFSETS / 2) {
+        connect_as(fixture, "User:a");
+        request_chunk(fixture, 0, offset);
+    }
+    world_sleep(&fixture->box.world, 31 * NS_PER_SECOND);
+    connect_as(fixture, "User:a");
+    assert_int_equal(batches_from(fetch_at(fixture, 0, CHUNK_BYTES), 0), 30);
+    fixture->box.world.hold_jobs = true;
+    expect_batch(fixture, 30);
 }
 
 static void downloads_keep_to_the_rate_limit(void **state)
@@ -672,7 +833,7 @@ static void a_client_that_stops_reading_keeps_its_chunk_and_blocks_nobody(void *
     for (int64_t offset = 0; offset < REMOTE_END;) {
         offset = batches_from(fetch_at(fixture, offset, CHUNK_BYTES), offset);
     }
-    world_sleep(&fixture->box.world, 32 * NS_PER_SECOND);
+    world_sleep(&fixture->box.world, EXPIRY_NS);
     assert_in_range(counts(fixture).bytes, 1, CHUNK_BYTES);
     fixture->stream = stalled;
     stalled->window = SIZE_MAX;
@@ -800,6 +961,14 @@ int main(void)
         TEST(a_subscription_is_woken_by_its_download),
         TEST(an_abandoned_session_gives_up_its_chunks_and_can_be_resumed),
         TEST(more_readers_than_the_cache_holds_take_turns),
+        TEST(a_user_that_fills_the_cache_gives_way_and_takes_nothing_back),
+        TEST(users_take_turns_at_the_rate_limit),
+        TEST(shards_take_turns_at_the_rate_limit),
+        TEST(a_slow_reader_of_more_partitions_than_its_part_downloads_each_chunk_once),
+        TEST(a_slow_subscription_downloads_each_chunk_once),
+        TEST(chunks_that_were_read_ahead_wait_for_a_reader_that_pauses_for_minutes),
+        TEST(a_reader_loses_the_chunks_that_it_leaves_and_gets_more_time_if_it_returns),
+        TEST(the_chunks_of_readers_that_have_gone_do_not_prevent_reading_ahead),
         TEST(downloads_keep_to_the_rate_limit),
         TEST(a_chunk_that_has_left_the_page_cache_is_read_by_a_worker),
         TEST(a_damaged_or_shortened_chunk_file_is_downloaded_again),
