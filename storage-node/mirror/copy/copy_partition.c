@@ -24,7 +24,8 @@ struct last_batch_read {
     struct mirror_copier *copier;
     struct copy *copy; /* NULL: it has ended */
     struct cold_reads cold;
-    bool waiting;
+    bool waiting; /* for the disk */
+    struct partition_wait download;
 };
 
 const char *copy_error_text(int16_t error)
@@ -242,8 +243,20 @@ static void last_batch_loaded(void *context)
     }
 }
 
+/* Ends the pause, because a crowded cache may not keep the download for that long. */
+static void last_batch_downloaded(struct partition_wait *download, enum status status)
+{
+    struct copy *copy = CONTAINER_OF(download, struct last_batch_read, download)->copy;
+
+    (void)status;
+    env_timer_start(copy->copier->env, &copy->retry, 0);
+}
+
 static void copy_end_read(struct copy *copy)
 {
+    if (copy->read != NULL) {
+        list_remove(&copy->read->download.link);
+    }
     if (copy->read != NULL && copy->read->waiting) {
         copy->read->copy = NULL;
     } else if (copy->read != NULL) {
@@ -257,7 +270,7 @@ static void copy_read_last(struct copy *copy, int64_t offset)
 {
     struct mirror_copier *copier = copy->copier;
     struct batch_header header = {.base_offset = offset, .max_timestamp = TIMESTAMP_NONE};
-    const struct partition_read wanted = {
+    struct partition_read wanted = {
         .offset = offset, .end = offset + 1, .header = &header, .remote = true, .verified = true};
     struct log_slice slice;
 
@@ -266,8 +279,10 @@ static void copy_read_last(struct copy *copy, int64_t offset)
     }
     if (copy->read == NULL) {
         copy->read = memory_alloc(sizeof(*copy->read));
-        *copy->read = (struct last_batch_read){.copier = copier, .copy = copy};
+        *copy->read = (struct last_batch_read){.copier = copier, .copy = copy, .download.done = last_batch_downloaded};
+        list_init(&copy->read->download.link);
     }
+    wanted.download = &copy->read->download;
     const enum status status = partition_read(copy->partition, &wanted, &copy->read->cold, &slice);
 
     file_unref(slice.file);
@@ -277,12 +292,15 @@ static void copy_read_last(struct copy *copy, int64_t offset)
         partition_read_wait(copier->env, &copy->read->cold, last_batch_loaded, copy->read);
         return;
     }
+    if (status == STATUS_PENDING) {
+        copy_pause(copy, "the last copied batch is being downloaded from the store");
+        return;
+    }
+    partition_note_position(copy->partition, wanted.owner, offset + 1);
     copy_end_read(copy);
     if (status == STATUS_OK && batch_last_offset(&header) == offset) {
         copy->rules.last = header;
         copier_wake(copy);
-    } else if (status == STATUS_PENDING) {
-        copy_pause(copy, "the last copied batch is being downloaded from the store");
     } else {
         copy_pause(copy, "the last copied batch cannot be read");
     }
