@@ -5,7 +5,7 @@
 #   deploy/packages.sh build        what ./start needs: compiler, libraries, cmake
 #   deploy/packages.sh check        what ./check needs beside that: cmocka, clients and their toolchains
 #   deploy/packages.sh extended     what ./check extended needs beside those: other compilers, linters, packaging tools
-#   deploy/packages.sh kubernetes   what ./check kubernetes needs; it must find micromamba, for conda-forge's Kubernetes
+#   deploy/packages.sh kubernetes   what ./check kubernetes needs, with conda-forge's Kubernetes
 #   deploy/packages.sh list WHAT    only names those that are missing
 #   deploy/packages.sh count WHAT   only says how many are needed
 #   deploy/packages.sh libraries    names the libraries that the programs link
@@ -96,12 +96,8 @@ node_tools() {
 
 # Debian has no packages of Helm and of Kubernetes' servers.
 kubernetes_tools() {
-    [ "$what" = kubernetes ] && [ ! -f build/kubernetes/.installed ] || return 0
-    command -v micromamba >/dev/null 2>&1 || { echo "packages: install micromamba first" >&2; exit 1; }
-    echo "packages: installing Kubernetes, etcd and Helm from conda-forge"
-    micromamba create -q -y -p "$(pwd)/build/kubernetes" --override-channels -c conda-forge \
-        kubernetes-server=1.34 kubernetes-client=1.34 kubernetes-helm=4 etcd
-    touch build/kubernetes/.installed
+    [ "$what" = kubernetes ] || return 0
+    deploy/conda_forge.sh build/kubernetes kubernetes-server=1.34 kubernetes-client=1.34 kubernetes-helm=4 etcd
 }
 
 missing=

@@ -21,7 +21,7 @@ import clients
 from cluster import wait_until
 from freezing import freeze
 from ports import free_port
-from suite import BUILD, HANG_SECONDS, Failure, Skip, command, expect
+from suite import BUILD, HANG_SECONDS, ROOT, Failure, command, expect
 
 PACKAGES = ('minio-server=2025.01.20', 'seaweedfs=4.18')
 HOST = '127.0.0.1'
@@ -32,15 +32,7 @@ IDLE_SECONDS = 1  # after which a connection is not reused, long before a server
 
 def server_program(name):
     folder = os.path.join(BUILD, 's3-servers')
-
-    def fetch():
-        if not shutil.which('micromamba'):
-            raise Skip("micromamba is not installed; it fetches conda-forge's MinIO and SeaweedFS")
-        shutil.rmtree(folder, ignore_errors=True)
-        command(['micromamba', 'create', '-q', '-y', '-p', folder, '--override-channels', '-c', 'conda-forge',
-                 *PACKAGES], clients.FETCH_SECONDS)
-
-    clients.fetched('s3-servers', '\n'.join(PACKAGES), fetch)
+    command([os.path.join(ROOT, 'deploy', 'conda_forge.sh'), folder, *PACKAGES], clients.FETCH_SECONDS)
     return os.path.join(folder, 'bin', name)
 
 

@@ -36,7 +36,7 @@ INPUTS = {
                   "docs/migration.md", "tests/conformance/mirror_*", "tests/conformance/kafka_broker.py",
                   "tests/conformance/java/kafka-*"),
     "s3": ("common/store/*", "common/runtime/store*", "*/store_config.*", "tests/conformance/stores.py",
-           "tests/conformance/tier*"),
+           "tests/conformance/tier*", "deploy/conda_forge.sh"),
 }
 
 
