@@ -247,9 +247,13 @@ class SingleNode(run.Ours):
         return milliseconds, resident_mb([self.node])
 
 
+def fast_directory(bench):
+    """In memory if possible: creating 100,000 durable files would take most of the time."""
+    return "/dev/shm" if os.path.isdir("/dev/shm") and shutil.disk_usage("/dev/shm").free > 1 << 30 else bench.scratch
+
+
 def many_objects(bench):
-    """The store is in memory if possible: creating 100,000 durable files would take most of the time."""
-    parent = "/dev/shm" if os.path.isdir("/dev/shm") and shutil.disk_usage("/dev/shm").free > 1 << 30 else bench.scratch
+    parent = fast_directory(bench)
     with contextlib.ExitStack() as stack:
         nodes, counts = {}, {}
         for name, objects in (("few", FEW_OBJECTS), ("many", bench.options.objects)):
