@@ -41,7 +41,8 @@ static const struct config_definition store_rows[] = {
                 "The server that exchanges the token in AWS_WEB_IDENTITY_TOKEN_FILE for credentials. If not set, "
                 "Amazon's for the region."),
     CONFIG_BOOLEAN(S3_KEY "instance.metadata.enable", CONFIG_FLAG_OWN, "false",
-                   "Get credentials from the instance metadata service (IMDSv2) if there are no others."),
+                   "Get credentials from the instance metadata service (IMDSv2), unless keys or a web identity "
+                   "are given."),
     CONFIG_TEXT(S3_KEY "instance.metadata.endpoint", CONFIG_FLAG_OWN, "http://169.254.169.254", NULL,
                 "The address of the instance metadata service."),
 };

@@ -1,7 +1,9 @@
 # Objects of tiered storage: names, formats, and tasks that retry.
 millrace_library(store
     SOURCES envelope.c manifest.c manifest_format.c marker.c name.c object.c task.c
-        inventory.c
+        inventory.c probe.c
     LINK wire batch env base)
 # What S3's requests and responses mean, without I/O.
-millrace_library(store_s3 SOURCES s3/keys.c s3/request.c s3/response.c LINK json env base)
+millrace_library(store_s3
+    SOURCES s3/keys.c s3/request.c s3/response.c s3/signature.c
+    LINK json env base ${CRYPTO_LIBRARIES})

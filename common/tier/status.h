@@ -7,7 +7,7 @@
 #include "common/tier/tier.h"
 
 /* A node gives up a probe of its store after this time. */
-#define TIER_PROBE_MS 5000
+#define TIER_PROBE_MS 10000
 
 /* Of a partition, or the total of several. A total begins zeroed. */
 struct tier_figures {

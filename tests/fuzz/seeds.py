@@ -278,6 +278,8 @@ TEXTS = {
               b'\3\x09' + store_entries(9),
               b'\4' + b'A' * 22 + b'/cluster/copy/' + b'A' * 22 + b'/1/page/' + b'0' * 10 + b'-' + b'0' * 20 + b'-' +
               b'a' * 16,
+              b'\0<DeleteResult><Error><Code>NoSuchKey</Code><Message>m</Message></Error></DeleteResult>',
+              b'\5bytes 1-2/3', b'\x05127.0.10.200:80/a', b'\5[profile "default"]\rAWS_ACCESS_KEY_ID: "a" # b',
               b'\5[default]\naws_access_key_id = a\naws_secret_access_key=b\naws_session_token=c\n',
               b'\5{"AccessKeyId":"a","SecretAccessKey":"b","Token":"c","Expiration":"2030-01-01T00:00:00Z"}'],
     'offset_caps': [b'\0\x0c\0\1\0\1g\0\1t\0\0\0\0' + struct.pack('>hqihq', 3, 9, 1, 0, 5),

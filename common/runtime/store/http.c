@@ -3,22 +3,30 @@
 
 #include "common/base/memory.h"
 #include "common/runtime/libcurl.h"
+#include "common/store/s3/response.h"
+#include "common/store/s3/signature.h"
+#include "common/trace/trace.h"
 
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <strings.h>
+#include <time.h>
 
-/* The first libcurl that signs with the header x-amz-content-sha256 and is tested with S3. */
+/* The oldest libcurl that is tested with S3. */
 #define CURL_VERSION_MIN 0x075800
 #define ERROR_BODY_MAX ((size_t)64 << 10)
 #define TRANSFER_BUFFER_BYTES (256L << 10)
 #define PROGRESS_BYTES_PER_SECOND 1024L
-#define CRC32C_HEADER "x-amz-checksum-crc32c:"
+/* Amazon refuses a signature that is 15 minutes off. */
+#define CLOCK_TOLERANCE_S 120
 
 struct store_http {
     struct libcurl curl;
     const char *authorities;
-    char signing[STORE_NAME_MAX + 16]; /* for CURLOPT_AWS_SIGV4 */
+    const char *region;
+    _Atomic int64_t clock_offset_s; /* the store's clock minus ours */
     long timeout_ms;
     pthread_mutex_t mutex;
     struct buffer idle; /* of CURL *, each with its open connection; at most one for each thread */
@@ -33,8 +41,9 @@ struct exchange {
     struct store_body_reader reader;
     size_t received;
     enum status aborted; /* why a callback has ended the transfer */
-    struct curl_slist headers[STORE_HTTP_HEADERS_MAX + 2];
-    struct buffer token_header;
+    struct curl_slist headers[STORE_HTTP_HEADERS_MAX + S3_SIGNATURE_HEADERS];
+    struct arena arena;
+    int64_t clock_offset_s; /* with which the request was signed */
     char problem[CURL_ERROR_SIZE];
 };
 
@@ -48,7 +57,7 @@ struct store_http *store_http_create(const char *authorities, const char *region
         return NULL;
     }
     if (curl.version(CURLVERSION_NOW)->version_num < CURL_VERSION_MIN) {
-        *problem = "libcurl is too old to sign requests: install libcurl4 7.88 or later";
+        *problem = "libcurl is too old: install libcurl4 7.88 or later";
         return NULL;
     }
     struct store_http *http = memory_alloc_zero(1, sizeof(*http));
@@ -56,7 +65,7 @@ struct store_http *store_http_create(const char *authorities, const char *region
     http->curl = curl;
     http->authorities = authorities;
     http->timeout_ms = timeout_ms;
-    (void)snprintf(http->signing, sizeof(http->signing), "aws:amz:%s:s3", region);
+    http->region = region;
     pthread_mutex_init(&http->mutex, NULL);
     return http;
 }
@@ -112,13 +121,57 @@ static size_t exchange_receive(char *data, size_t one, size_t size, void *contex
     return size;
 }
 
-static size_t exchange_receive_header(char *line, size_t one, size_t size, void *context)
+int64_t store_http_now_ms(const struct store_http *http)
 {
-    const struct exchange *exchange = context;
+    return ((int64_t)time(NULL) + http->clock_offset_s) * 1000;
+}
 
-    (void)one;
-    if (size > strlen(CRC32C_HEADER) && strncasecmp(line, CRC32C_HEADER, strlen(CRC32C_HEADER)) == 0) {
+/* Only a refusal counts, because a cache may repeat the old Date of a success. Servers name a wrong time by different
+ * codes, so the code is not consulted. */
+static void exchange_compare_clocks(struct exchange *exchange, struct string date)
+{
+    struct tm parts = {0};
+    long status = 0;
+
+    (void)exchange->http->curl.get(exchange->handle, CURLINFO_RESPONSE_CODE, &status);
+    if (exchange->request->keys == NULL || (status != 400 && status != 401 && status != 403) ||
+        strptime(arena_copy_string(&exchange->arena, date).data, "%a, %d %b %Y %H:%M:%S GMT", &parts) == NULL) {
+        return;
+    }
+    const int64_t offset_s = (int64_t)timegm(&parts) - (int64_t)time(NULL);
+    int64_t used_s = exchange->clock_offset_s;
+
+    exchange->response->clock_corrected = llabs(offset_s - used_s) > CLOCK_TOLERANCE_S;
+    if (exchange->response->clock_corrected &&
+        atomic_compare_exchange_strong(&exchange->http->clock_offset_s, &used_s, offset_s) &&
+        llabs(offset_s) > CLOCK_TOLERANCE_S) {
+        trace_warn("store_clock_differs", T_INT("store_ahead_s", offset_s));
+    }
+}
+
+/* Whether `*line` is that header. If so, it becomes the value. */
+static bool header_take(struct string *line, const char *name)
+{
+    const size_t size = strlen(name);
+
+    if (line->size <= size || strncasecmp(line->data, name, size) != 0) {
+        return false;
+    }
+    *line = s3_trim((struct string){.data = line->data + size, .size = line->size - size});
+    return true;
+}
+
+static size_t exchange_receive_header(const char *data, size_t one, size_t size, void *context)
+{
+    struct exchange *exchange = context;
+    struct string line = {.data = data, .size = one * size};
+
+    if (header_take(&line, "x-amz-checksum-crc32c:")) {
         exchange->response->has_crc32c = true;
+    } else if (header_take(&line, "content-range:")) {
+        exchange->response->range_start = s3_range_start(line);
+    } else if (header_take(&line, "date:")) {
+        exchange_compare_clocks(exchange, line);
     }
     return size;
 }
@@ -142,28 +195,41 @@ static int exchange_rewind(void *context, curl_off_t offset, int origin)
     return offset == 0 && origin == SEEK_SET ? CURL_SEEKFUNC_OK : CURL_SEEKFUNC_FAIL;
 }
 
-/* No header may be empty, such as "Expect:" to suppress one: libcurl 7.88 would sign it without sending it. */
-static struct curl_slist *exchange_headers(struct exchange *exchange)
+static size_t exchange_sign(struct exchange *exchange, const char **headers, size_t count)
 {
     const struct store_http_request *request = exchange->request;
-    const char *texts[ARRAY_COUNT(exchange->headers)] = {NULL};
-    struct curl_slist *list = NULL;
+    const time_t now = time(NULL) + (time_t)exchange->clock_offset_s;
+    struct tm parts = {0};
+    char text[32];
 
-    memcpy((void *)texts, (const void *)request->headers, sizeof(request->headers));
-    if (request->keys != NULL) {
-        /* The signature covers the body's checksum instead of a SHA-256, which would cost more than the upload. */
-        texts[STORE_HTTP_HEADERS_MAX] = "x-amz-content-sha256: UNSIGNED-PAYLOAD";
-    }
-    if (request->keys != NULL && request->keys->token[0] != '\0') {
-        buffer_append_format(&exchange->token_header, "x-amz-security-token: %s", request->keys->token);
-        buffer_append(&exchange->token_header, "", 1);
-        texts[STORE_HTTP_HEADERS_MAX + 1] = (const char *)exchange->token_header.data;
-    }
-    for (size_t i = 0; i < ARRAY_COUNT(texts); i++) {
-        if (texts[i] != NULL) {
-            exchange->headers[i] = (struct curl_slist){.data = (char *)texts[i], .next = list};
-            list = &exchange->headers[i];
+    (void)gmtime_r(&now, &parts);
+    (void)strftime(text, sizeof(text), "%Y%m%dT%H%M%SZ", &parts);
+    /* The signature covers the body's checksum instead of a SHA-256, which would cost more than the upload. */
+    const struct s3_signing signing = {.keys = request->keys,
+                                       .region = exchange->http->region,
+                                       .time = text,
+                                       .method = request->method,
+                                       .url = request->url,
+                                       .payload_hash = "UNSIGNED-PAYLOAD"};
+
+    return s3_sign(&signing, headers, count, &exchange->arena);
+}
+
+static struct curl_slist *exchange_headers(struct exchange *exchange)
+{
+    const char *texts[ARRAY_COUNT(exchange->headers)];
+    struct curl_slist *list = NULL;
+    size_t count = 0;
+
+    for (size_t i = 0; i < STORE_HTTP_HEADERS_MAX; i++) {
+        if (exchange->request->headers[i] != NULL) {
+            texts[count++] = exchange->request->headers[i];
         }
+    }
+    count = exchange->request->keys != NULL ? exchange_sign(exchange, texts, count) : count;
+    for (size_t i = 0; i < count; i++) {
+        exchange->headers[i] = (struct curl_slist){.data = (char *)texts[i], .next = list};
+        list = &exchange->headers[i];
     }
     return list;
 }
@@ -196,11 +262,6 @@ static bool exchange_prepare(struct exchange *exchange)
                                             .context = exchange};
     CURL *handle = exchange->handle;
 
-    if (request->keys != NULL && (curl->set(handle, CURLOPT_AWS_SIGV4, http->signing) != CURLE_OK ||
-                                  curl->set(handle, CURLOPT_USERNAME, request->keys->id) != CURLE_OK ||
-                                  curl->set(handle, CURLOPT_PASSWORD, request->keys->secret) != CURLE_OK)) {
-        return false;
-    }
     return libcurl_prepare(curl, handle, &common) && (request->body == NULL || exchange_prepare_body(exchange)) &&
            (!request->direct || curl->set(handle, CURLOPT_PROXY, "") == CURLE_OK) &&
            curl->set(handle, CURLOPT_CUSTOMREQUEST, request->method) == CURLE_OK &&
@@ -252,10 +313,12 @@ enum status store_http_send(struct store_http *http, struct store_call *call, co
                                 .call = call,
                                 .request = request,
                                 .response = response,
-                                .reader = {.body = request->body}};
+                                .reader = {.body = request->body},
+                                .clock_offset_s = http->clock_offset_s};
     CURLcode code = CURLE_FAILED_INIT;
 
-    *response = (struct store_http_response){.body = response->body};
+    *response = (struct store_http_response){.body = response->body, .range_start = -1};
+    arena_init(&exchange.arena, SIZE_MAX / 2);
     if (exchange.handle == NULL) {
         exchange.handle = http->curl.init();
     }
@@ -266,6 +329,6 @@ enum status store_http_send(struct store_http *http, struct store_call *call, co
         }
         handle_return(http, exchange.handle);
     }
-    buffer_deinit(&exchange.token_header);
+    arena_deinit(&exchange.arena);
     return exchange_status(&exchange, code);
 }

@@ -13,7 +13,7 @@ struct store_http;
 struct store_http_request {
     const char *method;
     const char *url;
-    const char *headers[STORE_HTTP_HEADERS_MAX]; /* "Name: value"; NULL ones are skipped */
+    const char *headers[STORE_HTTP_HEADERS_MAX]; /* as s3_sign needs them, if signed; NULL ones are skipped */
     const char *range;                           /* "FIRST-LAST"; may be NULL */
     const struct store_body *body;               /* may be NULL */
     const struct s3_keys *keys;                  /* sign the request for S3; may be NULL */
@@ -25,6 +25,9 @@ struct store_http_response {
     long status;
     struct buffer *body; /* the caller's; the body is appended, of a failure only its start */
     bool has_crc32c;     /* it has the header x-amz-checksum-crc32c */
+    int64_t range_start; /* by its Content-Range; -1: it has none */
+    /* The request was signed with a wrong time, according to the response's Date. Later ones get the server's time. */
+    bool clock_corrected;
 };
 
 /* Borrows the texts; `authorities` is as in struct download. NULL with `*problem` set if libcurl is missing or old. */
@@ -35,6 +38,9 @@ void store_http_destroy(struct store_http *http); /* NULL is allowed */
 /* OK: a response has arrived, with whatever status. TOO_LARGE: it exceeds `size_max`. Otherwise as store_put. */
 MUST_USE enum status store_http_send(struct store_http *http, struct store_call *call,
                                      const struct store_http_request *request, struct store_http_response *response);
+
+/* The wall clock, with that correction. */
+int64_t store_http_now_ms(const struct store_http *http);
 
 static inline bool store_http_succeeded(const struct store_http_response *response)
 {

@@ -1,6 +1,8 @@
 /* See key_cache.h. */
 #include "common/runtime/store/key_cache.h"
 
+#include "common/base/assert.h"
+
 #include <time.h>
 
 #define RENEW_INTERVAL_MS 10000
@@ -35,12 +37,13 @@ void s3_key_cache_deinit(struct s3_key_cache *cache)
 static bool cache_is_usable(const struct s3_key_cache *cache)
 {
     return cache->keys.expires_ms != 0 &&
-           (cache->status == STATUS_OK || clock_ms(CLOCK_REALTIME) < cache->keys.expires_ms);
+           (cache->status == STATUS_OK || store_http_now_ms(cache->source.http) < cache->keys.expires_ms);
 }
 
 /* Releases the mutex while it fetches, into `fresh`. */
 static void cache_renew(struct s3_key_cache *cache, struct store_call *call, struct s3_keys *fresh)
 {
+    ASSERT(!cache->renewing);
     cache->renewing = true;
     pthread_mutex_unlock(&cache->mutex);
     const enum status status = cache->source.fetch(&cache->source, call, fresh);
@@ -57,7 +60,7 @@ static void cache_renew(struct s3_key_cache *cache, struct store_call *call, str
     memcpy(cache->problem, call->problem, sizeof(cache->problem));
     call->problem[0] = '\0';
     if (status == STATUS_OK) {
-        const int64_t half_life_ms = (fresh->expires_ms - clock_ms(CLOCK_REALTIME)) / 2;
+        const int64_t half_life_ms = (fresh->expires_ms - store_http_now_ms(cache->source.http)) / 2;
 
         cache->keys = *fresh;
         delay_ms = cache->source.remote && half_life_ms > delay_ms ? half_life_ms : delay_ms;

@@ -49,12 +49,15 @@ static enum status source_read_file(const struct s3_key_source *source, struct s
 
 static enum status fetch_from_file(const struct s3_key_source *source, struct store_call *call, struct s3_keys *keys)
 {
+    const char *named = environment_value(source->environment, "AWS_PROFILE");
+    const char *profile = named != NULL ? named : "default";
     struct buffer text = {0};
     enum status status = source_read_file(source, call, &text);
 
-    if (status == STATUS_OK && !s3_keys_from_file(keys, text_of_buffer(&text))) {
+    if (status == STATUS_OK && !s3_keys_from_file(keys, buffer_bytes(&text), profile)) {
         status = store_fail(call, STATUS_DENIED, "%s: expected the lines aws_access_key_id=ID and "
-                            "aws_secret_access_key=SECRET, in [default] or before any section", source->path);
+                            "aws_secret_access_key=SECRET, in [%s]%s", source->path, profile,
+                            named != NULL ? ", which AWS_PROFILE names" : " or before any section");
     }
     buffer_deinit(&text);
     return status;
@@ -94,12 +97,12 @@ static enum status source_ask(const struct s3_key_source *source, struct store_c
         return status;
     }
     return store_fail(call, store_status_is_transient(status) ? status : STATUS_DENIED, "no credentials from %s: %s",
-                      source->endpoint, status == STATUS_TOO_LARGE ? "the response is too large" : call->problem);
+                      source->title, status == STATUS_TOO_LARGE ? "the response is too large" : call->problem);
 }
 
 static enum status source_malformed(const struct s3_key_source *source, struct store_call *call)
 {
-    return store_fail(call, STATUS_IO, "no credentials from %s: the response is malformed", source->endpoint);
+    return store_fail(call, STATUS_IO, "no credentials from %s: the response is malformed", source->title);
 }
 
 /* The token is read each time, because Kubernetes replaces it before it expires. */
@@ -179,7 +182,45 @@ static enum status fetch_from_instance(const struct s3_key_source *source, struc
         request.url = arena_format(&arena, "%s%s", request.url, word).data;
         status = source_ask(source, call, &request, &arena, &body);
     }
-    if (status == STATUS_OK && !s3_keys_from_instance(keys, text_of_buffer(&body))) {
+    if (status == STATUS_OK && !s3_keys_from_role(keys, text_of_buffer(&body))) {
+        status = source_malformed(source, call);
+    }
+    buffer_deinit(&body);
+    arena_deinit(&arena);
+    return status;
+}
+
+/* Sets `*header` if there is a token. Its file is read each time, because Kubernetes replaces it before it expires. */
+static enum status container_authorization(const struct s3_key_source *source, struct store_call *call,
+                                           struct arena *arena, const char **header)
+{
+    const char *given = environment_value(source->environment, "AWS_CONTAINER_AUTHORIZATION_TOKEN");
+    struct buffer file = {0};
+    enum status status = source->path != NULL ? source_read_file(source, call, &file) : STATUS_OK;
+    const struct string token = source->path != NULL ? text_of_buffer(&file) : s3_trim(string_of(given));
+
+    if (token.size > 0) {
+        *header = arena_format(arena, "Authorization: %.*s", STRING_ARGS(token)).data;
+        if (strpbrk(*header, "\r\n") != NULL) {
+            status = store_fail(call, STATUS_DENIED, "the container's authorization token has several lines");
+        }
+    }
+    buffer_deinit(&file);
+    return status;
+}
+
+static enum status fetch_from_container(const struct s3_key_source *source, struct store_call *call,
+                                        struct s3_keys *keys)
+{
+    struct store_http_request request = {.method = "GET", .url = source->endpoint, .direct = true};
+    struct buffer body = {0};
+    struct arena arena;
+
+    arena_init(&arena, SIZE_MAX / 2);
+    enum status status = container_authorization(source, call, &arena, &request.headers[0]);
+
+    status = status == STATUS_OK ? source_ask(source, call, &request, &arena, &body) : status;
+    if (status == STATUS_OK && !s3_keys_from_role(keys, text_of_buffer(&body))) {
         status = source_malformed(source, call);
     }
     buffer_deinit(&body);
@@ -197,10 +238,11 @@ static enum status source_try(const struct s3_key_source *source, struct config_
 
     if (!source->remote) {
         status = source->fetch(source, &call, &keys);
+    } else if (source->fetch == fetch_by_web_identity &&
+               environment_value(source->environment, "AWS_ROLE_ARN") == NULL) {
+        status = store_fail(&call, STATUS_DENIED, "AWS_WEB_IDENTITY_TOKEN_FILE needs AWS_ROLE_ARN");
     } else if (source->path != NULL) {
-        status = environment_value(source->environment, "AWS_ROLE_ARN") != NULL
-                     ? source_read_file(source, &call, &token)
-                     : store_fail(&call, STATUS_DENIED, "AWS_WEB_IDENTITY_TOKEN_FILE needs AWS_ROLE_ARN");
+        status = source_read_file(source, &call, &token);
     }
     buffer_deinit(&token);
     return status == STATUS_OK ? STATUS_OK : config_invalid(problem, "credentials for S3: %s", call.problem);
@@ -215,6 +257,8 @@ enum status s3_key_source_choose(const struct runtime_store_options *options, co
     const char *token_file = environment_value(options->environment, "AWS_WEB_IDENTITY_TOKEN_FILE");
     const char *sts = store_config_endpoint(config, "remote.storage.s3.sts.endpoint", arena);
     const char *instance = store_config_endpoint(config, "remote.storage.s3.instance.metadata.endpoint", arena);
+    const char *relative = environment_value(options->environment, "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
+    const char *full = environment_value(options->environment, "AWS_CONTAINER_CREDENTIALS_FULL_URI");
 
     *source = (struct s3_key_source){.http = http, .environment = options->environment};
     if (file != NULL) {
@@ -230,11 +274,23 @@ enum status s3_key_source_choose(const struct runtime_store_options *options, co
     } else if (config_boolean(config, "remote.storage.s3.instance.metadata.enable") && instance != NULL) {
         source->fetch = fetch_from_instance;
         source->endpoint = instance;
+    } else if (relative != NULL || full != NULL) {
+        source->fetch = fetch_from_container;
+        source->path = environment_value(options->environment, "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
+        source->endpoint = s3_container_url(arena, relative, full);
+        if (source->endpoint == NULL) {
+            return config_invalid(problem, "credentials for S3: AWS_CONTAINER_CREDENTIALS_%s",
+                                  relative != NULL ? "RELATIVE_URI must be a path that begins with a slash"
+                                                   : "FULL_URI must be an https:// URL, or an http:// URL of a "
+                                                     "loopback address or of the agent of ECS or EKS");
+        }
     } else {
         return config_invalid(problem, "there are no credentials for S3: set remote.storage.s3.credentials.file, or "
                               "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_WEB_IDENTITY_TOKEN_FILE and "
-                              "AWS_ROLE_ARN, or remote.storage.s3.instance.metadata.enable=true");
+                              "AWS_ROLE_ARN, or remote.storage.s3.instance.metadata.enable=true, or give the "
+                              "container a role in ECS or EKS");
     }
     source->remote = source->endpoint != NULL;
+    source->title = source->fetch == fetch_from_container ? "the container's agent" : source->endpoint;
     return source_try(source, problem);
 }

@@ -2,6 +2,7 @@
 #include "common/runtime/store/s3.h"
 
 #include "common/base/base64.h"
+#include "common/base/crc32c.h"
 #include "common/base/endian.h"
 #include "common/base/memory.h"
 #include "common/config/store_config.h"
@@ -71,7 +72,8 @@ static enum status operation_try(struct s3_operation *operation, const struct st
     return status;
 }
 
-/* Signs and sends. A refused request is sent once more if there are newer keys, so a rotation causes no failure. */
+/* Signs and sends. A refused request is sent once more if our clock was wrong, and once more if there are newer keys,
+ * so that a rotation causes no failure. */
 static enum status operation_send(struct s3_operation *operation, struct store_http_request request)
 {
     struct store_call *call = operation->call;
@@ -84,6 +86,10 @@ static enum status operation_send(struct s3_operation *operation, struct store_h
     }
     request.keys = &keys;
     status = operation_try(operation, &request);
+    if (operation->response.clock_corrected) {
+        call->problem[0] = '\0';
+        status = operation_try(operation, &request);
+    }
     if (status != STATUS_DENIED) {
         return status;
     }
@@ -148,11 +154,18 @@ static enum status s3_put(struct store *store, struct store_call *call, const ch
     }
     status = body_digest(call, body, digest);
     if (status == STATUS_OK) {
-        request.headers[0] = header_in_base64(&operation.arena, "Content-MD5", bytes_of(digest, MD5_SIZE));
+        request.headers[0] = header_in_base64(&operation.arena, "content-md5", bytes_of(digest, MD5_SIZE));
         request.headers[1] = NULL;
         status = operation_send(&operation, request);
     }
     return operation_end(&operation, status);
+}
+
+/* Content-Range decides, because some servers send a range with the status 200. */
+static bool response_begins_at(const struct store_http_response *response, uint64_t offset)
+{
+    return response->range_start >= 0 ? (uint64_t)response->range_start == offset
+                                      : response->status == HTTP_PARTIAL_CONTENT || offset == 0;
 }
 
 static enum status s3_get(struct store *store, struct store_call *call, const char *name, struct store_range range,
@@ -173,9 +186,7 @@ static enum status s3_get(struct store *store, struct store_call *call, const ch
     (void)buffer_reserve(into, range.size);
     enum status status = operation_send(&operation, request);
 
-    /* A range that is the whole object may be answered with the status 200. */
-    if (status == STATUS_TOO_LARGE ||
-        (status == STATUS_OK && operation.response.status != HTTP_PARTIAL_CONTENT && range.offset > 0)) {
+    if (status == STATUS_TOO_LARGE || (status == STATUS_OK && !response_begins_at(&operation.response, range.offset))) {
         status = store_fail(call, STATUS_INVALID, "the server ignores the requested range");
     } else if (status == STATUS_OK && into->size - before < range.size) {
         status = STATUS_TRUNCATED;
@@ -194,6 +205,41 @@ static enum status s3_remove(struct store *store, struct store_call *call, const
 
     /* Amazon reports success for a missing key, but other servers do not. */
     return operation_end(&operation, status == STATUS_NOT_FOUND ? STATUS_OK : status);
+}
+
+/* A server that lacks DeleteObjects refuses it in one of many ways. Single removals then succeed, or name the cause. */
+static enum status s3_remove_many(struct store *store, struct store_call *call, const char *const *names, size_t count)
+{
+    struct s3_operation operation;
+    struct buffer text = {0};
+    uint8_t digest[MD5_SIZE];
+
+    operation_begin(&operation, store, call);
+    s3_removal_body(&text, &operation.s3->bucket, names, count);
+    const struct store_part part = {.data = text.data, .size = text.size};
+    const struct store_body body = {.parts = &part, .part_count = 1, .crc = crc32c(text.data, text.size)};
+    enum status status = body_digest(call, &body, digest);
+
+    if (status == STATUS_OK) {
+        const struct store_http_request request = {
+            .method = "POST",
+            .url = s3_removal_url(&operation.arena, &operation.s3->bucket),
+            .headers = {header_in_base64(&operation.arena, "content-md5", bytes_of(digest, MD5_SIZE)),
+                        "content-type: application/xml"},
+            .body = &body,
+            .size_max = XML_BYTES_MAX};
+
+        status = operation_send(&operation, request);
+    }
+    if (status == STATUS_OK) {
+        const struct xml_document result = xml_parse(buffer_bytes(&operation.body), &operation.arena);
+
+        status = s3_removal_explain(call, &result);
+    } else if (!store_status_is_transient(status)) {
+        status = STATUS_UNSUPPORTED;
+    }
+    buffer_deinit(&text);
+    return operation_end(&operation, status);
 }
 
 struct s3_listing {
@@ -332,8 +378,12 @@ static enum status s3_configure(struct s3_store *s3, const struct runtime_store_
 enum status s3_store_create(const struct runtime_store_options *options, struct store **store,
                             struct config_problem *problem)
 {
-    static const struct store_ops ops = {
-        .put = s3_put, .get = s3_get, .list = s3_list, .remove = s3_remove, .destroy = s3_destroy};
+    static const struct store_ops ops = {.put = s3_put,
+                                         .get = s3_get,
+                                         .list = s3_list,
+                                         .remove = s3_remove,
+                                         .remove_many = s3_remove_many,
+                                         .destroy = s3_destroy};
     struct s3_store *s3 = memory_alloc_zero(1, sizeof(*s3));
     struct s3_key_source source = {0};
 

@@ -1,4 +1,4 @@
-/* An S3 bucket as an object store: PutObject, GetObject, ListObjectsV2 and DeleteObject. */
+/* An S3 bucket as an object store: PutObject, GetObject, ListObjectsV2, DeleteObject and DeleteObjects. */
 #ifndef RUNTIME_STORE_S3_H
 #define RUNTIME_STORE_S3_H
 

@@ -1,8 +1,11 @@
 /* See keys.h. */
 #include "common/store/s3/keys.h"
 
+#include "common/base/encoding.h"
 #include "common/json/json.h"
 #include "common/store/s3/response.h"
+
+#include <strings.h>
 
 #define JSON_ARENA_BYTES ((size_t)1 << 20)
 #define STS_KEYS "AssumeRoleWithWebIdentityResponse/AssumeRoleWithWebIdentityResult/Credentials/"
@@ -49,34 +52,76 @@ bool s3_keys_set(struct s3_keys *keys, struct string id, struct string secret, s
            key_copy(keys->token, sizeof(keys->token), s3_trim(token));
 }
 
-/* Takes what precedes the first `separator` off `rest`, or all of it. */
-static struct string take_until(struct string *rest, char separator)
+/* Takes what precedes the first of the `separators` off `rest`, or all of it. */
+static struct string take_until(struct string *rest, const char *separators)
 {
-    const char *found = rest->size > 0 ? memchr(rest->data, separator, rest->size) : NULL;
-    const struct string taken = {.data = rest->data, .size = found != NULL ? (size_t)(found - rest->data) : rest->size};
+    struct string taken = {.data = rest->data};
 
-    *rest = found != NULL ? (struct string){.data = found + 1, .size = rest->size - taken.size - 1} : STRING_NULL;
+    while (taken.size < rest->size && memchr(separators, rest->data[taken.size], strlen(separators)) == NULL) {
+        taken.size++;
+    }
+    *rest = taken.size < rest->size
+                ? (struct string){.data = rest->data + taken.size + 1, .size = rest->size - taken.size - 1}
+                : STRING_NULL;
     return s3_trim(taken);
 }
 
-bool s3_keys_from_file(struct s3_keys *keys, struct string text)
+/* Without a comment and quotes. A secret may contain '#' or ';', or begin with one, but has no blank. */
+static struct string file_value(struct string text)
 {
-    static const char *const names[] = {"aws_access_key_id", "aws_secret_access_key", "aws_session_token"};
-    struct string values[ARRAY_COUNT(names)] = {{0}};
-    bool in_default = true;
-
-    while (text.size > 0) {
-        struct string line = take_until(&text, '\n');
-        const struct string name = take_until(&line, '=');
-
-        if (string_starts_with(name, STRING("["))) {
-            in_default = string_starts_with(name, STRING("[default]"));
-        }
-        for (size_t i = 0; i < ARRAY_COUNT(names) && in_default; i++) {
-            values[i] = string_is(name, names[i]) ? line : values[i];
+    text = s3_trim(text);
+    for (size_t i = 1; i < text.size; i++) {
+        if ((text.data[i] == '#' || text.data[i] == ';') && (uint8_t)text.data[i - 1] <= ' ') {
+            text = s3_trim((struct string){.data = text.data, .size = i});
         }
     }
-    return s3_keys_set(keys, values[0], values[1], values[2]);
+    if (text.size >= 2 && (text.data[0] == '"' || text.data[0] == '\'') && text.data[text.size - 1] == text.data[0]) {
+        return (struct string){.data = text.data + 1, .size = text.size - 2};
+    }
+    return text;
+}
+
+/* Of "[NAME]", or of "[profile NAME]" as ~/.aws/config has it. */
+static struct string file_section(struct string line)
+{
+    (void)take_until(&line, "[");
+    struct string name = take_until(&line, "]");
+
+    if (string_starts_with(name, STRING("profile "))) {
+        (void)take_until(&name, " ");
+    }
+    return file_value(name);
+}
+
+bool s3_keys_from_file(struct s3_keys *keys, struct bytes file, const char *profile)
+{
+    /* The last is the former name of the one before it. */
+    static const char *const names[] = {"aws_access_key_id", "aws_secret_access_key", "aws_session_token",
+                                        "aws_security_token"};
+    struct string values[ARRAY_COUNT(names)] = {{0}};
+    struct string section = STRING("default");
+    struct text_decoder decoder;
+    struct buffer decoded = {0};
+
+    text_decoder_init(&decoder);
+    text_decoder_add(&decoder, file, &decoded);
+    text_decoder_end(&decoder, &decoded);
+    for (struct string text = {.data = (const char *)decoded.data, .size = decoded.size}; text.size > 0;) {
+        struct string line = take_until(&text, "\r\n");
+
+        section = string_starts_with(line, STRING("[")) ? file_section(line) : section;
+        const struct string name = take_until(&line, "=:");
+
+        for (size_t i = 0; i < ARRAY_COUNT(names) && string_is(section, profile); i++) {
+            if (name.size == strlen(names[i]) && strncasecmp(name.data, names[i], name.size) == 0) {
+                values[i] = file_value(line);
+            }
+        }
+    }
+    const bool valid = s3_keys_set(keys, values[0], values[1], values[2].size > 0 ? values[2] : values[3]);
+
+    buffer_deinit(&decoded);
+    return valid;
 }
 
 bool s3_keys_from_web_identity(struct s3_keys *keys, const struct xml_document *response)
@@ -93,7 +138,7 @@ static struct string member_text(const struct json_value *object, const char *na
     return member != NULL && member->kind == JSON_STRING ? member->text : STRING_NULL;
 }
 
-bool s3_keys_from_instance(struct s3_keys *keys, struct string json)
+bool s3_keys_from_role(struct s3_keys *keys, struct string json)
 {
     struct json_value *role = NULL;
     struct arena arena;

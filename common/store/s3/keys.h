@@ -16,12 +16,13 @@ struct s3_keys {
 /* `token` may be null. */
 MUST_USE bool s3_keys_set(struct s3_keys *keys, struct string id, struct string secret, struct string token);
 /* Amazon's shared credentials file: aws_access_key_id, aws_secret_access_key and aws_session_token, in the section
- * [default] or before any section. */
-MUST_USE bool s3_keys_from_file(struct s3_keys *keys, struct string text);
+ * `profile`. Lines before any section belong to "default". Accepts what any of Amazon's tools does: names in any case,
+ * ':' for '=', quotes, comments after a blank, and the encodings of base/encoding.h. */
+MUST_USE bool s3_keys_from_file(struct s3_keys *keys, struct bytes file, const char *profile);
 /* The response to AssumeRoleWithWebIdentity. */
 MUST_USE bool s3_keys_from_web_identity(struct s3_keys *keys, const struct xml_document *response);
-/* A role's JSON document from the instance metadata service. */
-MUST_USE bool s3_keys_from_instance(struct s3_keys *keys, struct string json);
+/* A role's JSON document from the instance metadata service, or from a container's agent. */
+MUST_USE bool s3_keys_from_role(struct s3_keys *keys, struct string json);
 
 /* `text` without white space at its ends. */
 struct string s3_trim(struct string text);

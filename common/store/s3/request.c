@@ -2,6 +2,10 @@
 #include "common/store/s3/request.h"
 
 #include "common/base/assert.h"
+#include "common/store/s3/keys.h"
+
+#define ECS_AGENT "169.254.170.2"
+#define DIGITS "0123456789"
 
 static void append_encoded(struct buffer *out, const char *plain, struct string value)
 {
@@ -66,6 +70,66 @@ const char *s3_list_url(struct arena *arena, const struct s3_bucket *bucket, con
 
     buffer_deinit(&url);
     return text;
+}
+
+const char *s3_removal_url(struct arena *arena, const struct s3_bucket *bucket)
+{
+    return arena_format(arena, "%s%s?delete=", bucket_url(arena, bucket), bucket->path_style ? "" : "/").data;
+}
+
+void s3_removal_body(struct buffer *out, const struct s3_bucket *bucket, const char *const *names, size_t count)
+{
+    buffer_append_format(out, "<Delete xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">");
+    for (size_t i = 0; i < count; i++) {
+        buffer_append_format(out, "<Object><Key>%s%s</Key></Object>", bucket->prefix, names[i]);
+    }
+    buffer_append_format(out, "<Quiet>true</Quiet></Delete>");
+}
+
+/* The size of the address in 127.0.0.0/8 that `text` begins with; 0 if there is none. */
+static size_t loopback_size(const char *text)
+{
+    size_t size = strncmp(text, "127", 3) == 0 ? 3 : 0;
+
+    for (int i = 0; i < 3 && size > 0; i++) {
+        const char *number = text + size + 1;
+        const size_t digits = text[size] == '.' ? strspn(number, DIGITS) : 0;
+        const bool valid =
+            digits == 1 || ((digits == 2 || (digits == 3 && strncmp(number, "255", 3) <= 0)) && number[0] != '0');
+
+        size = valid ? size + 1 + digits : 0;
+    }
+    return size;
+}
+
+/* Whether at most a port and a path follow. Anything else would make the host a part of another, or a user name. */
+static bool ends_host(const char *rest)
+{
+    rest += *rest == ':' ? 1 + strspn(rest + 1, DIGITS) : 0;
+    return *rest == '\0' || *rest == '/';
+}
+
+static bool begins_with_local_host(const char *text)
+{
+    /* The last two are the agent of EKS Pod Identity. */
+    static const char *const hosts[] = {"localhost", "[::1]", ECS_AGENT, "169.254.170.23", "[fd00:ec2::23]"};
+
+    for (size_t i = 0; i < ARRAY_COUNT(hosts); i++) {
+        if (string_starts_with(string_of(text), string_of(hosts[i])) && ends_host(text + strlen(hosts[i]))) {
+            return true;
+        }
+    }
+    return loopback_size(text) > 0 && ends_host(text + loopback_size(text));
+}
+
+const char *s3_container_url(struct arena *arena, const char *relative, const char *full)
+{
+    const struct string url =
+        relative != NULL ? arena_format(arena, "http://" ECS_AGENT "%s", relative) : arena_format(arena, "%s", full);
+    const bool safe = string_starts_with(url, STRING("http://")) ? begins_with_local_host(url.data + strlen("http://"))
+                                                                 : string_starts_with(url, STRING("https://"));
+
+    return safe && s3_is_word(url) && (relative == NULL || relative[0] == '/') ? url.data : NULL;
 }
 
 void s3_web_identity_form(struct buffer *out, const char *role, const char *session, struct string token)

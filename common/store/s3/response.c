@@ -4,6 +4,7 @@
 #define MESSAGE_SHOWN_MAX 200
 #define TOKEN_BYTES_MAX 8192
 #define CONTENTS "ListBucketResult/Contents"
+#define REMOVAL_ERROR "DeleteResult/Error"
 
 /* Codes that mean something else than their HTTP status, which the comments give. */
 static const struct {
@@ -18,6 +19,8 @@ static const struct {
     {"OperationAborted", STATUS_BUSY},          /* 409 */
     {"ConditionalRequestConflict", STATUS_BUSY}, /* 409 */
     {"Throttling", STATUS_BUSY},                /* 400, from STS */
+    {"ThrottlingException", STATUS_BUSY},       /* 400, from KMS */
+    {"KMS.ThrottlingException", STATUS_BUSY},
     {"IDPCommunicationError", STATUS_IO},       /* 400, from STS */
     {"ExpiredToken", STATUS_DENIED},            /* 400 */
     {"InvalidToken", STATUS_DENIED},            /* 400 */
@@ -55,16 +58,9 @@ enum status s3_error_status(long http_status, struct string code)
     }
 }
 
-enum status s3_error_explain(struct store_call *call, long http_status, const struct xml_document *body)
+static enum status error_describe(struct store_call *call, enum status status, long http_status, struct string code,
+                                  struct string message)
 {
-    /* Other elements of the body may repeat the request, with its session token. */
-    const struct string code = xml_text(body, "Error/Code");
-    struct string message = xml_text(body, "Error/Message");
-    const enum status status = s3_error_status(http_status, code);
-
-    if (http_status == 301) {
-        message = STRING("the bucket has another endpoint: check remote.storage.s3.region");
-    }
     message.size = message.size < MESSAGE_SHOWN_MAX ? message.size : MESSAGE_SHOWN_MAX;
     (void)store_fail(call, status, "HTTP status %ld%s%.*s%s%.*s", http_status, code.size > 0 ? " " : "",
                      STRING_ARGS(code), message.size > 0 ? ": " : "", STRING_ARGS(message));
@@ -76,6 +72,43 @@ enum status s3_error_explain(struct store_call *call, long http_status, const st
     return status;
 }
 
+enum status s3_error_explain(struct store_call *call, long http_status, const struct xml_document *body)
+{
+    /* Other elements of the body may repeat the request, with its session token. */
+    const struct string code = xml_text(body, "Error/Code");
+    struct string message = xml_text(body, "Error/Message");
+
+    if (http_status == 301) {
+        message = STRING("the bucket has another endpoint: check remote.storage.s3.region");
+    } else if (string_is(code, "RequestTimeTooSkewed")) {
+        message = STRING("this machine's clock differs from the store's: synchronize them");
+    }
+    return error_describe(call, s3_error_status(http_status, code), http_status, code, message);
+}
+
+enum status s3_removal_explain(struct store_call *call, const struct xml_document *body)
+{
+    size_t first = 0; /* the children of the next Error are among the elements from here on */
+
+    if (xml_text(body, "DeleteResult").data == NULL) {
+        return store_fail(call, STATUS_IO, "the response is not the result of a removal");
+    }
+    for (size_t i = 0; i < body->count; i++) {
+        if (!string_is(body->elements[i].path, REMOVAL_ERROR)) {
+            continue;
+        }
+        const struct xml_document error = {.elements = body->elements + first, .count = i - first};
+        const struct string code = xml_text(&error, REMOVAL_ERROR "/Code");
+
+        first = i + 1;
+        if (!string_is(code, "NoSuchKey")) {
+            return error_describe(call, string_is(code, "AccessDenied") ? STATUS_DENIED : STATUS_IO, 200, code,
+                                  xml_text(&error, REMOVAL_ERROR "/Message"));
+        }
+    }
+    return STATUS_OK;
+}
+
 /* -1 unless `size` (at most 18) decimal digits are there. */
 static int64_t digits_read(const char *text, size_t size)
 {
@@ -85,6 +118,14 @@ static int64_t digits_read(const char *text, size_t size)
         number = text[i] >= '0' && text[i] <= '9' ? number * 10 + (text[i] - '0') : -1;
     }
     return number;
+}
+
+int64_t s3_range_start(struct string value)
+{
+    const struct string unit = STRING("bytes ");
+    const char *dash = string_starts_with(value, unit) ? memchr(value.data, '-', value.size) : NULL;
+
+    return dash != NULL ? digits_read(value.data + unit.size, (size_t)(dash - value.data) - unit.size) : -1;
 }
 
 bool s3_time_read(struct string text, int64_t *time_ms)

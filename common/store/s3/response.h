@@ -10,6 +10,10 @@
 enum status s3_error_status(long http_status, struct string code);
 /* The same for a response of S3 with this body; sets the call's problem. */
 enum status s3_error_explain(struct store_call *call, long http_status, const struct xml_document *body);
+/* The outcome of DeleteObjects, which reports failures with the status 200. Sets the call's problem. */
+enum status s3_removal_explain(struct store_call *call, const struct xml_document *body);
+/* The first byte that the value of a Content-Range header names; -1 if it is malformed. */
+int64_t s3_range_start(struct string value);
 
 struct s3_page {
     struct store_entry *entries; /* only valid names, without the prefix */

@@ -4,6 +4,7 @@
 #include "common/rpc/server/auth/authorizer.h"
 #include "common/rpc/server/image_request.h"
 #include "common/store/marker.h"
+#include "common/store/probe.h"
 #include "common/store/task.h"
 #include "storage-node/server/admin/admin_handlers.h"
 #include "storage-node/server/shard/replica_selector.h"
@@ -13,11 +14,8 @@
 #include "storage-node/tier/tier.h"
 #include "wire/describe_cluster.h"
 
-#include <inttypes.h>
-
 /* Further partitions of a response only say that they have an error. */
 #define TIER_ERROR_TEXTS_MAX 1000
-#define PROBE_CONTENTS "Written by millrace doctor. It may be deleted.\n"
 
 static struct tier_report *tier_report_in(const struct rpc_request *request)
 {
@@ -139,39 +137,15 @@ struct store_probe {
     struct uuid cluster_id;
     struct uuid store_id;
     const char *folder;
-    const char *name;
+    uint64_t random;
     uint64_t began_ns;
-    bool listed;
     bool late;
 };
 
 static bool probe_visit(void *context, const struct store_entry *entry)
 {
-    struct store_probe *probe = context;
-
-    probe->listed = strcmp(entry->name, probe->name) == 0;
-    return !probe->listed;
-}
-
-static enum status probe_read_back(struct store_probe *probe, struct bytes contents)
-{
-    struct store_task *task = &probe->task;
-    struct buffer read;
-
-    buffer_init(&read);
-    enum status status = store_get(task->store, &task->call, probe->name, 0, contents.size, &read);
-
-    if (status == STATUS_OK && memcmp(read.data, contents.data, contents.size) != 0) {
-        status = store_fail(&task->call, STATUS_CORRUPT, "%s has other contents than were written", probe->name);
-    }
-    buffer_deinit(&read);
-    if (status == STATUS_OK) {
-        status = store_list(task->store, &task->call, probe->folder, NULL, probe_visit, probe);
-    }
-    if (status == STATUS_OK && !probe->listed) {
-        status = store_fail(&task->call, STATUS_NOT_FOUND, "%s was written, but is not listed", probe->name);
-    }
-    return status;
+    (void)context, (void)entry;
+    return false;
 }
 
 /* Without a marker nothing may be written. A listing still shows the usual reasons why the controllers could not write
@@ -193,29 +167,13 @@ static enum status probe_unmarked(struct store_probe *probe)
 static enum status probe_work(struct store_task *task)
 {
     struct store_probe *probe = CONTAINER_OF(task, struct store_probe, task);
-    const struct bytes contents = bytes_of(PROBE_CONTENTS, strlen(PROBE_CONTENTS));
-    struct store_call cleanup = {.cancelled = false};
 
     if (uuid_is_zero(probe->store_id)) {
         return probe_unmarked(probe);
     }
     enum status status = store_marker_check(task->store, &task->call, probe->cluster_id, probe->store_id);
 
-    if (status == STATUS_OK) {
-        status = store_put_bytes(task->store, &task->call, probe->name, contents);
-    }
-    if (status != STATUS_OK) {
-        return status;
-    }
-    status = probe_read_back(probe, contents);
-    if (status == STATUS_OK) {
-        return store_remove(task->store, &task->call, probe->name);
-    }
-    /* A store that refuses reads or listings may still delete. The first failure is the one to report. */
-    if (status != STATUS_CLOSED && !store_status_is_transient(status)) {
-        (void)!store_remove(task->store, &cleanup, probe->name);
-    }
-    return status;
+    return status == STATUS_OK ? store_probe(task->store, &task->call, probe->folder, probe->random) : status;
 }
 
 static void probe_is_late(void *context)
@@ -247,7 +205,7 @@ static void probe_start(struct rpc_request *request, const struct shard *shard)
 {
     struct store_probe *probe = arena_need(&request->arena, 1, sizeof(*probe));
 
-    *probe = (struct store_probe){.task = {.work = probe_work, .done = probe_done, .attempts_max = 2},
+    *probe = (struct store_probe){.task = {.work = probe_work, .done = probe_done, .attempts_max = STORE_ATTEMPTS},
                                   .request = request,
                                   .cluster_id = tier_cluster_id(shard),
                                   .store_id = tier_store_id(shard->image),
@@ -255,7 +213,7 @@ static void probe_start(struct rpc_request *request, const struct shard *shard)
     const struct store_name cluster = store_folder_of_cluster(probe->cluster_id);
 
     probe->folder = arena_format(&request->arena, "%scluster/probe/", cluster.text).data;
-    probe->name = arena_format(&request->arena, "%s%016" PRIx64, probe->folder, env_random(shard->env)).data;
+    probe->random = env_random(shard->env);
     env_timer_init(&probe->deadline, probe_is_late, probe);
     env_timer_start(shard->env, &probe->deadline, TIER_PROBE_MS * NS_PER_MS);
     store_task_start(&probe->task, shard->env, shard->service->store, ENV_LANE_STORE_READ);

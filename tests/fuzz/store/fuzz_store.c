@@ -1,9 +1,10 @@
 /* What an object store returns. Byte 0 chooses the kind: a response of S3 or STS; a footer, a manifest or a page, whose
- * frame the fuzzer adds; a name; another document with keys. */
+ * frame the fuzzer adds; a name; another document with keys, a header or a URL. */
 #include "common/runtime/store/xml.h"
 #include "common/store/envelope.h"
 #include "common/store/manifest.h"
 #include "common/store/s3/keys.h"
+#include "common/store/s3/request.h"
 #include "common/store/s3/response.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -72,7 +73,23 @@ static void try_xml(struct bytes input)
         }
     }
     ASSERT(s3_error_explain(&call, 400, &document) != STATUS_OK && strchr(call.problem, '\n') == NULL);
+    ASSERT(s3_removal_explain(&call, &document) == STATUS_OK || strchr(call.problem, '\n') == NULL);
     check_keys(s3_keys_from_web_identity(&keys, &document), &keys);
+    arena_deinit(&arena);
+}
+
+static void try_container_url(struct string text)
+{
+    struct arena arena;
+
+    arena_init(&arena, SIZE_MAX / 2);
+    const char *url = s3_container_url(&arena, NULL, arena_format(&arena, "http://%.*s", STRING_ARGS(text)).data);
+
+    if (url != NULL) {
+        const char *host = url + strlen("http://");
+
+        ASSERT(strcspn(host, "/") <= strcspn(host, "@?#\\%"));
+    }
     arena_deinit(&arena);
 }
 
@@ -94,8 +111,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         ASSERT(!store_name_parse(text, &key) || store_name_is_valid(text));
         try_manifest(input);
     } else {
-        check_keys(s3_keys_from_file(&keys, text), &keys);
-        check_keys(s3_keys_from_instance(&keys, text), &keys);
+        check_keys(s3_keys_from_file(&keys, input, "default"), &keys);
+        check_keys(s3_keys_from_role(&keys, text), &keys);
+        ASSERT(s3_range_start(text) >= -1);
+        try_container_url(text);
     }
     return 0;
 }

@@ -157,6 +157,12 @@ static void a_name_appears_after_its_contents_are_durable(void **state)
     assert_string_equal(world.calls, "frddd");
     world.syncs_left = 1;
     assert_int_equal(store_remove(world.store, &world.call, "a/b/c"), STATUS_IO);
+    /* Removals from one directory share its syncs. */
+    assert_true(put("a/1") == STATUS_OK && put("a/2") == STATUS_OK && put("a/3") == STATUS_OK);
+    memset(world.calls, 0, sizeof(world.calls));
+    assert_int_equal(store_remove_many(world.store, &world.call, (const char *[]){"a/1", "a/2"}, 2), STATUS_OK);
+    assert_string_equal(world.calls, "dd");
+    assert_string_equal(list("", NULL, 9), "a/3 ");
 }
 
 static void the_leftovers_of_a_crash_are_removed(void **state)

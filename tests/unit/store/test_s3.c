@@ -1,4 +1,4 @@
-/* The S3 client and its settings, against a mock that also plays STS and the instance metadata service. */
+/* The S3 client and its settings, against a mock that also plays the sources of credentials. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -8,7 +8,10 @@
 
 #include "common/config/store_config.h"
 #include "common/runtime/store/open.h"
+#include "common/store/probe.h"
 #include "common/store/s3/request.h"
+#include "common/store/s3/signature.h"
+#include "common/store/task.h"
 #include "tests/unit/store/s3_mock.h"
 
 #include <stdio.h>
@@ -27,6 +30,12 @@
     "</ListBucketResult>"
 #define LAST "<IsTruncated>false</IsTruncated>"
 #define MORE(token) "<IsTruncated>true</IsTruncated><NextContinuationToken>" token "</NextContinuationToken>"
+#define FAILED(code) "<Error><Code>" code "</Code></Error>"
+#define REMOVED(errors) "<DeleteResult>" errors "</DeleteResult>"
+#define PROBED "Written by millrace doctor. It may be deleted.\n"
+#define AGENT(secret) \
+    "{\"AccessKeyId\":\"id\",\"SecretAccessKey\":\"" secret "\",\"Token\":\"t\"," \
+    "\"Expiration\":\"2999-01-01T00:00:00Z\"}"
 #define ROLE(secret) \
     "<AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult><Credentials><SessionToken>session" \
     "</SessionToken><SecretAccessKey>" secret "</SecretAccessKey><Expiration>2999-01-01T00:00:00Z</Expiration>" \
@@ -42,6 +51,8 @@ static struct {
     struct store *store;
     struct store_call call;
     struct buffer text;
+    bool offline;
+    uint64_t paused_ns;
 } world;
 
 static int set_up(void **state)
@@ -97,7 +108,7 @@ static enum status configure(const char *const *settings, const char *const *env
         return STATUS_INVALID;
     }
     const struct runtime_store_options options = {
-        .config = world.config, .environment = world.environment, .check_folder = true};
+        .config = world.config, .environment = world.environment, .check_folder = true, .offline = world.offline};
 
     return runtime_store_open(&options, &world.store, &world.problem);
 }
@@ -190,7 +201,7 @@ static void every_upload_is_verified(void **state)
     }
     assert_int_equal(store_put_bytes(world.store, &world.call, "a", CONTENTS), STATUS_OK);
     assert_int_equal(store_put_bytes(world.store, &world.call, "b", CONTENTS), STATUS_OK);
-    expect_signed(1, "se:cret", "Content-MD5: JfnnlDI7RTiF9RgfG2JNCw==\r\n");
+    expect_signed(1, "se:cret", "content-md5: JfnnlDI7RTiF9RgfG2JNCw==\r\n");
     assert_null(strstr(request(0), "crc32c"));
     /* The server closes the reused connection, and libcurl sends the body again. Before version 8 it leaves that to
      * the caller, because it has asked for and received a "100 Continue". */
@@ -446,6 +457,244 @@ static void amazon_is_addressed_by_the_host_name(void **state)
                         "https://sts.cn-north-1.amazonaws.com.cn");
 }
 
+/* "GET Object" and "GET Bucket" of Amazon's examples for Signature Version 4. Nothing is sent. */
+static void signatures_equal_those_of_amazon(void **state)
+{
+    static const struct s3_keys keys = {.id = "id", .secret = "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"};
+    struct s3_signing signing = {.keys = &keys, .region = "us-east-1", .time = "20130524T000000Z", .method = "GET",
+                                 .url = "https://examplebucket.s3.amazonaws.com/test.txt",
+                                 .payload_hash = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"};
+    const char *headers[1 + S3_SIGNATURE_HEADERS] = {"range: bytes=0-9"};
+
+    (void)state;
+    assert_int_equal(s3_sign(&signing, headers, 1, &world.arena), 5);
+    expect_in(headers[4], "Signature=f0e8bdb87c964420e857bd35b5d6ed310bd44f0170aba48dd91039c6036bdb41");
+    signing.url = "https://examplebucket.s3.amazonaws.com:443/?max-keys=2&prefix=J";
+    assert_int_equal(s3_sign(&signing, headers, 0, &world.arena), 4);
+    expect_in(headers[3], "Signature=34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7");
+}
+
+static void a_wrong_clock_is_corrected_or_named(void **state)
+{
+    const char *const date = "Date: Sat, 03 Feb 2001 04:05:06 GMT\r\n";
+
+    (void)state;
+    assert_int_equal(open_bucket(NULL, KEYS), STATUS_OK);
+    script(204, date, NULL);
+    assert_int_equal(remove_object(), STATUS_OK);
+    script_error(403, "RequestTimeTooSkewed");
+    assert_int_equal(remove_object(), STATUS_DENIED);
+    expect_in(world.call.problem, "this machine's clock");
+    assert_null(strstr(request(0), "x-amz-date: 2001"));
+    script(403, date, "<Error><Code>RequestTimeTooSkewed</Code></Error>");
+    script(204, NULL, NULL);
+    assert_int_equal(remove_object(), STATUS_OK);
+    /* The correction lasts, and a refusal for another reason is not repeated. */
+    script(403, date, NULL);
+    assert_int_equal(remove_object(), STATUS_DENIED);
+    expect_signed(0, "se:cret", "x-amz-date: 20010203T04");
+}
+
+static void content_range_says_which_bytes_have_come(void **state)
+{
+    (void)state;
+    assert_int_equal(open_bucket(NULL, KEYS), STATUS_OK);
+    script(200, "Content-Range: bytes 2-4/9\r\n", "345");
+    assert_int_equal(get(2, 3), STATUS_OK);
+    script(206, "content-range: bytes 0-2/9\r\n", "123");
+    assert_int_equal(get(2, 3), STATUS_INVALID);
+    assert_true(bytes_equal(buffer_bytes(&world.text), bytes_of("345", 3)));
+}
+
+static enum status remove_two(int status, const char *body)
+{
+    script(status, NULL, body);
+    return store_remove_many(world.store, &world.call, TEXTS("a", "b/c"), 2);
+}
+
+static void many_objects_are_removed_by_one_request(void **state)
+{
+    (void)state;
+    assert_int_equal(open_bucket(NULL, KEYS), STATUS_OK);
+    assert_int_equal(remove_two(200, "<DeleteResult/>"), STATUS_OK);
+    expect_signed(0, "se:cret", "POST /bucket?delete= HTTP");
+    expect_in(request(0), "SignedHeaders=content-md5;");
+    expect_in(request(0), "<Object><Key>pre/fix/a</Key></Object><Object><Key>pre/fix/b/c</Key></Object><Quiet>");
+    assert_int_equal(remove_two(200, REMOVED(FAILED("NoSuchKey"))), STATUS_OK);
+    assert_int_equal(remove_two(200, REMOVED(FAILED("NoSuchKey") FAILED("AccessDenied"))), STATUS_DENIED);
+    assert_int_equal(remove_two(200, REMOVED(FAILED("InternalError"))), STATUS_IO);
+    assert_int_equal(remove_two(200, FAILED("SlowDown")), STATUS_IO);
+    assert_int_equal(remove_two(503, FAILED("SlowDown")), STATUS_BUSY);
+    script_error(501, "NotImplemented");
+    script(204, NULL, NULL);
+    assert_int_equal(remove_two(204, NULL), STATUS_OK);
+    expect_in(request(1), "DELETE /bucket/pre/fix/a ");
+    expect_in(request(0), "DELETE /bucket/pre/fix/b/c ");
+}
+
+static void count_pause(const struct store_call *call)
+{
+    world.paused_ns += store_backoff_ns(call->failures, 0);
+}
+
+static void an_offline_call_backs_off_and_continues(void **state)
+{
+    (void)state;
+    world.offline = true;
+    assert_int_equal(open_bucket(NULL, KEYS), STATUS_OK);
+    script(200, NULL, PAGE(MORE("1") OBJECT("pre/fix/f/a")));
+    script_error(503, "SlowDown");
+    script(200, NULL, PAGE(LAST OBJECT("pre/fix/f/b")));
+    assert_int_equal(list(NULL), STATUS_OK);
+    expect_in(request(0), "start-after=pre%2Ffix%2Ff%2Fa ");
+    s3_mock_script(&world.mock, (struct mock_response){.status = 206, .body = "12", .missing = 1});
+    script(206, NULL, "123");
+    assert_int_equal(get(0, 3), STATUS_OK);
+    assert_true(bytes_equal(buffer_bytes(&world.text), bytes_of_string(STRING("f/a f/b 123"))));
+
+    world.store->offline.back_off = count_pause;
+    script_error(403, "AccessDenied");
+    assert_true(remove_object() == STATUS_DENIED && world.paused_ns == 0);
+    for (int i = 0; i < 30; i++) {
+        script_error(503, "SlowDown");
+    }
+    assert_int_equal(remove_object(), STATUS_BUSY);
+    assert_in_range(world.paused_ns / NS_PER_SECOND, 60, 120);
+}
+
+/* Returns only when three of them run at once. */
+static enum status meet_others(void *barrier, size_t index, struct store_call *call)
+{
+    (void)pthread_barrier_wait(barrier);
+    return index == 1 ? store_fail(call, STATUS_DENIED, "the second") : STATUS_OK;
+}
+
+static void offline_work_runs_in_parallel(void **state)
+{
+    pthread_barrier_t barrier;
+
+    (void)state;
+    world.offline = true;
+    assert_int_equal(open_bucket("remote.log.reader.threads=3", KEYS), STATUS_OK);
+    assert_int_equal(pthread_barrier_init(&barrier, NULL, 3), 0);
+    assert_int_equal(store_for_each(world.store, &world.call, 3, meet_others, &barrier), STATUS_DENIED);
+    assert_string_equal(world.call.problem, "the second");
+    pthread_barrier_destroy(&barrier);
+}
+
+/* A store that is right up to the response with the index `wrong_at`. */
+static enum status probe(size_t wrong_at, int status, const char *body)
+{
+    static const char *const right[] = {
+        "", "", "", PROBED, "Written by", " millrace ", "doctor. It may be deleted.\n",
+        (PAGE(LAST "<Contents><Key>pre/fix/f/0000000000000007-1</Key><Size>47</Size>"
+                   "<LastModified>2024-02-29T12:00:01Z</LastModified></Contents>")),
+        "", (REMOVED(""))};
+
+    for (size_t i = 0; i < wrong_at; i++) {
+        script(206, CHECKED, right[i]);
+    }
+    script(status, NULL, body);
+    if (wrong_at < ARRAY_COUNT(right)) {
+        script(200, NULL, REMOVED(""));
+    }
+    return store_probe(world.store, &world.call, "f/", 7);
+}
+
+static void the_probe_fails_where_a_reader_would(void **state)
+{
+    (void)state;
+    assert_int_equal(open_bucket(NULL, KEYS), STATUS_OK);
+    assert_int_equal(probe(10, 404, FAILED("NoSuchKey")), STATUS_OK);
+    assert_int_equal(probe(4, 200, PROBED), STATUS_INVALID);
+    expect_in(world.call.problem, "ignores the requested range");
+    expect_in(request(0), "<Key>pre/fix/f/0000000000000007-2</Key>");
+    assert_int_equal(probe(5, 206, "Written by"), STATUS_CORRUPT);
+    assert_int_equal(probe(7, 200, PAGE(LAST)), STATUS_NOT_FOUND);
+    assert_int_equal(probe(10, 200, PROBED), STATUS_INVALID);
+    assert_int_equal(probe(10, 403, FAILED("AccessDenied")), STATUS_DENIED);
+    expect_in(world.call.problem, "s3:ListBucket");
+}
+
+static void credentials_are_read_as_people_write_them(void **state)
+{
+    static const char *const files[] = {
+        "\357\273\277aws_access_key_id=id\naws_secret_access_key=#a;b:=",
+        "\xef\xbb\xbf[other]\naws_session_token=no\n[default]\naws_access_key_id=id\naws_secret_access_key=#a;b:=",
+        "[default]\raws_access_key_id = \"id\"\raws_secret_access_key = '#a;b:=' # rotated\r",
+        "[ default ] ; main\n  AWS_ACCESS_KEY_ID: id\t; ours\n  Aws_Secret_Access_Key : #a;b:=\n#aws_session_token=no",
+        "[profile default]\naws_access_key_id=id\naws_secret_access_key=#a;b:=\n[default2]\naws_access_key_id=no",
+    };
+    struct s3_keys keys;
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(files); i++) {
+        assert_true(s3_keys_from_file(&keys, bytes_of_string(string_of(files[i])), "default"));
+        assert_string_equal(join(join(keys.id, keys.secret), keys.token), "id#a;b:=");
+    }
+    write_file("[default]\naws_access_key_id=a\naws_secret_access_key=b\n"
+               "[backup]\naws_access_key_id=c\naws_secret_access_key=d\naws_security_token=e\n");
+    expect_refusal(open_bucket(join(S3 "credentials.file=", world.file), TEXTS("AWS_PROFILE=none")), "in [none]");
+    assert_int_equal(open_bucket(join(S3 "credentials.file=", world.file), TEXTS("AWS_PROFILE=backup")), STATUS_OK);
+    script(204, NULL, NULL);
+    assert_int_equal(remove_object(), STATUS_OK);
+    expect_signed(0, "d", "x-amz-security-token: e\r\n");
+}
+
+static void a_container_gets_its_keys_from_its_agent(void **state)
+{
+    const char *url = join(join("AWS_CONTAINER_CREDENTIALS_FULL_URI=", world.mock.url), "/v1/hidden");
+    const char *token = "AWS_CONTAINER_AUTHORIZATION_TOKEN=Basic fixed";
+    const char *file = join("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE=", world.file);
+
+    (void)state;
+    assert_int_equal(open_bucket(NULL, TEXTS(url, token)), STATUS_OK);
+    script(429, NULL, NULL);
+    assert_int_equal(remove_object(), STATUS_BUSY);
+    expect_in(request(0), "GET /v1/hidden HTTP");
+    expect_in(request(0), "Authorization: Basic fixed\r\n");
+    expect_in(world.call.problem, "no credentials from the container's agent: HTTP status 429");
+    write_file("first\n");
+    assert_int_equal(open_bucket(NULL, TEXTS(url, token, file)), STATUS_OK);
+    script(200, NULL, AGENT("one"));
+    script(204, NULL, NULL);
+    assert_int_equal(remove_object(), STATUS_OK);
+    expect_in(request(1), "Authorization: first\r\n");
+    expect_signed(0, "one", "x-amz-security-token: t\r\n");
+    write_file("second");
+    script_error(400, "ExpiredToken");
+    script(200, NULL, AGENT("two"));
+    script(204, NULL, NULL);
+    assert_int_equal(remove_object(), STATUS_OK);
+    expect_in(request(1), "Authorization: second\r\n");
+    expect_signed(0, "two", "DELETE");
+    write_file("two\nlines");
+    assert_int_equal(open_bucket(NULL, TEXTS(url, file)), STATUS_OK);
+    assert_int_equal(remove_object(), STATUS_DENIED);
+    expect_refusal(open_bucket(NULL, TEXTS(url, join(file, ".missing"))), ".missing");
+}
+
+/* These URLs are only compared. */
+static void the_token_of_a_container_stays_on_its_host(void **state)
+{
+    static const char *const allowed[] = {"http://169.254.170.23/v1/credentials", "http://[fd00:ec2::23]/v1",
+                                          "http://169.254.170.2/a", "http://localhost:80", "http://127.255.10.1:9/a@b",
+                                          "http://[::1]/", "https://agent.invalid/a"};
+    static const char *const refused[] = {"http://agent.invalid/", "http://169.254.170.24/", "http://127.0.0.1.invalid",
+                                          "http://localhost:1@agent.invalid/", "http://127.0.0.256/", "http://127.0/",
+                                          "http://localhost/a b", "file:///a", "localhost", "http://"};
+
+    (void)state;
+    assert_string_equal(s3_container_url(&world.arena, "/v2/a", allowed[0]), "http://169.254.170.2/v2/a");
+    assert_null(s3_container_url(&world.arena, "3/a", NULL));
+    for (size_t i = 0; i < ARRAY_COUNT(allowed); i++) {
+        assert_string_equal(s3_container_url(&world.arena, NULL, allowed[i]), allowed[i]);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(refused); i++) {
+        assert_null(s3_container_url(&world.arena, NULL, refused[i]));
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -462,6 +711,16 @@ int main(void)
         TEST(the_instance_metadata_service_is_asked_only_on_request),
         TEST(unusable_settings_are_refused),
         TEST(amazon_is_addressed_by_the_host_name),
+        TEST(signatures_equal_those_of_amazon),
+        TEST(a_wrong_clock_is_corrected_or_named),
+        TEST(content_range_says_which_bytes_have_come),
+        TEST(many_objects_are_removed_by_one_request),
+        TEST(an_offline_call_backs_off_and_continues),
+        TEST(offline_work_runs_in_parallel),
+        TEST(the_probe_fails_where_a_reader_would),
+        TEST(credentials_are_read_as_people_write_them),
+        TEST(a_container_gets_its_keys_from_its_agent),
+        TEST(the_token_of_a_container_stays_on_its_host),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
