@@ -4,6 +4,9 @@
 #include "common/rpc/problems.h"
 #include "storage-node/server/shard/service.h"
 #include "storage-node/tier/tier.h"
+#include "storage-node/tier/unreadable.h"
+
+#include <inttypes.h>
 
 bool tier_report_partition(const struct shard *shard, const struct partition *partition,
                            struct tier_partition_status *status)
@@ -31,7 +34,41 @@ bool tier_report_partition(const struct shard *shard, const struct partition *pa
     return true;
 }
 
-/* A notice, because clients are served meanwhile and the repair may need a rolling restart. */
+/* Any partition that the shard leads, and that has records only in the store. NULL: none. */
+static const struct partition *report_find_offloaded(const struct shard *shard)
+{
+    const struct partition *partition;
+    size_t at = 0;
+
+    do {
+        partition = map_next(&shard->replicas.partitions, &at);
+    } while (partition != NULL && !(partition->role.leader && unreadable_needs_store(partition, 0)));
+    return partition;
+}
+
+bool tier_report_unreadable(const struct shard *shard, struct problems *problems)
+{
+    int64_t offset = 0;
+
+    if (shard->replicas.stopping) {
+        return false;
+    }
+    const struct partition *partition = unreadable_find(shard, &offset);
+
+    if (partition == NULL && (shard->service->store == NULL || tier_store_problem(shard) != NULL)) {
+        partition = report_find_offloaded(shard);
+        offset = partition != NULL ? partition_start_offset(partition) : 0;
+    }
+    if (partition != NULL) {
+        problems_add(problems, PROBLEM_UNHEALTHY, "remote_unreadable",
+                     "records in the object store cannot be read, such as those of %s-%d from offset %" PRId64
+                     ": run millrace doctor, and see the node's log",
+                     partition->topic->name, partition->index, offset);
+    }
+    return partition != NULL;
+}
+
+/* Only a notice: while all records are on the disks, clients miss nothing. */
 void tier_report_problems(const struct shard *shard, struct problems *problems)
 {
     const char *problem = tier_store_problem(shard);

@@ -144,6 +144,7 @@ static void tier_begin_round(void *context)
     env_timer_start(tier->env, &tier->timer, shortest_ns < TIER_ROUND_NS ? shortest_ns : TIER_ROUND_NS);
     marker_check(tier);
     tier_manifests_trim(tier);
+    unreadable_repeat(tier->shard);
     if (tier->eraser != NULL) {
         tier_eraser_visit(tier->eraser);
     }

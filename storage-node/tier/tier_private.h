@@ -19,6 +19,7 @@
 #include "storage-node/tier/revision.h"
 #include "storage-node/tier/sweep.h"
 #include "storage-node/tier/tier.h"
+#include "storage-node/tier/unreadable.h"
 
 #define TIER_BACKOFF_MIN_NS (100 * NS_PER_MS)
 #define TIER_BACKOFF_MAX_NS (5 * NS_PER_SECOND)
@@ -72,6 +73,7 @@ struct tier {
         struct env_hook hook;
         struct proposal_call *call; /* NULL: none is in flight */
     } proposals;
+    struct unreadable_reads unreadable;
     struct tier_eraser *eraser; /* NULL on all but the first shard */
 };
 

@@ -25,6 +25,8 @@ endforeach()
 
 millrace_test(test_sim_client SOURCES tests/test_sim_client.c LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 millrace_test(test_sim_schemas SOURCES tests/test_sim_schemas.c LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
+millrace_test(test_sim_store_trouble SOURCES tests/test_sim_store_trouble.c
+    LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 millrace_test(test_sim_tiering SOURCES tests/test_sim_tiering.c LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 millrace_test(test_sim_store_restore SOURCES tests/test_sim_store_restore.c
     LINK test_fixtures sim_cluster kafka_client sim LABEL sim)

@@ -177,12 +177,12 @@ static enum status restore_controller(struct member_run *run, const struct contr
                                       struct config_problem *problem)
 {
     struct buffer report = {0};
-    struct controller_options faultless = *options;
+    struct controller_options offline = *options;
     enum status status;
 
     if (run->member->from_store) {
-        faultless.store = sim_store_of(run->member->cluster->options.store, NULL);
-        status = controller_restore_from_store(run->envs[0], &faultless, &(struct store_restore){.confirmed = true},
+        offline.store = sim_store_offline(run->member->cluster->options.store);
+        status = controller_restore_from_store(run->envs[0], &offline, &(struct store_restore){.confirmed = true},
                                                &report, problem);
     } else {
         status = controller_restore(run->envs[0], options, run->member->backup, true, &report, problem);

@@ -11,6 +11,7 @@
 #include "storage-node/scrub/damage_report.h"
 #include "storage-node/server/shard/describe.h"
 #include "storage-node/server/shard/service.h"
+#include "storage-node/tier/report.h"
 #include "wire/describe_cluster.h"
 
 #define ENDPOINT_BROKERS 1
@@ -48,6 +49,18 @@ static void add_connections(struct rpc_request *request)
         return;
     }
     rpc_request_complete(request);
+}
+
+/* Like add_connections, until a shard has something to report. */
+static void add_unreadable(struct rpc_request *request)
+{
+    struct shard *shard = request->handler_state;
+    struct problems problems = {.arena = &request->arena, .response = request->response};
+    const bool done = tier_report_unreadable(shard, &problems) || shard->index + 1 == shard->count;
+    struct shard *next = shard_at(shard, done ? 0 : shard->index + 1);
+
+    request->handler_state = next;
+    rpc_request_run_on(request, next->env, done ? add_node_state : add_unreadable);
 }
 
 /* Like add_connections. */
@@ -175,7 +188,10 @@ void handle_describe_cluster(struct rpc_request *request)
         if (body->include_log) {
             rpc_request_hold_back(request);
         }
-        rpc_request_run_on(request, shard_at(shard, 0)->env, add_node_state);
+        const bool tiered = body->include_problems && !uuid_is_zero(tier_store_id(shard->image));
+
+        request->handler_state = shard_at(shard, 0);
+        rpc_request_run_on(request, shard_at(shard, 0)->env, tiered ? add_unreadable : add_node_state);
         return;
     }
     rpc_request_complete(request);

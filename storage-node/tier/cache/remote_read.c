@@ -10,6 +10,7 @@
 #include "storage-node/server/shard/service.h"
 #include "storage-node/tier/cache/downloads.h"
 #include "storage-node/tier/tier.h"
+#include "storage-node/tier/unreadable.h"
 
 /* Chunks that are downloaded ahead of a sequential reader. */
 #define AHEAD_CHUNKS THRESHOLD("tier.ahead_chunks", 4U, 0, 2)
@@ -255,6 +256,8 @@ static enum status remote_read(struct remote_reader *reader, const struct partit
     ASSERT(status == reader_status(status) || status == STATUS_COLD || status == STATUS_NOT_FOUND);
     if (status == STATUS_OK) {
         *slice = walk.slice;
+    } else if (status == STATUS_IO) {
+        unreadable_note(walk.downloads->shard, partition, read);
     }
     if (status == STATUS_OK && slice->size > 0) {
         slice->file = file_ref(walk.chunk->chunk.file);

@@ -231,7 +231,7 @@ static enum status restore_as(struct site *site, const char *cluster_id, struct 
     arena_init(&arena, SIZE_MAX / 2);
     assert_int_equal(config_read(controller_config_schema(), &inputs, &config, &site->problem), STATUS_OK);
     assert_int_equal(controller_options_read(config, &arena, &options, &site->problem), STATUS_OK);
-    options.store = sim_store_of(site->store, NULL);
+    options.store = sim_store_offline(site->store);
     env_init(&env, &ops, sim_disk(cluster_controller(site->restored.scene.cluster, 0)), NULL);
     buffer_clear(&site->report);
     const enum status status = controller_restore_from_store(&env, &options, &request, &site->report, &site->problem);

@@ -10,6 +10,8 @@
 
 #define CALL_LEAST_NS (500 * UINT64_C(1000))
 #define CALL_MOST_NS (30 * NS_PER_MS)
+#define OFFLINE_PERIOD 7
+#define OFFLINE_REFUSALS 4
 #define TIMEOUT_MOST_NS (2 * NS_PER_SECOND)
 
 struct stored_object {
@@ -45,6 +47,8 @@ struct sim_store {
     void (*removing)(void *context, const char *name);
     void *removing_context;
     struct store_handle handles[SIM_PROCESSES_MAX + 1];
+    struct store_handle offline;
+    uint32_t offline_calls;
 };
 
 /* --- objects --- */
@@ -173,6 +177,9 @@ static enum status handle_admit(const struct store_handle *handle, struct store_
     struct sim_world *world = handle->store->world;
     const struct sim_store_faults *faults = &handle->store->faults;
 
+    if (handle == &handle->store->offline && handle->store->offline_calls++ % OFFLINE_PERIOD < OFFLINE_REFUSALS) {
+        return store_fail(call, STATUS_BUSY, "the store is too busy for %s", name);
+    }
     if (handle->process == NULL) {
         return STATUS_OK;
     }
@@ -268,6 +275,21 @@ static enum status handle_remove(struct store *base, struct store_call *call, co
     return status == STATUS_OK ? handle_change(handle, call, name, object_create(name, 0), true) : status;
 }
 
+/* In a random rotation of their order; a fault ends it halfway. */
+static enum status handle_remove_many(struct store *base, struct store_call *call, const char *const *names,
+                                      size_t count)
+{
+    const size_t first = (size_t)prng_below(sim_prng(handle_of(base)->store->world), count);
+    enum status status = handle_remove(base, call, names[first]);
+
+    for (size_t i = 1; i < count && status == STATUS_OK; i++) {
+        const char *name = names[(first + i) % count];
+
+        status = handle_change(handle_of(base), call, name, object_create(name, 0), true);
+    }
+    return status;
+}
+
 static enum status object_read(const struct stored_object *object, enum sim_damage damage, struct store_call *call,
                                struct store_range range, struct buffer *into)
 {
@@ -339,7 +361,8 @@ static enum status handle_list(struct store *base, struct store_call *call, cons
 }
 
 static const struct store_ops handle_ops = {
-    .put = handle_put, .get = handle_get, .list = handle_list, .remove = handle_remove};
+    .put = handle_put, .get = handle_get, .list = handle_list, .remove = handle_remove,
+    .remove_many = handle_remove_many};
 
 /* --- the whole --- */
 
@@ -381,6 +404,19 @@ struct store *sim_store_of(struct sim_store *store, struct sim_process *process)
             .base = {.ops = &handle_ops, .url = "s3://simulated"}, .store = store, .process = process};
     }
     return &handle->base;
+}
+
+static void offline_back_off(const struct store_call *call)
+{
+    ASSERT(call->failures > 0 && call->failures <= OFFLINE_REFUSALS);
+}
+
+struct store *sim_store_offline(struct sim_store *store)
+{
+    store->offline = (struct store_handle){
+        .base = {.ops = &handle_ops, .url = "s3://simulated", .offline = {.back_off = offline_back_off}},
+        .store = store};
+    return &store->offline.base;
 }
 
 void sim_store_faults_set(struct sim_store *store, const struct sim_store_faults *faults)

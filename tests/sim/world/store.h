@@ -43,6 +43,8 @@ void sim_store_destroy(struct sim_store *store);
 /* The store as `process` sees it, valid until sim_store_destroy. With NULL it is for tests and checkers: without faults
  * or damage, and its calls take no time. */
 struct store *sim_store_of(struct sim_store *store, struct sim_process *process);
+/* For an offline command: like that for tests, but it refuses four requests in a row out of every seven. */
+struct store *sim_store_offline(struct sim_store *store);
 
 void sim_store_faults_set(struct sim_store *store, const struct sim_store_faults *faults);
 /* Until sim_store_repair. False if there is no such object, or it is not longer than `position`. */

@@ -1,0 +1,149 @@
+/* Nodes whose store is damaged, down or slow: what they report, and how long a purge takes. */
+#include "common/rpc/problems.h"
+#include "common/store/inventory.h"
+#include "tests/sim/tests/tiering_rig.h"
+#include "wire/describe_cluster.h"
+
+static bool reports_unreadable(void)
+{
+    const struct describe_cluster_request request = {.endpoint_type = 1, .include_problems = true};
+    const struct describe_cluster_response *response =
+        ask(&site.rig, to_leader(), API_DESCRIBE_CLUSTER, 1, &request, no_error);
+
+    for (int32_t i = 0; i < response->problems_count; i++) {
+        if (string_is(response->problems[i].name, "remote_unreadable")) {
+            return response->problems[i].severity == PROBLEM_UNHEALTHY;
+        }
+    }
+    return false;
+}
+
+/* Damages the first object, which one consumer then asks for once. */
+static void fail_one_read(enum sim_damage damage)
+{
+    struct fetch_request_topics_partitions wanted = {.partition_max_bytes = 1000};
+    struct fetch_request_topics topic = {.topic = STRING(TOPIC), .partitions = &wanted, .partitions_count = 1};
+    const struct store_location location = {.cluster = tier_cluster_id(leader_shard()), .topic = site.id};
+    struct store_inventory data = {0};
+    struct fetch_request request;
+
+    assert_int_equal(store_inventory_load(&data, sim_store_of(site.store, NULL), &(struct store_call){0},
+                                          store_folder_of_kind(&location, STORE_KIND_DATA).text), STATUS_OK);
+    assert_true(sim_store_damage(site.store, data.items[0].name.text, damage, VALUE_SIZE));
+    store_inventory_deinit(&data);
+    fetch_request_init(&request);
+    wanted.current_leader_epoch = wanted.last_fetched_epoch = -1;
+    request.topics = &topic;
+    request.topics_count = request.min_bytes = 1;
+    request.max_wait_ms = 2000;
+    assert_int_equal(fetch_error(ask(&site.rig, to_leader(), API_FETCH, 12, &request, no_error)),
+                     ERROR_KAFKA_STORAGE_ERROR);
+}
+
+static void a_node_is_unhealthy_while_it_cannot_read_an_object(void **state)
+{
+    (void)state;
+    send_records(20);
+    wait_ns(SETTLE_NS);
+    assert_false(reports_unreadable());
+    fail_one_read(SIM_DAMAGE_FLIPPED);
+    for (int i = 0; i < 20; i++) {
+        wait_ns(3 * NS_PER_SECOND);
+        assert_true(reports_unreadable());
+    }
+    sim_store_repair(site.store);
+    wait_ns(SETTLE_NS);
+    assert_false(reports_unreadable());
+
+    wait_ns(600 * NS_PER_SECOND); /* the chunk leaves the cache */
+    fail_one_read(SIM_DAMAGE_MISSING);
+    delete_before(1);
+    wait_ns(SETTLE_NS);
+    assert_true(reports_unreadable());
+    delete_before(19);
+    wait_ns(SETTLE_NS);
+    assert_false(reports_unreadable());
+}
+
+static void an_outage_is_unhealthy_once_records_have_left_the_disk(void **state)
+{
+    (void)state;
+    for (int outage = 0; outage < 2; outage++) {
+        set_store_down(true);
+        send_records(10);
+        wait_ns(SETTLE_NS);
+        assert_int_equal(reports_unreadable(), outage > 0);
+        set_store_down(false);
+        wait_ns(2 * SETTLE_NS);
+        assert_false(reports_unreadable());
+    }
+}
+
+/* Creates the topic `name`, which the same node will erase as TOPIC. */
+static struct uuid create_neighbour(char name[2])
+{
+    struct create_topics_request_topics_configs configs[] = {
+        {.name = STRING("remote.storage.enable"), .value = STRING("true")},
+        {.name = STRING("remote.undelete.ms"), .value = STRING("2000")}};
+    struct create_topics_request_topics topic = {
+        .name = {name, 1}, .num_partitions = 1, .replication_factor = 1, .configs = configs, .configs_count = 2};
+    const struct create_topics_request request = {.topics = &topic, .topics_count = 1, .timeout_ms = PATIENCE_MS};
+
+    for (name[0] = 'a';; name[0]++) {
+        ask(&site.rig, to_any_node(), API_CREATE_TOPICS, 7, &request, create_topics_error);
+        const struct image *image = peek_image(site.cluster);
+        const struct uuid id = topic_image_id(image_topic_by_name(image, topic.name));
+
+        if (tier_eraser(image, id) == tier_eraser(image, site.id)) {
+            return id;
+        }
+    }
+}
+
+/* Returns the topic's folder. */
+static struct store_name delete_with_objects(struct string name, struct store_location location, int count)
+{
+    const struct delete_topics_request request = {.topic_names = &name, .topic_names_count = 1, .timeout_ms = 10000};
+
+    ask(&site.rig, to_any_node(), API_DELETE_TOPICS, 5, &request, delete_topics_error);
+    for (struct store_key key = {.location = location, .epoch = 9}; key.number < count; key.number++) {
+        assert_int_equal(store_put_bytes(sim_store_of(site.store, NULL), &(struct store_call){0},
+                                         store_name_format(&key).text, bytes_of("x", 1)), STATUS_OK);
+    }
+    return store_folder_of_topic(&location);
+}
+
+static bool is_erased(void *folder)
+{
+    return sim_store_count(site.store, folder) == 0;
+}
+
+static void a_large_purge_takes_few_requests_and_holds_up_no_other(void **state)
+{
+    struct store_location location = {.cluster = tier_cluster_id(leader_shard()), .topic = site.id};
+    char name[2] = "";
+    const struct uuid neighbour = create_neighbour(name);
+
+    (void)state;
+    configure(CONFIG_TOPIC, "remote.undelete.ms", "1000");
+    wait_ns(SETTLE_NS);
+    sim_store_faults_set(site.store, &(struct sim_store_faults){.slow_per_million = 1000000, .slow_ns = NS_PER_SECOND});
+    struct store_name large = delete_with_objects(STRING(TOPIC), location, 15 * STORE_REMOVE_MAX);
+
+    location.topic = neighbour;
+    struct store_name small = delete_with_objects(string_of(name), location, 2);
+
+    assert_true(sim_run_until(site.world, is_erased, small.text, 10 * NS_PER_SECOND));
+    assert_true(sim_run_until(site.world, is_erased, large.text, 40 * NS_PER_SECOND));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_node_is_unhealthy_while_it_cannot_read_an_object, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(an_outage_is_unhealthy_once_records_have_left_the_disk, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_large_purge_takes_few_requests_and_holds_up_no_other, set_up, tear_down),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
