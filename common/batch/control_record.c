@@ -69,3 +69,21 @@ void noop_marker_write(int64_t timestamp, uint8_t batch[TRANSACTION_MARKER_SIZE]
 
     marker_write(&marker, batch);
 }
+
+struct control_record transaction_marker_read(const struct batch_header *header, struct bytes batch)
+{
+    const struct control_record none = {.type = CONTROL_UNKNOWN, .coordinator_epoch = -1};
+    struct record_iterator iterator;
+    struct control_record control;
+    struct record record;
+
+    if (!header->control || header->compression != COMPRESSION_NONE || batch.size < RECORD_BATCH_HEADER_SIZE) {
+        return none;
+    }
+    record_iterator_init(&iterator, header,
+                         bytes_of(batch.data + RECORD_BATCH_HEADER_SIZE, batch.size - RECORD_BATCH_HEADER_SIZE));
+    if (record_next(&iterator, &record) != STATUS_OK || control_record_read(&record, &control) != STATUS_OK) {
+        return none;
+    }
+    return control.type == CONTROL_ABORT || control.type == CONTROL_COMMIT ? control : none;
+}

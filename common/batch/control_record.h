@@ -28,6 +28,9 @@ struct control_record {
 /* Decodes a record of a control batch. CORRUPT if key or marker are cut or their version is negative. A type or key
  * version that we do not know is CONTROL_UNKNOWN, to be skipped. */
 MUST_USE enum status control_record_read(const struct record *record, struct control_record *control);
+/* Decodes the marker in `batch`, which has `header`. CONTROL_UNKNOWN for anything but a whole, uncompressed control
+ * batch that begins with an abort or commit marker. */
+struct control_record transaction_marker_read(const struct batch_header *header, struct bytes batch);
 
 /* A transaction's end for one partition. */
 struct transaction_marker {

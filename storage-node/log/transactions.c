@@ -29,9 +29,6 @@ void log_note_producer(struct partition_log *log, const struct batch_header *hea
                        int64_t base_offset, int64_t clock_ms)
 {
     struct completed_transaction completed;
-    struct record_iterator iterator;
-    struct control_record control;
-    struct record record;
 
     if (!batch_has_producer(header)) {
         return;
@@ -40,16 +37,10 @@ void log_note_producer(struct partition_log *log, const struct batch_header *hea
         producer_state_note(&log->producers, header, base_offset, clock_ms);
         return;
     }
-    if (header->compression != COMPRESSION_NONE || batch.size < RECORD_BATCH_HEADER_SIZE) {
-        return;
-    }
-    record_iterator_init(&iterator, header,
-                         bytes_of(batch.data + RECORD_BATCH_HEADER_SIZE, batch.size - RECORD_BATCH_HEADER_SIZE));
-    if (record_next(&iterator, &record) != STATUS_OK || control_record_read(&record, &control) != STATUS_OK ||
-        (control.type != CONTROL_ABORT && control.type != CONTROL_COMMIT)) {
-        return;
-    }
-    if (producer_state_note_marker(&log->producers, header, base_offset,
+    const struct control_record control = transaction_marker_read(header, batch);
+
+    if (control.type != CONTROL_UNKNOWN &&
+        producer_state_note_marker(&log->producers, header, base_offset,
                                    control.type == CONTROL_COMMIT ? MARKER_COMMIT : MARKER_ABORT,
                                    control.coordinator_epoch, clock_ms, &completed)) {
         log_transaction_completed(log, &completed);

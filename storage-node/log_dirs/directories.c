@@ -5,6 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/buffer.h"
+#include "common/base/integers.h"
 #include "common/base/map.h"
 #include "common/base/memory.h"
 #include "common/env/disk.h"
@@ -225,11 +226,6 @@ static void directory_start_offset(void *context, const struct checkpoint_entry 
     }
 }
 
-static int64_t lower_of(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
 static void directory_checked_watermark(void *context, const struct checkpoint_entry *entry)
 {
     struct place *place = checkpoint_place(context, entry);
@@ -245,7 +241,7 @@ static void directory_high_watermark(void *context, const struct checkpoint_entr
     struct place *place = checkpoint_place(context, entry);
 
     if (place != NULL) {
-        place->high_watermark = scan->checked ? lower_of(entry->offset, place->checked_watermark) : entry->offset;
+        place->high_watermark = scan->checked ? int64_min(entry->offset, place->checked_watermark) : entry->offset;
     } else {
         checkpoint_miss(context, entry, UUID_ZERO);
     }
@@ -261,8 +257,8 @@ static void directory_owner(void *context, const struct checkpoint_entry *entry)
         place->owned = true;
         /* Kafka's files have no checksum. What is lower hides nothing and makes recovery read more; the two also differ
          * if a stop came between them. */
-        place->recovery_point = lower_of(place->recovery_point, entry->offset);
-        place->log_start_offset = lower_of(place->log_start_offset, entry->log_start_offset);
+        place->recovery_point = int64_min(place->recovery_point, entry->offset);
+        place->log_start_offset = int64_min(place->log_start_offset, entry->log_start_offset);
     } else {
         scan->directory->stale = true;
         checkpoint_miss(scan, entry, entry->owner);

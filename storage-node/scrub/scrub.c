@@ -1,6 +1,7 @@
 /* See scrub.h. */
 #include "storage-node/scrub/scrub.h"
 
+#include "common/base/ids.h"
 #include "common/base/memory.h"
 #include "common/config/cluster/topic_config.h"
 #include "common/trace/trace.h"
@@ -299,10 +300,8 @@ static bool pass_find_replica(struct directory_scrub *directory)
             pass_move_to(directory, topic_image_id(topic), 0);
         }
         while (topic_image_partition(topic, position->partition, &row)) {
-            for (int32_t k = 0; k < row.replica_count; k++) {
-                if (row.replicas[k] == shard->node_id) {
-                    return true;
-                }
+            if (ids_have(row.replicas, row.replica_count, shard->node_id)) {
+                return true;
             }
             pass_move_to(directory, position->topic_id, position->partition + 1);
         }

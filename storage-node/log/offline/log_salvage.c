@@ -90,19 +90,6 @@ static enum status walk_segment(struct walk *walk)
 
 /* --- transactions --- */
 
-static enum control_type marker_type(const struct batch_header *header, struct bytes batch)
-{
-    struct record_iterator iterator;
-    struct control_record control;
-    struct record record;
-
-    record_iterator_init(&iterator, header,
-                         bytes_of(batch.data + RECORD_BATCH_HEADER_SIZE, batch.size - RECORD_BATCH_HEADER_SIZE));
-    return record_next(&iterator, &record) == STATUS_OK && control_record_read(&record, &control) == STATUS_OK
-               ? control.type
-               : CONTROL_UNKNOWN;
-}
-
 /* The producer's transaction that has met a damaged range and no marker yet; NULL: none. */
 static struct salvaged_transaction *salvage_find_open(const struct log_salvage *salvage, int64_t producer_id)
 {
@@ -140,7 +127,7 @@ static enum status replay_batch(struct walk *walk, const struct batch_header *he
     if (!header->transactional || !batch_has_producer(header)) {
         return STATUS_OK;
     }
-    const enum control_type type = header->control ? marker_type(header, batch) : CONTROL_UNKNOWN;
+    const enum control_type type = transaction_marker_read(header, batch).type;
 
     if (!header->control) {
         producer_state_note(&walk->producers, header, header->base_offset, 0);

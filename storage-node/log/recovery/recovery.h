@@ -95,5 +95,8 @@ MUST_USE enum status recovery_resume(struct recovery *recovery);
 MUST_USE enum status recovery_resume_epochs(struct recovery *recovery);
 /* ... and in the end what has to be durable before the log is used. */
 MUST_USE enum status recovery_resume_sync(struct recovery *recovery);
+/* Reads the leader epoch of the batch that segment_find gives for `offset`. After a failure it is EPOCH_NONE. */
+MUST_USE enum status recovery_read_epoch(struct log_files *files, struct segment *segment, int64_t offset,
+                                         int32_t *epoch);
 
 #endif

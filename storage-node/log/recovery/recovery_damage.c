@@ -138,15 +138,13 @@ static int32_t recovery_epoch_before(struct partition_log *log, size_t index)
 {
     const int32_t cached = epoch_cache_of(&log->epochs, log->segments[index]->base_offset - 1);
     struct segment *previous = index > 0 ? log->segments[index - 1] : NULL;
-    struct batch_header last;
-    struct batch_place place;
+    int32_t last;
 
     if (previous == NULL || previous->end_offset <= previous->base_offset ||
-        segment_find(&log->files, previous, previous->end_offset - 1, &place) != STATUS_OK ||
-        segment_read_header(&log->files, previous, place.position, &last) != STATUS_OK) {
+        recovery_read_epoch(&log->files, previous, previous->end_offset - 1, &last) != STATUS_OK) {
         return cached;
     }
-    return last.partition_leader_epoch < cached ? last.partition_leader_epoch : cached;
+    return last < cached ? last : cached;
 }
 
 enum status recovery_verify(struct recovery *recovery, struct segment *segment, int64_t whole_end, uint32_t *torn)

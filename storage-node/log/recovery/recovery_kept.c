@@ -381,28 +381,17 @@ static enum status resume_find_epochs(struct recovery *recovery, struct segment 
     return status == STATUS_IO ? status : STATUS_OK;
 }
 
-/* The epoch of the batch in front of `offset`; EPOCH_NONE: nothing is there. */
-static enum status resume_epoch_before(struct recovery *recovery, int64_t offset, int32_t *epoch)
+enum status recovery_read_epoch(struct log_files *files, struct segment *segment, int64_t offset, int32_t *epoch)
 {
-    struct partition_log *log = recovery->log;
-    struct segment *segment = log->segments[log_segment_at(log, offset - 1)];
     struct batch_header header;
     struct batch_place place;
-    enum status status;
+    enum status status = segment_find(files, segment, offset, &place);
 
-    *epoch = EPOCH_NONE;
-    if (offset == log_active(log)->end_offset && recovery->last_epoch != EPOCH_NONE) {
-        *epoch = recovery->last_epoch;
-        return STATUS_OK;
-    }
-    status = segment_find(&log->files, segment, offset - 1, &place);
     if (status == STATUS_OK) {
-        status = resume_header(&log->files, segment, place.position, &header);
+        status = segment_read_header(files, segment, place.position, &header);
     }
-    if (status == STATUS_OK) {
-        *epoch = header.partition_leader_epoch;
-    }
-    return status == STATUS_IO ? status : STATUS_OK;
+    *epoch = status == STATUS_OK ? header.partition_leader_epoch : EPOCH_NONE;
+    return status;
 }
 
 /* Takes the epochs that the journal's entry has. It must be of this log and not of one that was cut there and has grown
@@ -412,16 +401,20 @@ static enum status resume_take_epochs(struct recovery *recovery)
     const struct log_journal_entry *saved = recovery->options->producers;
     struct partition_log *log = recovery->log;
     struct epoch_cache epochs;
-    int32_t epoch;
-    enum status status;
+    int32_t epoch = recovery->last_epoch;
 
     if (saved == NULL || saved->offset > log->log_end || saved->offset <= log->segments[0]->base_offset ||
         saved->offset <= log->log_start || !(recovery->resumed || recovery->options->clean)) {
         return STATUS_OK;
     }
-    status = resume_epoch_before(recovery, saved->offset, &epoch);
-    if (status != STATUS_OK || epoch != saved->epoch) {
-        return status;
+    struct segment *segment = log->segments[log_segment_at(log, saved->offset - 1)];
+
+    if ((saved->offset != log_active(log)->end_offset || epoch == EPOCH_NONE) &&
+        recovery_read_epoch(&log->files, segment, saved->offset - 1, &epoch) == STATUS_IO) {
+        return STATUS_IO;
+    }
+    if (epoch != saved->epoch) {
+        return STATUS_OK;
     }
     epoch_cache_init(&epochs);
     if (epoch_cache_decode(saved->epochs, &epochs) == STATUS_OK && epochs.count > 0 &&

@@ -152,20 +152,12 @@ static bool entry_has_producer(const void *value, const void *key)
 
 static bool verifier_at_abort(struct verifier *verifier)
 {
-    struct record_iterator iterator;
-    struct control_record control;
     struct batch_header header;
-    struct record record;
     struct bytes batch;
 
-    if (!verifier_header(verifier, verifier->verify->position, &header) || header.compression != COMPRESSION_NONE ||
-        batch_cursor_bytes(&verifier->cursor, &batch) != STATUS_OK) {
-        return false;
-    }
-    record_iterator_init(&iterator, &header,
-                         bytes_of(batch.data + RECORD_BATCH_HEADER_SIZE, batch.size - RECORD_BATCH_HEADER_SIZE));
-    return record_next(&iterator, &record) == STATUS_OK && control_record_read(&record, &control) == STATUS_OK &&
-           control.type == CONTROL_ABORT;
+    return verifier_header(verifier, verifier->verify->position, &header) &&
+           batch_cursor_bytes(&verifier->cursor, &batch) == STATUS_OK &&
+           transaction_marker_read(&header, batch).type == CONTROL_ABORT;
 }
 
 static void verifier_note_transaction(struct verifier *verifier, const struct batch_header *header)
