@@ -34,15 +34,17 @@ static bool log_has_spare_checks(const struct partition_log *log)
     return log->offload.pace != NULL && log->offload.pace->checked_until_ns < env_now_ns(log->env) + NS_PER_SECOND;
 }
 
-static void log_charge_check(struct partition_log *log)
+static void log_charge_checks(struct partition_log *log, uint64_t headers)
 {
     struct disk_pace *pace = log->offload.pace;
 
     if (pace != NULL) {
         const uint64_t now_ns = env_now_ns(log->env);
+        const uint64_t limit_ns = now_ns + (2 * NS_PER_SECOND);
+        const uint64_t until_ns =
+            (pace->checked_until_ns > now_ns ? pace->checked_until_ns : now_ns) + (headers * SPARE_CHECK_NS);
 
-        pace->checked_until_ns = pace->checked_until_ns > now_ns ? pace->checked_until_ns : now_ns;
-        pace->checked_until_ns += pace->checked_until_ns < now_ns + (2 * NS_PER_SECOND) ? SPARE_CHECK_NS : 0;
+        pace->checked_until_ns = until_ns < limit_ns ? until_ns : limit_ns;
     }
 }
 
@@ -54,6 +56,7 @@ static enum status slice_walk_headers(struct partition_log *log, struct segment 
     const uint32_t repeats = slice->first_offset == log->integrity.last_read ? log->integrity.repeats + 1 : 1;
     uint64_t accepted = slice->position;
     int64_t next_offset = slice->first_offset;
+    int headers = 0;
     struct batch_cursor cursor;
     struct batch_header header;
     enum status status =
@@ -66,18 +69,17 @@ static enum status slice_walk_headers(struct partition_log *log, struct segment 
     cursor.offset_min = slice->first_offset;
     status = batch_cursor_next(&cursor, &header);
     /* The cursor passes over a damaged range, and the slice ends before it. */
-    for (int left = CHECKED_HEADERS_MAX; status == STATUS_OK && cursor.position == accepted; left--) {
+    for (; status == STATUS_OK && cursor.position == accepted; headers++) {
         const uint64_t batch_end = cursor.next;
         const int64_t offset_end = batch_last_offset(&header) + 1;
         const bool retried = accepted == slice->position && repeats % REPEATS_PER_CHECKSUM == 0;
 
-        if (accepted == end || left == 0) {
+        if (accepted == end || headers == CHECKED_HEADERS_MAX) {
             break;
         }
         if (batch_end > end || offset_end > slice->next_offset || !header_has_epoch(log, segment, &header)) {
             return STATUS_CORRUPT;
         }
-        log_charge_check(log);
         cursor.sparse = batch_size(&header) >= DENSE_BATCH_MAX;
         status = log->integrity.checksums || retried ? batch_cursor_check(&cursor, &header) : STATUS_OK;
         status = status == STATUS_OK ? batch_cursor_next(&cursor, &header) : status;
@@ -86,7 +88,11 @@ static enum status slice_walk_headers(struct partition_log *log, struct segment 
             next_offset = offset_end;
         }
     }
-    if (status != STATUS_OK && status != STATUS_END && (status != STATUS_COLD || accepted == slice->position)) {
+    log_charge_checks(log, (uint64_t)headers);
+    /* Pages that are missing even after a prefetch of the slice only shorten it. */
+    if (status == STATUS_COLD && accepted > slice->position && cold_reads_have_slice(log->files.cold)) {
+        log_distrust_below(log, segment->end_offset);
+    } else if (status != STATUS_OK && status != STATUS_END) {
         return status;
     }
     log->integrity.last_read = slice->first_offset;
@@ -96,33 +102,41 @@ static enum status slice_walk_headers(struct partition_log *log, struct segment 
     return slice->size > 0 ? STATUS_OK : STATUS_CORRUPT;
 }
 
-enum status log_check_slice(struct partition_log *log, struct segment *segment, struct log_slice *slice, bool recent)
+/* Ends the trust in batches that are too old, or whose pages may have come from the device. */
+static void log_review_trust(struct partition_log *log, const struct segment *segment, const struct log_slice *slice,
+                             bool recent)
 {
-    struct cold_reads *cold = log->files.cold;
-    const bool uncached = !recent && cold_slice(slice);
-
-    if (file_take_suspicion(slice->file)) {
-        return STATUS_CORRUPT;
-    }
     if (log_clock_ms(log) - log->integrity.trusted_ms > TRUST_MS) {
         log->integrity.trusted_ms = log_clock_ms(log);
         log_distrust_below(log, log->written_end);
     }
-    if (uncached || (!recent && slice->file->backfill != NULL)) {
+    /* A walk that must not wait reports missing pages by itself, so an untrusted slice needs no probe. */
+    const bool probes = slice->next_offset > log->integrity.trusted_from || log->files.cold == NULL;
+
+    if (!recent && (slice->file->backfill != NULL || (probes && cold_slice(slice)))) {
         log_distrust_below(log, segment->end_offset);
     }
+}
+
+enum status log_check_slice(struct partition_log *log, struct segment *segment, struct log_slice *slice, bool recent)
+{
+    if (file_take_suspicion(slice->file)) {
+        return STATUS_CORRUPT;
+    }
+    log_review_trust(log, segment, slice, recent);
     if (slice->first_offset >= log->integrity.trusted_from && segment->damage.count == 0 &&
         (recent || !log_has_spare_checks(log))) {
         return STATUS_OK;
     }
-    if (uncached && cold != NULL && !cold_reads_have_slice(cold)) {
+    const enum status status = slice_walk_headers(log, segment, slice);
+
+    if (status == STATUS_COLD && !cold_reads_have_slice(log->files.cold)) {
         struct log_slice wanted = *slice;
 
         wanted.size += RECORD_BATCH_HEADER_SIZE;
-        cold_reads_add_slice(cold, &wanted);
-        return STATUS_COLD;
+        cold_reads_add_slice(log->files.cold, &wanted);
     }
-    return slice_walk_headers(log, segment, slice);
+    return status;
 }
 
 enum status log_confirm_place(struct partition_log *log, struct segment *segment, const struct batch_place *place)
