@@ -191,7 +191,7 @@ static void report_range(struct walk *walk, const struct damaged_range *range)
     visit_problem(walk, range->position, text);
 }
 
-/* Runs the node's checks on the file. END: it is not named like a segment, so they do not apply. */
+/* Runs the node's checks on the file. END: it is no segment of its directory, so they do not apply. */
 static enum status verify_segment(struct walk *walk)
 {
     struct log_inspection *log = &walk->log;
@@ -212,7 +212,7 @@ static enum status verify_segment(struct walk *walk)
         status = log_inspection_init(log, walk->disk, directory);
     }
     if (status != STATUS_OK || !offset_list_has(&log->segments, base_offset)) {
-        return status != STATUS_OK ? status : STATUS_NOT_FOUND;
+        return status != STATUS_OK ? status : STATUS_END;
     }
     while (log->segments.offsets[index] != base_offset) {
         index++;
@@ -224,7 +224,11 @@ static enum status verify_segment(struct walk *walk)
     inspected_segment_deinit(&walk->segment);
     status = log_inspect_segment(log, index, &walk->segment);
     for (uint32_t i = 0; i < walk->segment.damage.count; i++) {
-        report_range(walk, &walk->segment.damage.ranges[i]);
+        const struct damaged_range *range = &walk->segment.damage.ranges[i];
+
+        if (range->from >= log->start_offset || range->to > log->start_offset) {
+            report_range(walk, range);
+        }
     }
     if (walk->segment.index_wrong) {
         visit_problem(walk, 0, "the .txnindex does not match its .txncheck or the transaction markers");
@@ -307,7 +311,10 @@ static bool walk_file(struct walk *walk)
     bool ok = (verified == STATUS_END || !walk_failed(walk->path, verified)) &&
               !walk_failed(walk->path, segment_walk(walk->path, base_offset, &records));
 
-    ok = ok && (walk->dump || verify_indexes(walk, base_offset, &visitor));
+    /* Index entries may point into damage below the log start offset, which is no problem. */
+    const bool trimmed = verified == STATUS_OK && walk->segment.damage.count > 0 && walk->problems == 0;
+
+    ok = ok && (walk->dump || trimmed || verify_indexes(walk, base_offset, &visitor));
     ok = ok && walk->problems == 0;
     if (walk->json) {
         if (walk->dump) {

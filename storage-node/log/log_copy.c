@@ -8,6 +8,7 @@
 #include "storage-node/log/directory/space_reserve.h"
 #include "storage-node/log/log_damage.h"
 #include "storage-node/log/log_state.h"
+#include "storage-node/log/segment/first_mark.h"
 
 #include <stdio.h>
 
@@ -22,6 +23,8 @@ struct copied {
     bool sealed;     /* the segment's files no longer change */
     bool whole;      /* all files of the sealed segment are copied and synced */
     bool suspect;    /* one of its files may be missing, too short or unreadable */
+    bool damaged;    /* `verify` has found damage that the log has not been told of */
+    struct segment_verify verify; /* follows `copied`; holds no ranges between two steps */
 };
 
 struct log_copy {
@@ -105,6 +108,7 @@ static void copy_take_extents(struct log_copy *copy, const struct partition_log 
         if (from < copy->count && copy->segments[from].base_offset == segment->base_offset) {
             segments[i].copied = copy->segments[from].copied;
             segments[i].whole = copy->segments[from].whole;
+            segments[i].verify = copy->segments[from].verify;
         }
     }
     memory_free(copy->segments);
@@ -112,17 +116,21 @@ static void copy_take_extents(struct log_copy *copy, const struct partition_log 
     copy->count = log->segment_count;
 }
 
+static void copy_report_suspects(const struct log_copy *copy, struct partition_log *log)
+{
+    for (size_t i = 0; i < copy->count; i++) {
+        if (copy->segments[i].suspect || copy->segments[i].damaged) {
+            partition_log_suspect(log, copy->segments[i].base_offset);
+        }
+    }
+}
+
 bool log_copy_note(struct log_copy *copy, struct partition_log *log)
 {
     if (log->compaction.job != NULL) {
         return false;
     }
-    /* The segment that the last run could not copy. */
-    for (size_t i = 0; i < copy->count; i++) {
-        if (copy->segments[i].suspect) {
-            partition_log_suspect(log, copy->segments[i].base_offset);
-        }
-    }
+    copy_report_suspects(copy, log);
     if (copy->source == NULL) {
         copy->source = memory_copy_text(log->files.directory, strlen(log->files.directory));
     }
@@ -252,6 +260,25 @@ static void part_name(int64_t offset, enum segment_part part, char name[DISK_PAT
     memmove(name, name + 2, strlen(name + 2) + 1);
 }
 
+/* Verifies the source as far as it is copied. Damage does not stop the move: this may be the only replica. */
+static enum status copy_verify(const struct log_copy *copy, struct copied *segment)
+{
+    const struct log_files source = {.disk = copy->disk, .directory = copy->source};
+    struct segment_verify *verify = &segment->verify;
+
+    if (verify->position >= segment->copied) {
+        return STATUS_OK;
+    }
+    verify->base_offset = segment->base_offset;
+    verify->end_offset = segment->end_offset;
+    verify->size = segment->size;
+    const enum status status = segment_verify(&source, verify, segment->copied - verify->position);
+
+    segment->damaged |= verify->found.count > 0;
+    segment_damage_clear(&verify->found);
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
 /* Copies up to `bytes_max` more of the valid part of the .log, and syncs a sealed segment once it is complete. */
 static enum status copy_segment(const struct log_copy *copy, struct copied *segment, uint64_t bytes_max)
 {
@@ -280,7 +307,7 @@ static enum status copy_segment(const struct log_copy *copy, struct copied *segm
         segment->copied = status == STATUS_OK ? segment->copied : 0;
     }
     copy_close(&file);
-    return status;
+    return status == STATUS_OK ? copy_verify(copy, segment) : status;
 }
 
 static enum status copy_parts(const struct log_copy *copy, struct copied *segment)
@@ -356,10 +383,16 @@ static void copy_remaining_file(void *context, const char *name, enum disk_kind 
 {
     struct copy_remainder *remainder = context;
     const struct copied *segment;
+    struct first_mark mark;
     enum segment_part part;
     int64_t offset;
 
     if (kind != DISK_FILE || remainder->status != STATUS_OK) {
+        return;
+    }
+    if (first_mark_parse(name, &mark)) {
+        first_mark_create(&(struct log_files){.disk = remainder->copy->disk, .directory = remainder->copy->future},
+                          mark.base_offset, mark.crc);
         return;
     }
     if (segment_name_parse(name, &offset, &part)) {
@@ -514,6 +547,7 @@ static enum status copy_finish(struct log_copy *copy, struct partition_log *log)
     }
     if (status == STATUS_OK) {
         status = copy_remainder(copy, log);
+        copy_report_suspects(copy, log);
     }
     return status == STATUS_OK ? copy_name(copy) : status;
 }

@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "storage-node/log/log_state.h"
+#include "storage-node/log/segment/first_mark.h"
 
 #define SUSPECT_STEP_BYTES THRESHOLD("verify.suspect_step_bytes", 8U << 20, 100, 4000)
 #define REINDEX_OPEN_MAX 8
@@ -19,6 +20,9 @@ struct check_job {
     struct segment_verify verify;
     uint32_t bytes_max;
     struct file *cached; /* a reference to a suspect file, whose verified pages are evicted; or NULL */
+    uint32_t first_crc;  /* to compare the segment with; FIRST_CRC_NONE after its first step */
+    bool foreign;        /* the segment violates its first mark */
+    bool disk_failed;    /* nothing can be read, so a repair would not help */
     enum status status;
 };
 
@@ -110,6 +114,7 @@ int64_t partition_log_repair_offset(const struct partition_log *log)
 void partition_log_watch_damage(struct partition_log *log, void (*changed)(void *context))
 {
     log->integrity.changed = changed;
+    log_check_suspects(log); /* from the time when the log was detached */
 }
 
 enum status log_leave_suspects(struct partition_log *log, enum status status)
@@ -212,6 +217,13 @@ static void check_work(struct env_job *base)
     const uint32_t start = job->verify.position;
 
     job->status = segment_verify(&job->files, &job->verify, job->bytes_max);
+    job->foreign = first_mark_is_violated(&job->files, job->verify.base_offset, job->first_crc);
+    bool unreadable = job->status == STATUS_IO;
+
+    for (uint32_t i = 0; i < job->verify.found.count; i++) {
+        unreadable |= job->verify.found.ranges[i].kind == DAMAGE_UNREADABLE;
+    }
+    job->disk_failed = unreadable && log_disk_is_unreadable(&job->files);
     if (job->cached != NULL) {
         /* The reader may have met damage that only the page cache has. */
         file_evict(job->cached, start, job->verify.position - start);
@@ -227,10 +239,14 @@ static bool check_record(const struct check_job *job, struct segment *segment)
     const uint32_t end = verify->position == segment->size ? UINT32_MAX : verify->position;
     /* The batches of an outdated segment are intact, so no verification can refute that damage. */
     const bool outdated = segment->damage.count > 0 && segment->damage.ranges[0].kind == DAMAGE_OUTDATED;
-    const bool changed =
-        !outdated && segment_damage_update(&segment->damage, &verify->found, job->check->position, end);
+    bool changed = !outdated && segment_damage_update(&segment->damage, &verify->found, job->check->position, end);
 
+    if (job->foreign && !outdated) {
+        segment_damage_outdate(&segment->damage, segment->base_offset, segment->end_offset, segment->size);
+        changed = true;
+    }
     if (changed) {
+        (void)log_recreate_directory(log);
         log_note_damage(log, segment);
     }
     if (verify->index_wrong || (changed && segment->aborted.state == TXN_INDEX_PARTIAL)) {
@@ -251,6 +267,10 @@ static void check_done(struct env_job *base)
     enum status status = job->status == STATUS_END ? STATUS_OK : job->status;
 
     check->bytes = job->verify.position - check->position;
+    if (log != NULL && job->disk_failed) {
+        status = STATUS_IO;
+        log_fail(log, status);
+    }
     if (log != NULL && status == STATUS_OK && log->failure == STATUS_OK) {
         struct segment *segment = log->segments[log_segment_at(log, job->verify.base_offset)];
 
@@ -295,6 +315,7 @@ static void check_start(struct partition_log *log, struct segment *segment, stru
     job->files = (struct log_files){.disk = log->files.disk, .directory = partition_log_copy_directory(log)};
     job->aborted = txn_index_copy(&segment->aborted);
     job->bytes_max = check->bytes_max;
+    job->first_crc = check->position == 0 ? segment->first_crc : FIRST_CRC_NONE;
     job->cached = suspect && segment->slot.file != NULL ? file_ref(segment->slot.file) : NULL;
     job->verify = (struct segment_verify){.base_offset = segment->base_offset,
                                           .end_offset = segment->end_offset,

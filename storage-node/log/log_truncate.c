@@ -8,9 +8,9 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
-#include "common/batch/batch_builder.h"
 #include "common/env/disk.h"
 #include "storage-node/log/directory/text_fields.h"
+#include "storage-node/log/segment/first_mark.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -166,24 +166,12 @@ static enum status log_set_end(struct partition_log *log, int64_t offset)
  * would end the log in front of them, and give them again, or show what DeleteRecords had hidden up to there. */
 static enum status log_fill_gap(struct partition_log *log, int64_t offset)
 {
-    struct batch_options options = batch_options_default();
-    struct batch_builder builder;
-    struct space batch;
     enum status status;
 
     if (offset - log->log_end > INT32_MAX) {
         return STATUS_OK; /* no batch spans that many offsets, so the log ends before the gap */
     }
-    options.base_offset = log->log_end;
-    options.partition_leader_epoch = epoch_cache_latest(&log->epochs);
-    batch_builder_init(&builder, &options);
-    batch_builder_extend(&builder, offset - 1, TIMESTAMP_NONE);
-    batch = batch_builder_finish(&builder);
-    status = partition_log_append_copy(log, bytes_of(batch.data, batch.size));
-    if (status == STATUS_OK) {
-        status = partition_log_flush(log);
-    }
-    batch_builder_deinit(&builder);
+    status = log_append_empty(log, log->log_end, offset, epoch_cache_latest(&log->epochs));
     /* Without room for it the log ends earlier, which is a cut too. */
     return log_failure_passes(status) ? STATUS_OK : status;
 }
@@ -280,6 +268,12 @@ static enum status log_cut(struct partition_log *log, int64_t offset)
     }
     if (status == STATUS_OK) {
         status = disk_sync_directory(log->files.disk, log->files.directory);
+    }
+    /* Only now: a crash must not leave a segment of another log without the mark that reveals it. */
+    if (status == STATUS_OK && segment->size == 0 && segment->first_crc != FIRST_CRC_NONE) {
+        status = first_mark_remove(&log->files, segment->base_offset, segment->first_crc);
+        status = status == STATUS_OK ? log_sync_names(&log->files) : status;
+        segment->first_crc = FIRST_CRC_NONE;
     }
     return status == STATUS_OK && log->log_end < cut.offset ? log_fill_gap(log, cut.offset) : status;
 }

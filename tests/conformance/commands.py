@@ -286,6 +286,11 @@ class Commands:
         self.result('dev', 'up')
         lines = self.call('consume', 'lone', '--from', 'beginning', '--exit', '-J').stdout.splitlines()
         expect('records', ['first', 'third'], [json.loads(line)['payload'] for line in lines])
+        self.result('topic', 'trim', 'lone', '--before', '1', '--yes')
+        self.result('dev', 'down')
+        segment.write_bytes(segment.read_bytes().replace(b'first', b'frost'))
+        self.result('log', 'verify', str(segment))
+        self.result('dev', 'up')
 
     def replicated_log_is_not_salvaged(self):
         self.result('topic', 'create', 'pair', '--partitions', '1', '--replicas', '2')

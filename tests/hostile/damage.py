@@ -242,6 +242,26 @@ def directory_files(suite):
                     expect_repair(cluster, client)
 
 
+def deleted_while_open(suite):
+    """The leader loses files between two writes, and no scrub or reader comes by."""
+    with DamagedCluster(suite, 'deleted') as cluster:
+        client, directory = Client(cluster), cluster.files / 'records-0'
+        client.create({'records': {}})
+        client.write_segments(['records'], 2)
+        for whole, rolls in (False, False), (True, False), (True, True):
+            with named(whole, rolls):
+                client.write(['records'], ['plain'])
+                repairs = cluster.victim.says('replica_repaired')
+                if whole:
+                    shutil.rmtree(directory, ignore_errors=True)  # the node may create a file meanwhile
+                else:
+                    find(directory, '*.log')[-1].unlink()
+                client.time_ms += rolls * (SEGMENT_MS + 1)
+                client.write(['records'])
+                wait_until('a repair', HANG_SECONDS, lambda old=repairs: cluster.victim.says('replica_repaired') != old)
+                expect_repair(cluster, client)
+
+
 def last_leader(suite, row, kind):
     """The victim is the last in-sync replica when it loses power, and the first to return."""
     with DamagedCluster(suite, f'{row}-{kind}') as cluster:
@@ -394,6 +414,7 @@ def run(suite):
         ('partition files after a power failure', partition_files, 'power'),
         ('partition files of a running node', partition_files, 'none'),
         ('internal topics', internal_topics), ('remote cache', remote_cache),
+        ('files deleted while open', deleted_while_open),
         *((f'write-ahead log {kind}', last_leader, 'wal', kind) for kind in KINDS),
         *((f'whole directory {kind}', last_leader, 'whole', kind) for kind in ('missing', 'older')),
         ('the only copy', only_copy), ('the only controller', only_controller)]

@@ -7,6 +7,7 @@
 #include "common/env/disk.h"
 #include "storage-node/log/directory/join_file.h"
 #include "storage-node/log/log_state.h"
+#include "storage-node/log/segment/first_mark.h"
 #include "storage-node/log/segment/segment_sizes.h"
 
 #include <stdlib.h>
@@ -38,6 +39,21 @@ static void job_copy_producers(struct compaction_job *job, const struct producer
     }
 }
 
+static struct compaction_source source_of(const struct segment *segment, int64_t log_start)
+{
+    const struct segment_damage *damage = &segment->damage;
+    const bool trimmed = damage->count > 0 && segment_damage_from(damage, log_start) == NULL;
+    const struct damaged_range last = trimmed ? damage->ranges[damage->count - 1] : (struct damaged_range){0};
+
+    return (struct compaction_source){.base_offset = segment->base_offset,
+                                      .end_offset = segment->end_offset,
+                                      .size = segment->size,
+                                      .first_crc = segment->first_crc,
+                                      .start = last.end_position,
+                                      .start_offset = last.to,
+                                      .verified = damage->verified};
+}
+
 struct compaction_job *compaction_job_create(struct partition_log *log, size_t count, int64_t stable_end,
                                              int64_t now_ms, struct compaction_slot *place)
 {
@@ -67,10 +83,7 @@ struct compaction_job *compaction_job_create(struct partition_log *log, size_t c
     job->sources = memory_alloc_zero(count, sizeof(*job->sources));
     job->source_count = count;
     for (size_t i = 0; i < count; i++) {
-        job->sources[i] = (struct compaction_source){.base_offset = log->segments[i]->base_offset,
-                                                     .end_offset = log->segments[i]->end_offset,
-                                                     .size = log->segments[i]->size,
-                                                     .verified = log->segments[i]->damage.verified};
+        job->sources[i] = source_of(log->segments[i], log->log_start);
     }
     for (uint32_t i = 0; i < log->epochs.count; i++) {
         (void)epoch_cache_start(&job->epochs, log->epochs.starts[i].epoch, log->epochs.starts[i].offset);
@@ -118,8 +131,11 @@ static enum status job_begin(struct compaction_job *job)
         job->replaced = memory_alloc_zero(JOINED_MAX, sizeof(struct file *));
         batch_compactor_init(&job->compactor);
         (void)buffer_reserve(&job->window, WINDOW_SIZE);
-        const enum status status = log_file_remove(&job->files, SIZES_FILE_NAME);
+        enum status status = log_file_remove(&job->files, SIZES_FILE_NAME);
 
+        for (size_t i = 0; i < job->source_count && status == STATUS_OK; i++) {
+            status = first_mark_remove(&job->files, job->sources[i].base_offset, job->sources[i].first_crc);
+        }
         return status == STATUS_OK ? disk_sync_directory(job->files.disk, job->files.directory) : status;
     }
     return STATUS_OK;
@@ -325,14 +341,15 @@ static enum status source_open(struct compaction_job *job)
     if (status != STATUS_OK) {
         return status;
     }
-    batch_cursor_init(&job->cursor, job->file, (struct space){job->window.data, job->window.capacity}, 0, source->size);
+    batch_cursor_init(&job->cursor, job->file, (struct space){job->window.data, job->window.capacity}, source->start,
+                      source->size);
     if (job->learning) {
         return STATUS_OK;
     }
     job->bytes_before += source->size;
     if (job->target == NULL) {
         job->first = job->at;
-        job->changed = false;
+        job->changed = source->start_offset > 0;
         job->shrunk_aborted = false;
         job->target = segment_create(source->base_offset, 0);
         status = segment_begin_beside(&job->files, job->target, SEGMENT_COMPACTED);
@@ -462,7 +479,8 @@ static enum status source_shrink_aborted(struct compaction_job *job)
     enum status status = job_read_index(job, job->sources[job->at].aborted, &entries, &count);
 
     for (size_t i = 0; i < count; i++) {
-        if (!transaction_outcomes_forgotten(&job->outcomes, entries[i].producer_id, entries[i].last_offset)) {
+        if (entries[i].last_offset >= job->sources[job->at].start_offset &&
+            !transaction_outcomes_forgotten(&job->outcomes, entries[i].producer_id, entries[i].last_offset)) {
             entries[kept++] = entries[i];
         }
     }

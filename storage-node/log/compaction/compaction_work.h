@@ -17,6 +17,9 @@ struct compaction_source {
     int64_t base_offset;
     int64_t end_offset;
     uint32_t size;
+    uint32_t first_crc;   /* see first_mark.h */
+    uint32_t start;       /* the bytes before are dropped unread: they end with damage below the log start offset */
+    int64_t start_offset; /* the offset after that damage; 0: there is none */
     bool verified; /* a verification has accepted its leader epochs, whatever the epoch cache says */
     const struct txn_index *aborted; /* in the job's `indexes`, or NULL; with one, it is not joined with others */
 };

@@ -9,13 +9,13 @@
 #include "storage-node/log/directory/partition_directory.h"
 #include "storage-node/log/directory/partition_metadata.h"
 #include "storage-node/log/directory/text_fields.h"
+#include "storage-node/log/segment/first_mark.h"
 #include "storage-node/log/segment/segment_name.h"
 #include "storage-node/log/wal/wal_format.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
-#define META_NAME "meta.properties"
 #define LOCK_NAME ".lock"
 #define CLEAN_NAME ".kafka_cleanshutdown"
 #define LIFE_NAME ".millrace_life"
@@ -491,7 +491,8 @@ static bool name_is_partitions(const char *name)
            strcmp(start, JOINED_FILE_NAME) == 0 || strcmp(start, TRIMMED_FILE_NAME) == 0 ||
            strcmp(start, PARTITION_METADATA_NAME) == 0 || strcmp(start, LOST_FILE_NAME) == 0 ||
            strcmp(start, SIZES_FILE_NAME) == 0 || start_mark_parse(name, &offset) ||
-           strcmp(start, DOUBT_FILE_NAME) == 0 || wal_permit_name_parse(name, &permit);
+           strcmp(start, DOUBT_FILE_NAME) == 0 || wal_permit_name_parse(name, &permit) ||
+           first_mark_parse(name, &(struct first_mark){0});
 }
 
 static void partition_file(void *context, const char *name, enum disk_kind kind)

@@ -22,6 +22,7 @@ struct disk;
 struct file;
 
 #define LOG_CLUSTER_ID_MAX 63
+#define META_NAME "meta.properties"
 
 /* meta.properties, version 1 (KIP-858). */
 struct log_directory_meta {

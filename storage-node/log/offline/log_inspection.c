@@ -7,6 +7,7 @@
 #include "storage-node/log/directory/checkpoint.h"
 #include "storage-node/log/directory/log_directory.h"
 #include "storage-node/log/directory/partition_metadata.h"
+#include "storage-node/log/segment/first_mark.h"
 #include "storage-node/log/segment/segment.h"
 #include "storage-node/log/segment/segment_sizes.h"
 
@@ -21,13 +22,16 @@ static void listing_add_file(void *context, const char *name, enum disk_kind kin
 {
     struct listing *listing = context;
     struct log_inspection *log = listing->log;
+    struct first_mark first;
     enum segment_part part;
     int64_t offset;
 
     if (kind == DISK_DIRECTORY) {
         return;
     }
-    if (start_mark_parse(name, &offset)) {
+    if (first_mark_parse(name, &first)) {
+        buffer_append(&log->marks, &first, sizeof(first));
+    } else if (start_mark_parse(name, &offset)) {
         listing->start_mark = offset > listing->start_mark ? offset : listing->start_mark;
     } else if (segment_name_parse(name, &offset, &part) && (part == SEGMENT_LOG || part == SEGMENT_SNAPSHOT)) {
         offset_list_add(part == SEGMENT_LOG ? &log->segments : &log->snapshots, offset);
@@ -55,6 +59,28 @@ static void listing_add_watermark(void *context, const struct checkpoint_entry *
 
     listing->log->replicated |=
         entry->partition == listing->name.partition && string_equal(entry->topic, listing->name.topic);
+}
+
+/* Leaves out the empty files that a start would remove, because they lie within or after another segment. */
+static void inspection_skip_strays(struct log_inspection *log)
+{
+    int64_t *offsets = log->segments.offsets;
+    uint64_t previous_size = UINT64_MAX;
+    size_t kept = 0;
+
+    for (size_t i = 0; i < log->segments.count; i++) {
+        const int64_t known_end = i + 1 < log->segments.count ? offsets[i + 1] : log->end_offset;
+        char path[DISK_PATH_MAX];
+        uint64_t size = UINT64_MAX;
+
+        segment_path(&log->files, offsets[i], SEGMENT_LOG, "", path);
+        if (disk_file_size(log->files.disk, path, &size) != STATUS_OK || size > 0 || previous_size > SEGMENT_SIZE_MAX ||
+            !segment_excludes(&log->files, offsets[kept - 1], (uint32_t)previous_size, offsets[i], known_end)) {
+            offsets[kept++] = offsets[i];
+            previous_size = size;
+        }
+    }
+    log->segments.count = kept;
 }
 
 enum status log_inspection_init(struct log_inspection *log, struct disk *disk, const char *directory)
@@ -85,6 +111,7 @@ enum status log_inspection_init(struct log_inspection *log, struct disk *disk, c
     }
     segment_sizes_read(&log->files, &log->sizes);
     offset_list_sort(&log->segments);
+    inspection_skip_strays(log);
     const int64_t start = listing.start_mark > log->start_offset ? listing.start_mark : log->start_offset;
 
     /* A power failure during a deletion can leave the start mark too low. */
@@ -104,11 +131,11 @@ void log_inspection_deinit(struct log_inspection *log)
     offset_list_free(&log->segments);
     offset_list_free(&log->snapshots);
     buffer_deinit(&log->sizes);
+    buffer_deinit(&log->marks);
 }
 
 struct segment_pass {
     struct segment_verify verify;
-    int64_t last_gap; /* the offsets that are left out before the last intact batch */
     bool transactional;
 };
 
@@ -117,7 +144,6 @@ static void pass_note_batch(void *context, const struct batch_header *header, ui
     struct segment_pass *pass = context;
 
     (void)position;
-    pass->last_gap = header->base_offset - pass->verify.next_offset;
     pass->transactional |= header->transactional;
 }
 
@@ -163,6 +189,7 @@ enum status log_inspect_segment(const struct log_inspection *log, size_t index, 
     const int64_t base_offset = log->segments.offsets[index];
     const bool last = index + 1 == log->segments.count;
     const int64_t next_base = last || !log->is_partition ? SEGMENT_END_UNKNOWN : log->segments.offsets[index + 1];
+    const struct first_mark *marks = (const void *)log->marks.data;
     struct segment_pass pass = {0};
     char path[DISK_PATH_MAX];
     uint64_t size = 0;
@@ -177,18 +204,18 @@ enum status log_inspect_segment(const struct log_inspection *log, size_t index, 
     status = status == STATUS_OK ? pass_run(&pass, &log->files, segment, next_base) : status;
     /* Only the checkpoint shows that the log's end is missing, or that its last base offset is too high. */
     if (status == STATUS_OK && last && segment->end_offset != log->end_offset &&
-        (segment->end_offset < log->end_offset || segment->end_offset - pass.last_gap == log->end_offset)) {
+        (segment->end_offset < log->end_offset || segment->end_offset - pass.verify.last_gap == log->end_offset)) {
         status = pass_run(&pass, &log->files, segment, log->end_offset);
     }
     if (segment->damage.count > 0) {
         segment_drop_padding(log->files.disk, path, segment);
     }
-    if (!last && segment_sizes_exceeded(&log->sizes, base_offset, next_base, segment->size)) {
-        const struct damaged_range whole = {
-            .from = base_offset, .to = next_base, .end_position = segment->size, .kind = DAMAGE_OUTDATED};
-
-        segment_damage_clear(&segment->damage);
-        segment_damage_add(&segment->damage, whole);
+    for (size_t i = 0; i < log->marks.size / sizeof(*marks) && segment->first_crc == FIRST_CRC_NONE; i++) {
+        segment->first_crc = marks[i].base_offset == base_offset ? marks[i].crc : FIRST_CRC_NONE;
+    }
+    if (status == STATUS_OK && ((!last && segment_sizes_exceeded(&log->sizes, base_offset, next_base, segment->size)) ||
+                                first_mark_is_violated(&log->files, base_offset, segment->first_crc))) {
+        segment_damage_outdate(&segment->damage, base_offset, segment->end_offset, segment->size);
     }
     return status;
 }

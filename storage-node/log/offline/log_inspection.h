@@ -16,10 +16,11 @@ struct log_inspection {
     bool lacks_head;
     bool replicated; /* the last checkpoint shows that the partition has other replicas */
     bool settled; /* the node has shut down cleanly, and its next start has nothing to complete */
+    int64_t start_offset; /* by the checkpoint */
 
     /* Private. */
     struct buffer sizes;
-    int64_t start_offset;
+    struct buffer marks; /* array of struct first_mark */
     int64_t end_offset; /* by the checkpoint; 0: unknown */
 };
 
@@ -27,6 +28,7 @@ struct inspected_segment {
     int64_t base_offset;
     int64_t end_offset;
     uint32_t size; /* without the padding after the last batch */
+    uint32_t first_crc; /* of its first mark: first_mark.h */
     struct segment_damage damage;
     struct txn_index aborted;
     bool index_wrong;   /* the .txnindex contradicts its .txncheck or the markers */

@@ -8,6 +8,7 @@
 #include "storage-node/log/directory/log_journal.h"
 #include "storage-node/log/log_state.h"
 #include "storage-node/log/segment/device_reader.h"
+#include "storage-node/log/segment/first_mark.h"
 #include "storage-node/log/segment/segment_sizes.h"
 
 #include <stdio.h>
@@ -399,6 +400,7 @@ static enum status rewrite_segment(struct walk *walk)
 {
     const struct log_files *files = walk->files;
     const int64_t base = walk->segment->base_offset;
+    const uint32_t first_crc = walk->segment->first_crc;
     enum status status = walk->segment->size > 0 ? rewrite_keep_original(walk) : STATUS_OK;
     char path[DISK_PATH_MAX];
 
@@ -414,9 +416,14 @@ static enum status rewrite_segment(struct walk *walk)
     status = rewrite_close(walk, path, status);
     status = status == STATUS_OK ? segment_remove_part(files, base, SEGMENT_OFFSET_INDEX, "") : status;
     status = status == STATUS_OK ? segment_remove_part(files, base, SEGMENT_TIME_INDEX, "") : status;
+    /* After a crash, the mark must neither condemn the rewritten segment nor be missing beside one of another log. */
+    if (status == STATUS_OK && !first_mark_is_violated(files, base, first_crc)) {
+        status = first_mark_remove(files, base, first_crc);
+    }
     status = status == STATUS_OK ? log_sync_names(files) : status;
     status = status == STATUS_OK ? segment_rename_part(files, base, SEGMENT_LOG, RENEWED_ENDING, "") : status;
     status = status == STATUS_OK ? log_sync_names(files) : status;
+    status = status == STATUS_OK ? first_mark_remove(files, base, first_crc) : status;
     return status == STATUS_OK ? segment_remove_part(files, base, SEGMENT_DAMAGED, "") : status;
 }
 

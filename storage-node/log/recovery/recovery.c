@@ -29,6 +29,7 @@
 #include "storage-node/log/directory/space_reserve.h"
 #include "storage-node/log/log_copy.h"
 #include "storage-node/log/recovery/recovery.h"
+#include "storage-node/log/segment/first_mark.h"
 #include "storage-node/log/segment/segment_verify.h"
 
 #define RECOVERY_BUFFER_SIZE THRESHOLD("recovery.buffer_bytes", 256U << 10, 128, 4000)
@@ -47,6 +48,7 @@ static void recovery_name(void *context, const char *name, enum disk_kind kind)
 {
     struct recovery *recovery = context;
     struct wal_permit permit;
+    struct first_mark first;
     enum segment_part part;
     int64_t offset;
 
@@ -55,6 +57,8 @@ static void recovery_name(void *context, const char *name, enum disk_kind kind)
     }
     if (wal_permit_name_parse(name, &permit)) {
         buffer_append(&recovery->permits, &permit, sizeof(permit));
+    } else if (first_mark_parse(name, &first)) {
+        buffer_append(&recovery->marks, &first, sizeof(first));
     } else if (start_mark_parse(name, &offset)) {
         int64_t *mark = &recovery->log->integrity.start_mark;
 
@@ -334,8 +338,9 @@ static enum status recovery_repair(struct recovery *recovery, struct segment *se
 {
     struct partition_log *log = recovery->log;
     struct extent extent = {.sound = segment->size};
-    enum status status = recovery_examine(recovery, segment, check_from, &extent);
+    enum status status = recovery_remove_empty_stray(recovery, segment);
 
+    status = status == STATUS_OK ? recovery_examine(recovery, segment, check_from, &extent) : status;
     *cut = false;
     if (status != STATUS_OK) {
         return status;
@@ -393,6 +398,9 @@ enum status recovery_load(struct recovery *recovery, size_t i)
         status = recovery_resume_active(recovery);
     } else if (!recovery_must_verify(recovery, segment)) {
         status = segment_load_sealed(&log->files, segment, log->segments[i + 1]->base_offset);
+        if (status == STATUS_OK && segment->end_offset != log->segments[i + 1]->base_offset) {
+            return recovery_remove_empty_stray(recovery, segment);
+        }
     }
     if (status != STATUS_CORRUPT) {
         return status;
@@ -723,6 +731,9 @@ static enum status recovery_run(struct recovery *recovery)
         return STATUS_CORRUPT;
     }
     if (status == STATUS_OK) {
+        status = recovery_check_first_marks(recovery);
+    }
+    if (status == STATUS_OK) {
         recovery_record_damage(recovery);
         status = recovery_remove_dropped(recovery);
     }
@@ -749,6 +760,7 @@ static enum status recovery_open(struct disk *disk, const struct partition_log_o
     recovery.log = log;
     buffer_init(&recovery.leftovers);
     buffer_init(&recovery.permits);
+    buffer_init(&recovery.marks);
     status = recovery_run(&recovery);
     memory_free(recovery.buffer.data);
     offset_list_free(&recovery.segments);
@@ -759,6 +771,7 @@ static enum status recovery_open(struct disk *disk, const struct partition_log_o
     offset_list_free(&recovery.hidden);
     buffer_deinit(&recovery.leftovers);
     buffer_deinit(&recovery.permits);
+    buffer_deinit(&recovery.marks);
     log_destroy_cache(log);
     if (status != STATUS_OK) {
         log_free(log);

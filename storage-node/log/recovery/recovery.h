@@ -28,6 +28,7 @@ struct recovery {
     int64_t unflipped_end;      /* see recovery_note_batch; 0: the last batch is not in doubt */
     struct buffer leftovers; /* names to be removed, each with its zero byte */
     struct buffer permits;   /* array of struct wal_permit */
+    struct buffer marks;     /* array of struct first_mark */
     struct space buffer;     /* allocated when it is needed */
     size_t first_walked;     /* segments from here on were walked after a crash */
     bool repaired;           /* something has to be synced */
@@ -73,6 +74,11 @@ void recovery_note_batch(struct recovery *recovery, const struct segment *segmen
 MUST_USE enum status recovery_finish_deletion(struct recovery *recovery);
 /* Adds what this attempt, whose status is `status` so far, has met. Returns whether another attempt is needed. */
 bool recovery_add_suspects(struct recovery *recovery, enum status status);
+/* Compares the segments with their first marks, and removes the marks of batches that are gone. */
+MUST_USE enum status recovery_check_first_marks(struct recovery *recovery);
+/* Call for a segment that may not end where the next one begins. If one of the two is an empty file that was never part
+ * of the log, removes that and ends this attempt with BUSY. */
+MUST_USE enum status recovery_remove_empty_stray(struct recovery *recovery, const struct segment *segment);
 /* The last check, after which the files that describe damage and check others are brought up to date. */
 void recovery_record_damage(struct recovery *recovery);
 

@@ -1,11 +1,9 @@
 /* The checks of an open that tell damage from what a crash leaves. Damage is recorded and not truncated, because the
  * records after it may be the only copy. */
 #include "storage-node/log/recovery/recovery.h"
+#include "storage-node/log/segment/first_mark.h"
 #include "storage-node/log/segment/segment_sizes.h"
 #include "storage-node/log/segment/segment_verify.h"
-
-/* Compaction and mirrors leave small gaps that differ from no gap in one bit, but hardly one of this size. */
-#define UNLIKELY_GAP 1024
 
 /* Whether a power failure has interrupted a deletion that included the segment at `offset`. */
 static bool recovery_was_deleting(const struct recovery *recovery, int64_t offset)
@@ -95,6 +93,32 @@ enum status recovery_finish_deletion(struct recovery *recovery)
         }
     }
     return status;
+}
+
+enum status recovery_remove_empty_stray(struct recovery *recovery, const struct segment *segment)
+{
+    const struct partition_log *log = recovery->log;
+    const size_t next = log_segment_at(log, segment->base_offset) + 1;
+    int64_t known_end = recovery->options->clean ? recovery->options->recovery_point : 0;
+    const struct segment *stray = segment;
+
+    if (next == log->segment_count) {
+        return STATUS_OK;
+    }
+    if (segment->size > 0 || segment->base_offset >= log->integrity.start_mark) {
+        stray = log->segments[next];
+        known_end = next + 1 < log->segment_count ? log->segments[next + 1]->base_offset : known_end;
+        if (stray->size > 0 ||
+            !segment_excludes(&log->files, segment->base_offset, segment->size, stray->base_offset, known_end)) {
+            return STATUS_OK;
+        }
+    } else if (next > 1 || log->segments[next]->base_offset != log->integrity.start_mark) {
+        return STATUS_OK;
+    }
+    const enum status status = segment_remove_part(&log->files, stray->base_offset, SEGMENT_LOG, "");
+
+    recovery->suspects->added = status == STATUS_OK;
+    return status == STATUS_OK ? STATUS_BUSY : status;
 }
 
 enum status recovery_load_aborted(struct recovery *recovery)
@@ -233,11 +257,11 @@ void recovery_note_batch(struct recovery *recovery, const struct segment *segmen
 {
     const struct partition_log_options *options = recovery->options;
     const int64_t gap = place->base_offset - segment->end_offset;
-    const uint64_t bits = (uint64_t)place->base_offset ^ (uint64_t)segment->end_offset;
     const int64_t end = place->last_offset + 1 - gap;
     const bool has_gaps = options->mirrored || options->config.compact || recovery->compacted;
-    const bool flipped = gap > 0 && (bits & (bits - 1)) == 0 && place->last_offset + 1 != options->recovery_point &&
-                         (!has_gaps || gap >= UNLIKELY_GAP ||
+    const bool flipped = gap_is_one_bit(segment->end_offset, place->base_offset) &&
+                         place->last_offset + 1 != options->recovery_point &&
+                         (!has_gaps || gap >= FLIPPED_GAP_MIN ||
                           (end == options->recovery_point && end != options->log_start_offset));
 
     recovery->unflipped_end = flipped && segment == log_active(recovery->log) ? end : 0;
@@ -298,14 +322,36 @@ static void recovery_check_sizes(struct recovery *recovery)
         struct segment *segment = log->segments[i];
 
         if (segment_sizes_exceeded(&sizes, segment->base_offset, segment->end_offset, segment->size)) {
-            segment_damage_clear(&segment->damage);
-            segment_damage_add(&segment->damage, (struct damaged_range){.from = segment->base_offset,
-                                                                        .to = segment->end_offset,
-                                                                        .end_position = segment->size,
-                                                                        .kind = DAMAGE_OUTDATED});
+            segment_damage_outdate(&segment->damage, segment->base_offset, segment->end_offset, segment->size);
         }
     }
     buffer_deinit(&sizes);
+}
+
+enum status recovery_check_first_marks(struct recovery *recovery)
+{
+    struct partition_log *log = recovery->log;
+    const struct first_mark *marks = (const void *)recovery->marks.data;
+    enum status status = STATUS_OK;
+    bool removed = false;
+
+    for (size_t i = 0; i < recovery->marks.size / sizeof(*marks) && status == STATUS_OK; i++) {
+        const struct first_mark *mark = &marks[i];
+        struct segment *segment = log->segments[log_segment_at(log, mark->base_offset)];
+
+        /* A build that does not know the marks leaves them behind when it compacts. */
+        if (segment->base_offset != mark->base_offset || (segment->size == 0 && segment == log_active(log)) ||
+            segment->first_crc != FIRST_CRC_NONE || mark->base_offset < log->compacted.state.compacted_end) {
+            status = first_mark_remove(&log->files, mark->base_offset, mark->crc);
+            removed = true;
+            continue;
+        }
+        segment->first_crc = mark->crc;
+        if (first_mark_is_violated(&log->files, mark->base_offset, mark->crc)) {
+            segment_damage_outdate(&segment->damage, segment->base_offset, segment->end_offset, segment->size);
+        }
+    }
+    return status == STATUS_OK && removed ? log_sync_names(&log->files) : status;
 }
 
 /* Whether damage may hide where the log ended, which the checkpoints are too old to tell after a crash: its last bytes

@@ -31,6 +31,7 @@ struct segment {
     uint32_t size;                /* bytes of batches in the file */
     uint32_t file_end;            /* the file goes on behind `size` up to here, see recycle.c; 0: it ends with `size` */
     uint32_t unindexed;           /* bytes since the last index entry */
+    uint32_t first_crc;           /* in the name of its first mark (first_mark.h); 0: it has none */
     struct file_slot slot;        /* of the .log */
     struct file *pinned;          /* keeps the descriptor through which unsynced bytes were written; may be NULL */
     bool sent;                       /* somebody may have a slice: sockets hold pages of it for as long as they like */

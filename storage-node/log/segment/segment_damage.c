@@ -67,6 +67,13 @@ const struct damaged_range *segment_damage_from(const struct segment_damage *dam
     return NULL;
 }
 
+void segment_damage_outdate(struct segment_damage *damage, int64_t from, int64_t to, uint32_t size)
+{
+    damage->count = 0;
+    segment_damage_add(damage,
+                       (struct damaged_range){.from = from, .to = to, .end_position = size, .kind = DAMAGE_OUTDATED});
+}
+
 void segment_damage_clear(struct segment_damage *damage)
 {
     memory_free(damage->ranges);

@@ -12,7 +12,7 @@ enum damage_kind {
     DAMAGE_CORRUPT,    /* a checksum, length, offset or leader epoch is wrong */
     DAMAGE_MISSING,    /* the file is missing or too short, or the following segments are missing */
     DAMAGE_UNREADABLE, /* the device reports a read error */
-    DAMAGE_OUTDATED,   /* the file is a version from before the last compaction: segment_sizes.h */
+    DAMAGE_OUTDATED,   /* the file is from before the last compaction (segment_sizes.h) or of another log */
 };
 
 /* The bytes [position, end_position) of a .log should hold the offsets [from, to). Either range may be empty. Intact
@@ -42,6 +42,8 @@ bool segment_damage_update(struct segment_damage *damage, const struct segment_d
                            uint32_t end_position);
 /* The first range that has an offset at or after `offset`; NULL: none. */
 const struct damaged_range *segment_damage_from(const struct segment_damage *damage, int64_t offset);
+/* Replaces all ranges with one of DAMAGE_OUTDATED for the whole segment, which has these offsets and `size` bytes. */
+void segment_damage_outdate(struct segment_damage *damage, int64_t from, int64_t to, uint32_t size);
 void segment_damage_clear(struct segment_damage *damage);
 /* "corrupt", "missing", "unreadable" or "outdated". */
 const char *damage_kind_name(enum damage_kind kind);

@@ -14,6 +14,7 @@
 #define NO_RECORDS INT64_MAX
 
 struct verifier {
+    const struct log_files *files;
     struct segment_verify *verify;
     struct device_reader reader;
     struct batch_cursor cursor;
@@ -44,6 +45,50 @@ static bool verifier_successors_are_older(struct verifier *verifier, int32_t epo
     return older;
 }
 
+struct previous_search {
+    int64_t below;
+    int64_t found; /* the highest base offset below that; -1: none */
+};
+
+static void previous_note(void *context, const char *name, enum disk_kind kind)
+{
+    struct previous_search *search = context;
+    enum segment_part part;
+    int64_t offset;
+
+    if (kind == DISK_FILE && segment_name_parse(name, &offset, &part) && part == SEGMENT_LOG &&
+        offset < search->below && offset > search->found) {
+        search->found = offset;
+    }
+}
+
+/* Whether the batch before the segment, or the one after it, has this epoch. Slow, so only for a batch in doubt. */
+static bool verifier_neighbour_has_epoch(const struct verifier *verifier, bool before, int32_t epoch)
+{
+    const struct log_files *files = verifier->files;
+    struct previous_search search = {.below = verifier->verify->base_offset, .found = -1};
+    uint8_t buffer[RECORD_BATCH_HEADER_SIZE];
+    char path[DISK_PATH_MAX];
+    struct batch_cursor cursor;
+    struct batch_header header;
+    struct file *file;
+    bool has = false;
+
+    if (before && (disk_list(files->disk, files->directory, previous_note, &search) != STATUS_OK || search.found < 0)) {
+        return false;
+    }
+    segment_path(files, before ? search.found : verifier->verify->end_offset, SEGMENT_LOG, "", path);
+    if (disk_open(files->disk, path, FILE_READ, &file) != STATUS_OK) {
+        return false;
+    }
+    batch_cursor_init(&cursor, file, (struct space){buffer, sizeof(buffer)}, 0, INT32_MAX);
+    while ((before || cursor.next == 0) && batch_cursor_next(&cursor, &header) == STATUS_OK) {
+        has = header.partition_leader_epoch == epoch;
+    }
+    file_unref(file);
+    return has;
+}
+
 /* Whether the batch at the cursor fits before its successor. Epochs may descend after controllers were put back from a
  * copy, so only an epoch outside two ordered neighbours is wrong. */
 static bool verifier_fits_successor(struct verifier *verifier, const struct batch_header *header)
@@ -51,13 +96,15 @@ static bool verifier_fits_successor(struct verifier *verifier, const struct batc
     const struct segment_verify *verify = verifier->verify;
     const int32_t epoch = header->partition_leader_epoch;
     const bool gap = header->base_offset > verify->next_offset;
+    const bool first = verifier->cursor.position == 0;
+    const bool last = verifier->cursor.next == verify->size;
     int32_t next_epoch = verify->epoch_end > 0 ? verify->epoch_end - 1 : INT32_MAX;
     struct batch_header next;
 
     if (!gap && epoch == verify->epoch) {
         /* Recovery may have taken a flipped epoch from this very batch. */
-        return verifier->cursor.position > 0 || !verify->starts_epoch ||
-               !verifier_successors_are_older(verifier, epoch);
+        return !first || !verify->starts_epoch || !verifier_successors_are_older(verifier, epoch) ||
+               verifier_neighbour_has_epoch(verifier, true, epoch);
     }
     if (verifier_header(verifier, verifier->cursor.next, &next)) {
         if (gap && next.base_offset <= batch_last_offset(header) && next.base_offset > verify->next_offset) {
@@ -65,7 +112,10 @@ static bool verifier_fits_successor(struct verifier *verifier, const struct batc
         }
         next_epoch = next.partition_leader_epoch;
     }
-    return epoch == -1 || next_epoch < verify->epoch || (epoch >= verify->epoch && epoch <= next_epoch);
+    return epoch == -1 || next_epoch < verify->epoch || (epoch >= verify->epoch && epoch <= next_epoch) ||
+           (first && (epoch > next_epoch || !verify->starts_epoch) &&
+            verifier_neighbour_has_epoch(verifier, true, epoch)) ||
+           (last && verifier_neighbour_has_epoch(verifier, false, epoch));
 }
 
 static bool verifier_is_intact(struct verifier *verifier, uint64_t position, struct batch_header *header)
@@ -247,6 +297,7 @@ static void verifier_run(struct verifier *verifier, uint64_t bytes_max)
             verify->intact(verify->context, &header, verify->position);
         }
         verify->position += (uint32_t)batch_size(&header);
+        verify->last_gap = header.base_offset - verify->next_offset;
         verify->next_offset = batch_last_offset(&header) + 1;
         verify->epoch = header.partition_leader_epoch;
     }
@@ -258,7 +309,7 @@ static void verifier_run(struct verifier *verifier, uint64_t bytes_max)
 
 enum status segment_verify(const struct log_files *files, struct segment_verify *verify, uint64_t bytes_max)
 {
-    struct verifier verifier = {.verify = verify};
+    struct verifier verifier = {.files = files, .verify = verify};
     const uint32_t ranges = verify->found.count;
     char path[DISK_PATH_MAX];
     size_t at = 0;
@@ -291,4 +342,16 @@ enum status segment_verify(const struct log_files *files, struct segment_verify 
     buffer_deinit(&verifier.aborts);
     memory_free(buffer.data);
     return status == STATUS_OK && verify->position == verify->size ? STATUS_END : status;
+}
+
+bool segment_excludes(const struct log_files *files, int64_t base_offset, uint32_t size, int64_t offset,
+                      int64_t known_end)
+{
+    struct segment_verify verify = {.base_offset = base_offset, .end_offset = SEGMENT_END_UNKNOWN, .size = size};
+    const enum status status = segment_verify(files, &verify, UINT64_MAX);
+    const bool whole = verify.found.count == 0 && known_end > 0 && verify.next_offset == known_end;
+
+    segment_damage_clear(&verify.found);
+    /* A gap before the last batch may be a flipped bit. */
+    return status == STATUS_END && (whole ? known_end != offset : verify.next_offset - verify.last_gap > offset);
 }

@@ -25,6 +25,7 @@ struct segment_verify {
 
     uint32_t position;   /* the bytes below are verified */
     int64_t next_offset; /* the offset after the last intact batch */
+    int64_t last_gap;    /* how many offsets are left out before that batch */
     int32_t epoch;       /* the leader epoch of that batch; may be set to the least possible one at first */
     /* With an unknown end offset, a last range that no intact batch follows has no offsets: it may be a torn write. */
     struct segment_damage found;
@@ -35,6 +36,10 @@ struct segment_verify {
  * disk and the directory of `files`. END: the segment is complete. OK: call again. Any other status, such as
  * NO_DESCRIPTORS, says nothing about the segment: a missing file and read errors are damage, not failures. */
 MUST_USE enum status segment_verify(const struct log_files *files, struct segment_verify *verify, uint64_t bytes_max);
+/* Whether the intact batches of a segment of `size` bytes prove that no segment begins at the later `offset`: they pass
+ * it, or they end elsewhere at `known_end`, where another segment begins or the log ends (0: unknown). Blocks. */
+bool segment_excludes(const struct log_files *files, int64_t base_offset, uint32_t size, int64_t offset,
+                      int64_t known_end);
 /* Whether records are missing between batches that end at `end_offset` and a segment that begins at `next_base`.
  * Segments are contiguous, in compacted logs too, except across a gap of more than 2^31 offsets. */
 static inline bool segment_gap_is_damage(int64_t end_offset, int64_t next_base)

@@ -295,12 +295,10 @@ static void from_leader(struct world *world, struct space batch)
 {
     const struct batch_limits limits = batch_limits_none(BATCH_FROM_LOG);
     const int64_t end = partition_log_end_offset(world->base.log);
-    struct batch_header header;
+    struct batch_header header = {0};
     enum status status = STATUS_CORRUPT;
 
-    /* In a log that is neither compacted nor mirrored, a gap of one bit before the last batch counts as damage. */
-    if (batch_validate(bytes_of(batch.data, batch.size), &limits, &header) == BATCH_ERROR_NONE &&
-        (header.base_offset < end || __builtin_popcountll((uint64_t)(header.base_offset ^ end)) != 1)) {
+    if (batch_validate(bytes_of(batch.data, batch.size), &limits, &header) == BATCH_ERROR_NONE) {
         batch_assign(batch, header.base_offset, ascending_epoch(world, header.partition_leader_epoch));
         status = partition_log_append_copy(world->base.log, bytes_of(batch.data, batch.size));
         ASSERT(status == STATUS_OUT_OF_RANGE || status == STATUS_CORRUPT || log_world_did(&world->base, status) ||
@@ -308,7 +306,9 @@ static void from_leader(struct world *world, struct space batch)
         status = flush(world) ? status : STATUS_IO;
     }
     if (status != STATUS_OK) {
-        ASSERT(partition_log_end_offset(world->base.log) == end);
+        /* The empty batch that precedes one after a one-bit gap is written by itself. */
+        ASSERT(partition_log_end_offset(world->base.log) == end ||
+               (world->base.faults.failed && partition_log_end_offset(world->base.log) == header.base_offset));
         memory_free(batch.data);
         return;
     }
@@ -406,6 +406,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     log_world_init(&world->base, (flags & FLAG_SMALL_SEGMENTS) != 0 ? 300 : 1U << 20, 100);
     world->base.options.log_start_offset = (flags & FLAG_NEAR_END) != 0 ? OFFSET_NEAR_END : 0;
+    world->base.options.mirrored = true; /* the batches of its leader may have gaps */
     if ((flags & FLAG_SYNCED_LATE) != 0) {
         world->base.options.config.durability = DURABILITY_INTERVAL;
     }

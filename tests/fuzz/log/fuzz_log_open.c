@@ -15,6 +15,7 @@
 #include "storage-node/log/directory/log_journal.h"
 #include "storage-node/log/directory/partition_metadata.h"
 #include "storage-node/log/log_damage.h"
+#include "storage-node/log/segment/first_mark.h"
 #include "storage-node/log/segment/segment_name.h"
 #include "storage-node/log/segment/segment_verify.h"
 #include "tests/fuzz/fuzz.h"
@@ -539,6 +540,17 @@ static void fail_first(struct world *world, uint8_t at, bool on)
     world->base.options.recovery_point = recovery_point;
 }
 
+static void parse_as_mark(const uint8_t *data, size_t size)
+{
+    char name[SEGMENT_NAME_ROOM] = ".millrace_first.";
+    struct first_mark mark;
+
+    for (size_t i = 0, at = strlen(name); i < size && at + 1 < sizeof(name); i++) {
+        name[at++] = (char)data[i];
+    }
+    ASSERT(!first_mark_parse(name, &mark) || (mark.base_offset >= 0 && mark.crc != FIRST_CRC_NONE));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct bytes input = bytes_of(data, size);
@@ -551,6 +563,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     enum status status;
     uint8_t fail_at;
 
+    parse_as_mark(data, size);
     log_world_init(&world.base, (flags & FLAG_SMALL_SEGMENTS) != 0 ? 200 : 1U << 20, 100);
     options = &world.base.options;
     options->config.delete_old = (flags & FLAG_COMPACT) == 0;

@@ -6,7 +6,8 @@ millrace_test(test_storage_log
         test_retention.c test_padding.c test_writer.c
     LINK log_world COST 100)
 millrace_test(test_log_purge SOURCES test_purge.c LINK log_world)
-millrace_test(test_log_damage SOURCES damage/test_damage.c LINK log_world)
+millrace_test(test_log_damage SOURCES damage/test_damage.c damage/damage_world.c LINK log_world)
+millrace_test(test_log_damaged_files SOURCES damage/test_files.c damage/damage_world.c LINK log_world)
 millrace_test(test_log_earlier_producers SOURCES producers/test_earlier_producers.c LINK log_world)
 millrace_test(test_log_due SOURCES test_due.c LINK log_world)
 millrace_test(test_log_salvage SOURCES offline/test_salvage.c LINK log_world log_offline)

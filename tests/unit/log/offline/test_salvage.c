@@ -14,7 +14,7 @@
 #define MEMORY_CRASH_KINDS (MEMORY_CRASH_TEARS + 1)
 #define OFFSETS_MAX 32
 
-enum harm { FLIP_RECORD, FLIP_OFFSET, SHORTEN, REMOVE, FLIP_RECORD_AND_INDEX };
+enum harm { FLIP_RECORD, FLIP_OFFSET, SHORTEN, REMOVE, FLIP_RECORD_AND_INDEX, FLIP_RECORD_AND_STRAY, OTHER_LOG };
 
 /* One letter for each offset. p: a plain record; t: one of a transaction; A and C: its markers. */
 struct example {
@@ -35,6 +35,9 @@ static const struct example EXAMPLES[] = {
     {"pppppppppppp", REMOVE, 0, "----pppppppp", -1},
     {"pppppppppppp", REMOVE, 4, "pppp----pppp", -1},
     {"pppppppppppp", REMOVE, 8, "pppppppp----", -1},
+    {"pppppppppppp", FLIP_RECORD_AND_STRAY, 5, "ppppp-pppppp", -1},
+    {"pppppppppppp", OTHER_LOG, 4, "pppp----pppp", -1},
+    {"pppppppppppp", OTHER_LOG, 8, "pppppppp----", -1},
     {"ppp", REMOVE, 0, "---", -1},
     {"ptpppAppptCp", FLIP_RECORD, 5, "pxpppAppptCp", SALVAGE_ABORT_RESTORED},
     {"ptpppAppptCp", FLIP_RECORD, 1, "p-pppAppptCp", -1},
@@ -79,6 +82,16 @@ static void do_harm(struct world *world, const struct example *example)
         position += world->sent[i].bytes.size;
     }
     bytes[position + (example->harm == FLIP_OFFSET ? 6 : RECORD_BATCH_HEADER_SIZE)] ^= 1;
+    if (example->harm == OTHER_LOG) {
+        const struct batch_recipe made = recipe(10, 999);
+        const struct space other = batch_of_recipe(&made);
+
+        batch_assign(other, example->offset, world->leader_epoch);
+        memcpy(bytes, other.data, other.size);
+        memory_free(other.data);
+    } else if (example->harm == FLIP_RECORD_AND_STRAY) {
+        assert_int_equal(disk_replace_file(disk, world_path("00000000000000000002.log"), bytes_of("", 0)), STATUS_OK);
+    }
     assert_int_equal(disk_replace_file(disk, path_of(example->offset, ".log"),
                                        bytes_of(bytes, example->harm == SHORTEN ? position + 9 : log->size)),
                      STATUS_OK);
