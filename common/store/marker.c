@@ -28,6 +28,21 @@ enum status store_marker_write(struct store *store, struct store_call *call, str
     return status == STATUS_OK ? store_marker_check(store, call, cluster, id) : status;
 }
 
+/* Records are read by ranges. A store without them must get no uploads, or records would leave the disks. */
+static enum status marker_check_range(struct store *store, struct store_call *call, const char *name,
+                                      struct bytes whole)
+{
+    const struct bytes middle = bytes_of(whole.data + 1, whole.size - 2);
+    struct buffer read = {0};
+    enum status status = store_get(store, call, name, 1, middle.size, &read);
+
+    if (status == STATUS_OK && !bytes_equal(buffer_bytes(&read), middle)) {
+        status = store_fail(call, STATUS_INVALID, "the store returns wrong bytes for a range of %s", name);
+    }
+    buffer_deinit(&read);
+    return status;
+}
+
 enum status store_marker_check(struct store *store, struct store_call *call, struct uuid cluster, struct uuid id)
 {
     const struct store_name name = marker_require(store, cluster, id);
@@ -41,6 +56,7 @@ enum status store_marker_check(struct store *store, struct store_call *call, str
             status = STATUS_CORRUPT;
         }
         status = envelope_explain(call, name.text, status);
+        status = status == STATUS_OK ? marker_check_range(store, call, name.text, buffer_bytes(&frame)) : status;
     } else if (status == STATUS_NOT_FOUND) {
         (void)store_fail(call, status, "%s lacks the cluster's marker: it is another store, or is not mounted (%s)",
                          store->url, name.text);

@@ -294,7 +294,7 @@ void tier_work_start(struct tier_leader *leader, enum tier_work_kind kind, bool 
     struct tier_work *work = memory_alloc_zero(1, sizeof(*work));
     struct revision *revision = &work->revision;
 
-    work->task = (struct store_task){.work = work_run, .done = work_done, .attempts_max = TIER_ATTEMPTS};
+    work->task = (struct store_task){.work = work_run, .done = work_done, .attempts_max = STORE_ATTEMPTS};
     work->leader = leader;
     work->kind = kind;
     leader->work = work;

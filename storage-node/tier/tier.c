@@ -209,7 +209,7 @@ void tier_create(struct shard *shard)
                                .check_ns = tier_setting_ns(shard, "remote.log.manager.task.interval.ms"),
                                .orphan_ns = tier_setting_ns(shard, "remote.orphan.interval.ms"),
                                .delete_delay_ms = config_int64(shard->service->config, "remote.delete.delay.ms")};
-    tier->marker.task = (struct store_task){.work = marker_work, .done = marker_done, .attempts_max = 2};
+    tier->marker.task = (struct store_task){.work = marker_work, .done = marker_done, .attempts_max = STORE_ATTEMPTS};
     env_timer_init(&tier->timer, tier_begin_round, tier);
     list_init(&tier->leaders);
     list_init(&tier->due);

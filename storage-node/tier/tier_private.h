@@ -23,8 +23,6 @@
 
 #define TIER_BACKOFF_MIN_NS (100 * NS_PER_MS)
 #define TIER_BACKOFF_MAX_NS (5 * NS_PER_SECOND)
-/* Of a task, before its owner takes the failure and backs off. */
-#define TIER_ATTEMPTS 3
 #define TIER_CALL_TIMEOUT_MS 5000
 
 struct tier {

@@ -58,6 +58,8 @@ static bool unreadable_persists(const struct shard *shard, struct unreadable_rea
     cold_reads_clear(&cold);
     if (status == STATUS_IO) {
         failed->due_ns = env_now_ns(shard->env) + store_backoff_ns(++failed->failures, env_random(shard->env));
+    } else if (status != STATUS_PENDING) {
+        partition_note_position(partition, failed->read.owner, INT64_MAX); /* releases the chunk */
     }
     return status == STATUS_IO || status == STATUS_PENDING;
 }

@@ -16,7 +16,6 @@
 /* The downloads in flight in one pool, and how many of them leave no place for reading ahead. */
 #define LOADS_MAX 8U
 #define LOADS_AHEAD_MAX 6U
-#define ATTEMPTS_MAX 3
 /* A pool always has room for this many, because one search by time may need two chunks. */
 #define POOL_COUNT_MIN 2U
 #define CHUNK_FILES_MAX THRESHOLD("tier.cache_files", 256U, 2, 8)
@@ -432,7 +431,7 @@ static void download_start(struct download *download)
     if (download->reserved) {
         file_cache_reserve(shard->replicas.files);
     }
-    download->task = (struct store_task){.work = download_work, .done = download_done, .attempts_max = ATTEMPTS_MAX};
+    download->task = (struct store_task){.work = download_work, .done = download_done, .attempts_max = STORE_ATTEMPTS};
     store_task_start(&download->task, shard->env, shard->service->store, ENV_LANE_STORE_READ);
 }
 

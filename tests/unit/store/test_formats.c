@@ -11,6 +11,7 @@
 #include "common/batch/batch_builder.h"
 #include "common/store/envelope.h"
 #include "common/store/manifest.h"
+#include "common/store/marker.h"
 #include "common/store/task.h"
 #include "tests/fuzz/loop.h"
 
@@ -345,6 +346,24 @@ static void a_flag_other_than_0_or_1_is_refused(void **state)
     manifest_deinit(&manifest);
 }
 
+static enum status get_from_start(struct store *store, struct store_call *call, const char *name,
+                                  struct store_range range, struct buffer *into)
+{
+    range.offset = 0;
+    return one_get(store, call, name, range, into);
+}
+
+static void a_store_with_wrong_ranges_is_refused(void **state)
+{
+    static const struct store_ops ops = {.put = one_put, .get = get_from_start};
+    const struct uuid id = {{1}};
+
+    (void)state;
+    assert_int_equal(store_marker_write(&world.store, &world.call, id, id), STATUS_OK);
+    world.store.ops = &ops;
+    assert_int_equal(store_marker_write(&world.store, &world.call, id, id), STATUS_INVALID);
+}
+
 static enum status task_works(struct store_task *task)
 {
     (void)task;
@@ -409,6 +428,7 @@ int main(void)
         TEST(trimming_makes_each_object_and_page_garbage_once),
         TEST(a_damaged_foreign_or_later_manifest_is_refused),
         TEST(a_flag_other_than_0_or_1_is_refused),
+        TEST(a_store_with_wrong_ranges_is_refused),
         TEST(a_task_repeats_only_transient_failures_with_a_capped_back_off),
     };
 
