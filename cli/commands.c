@@ -656,7 +656,7 @@ const struct command command_table[] = {
      topic_empty_options, NULL, topic_empty_command},
     {"topic delete", "NAME...", 1, ARGUMENTS_ANY, "Delete topics with all their records", NULL, topic_delete_options,
      topic_delete_examples, topic_delete_command},
-    {"topic undelete", "NAME", 1, 1, "Bring a deleted tiered topic back", NULL, topic_undelete_options,
+    {"topic undelete", "NAME", 1, 1, "Bring a topic back from the store", NULL, topic_undelete_options,
      topic_undelete_examples, topic_undelete_command},
     {"topic grow", "NAME", 1, 1, "Add partitions to a topic", NULL, topic_grow_options, topic_grow_examples,
      topic_grow_command},

@@ -48,7 +48,7 @@ static void deleted_json(struct json_writer *json, const struct tier_tombstone *
     json_member_string(json, "name", topic->name);
     json_member_text(json, "topic_id", uuid_format(topic->topic_id, id));
     json_member_number(json, "partitions", topic->partition_count);
-    json_member_number(json, "records", topic->records);
+    json_member_known(json, "records", topic->records);
     json_member_known(json, "bytes", topic->bytes);
     json_member_number(json, "deleted_ms", topic->deleted_ms);
     json_member_number(json, "expires_ms", topic->expires_ms);
@@ -64,7 +64,11 @@ static void deleted_row(struct table *table, const struct tier_tombstone *topic,
     table_string(table, topic->name);
     table_cell(table, "%s", uuid_format(topic->topic_id, id));
     table_cell(table, "%" PRId32, topic->partition_count);
-    table_cell(table, "%" PRId64, topic->records);
+    if (topic->records >= 0) {
+        table_cell(table, "%" PRId64, topic->records);
+    } else {
+        table_cell(table, "-");
+    }
     table_size(table, topic->bytes);
     table_cell(table, "%s ago", duration_round(now_ms > topic->deleted_ms ? now_ms - topic->deleted_ms : 0, text));
     if (topic->erasing) {
@@ -123,7 +127,8 @@ static const struct tier_tombstone *choose_deleted(const struct describe_cluster
     } else if (count == 0) {
         cli_error("cannot undelete topic %s: %s", name,
                   erasing ? "its records are being erased" : "there is no such deleted topic that you may describe");
-        cli_hint("only a tiered topic can be undeleted, within its remote.undelete.ms: millrace topic ls --deleted");
+        cli_hint("only a tiered topic can be undeleted, or one with remote.backup.enable, within its "
+                 "remote.undelete.ms: millrace topic ls --deleted");
     }
     return count == 1 ? chosen : NULL;
 }
@@ -141,10 +146,16 @@ static void print_undeleted(struct cli *cli, const struct tier_tombstone *topic,
         json_member_string(json, "name", result->name);
         json_member_text(json, "topic_id", dry ? NULL : uuid_format(result->topic_id, text));
         json_member_number(json, "partitions", topic->partition_count);
-        json_member_number(json, "records", topic->records);
+        json_member_known(json, "records", topic->records);
         json_member_known(json, "bytes", topic->bytes);
         json_member_known(json, "max_timestamp", topic->max_timestamp);
         cli_json_end(cli);
+        return;
+    }
+    if (topic->records < 0) {
+        cli_note("%.*s %s from its newest whole copy; each partition gets a leader when its copy is downloaded",
+                 STRING_ARGS(result->name), dry ? "can be undeleted" : "undeleted");
+        cli_note("records that are newer than the copy are missing, and new records take their offsets");
         return;
     }
     cli_note("%.*s %s: %" PRId32 " partition%s, %" PRId64 " record%s%s%s", STRING_ARGS(result->name),

@@ -124,7 +124,9 @@ bool image_restore_is_pending(const struct image *image)
 bool image_partition_awaits_restore(const struct image *image, const struct partition_image *partition)
 {
     return partition->leader < 0 && partition->isr_count == 0 && partition->elr_count == 0 &&
-           partition->last_known_elr_count == 0 && image_restored_offset(image) >= 0;
+           partition->last_known_elr_count == 0 &&
+           (image_restored_offset(image) >= 0 ||
+            image_config_count(image, CONFIG_BROKER, STRING(RESTORE_UNDELETING_RESOURCE)) > 0);
 }
 
 void image_begin_history(struct image **image, int64_t offset)

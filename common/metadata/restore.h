@@ -30,6 +30,8 @@
 #define RESTORE_FORMER_RESOURCE "former-clusters"
 #define RESTORE_NODES_KEY "remote.restore.nodes"
 #define RESTORE_GONE_KEY "remote.old.cluster.gone"
+/* Its keys are the ids of the topics that are being undeleted from whole copies (common/tier/tier.h). */
+#define RESTORE_UNDELETING_RESOURCE "undeleting"
 
 #define BACKUP_BYTES_MAX ((size_t)1024 * 1024 * 1024)
 
@@ -53,7 +55,8 @@ uint64_t batch_history_id(struct bytes batch);
 bool image_restore_is_pending(const struct image *image);
 /* Whether RESTORE_PAUSE_KEY is set for the cluster. */
 bool image_deletion_is_paused(const struct image *image);
-/* Whether the partition has had no leader since a restore, so that nothing is known about its replicas. */
+/* Whether the partition has had no leader since a restore, or since it was undeleted from a whole copy, so that nothing
+ * is known about its replicas. */
 bool image_partition_awaits_restore(const struct image *image, const struct partition_image *partition);
 /* Moves the image to `offset`, and forgets every proof on which a node deletes files: a removed replica may have
  * returned in the history that is lost, and a deletion in one controller's log may never have been committed. Takes the

@@ -95,24 +95,35 @@ const struct inventory_item *store_inventory_find(const struct store_inventory *
                : NULL;
 }
 
-enum status store_inventory_erase_folder(struct store *store, struct store_call *call, const char *folder)
+enum status store_inventory_erase(const struct store_inventory *inventory, struct store *store, struct store_call *call,
+                                  const bool *kept)
 {
-    struct store_inventory inventory = {0};
     const char *names[STORE_REMOVE_MAX];
+    enum status status = STATUS_OK;
     size_t count = 0;
 
-    ASSERT(folder[0] != '\0');
-    enum status status = store_inventory_load(&inventory, store, call, folder);
-
     /* Backwards and folder by folder, so that a manifest goes before the data objects that it names. */
-    for (size_t i = inventory.count; i > 0 && status == STATUS_OK; i--) {
-        names[count++] = inventory.items[i - 1].name.text;
-        if (i == 1 || count == STORE_REMOVE_MAX ||
-            !store_names_share_folder(names[0], inventory.items[i - 2].name.text)) {
+    for (size_t i = inventory->count; i > 0 && status == STATUS_OK; i--) {
+        if (kept == NULL || !kept[i - 1]) {
+            names[count++] = inventory->items[i - 1].name.text;
+        }
+        if (count > 0 && (i == 1 || count == STORE_REMOVE_MAX ||
+                          !store_names_share_folder(names[0], inventory->items[i - 2].name.text))) {
             status = store_remove_many(store, call, names, count);
             count = 0;
         }
     }
+    return status;
+}
+
+enum status store_inventory_erase_folder(struct store *store, struct store_call *call, const char *folder)
+{
+    struct store_inventory inventory = {0};
+
+    ASSERT(folder[0] != '\0');
+    enum status status = store_inventory_load(&inventory, store, call, folder);
+
+    status = status == STATUS_OK ? store_inventory_erase(&inventory, store, call, NULL) : status;
     store_inventory_deinit(&inventory);
     return status;
 }

@@ -30,6 +30,9 @@ MUST_USE enum status store_inventory_load_folders(struct store_inventory *invent
 /* NULL if there is none. */
 const struct inventory_item *store_inventory_find(const struct store_inventory *inventory, const char *name);
 
+/* Removes the listed objects from the last folder to the first, except those whose flag in `kept` is set, if given. */
+MUST_USE enum status store_inventory_erase(const struct store_inventory *inventory, struct store *store,
+                                           struct store_call *call, const bool *kept);
 /* Removes all objects below `folder`. */
 MUST_USE enum status store_inventory_erase_folder(struct store *store, struct store_call *call, const char *folder);
 

@@ -18,6 +18,7 @@ void manifest_deinit(struct manifest *manifest)
     memory_free(manifest->epochs);
     memory_free(manifest->garbage);
     memory_free(manifest->open);
+    buffer_deinit(&manifest->producers);
     *manifest = (struct manifest){0};
 }
 
@@ -43,6 +44,8 @@ void manifest_copy(struct manifest *to, const struct manifest *from)
     to->epochs = array_copy(from->epochs, from->epoch_count, sizeof(*from->epochs));
     to->garbage = array_copy(from->garbage, from->garbage_count, sizeof(*from->garbage));
     to->open = array_copy(from->open, from->open_count, sizeof(*from->open));
+    buffer_init(&to->producers);
+    manifest_set_producers(to, buffer_bytes(&from->producers));
 }
 
 uint32_t object_list_find(const struct object_list *list, int64_t offset)
@@ -107,7 +110,7 @@ size_t manifest_memory(const struct manifest *manifest)
 {
     return ((size_t)manifest->pages.count + manifest->objects.count) * sizeof(struct object_entry) +
            manifest->epoch_count * sizeof(*manifest->epochs) + manifest->garbage_count * sizeof(*manifest->garbage) +
-           manifest->open_count * sizeof(*manifest->open);
+           manifest->open_count * sizeof(*manifest->open) + manifest->producers.size;
 }
 
 static void list_add_entry(struct object_list *list, const struct object_entry *entry)
@@ -129,6 +132,14 @@ void manifest_set_open(struct manifest *manifest, const struct open_transaction 
     memory_free(manifest->open);
     manifest->open = array_copy(open, count, sizeof(*open));
     manifest->open_count = count;
+}
+
+void manifest_set_producers(struct manifest *manifest, struct bytes producers)
+{
+    buffer_clear(&manifest->producers);
+    if (producers.size > 0) {
+        buffer_append(&manifest->producers, producers.data, producers.size);
+    }
 }
 
 void manifest_add_epoch(struct manifest *manifest, int32_t epoch, int64_t start_offset)

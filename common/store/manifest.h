@@ -49,6 +49,9 @@ struct manifest {
     uint32_t garbage_count;
     struct open_transaction *open; /* at the remote end */
     uint32_t open_count;
+    /* The producers' last batches as the uploading leader knew them, in the format of a producer snapshot. Some may
+     * lie above the remote end. It must be empty without FEATURE_STORE. */
+    struct buffer producers;
 };
 
 /* Leaves it zeroed. */
@@ -75,6 +78,8 @@ size_t manifest_memory(const struct manifest *manifest);
 void manifest_append(struct manifest *manifest, const struct object_entry *entry);
 /* Replaces the open transactions by a copy of `open`. */
 void manifest_set_open(struct manifest *manifest, const struct open_transaction *open, uint32_t count);
+/* Replaces the producers by a copy. */
+void manifest_set_producers(struct manifest *manifest, struct bytes producers);
 /* Does nothing unless `epoch` is greater than the last. An epoch that began at or after `start_offset` is replaced. */
 void manifest_add_epoch(struct manifest *manifest, int32_t epoch, int64_t start_offset);
 /* Moves the manifest's own objects, at least one, into a page, and appends the page's bytes to `out`. The caller must

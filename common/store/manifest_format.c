@@ -141,6 +141,9 @@ enum status manifest_encode(const struct manifest *manifest, const char *name, s
         write_int16(&writer, manifest->open[i].producer_epoch);
         write_bool(&writer, manifest->open[i].aborted);
     }
+    if (manifest->producers.size > 0) {
+        write_bytes(&writer, buffer_bytes(&manifest->producers), false);
+    }
     const bool fits = writer.buffer.size + ENVELOPE_OVERHEAD <= MANIFEST_BYTES_MAX;
 
     if (fits) {
@@ -187,6 +190,12 @@ enum status manifest_decode(struct bytes input, const char *name, struct manifes
         manifest->open[i].producer_id = read_int64(&reader);
         manifest->open[i].producer_epoch = read_int16(&reader);
         manifest->open[i].aborted = flag_read(&reader);
+    }
+    if (!reader_done(&reader)) {
+        manifest_set_producers(manifest, read_bytes(&reader, false));
+        if (manifest->producers.size == 0) {
+            reader_fail(&reader); /* no producers have one encoding, which release 0.4.0 reads */
+        }
     }
     if (!named || !reader_done(&reader) || !manifest_is_valid(manifest)) {
         manifest_deinit(manifest);

@@ -1,6 +1,9 @@
 /* See copies.h. */
 #include "common/tier/copies.h"
 
+#include "common/base/assert.h"
+#include "common/metadata/restore.h"
+
 bool whole_copy_is_automatic(struct string topic)
 {
     return string_is(topic, "__consumer_offsets") || string_is(topic, "__share_group_state");
@@ -26,6 +29,7 @@ static bool copy_is_complete(const struct store_inventory *inventory, const stru
 enum status whole_copy_next(struct whole_copy_search *search, struct store *store, struct store_call *call,
                             struct manifest *manifest)
 {
+    ASSERT(manifest->objects.count == 0 && search->position <= search->inventory->count);
     while (search->position > 0) {
         const char *name = search->inventory->items[--search->position].name.text;
         struct store_key key;
@@ -39,10 +43,59 @@ enum status whole_copy_next(struct whole_copy_search *search, struct store *stor
             return STATUS_OK;
         }
         manifest_deinit(manifest);
-        if (status != STATUS_OK && !store_status_is_damage(status)) {
+        if (status != STATUS_OK && (search->strict || !store_status_is_damage(status))) {
             return status;
         }
         search->skipped++;
     }
     return STATUS_END;
+}
+
+bool whole_copy_location(const struct image *image, const struct store_location *own, size_t index,
+                         struct store_location *location)
+{
+    size_t ids = 1;
+
+    while (!uuid_is_zero(tier_former_id_at(image, own->topic, ids - 1))) {
+        ids++;
+    }
+    *location = *own;
+    location->topic = index % ids > 0 ? tier_former_id_at(image, own->topic, (index % ids) - 1) : own->topic;
+    location->cluster = index >= ids ? image_former_cluster_at(image, (index / ids) - 1) : own->cluster;
+    /* An internal topic inherits nothing: the offsets in a former cluster's copy are not capped for this cluster. */
+    return index == 0 || (tier_was_used(image, own->topic) && !uuid_is_zero(location->cluster));
+}
+
+enum status whole_copy_find(struct store *store, struct store_call *call, const struct image *image,
+                            const struct store_location *own, bool strict, struct whole_copy *copy)
+{
+    struct store_inventory inventory = {0};
+    struct store_location location;
+    enum status status = STATUS_OK;
+    int32_t epoch = -1; /* every undelete and every restore raises it */
+
+    *copy = (struct whole_copy){0};
+    for (size_t i = 0; status == STATUS_OK && whole_copy_location(image, own, i, &location); i++) {
+        status = store_inventory_load(&inventory, store, call, store_folder_of_partition(&location).text);
+        struct whole_copy_search search = {.inventory = &inventory, .position = inventory.count, .strict = strict};
+        struct manifest manifest = {0};
+        struct store_key key;
+
+        status = status == STATUS_OK ? whole_copy_next(&search, store, call, &manifest) : status;
+        if (status == STATUS_OK && store_name_parse(string_of(inventory.items[search.position].name.text), &key) &&
+            key.epoch > epoch) {
+            manifest_deinit(&copy->manifest);
+            manifest_copy(&copy->manifest, &manifest);
+            copy->name = inventory.items[search.position].name;
+            epoch = key.epoch;
+        }
+        manifest_deinit(&manifest);
+        copy->skipped += search.skipped;
+        if (status == STATUS_OK && i == 0) {
+            break;
+        }
+        status = status == STATUS_END ? STATUS_OK : status;
+    }
+    store_inventory_deinit(&inventory);
+    return status;
 }

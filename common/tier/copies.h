@@ -5,6 +5,7 @@
 
 #include "common/store/inventory.h"
 #include "common/store/manifest.h"
+#include "common/tier/tier.h"
 
 /* Whether this is an internal topic that every cluster with a store copies: group offsets or the state of queues. */
 bool whole_copy_is_automatic(struct string topic);
@@ -14,11 +15,27 @@ struct whole_copy_search {
     const struct store_inventory *inventory; /* of the partition's folder of copies */
     size_t position;                   /* its count at first; then the index of the manifest that was found */
     uint32_t skipped;                  /* the copies so far that are damaged, incomplete or of a later format */
+    bool strict;                       /* a manifest that cannot be read fails the search, and is not skipped */
 };
 
 /* Loads the next complete copy into `manifest`, which must be empty. Blocks. END: there is none. */
 MUST_USE enum status whole_copy_next(struct whole_copy_search *search, struct store *store, struct store_call *call,
                                      struct manifest *manifest);
+
+/* The folders in which a partition may have copies: `own` at index 0, and then those of its topic's former ids and of
+ * former clusters. False if `index` is past the last one. */
+bool whole_copy_location(const struct image *image, const struct store_location *own, size_t index,
+                         struct store_location *location);
+
+struct whole_copy {
+    struct store_name name;   /* of the manifest; empty: there is no complete copy */
+    struct manifest manifest; /* the caller deinitializes it, also after a failure */
+    uint32_t skipped;         /* as in struct whole_copy_search */
+};
+
+/* Finds the partition's newest complete copy in those folders. Blocks. `strict` is as in struct whole_copy_search. */
+MUST_USE enum status whole_copy_find(struct store *store, struct store_call *call, const struct image *image,
+                                     const struct store_location *own, bool strict, struct whole_copy *copy);
 
 /* Whether the inventory has the data object, with its full size. */
 bool inventory_has_object(const struct store_inventory *inventory, const struct object_entry *entry);

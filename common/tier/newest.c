@@ -189,5 +189,6 @@ struct tier_pointer tier_pointer_of(const struct manifest *manifest, const struc
     }
     pointer.garbage_ms = manifest->garbage_count > 0 ? manifest->garbage[0].since_ms : -1;
     pointer.open_count = (int32_t)manifest->open_count;
+    pointer.has_producers = manifest->producers.size > 0;
     return pointer;
 }

@@ -3,6 +3,9 @@
  * A structure is one value, so that one record replaces it: a word, and then numbers, separated by spaces. */
 #include "common/tier/stored.h"
 
+#include "common/base/assert.h"
+#include "common/metadata/restore.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +19,8 @@
 #define KEY_TOMBSTONE STRING("tombstone")
 #define KEY_POINTER STRING("pointer")
 #define KEY_UNDELETE_OFFSET STRING("undelete.offset")
+#define KEY_UNDELETE_COPY STRING("undelete.copy")
+#define KEY_COPIES_EXPIRY STRING("copies.expiry")
 #define KEY_LOG_START STRING("log.start")
 #define PREFIX_FORMER "former:"
 #define PREFIX_CONFIG "config:"
@@ -29,6 +34,11 @@ struct resource {
 static struct resource cluster_resource(void)
 {
     return (struct resource){.type = CONFIG_TIER_CLUSTER, .text = "cluster"};
+}
+
+static struct resource undeleting_resource(void)
+{
+    return (struct resource){.type = CONFIG_BROKER, .text = RESTORE_UNDELETING_RESOURCE};
 }
 
 static struct resource topic_resource(enum config_resource type, struct uuid topic_id)
@@ -161,6 +171,7 @@ bool tier_pointer_find(const struct image *image, struct topic_partition partiti
     pointer->restore_offset = take_number(&value);
     pointer->garbage_removed = (int32_t)take_number(&value);
     pointer->open_count = (int32_t)take_number(&value);
+    pointer->has_producers = take_number(&value) != 0;
     return pointer->manifest.size > 0;
 }
 
@@ -168,7 +179,49 @@ int64_t tier_undelete_offset(const struct image *image, struct topic_partition p
 {
     struct string value = get(image, partition_resource(partition), KEY_UNDELETE_OFFSET);
 
-    return take_number(&value);
+    return value.data == NULL && tier_is_undeleting(image, partition.topic_id) ? -1 : take_number(&value);
+}
+
+int64_t tier_kept_copies_expiry(const struct image *image, struct uuid topic_id)
+{
+    struct string value = get(image, topic_resource(CONFIG_TIER_TOPIC, topic_id), KEY_COPIES_EXPIRY);
+
+    return value.data != NULL ? take_number(&value) : -1;
+}
+
+struct uuid tier_used_at(const struct image *image, size_t index)
+{
+    return index < image_config_resource_count(image, CONFIG_TIER_TOPIC)
+               ? id_of(image_config_resource_at(image, CONFIG_TIER_TOPIC, index))
+               : UUID_ZERO;
+}
+
+bool tier_is_undeleting(const struct image *image, struct uuid topic_id)
+{
+    char id[UUID_TEXT_SIZE + 1];
+
+    return get(image, undeleting_resource(), string_of(uuid_format(topic_id, id))).data != NULL;
+}
+
+const struct topic_image *tier_undeleting_at(const struct image *image, size_t index)
+{
+    struct config_image entry;
+
+    return get_listed(image, undeleting_resource(), "", index, &entry) ? image_topic_by_id(image, id_of(entry.name))
+                                                                       : NULL;
+}
+
+struct restored_partition tier_download(const struct image *image, struct topic_partition partition)
+{
+    struct restored_partition download = image_restored_partition(image, partition);
+    struct string value = get(image, partition_resource(partition), KEY_UNDELETE_COPY);
+
+    if (download.copy.size == 0 && value.data != NULL && tier_is_undeleting(image, partition.topic_id)) {
+        download.copy = take_word(&value);
+        download.first_offset = take_number(&value);
+        download.end_offset = tier_undelete_offset(image, partition);
+    }
+    return download;
 }
 
 struct log_start tier_log_start(const struct image *image, struct topic_partition partition)
@@ -268,14 +321,16 @@ void tier_pointer_store(struct record_list *records, const struct image *image, 
                         const struct tier_pointer *pointer)
 {
     const struct string manifest = pointer->manifest.size > 0 ? pointer->manifest : STRING(NO_WORD);
-    char value[TIER_NAME_MAX + 11 * NUMBER_SIZE];
+    char value[TIER_NAME_MAX + 12 * NUMBER_SIZE];
 
+    ASSERT(manifest.size <= TIER_NAME_MAX && pointer->start_offset <= pointer->end_offset);
     (void)snprintf(value, sizeof(value),
                    "%.*s %" PRId64 " %" PRId64 " %" PRId64 " %" PRId32 " %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64
-                   " %" PRId64 " %" PRId32 " %" PRId32,
+                   " %" PRId64 " %" PRId32 " %" PRId32 "%s",
                    STRING_ARGS(manifest), pointer->sequence, pointer->start_offset, pointer->end_offset,
                    pointer->last_epoch, pointer->bytes, pointer->max_timestamp, pointer->first_timestamp,
-                   pointer->garbage_ms, pointer->restore_offset, pointer->garbage_removed, pointer->open_count);
+                   pointer->garbage_ms, pointer->restore_offset, pointer->garbage_removed, pointer->open_count,
+                   pointer->has_producers ? " 1" : "");
     put(records, image, partition_resource(partition), KEY_POINTER, string_of(value));
 }
 
@@ -284,6 +339,33 @@ void tier_undelete_offset_store(struct record_list *records, const struct image 
 {
     put(records, image, partition_resource(partition), KEY_UNDELETE_OFFSET,
         arena_format(records->arena, "%" PRId64, offset));
+}
+
+void tier_download_store(struct record_list *records, const struct image *image, struct topic_partition partition,
+                         const struct restored_partition *download)
+{
+    ASSERT(tier_undelete_offset(image, partition) < 0); /* replicas must not download different copies */
+    tier_undelete_offset_store(records, image, partition, download->end_offset);
+    if (download->copy.size > 0) {
+        put(records, image, partition_resource(partition), KEY_UNDELETE_COPY,
+            arena_format(records->arena, "%.*s %" PRId64, STRING_ARGS(download->copy), download->first_offset));
+    }
+}
+
+void tier_undeleting_store(struct record_list *records, const struct image *image, struct uuid topic_id,
+                           bool undeleting)
+{
+    char id[UUID_TEXT_SIZE + 1];
+
+    put(records, image, undeleting_resource(), string_of(uuid_format(topic_id, id)),
+        undeleting ? STRING("1") : STRING_NULL);
+}
+
+void tier_kept_copies_store(struct record_list *records, const struct image *image, struct uuid topic_id,
+                            int64_t expires_ms)
+{
+    put(records, image, topic_resource(CONFIG_TIER_TOPIC, topic_id), KEY_COPIES_EXPIRY,
+        expires_ms >= 0 ? arena_format(records->arena, "%" PRId64, expires_ms) : STRING_NULL);
 }
 
 void tier_log_start_store(struct record_list *records, const struct image *image, struct topic_partition partition,
@@ -319,7 +401,7 @@ void tier_topic_forget(struct record_list *records, const struct image *image, s
 void tier_forget_all(struct record_list *records, const struct image *image)
 {
     for (size_t i = 0; i < image_config_resource_count(image, CONFIG_TIER_TOPIC); i++) {
-        tier_topic_forget(records, image, id_of(image_config_resource_at(image, CONFIG_TIER_TOPIC, i)));
+        tier_topic_forget(records, image, tier_used_at(image, i));
     }
     tier_store_id_store(records, image, UUID_ZERO);
 }

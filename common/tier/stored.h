@@ -17,6 +17,15 @@ void tier_former_id_store(struct record_list *records, const struct image *image
                           struct uuid former_id);
 void tier_undelete_offset_store(struct record_list *records, const struct image *image,
                                 struct topic_partition partition, int64_t offset);
+/* For tier_download and tier_undelete_offset. */
+void tier_download_store(struct record_list *records, const struct image *image, struct topic_partition partition,
+                         const struct restored_partition *download);
+/* It must end no later than the topic. */
+void tier_undeleting_store(struct record_list *records, const struct image *image, struct uuid topic_id,
+                           bool undeleting);
+/* -1 releases the copies. */
+void tier_kept_copies_store(struct record_list *records, const struct image *image, struct uuid topic_id,
+                            int64_t expires_ms);
 /* Unconditionally. The manifest's name has at most TIER_NAME_MAX bytes. */
 void tier_pointer_store(struct record_list *records, const struct image *image, struct topic_partition partition,
                         const struct tier_pointer *pointer);

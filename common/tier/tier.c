@@ -24,6 +24,14 @@ bool tier_backup_is_enabled(const struct image *image, struct string topic)
     return string_is(image_config(image, CONFIG_TOPIC, topic, STRING("remote.backup.enable")), "true");
 }
 
+bool tier_has_copies(const struct image *image, const struct topic_image *topic)
+{
+    const struct string name = topic_image_name(topic);
+
+    return tier_backup_is_enabled(image, name) ||
+           (!tier_is_enabled(image, name) && tier_kept_copies_expiry(image, topic_image_id(topic)) >= 0);
+}
+
 bool tier_has_objects(const struct image *image, const struct topic_image *topic)
 {
     struct topic_partition partition = {topic_image_id(topic), 0};
@@ -43,7 +51,7 @@ bool tier_store_is_needed(const struct image *image)
     for (size_t i = 0; i < image_topic_count(image); i++) {
         const struct topic_image *topic = image_topic_at(image, i);
 
-        if (tier_is_enabled(image, topic_image_name(topic)) || tier_backup_is_enabled(image, topic_image_name(topic)) ||
+        if (tier_is_enabled(image, topic_image_name(topic)) || tier_has_copies(image, topic) ||
             tier_has_objects(image, topic)) {
             return true;
         }
@@ -53,7 +61,11 @@ bool tier_store_is_needed(const struct image *image)
 
 int64_t tier_undelete_ms(const struct image *image, struct string topic, int64_t setting_ms)
 {
-    return tier_is_enabled(image, topic) ? setting_ms : 0;
+    const struct topic_image *found = image_topic_by_name(image, topic);
+    const bool copied =
+        found != NULL && tier_has_copies(image, found) && image_feature(image, STRING(FEATURE_STORE)) >= 1;
+
+    return copied || tier_is_enabled(image, topic) ? setting_ms : 0;
 }
 
 /* --- pointers --- */
@@ -65,7 +77,8 @@ bool tier_pointer_equal(const struct tier_pointer *a, const struct tier_pointer 
            a->end_offset == b->end_offset && a->last_epoch == b->last_epoch && a->bytes == b->bytes &&
            a->max_timestamp == b->max_timestamp && a->first_timestamp == b->first_timestamp &&
            a->garbage_ms == b->garbage_ms && a->restore_offset == b->restore_offset &&
-           a->garbage_removed == b->garbage_removed && a->open_count == b->open_count;
+           a->garbage_removed == b->garbage_removed && a->open_count == b->open_count &&
+           a->has_producers == b->has_producers;
 }
 
 static bool pointer_is_valid(const struct tier_pointer *pointer)

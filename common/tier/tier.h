@@ -3,7 +3,7 @@
  * explains their fields; initialize each with its _init function. Strings that are read from an image are borrowed from
  * it. The topic settings are in common/config/cluster/topic_config.h.
  *
- *     tiered topic --DeleteTopics--> tombstone --ERASE, PURGE--> erasing --ERASED--> forgotten
+ *     stored topic --DeleteTopics--> tombstone --ERASE, PURGE--> erasing --ERASED--> forgotten
  *           ^-- with a new topic id --UNDELETE--'
  *
  *     commit a pointer          AlterPartition v3: tier_proposals -> tier_errors
@@ -16,6 +16,7 @@
 
 #include "common/base/arena.h"
 #include "common/metadata/image.h"
+#include "common/metadata/restored_partitions.h"
 #include "common/metadata/topic_partition.h"
 
 #include "wire/tier.h"
@@ -35,7 +36,7 @@ struct incremental_alter_configs_response;
 bool tier_is_supported(const struct image *image);
 /* The id in the marker object of the cluster's store. Zero: there is none yet, and no topic can use a store. */
 struct uuid tier_store_id(const struct image *image);
-/* Whether anything depends on that store: a tiered topic, one with remote.backup.enable, a pointer or a tombstone.
+/* Whether anything depends on that store: a tiered topic, one with whole copies, a pointer or a tombstone.
  * Takes time in proportion to the partitions that have ever been tiered. */
 bool tier_store_is_needed(const struct image *image);
 
@@ -56,8 +57,25 @@ int64_t tier_undelete_ms(const struct image *image, struct string topic, int64_t
 struct uuid tier_former_id_at(const struct image *image, struct uuid topic_id, size_t index);
 /* The id of the topic or tombstone that has this former id; zero: none. Visits all topics that tier_was_used. */
 struct uuid tier_successor(const struct image *image, struct uuid former_id);
-/* The offset at which the partition continued when its topic was last undeleted; 0 if it never was. */
+/* The offset at which the partition continued when its topic was last undeleted; 0 if it never was. -1: its whole
+ * copy has yet to be looked up. */
 int64_t tier_undelete_offset(const struct image *image, struct topic_partition partition);
+
+/* --- whole copies; nothing of this is written without FEATURE_STORE --- */
+
+/* A topic keeps the copies that it no longer renews for a while: its own after remote.backup.enable was turned off, and
+ * those of its former ids after an undelete. Returns when TIER_ERASE may end that; -1: it keeps none. */
+int64_t tier_kept_copies_expiry(const struct image *image, struct uuid topic_id);
+/* Whether the topic is not tiered, and makes or keeps whole copies, from which it would be restored or undeleted. */
+bool tier_has_copies(const struct image *image, const struct topic_image *topic);
+/* The ids for which tier_was_used holds; zero if `index` is past the last one. */
+struct uuid tier_used_at(const struct image *image, size_t index);
+/* Whether the topic was undeleted from whole copies, and one of its partitions has yet to get its first leader. */
+bool tier_is_undeleting(const struct image *image, struct uuid topic_id);
+/* Those topics; NULL if `index` is past the last one. */
+const struct topic_image *tier_undeleting_at(const struct image *image, size_t index);
+/* What the replicas download after a restore from the store, or while the topic is undeleting; all zero: nothing. */
+struct restored_partition tier_download(const struct image *image, struct topic_partition partition);
 
 /* --- pointers --- */
 
@@ -107,7 +125,7 @@ enum tier_operation {
     TIER_UNDELETE = 1,
     TIER_PURGE, /* topic_id. The tombstone begins erasing. Needs Delete on its name. */
 
-    /* A node's. They need ClusterAction. */
+    /* A node's. They need ClusterAction. TIER_ERASE also ends the kept copies of a topic that exists. */
     TIER_ERASE,  /* topic_id. POLICY_VIOLATION: not expired by the controller's clock, or log.deletion.paused is set. */
     TIER_ERASED, /* topic_id. Ends a tombstone that is erasing. */
     TIER_OPERATION_COUNT

@@ -1,6 +1,7 @@
 /* BrokerHeartbeat (KIP-631). That a node was heard of is counted at once and kept in memory; only what changes its
  * state goes through the log. So a quiet cluster of any size writes nothing. */
 #include "common/metadata/restore.h"
+#include "common/tier/tier.h"
 #include "controller/api/api.h"
 #include "controller/balancer/balancer.h"
 #include "controller/state/nodes/broker_table.h"
@@ -13,7 +14,8 @@ static void note_log_ends(struct machine *machine, const struct broker_heartbeat
     const struct image *image = machine_newest(machine);
 
     /* A restore needs the report of every partition, and a node does not repeat one that was dropped. */
-    machine->log_ends.more = image_restore_is_pending(image) ? image_partition_count(image) : 0;
+    machine->log_ends.more =
+        image_restore_is_pending(image) || tier_undeleting_at(image, 0) != NULL ? image_partition_count(image) : 0;
     for (int32_t i = 0; i < body->log_ends_count; i++) {
         const struct broker_heartbeat_request_log_ends *told = &body->log_ends[i];
 

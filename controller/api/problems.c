@@ -2,6 +2,7 @@
  * controller's current state and must be cheap: it runs for every `status`. */
 #include "common/metadata/restore.h"
 #include "common/metadata/restored_partitions.h"
+#include "common/tier/tier.h"
 #include "controller/api/api.h"
 #include "controller/api/quorum_problems.h"
 #include "controller/balancer/balancer.h"
@@ -96,6 +97,11 @@ static void check_restore(const struct machine *machine, struct problems *proble
                      machine_restore_awaits(machine), machine_restore_awaits(machine));
     } else if (image_restore_is_pending(machine->image)) {
         report_waiting_partition(machine->image, problems);
+    } else if (tier_undeleting_at(machine->image, 0) != NULL) {
+        problems_add(problems, PROBLEM_UNHEALTHY, "restore_waits",
+                     "topic %.*s was undeleted, and its whole copies are being downloaded: if that fails, the "
+                     "controller logs copy_lookup_failed, or the nodes log copy_download_failed",
+                     STRING_ARGS(topic_image_name(tier_undeleting_at(machine->image, 0))));
     }
     if (image_deletion_is_paused(machine->image)) {
         problems_add(problems, PROBLEM_NOTICE, "deletion_paused", RESTORE_PAUSE_NOTICE);

@@ -11,6 +11,7 @@
 #include "controller/machine/machine.h"
 
 #include "common/metadata/restore.h"
+#include "common/tier/tier.h"
 #include "common/trace/trace.h"
 #include "controller/state/partitions/election.h"
 #include "controller/state/partitions/partition_table.h"
@@ -91,16 +92,22 @@ int32_t machine_restore_awaits(const struct machine *machine)
     return -1;
 }
 
-/* Proposes the next entry of elections after a restore. False: there is none now. */
+/* Proposes the next entry of elections after a restore or an undelete. False: there is none now. */
 static bool elect_restored(struct machine *machine)
 {
+    const struct image *image = machine_newest(machine);
+    const bool restoring = image_restore_is_pending(image);
     struct arena arena;
     struct record_list records;
     struct decision decision;
 
-    if (!image_restore_is_pending(machine_newest(machine)) || image_broker_count(machine_newest(machine)) == 0 ||
-        machine_restore_awaits(machine) >= 0) {
+    if (restoring ? image_broker_count(image) == 0 || machine_restore_awaits(machine) >= 0
+                  : tier_undeleting_at(image, 0) == NULL) {
         return false;
+    }
+    /* An undeleted partition stops waiting for a node that is fenced, which no report announces. */
+    if (!restoring && !env_timer_active(&machine->election_timer)) {
+        env_timer_start(machine->env, &machine->election_timer, LOG_ENDS_WAIT_NS);
     }
     arena_init(&arena, SIZE_MAX / 2);
     machine_begin(machine, &arena, &records, &decision);
@@ -108,8 +115,10 @@ static bool elect_restored(struct machine *machine)
     restore_place(&decision);
     if (records.count > 0) {
         trace_info("restored_replicas_placed", T_UINT("partitions", records.count));
-    } else {
+    } else if (restoring) {
         restore_elect(&decision);
+    } else {
+        restore_elect_undeleted(&decision);
     }
     if (records.elections > 0) {
         trace_info("restored_leaders_elected", T_UINT("partitions", records.elections));

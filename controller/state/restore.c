@@ -1,6 +1,7 @@
 /* See restore.h. */
 #include "controller/state/restore.h"
 
+#include "common/base/assert.h"
 #include "common/base/ids.h"
 #include "common/batch/record_batch.h"
 #include "common/metadata/restore.h"
@@ -293,8 +294,11 @@ static bool elect(const struct decision *decision, struct uuid topic_id, int32_t
     for (int16_t i = 0; i < row.replica_count; i++) {
         registered |= (uint32_t)(image_broker(decision->image, row.replicas[i]) != NULL) << i;
     }
-    if (registered == 0 || election_active(decision->image, NULL, &next) != registered ||
-        !log_ends_take_longest(decision->log_ends, topic_id, index, &row, registered, &longest)) {
+    const uint32_t active = election_active(decision->image, NULL, &next);
+
+    /* After an undelete every replica that reports has the whole copy, and the others have a prefix of it. */
+    if (active == 0 || (active != registered && image_restore_is_pending(decision->image)) ||
+        !log_ends_take_longest(decision->log_ends, topic_id, index, &row, active, &longest)) {
         return false;
     }
     row.leader = longest.broker_id;
@@ -308,22 +312,41 @@ static bool elect(const struct decision *decision, struct uuid topic_id, int32_t
     return true;
 }
 
+/* False: one of the topic's partitions goes on waiting, or the decision is full. */
+static bool elect_partitions(const struct decision *decision, const struct topic_image *topic)
+{
+    struct partition_image row;
+    bool all = true;
+
+    for (int32_t i = 0; topic_image_partition(topic, i, &row); i++) {
+        if (decision->records->count >= decision->elections_max) {
+            return false;
+        }
+        if (image_partition_awaits_restore(decision->image, &row)) {
+            all = elect(decision, topic_image_id(topic), i, row) && all;
+        }
+    }
+    return all;
+}
+
+void restore_elect_undeleted(const struct decision *decision)
+{
+    const struct topic_image *topic;
+
+    ASSERT(!image_restore_is_pending(decision->image));
+    for (size_t i = 0; (topic = tier_undeleting_at(decision->image, i)) != NULL; i++) {
+        if (elect_partitions(decision, topic)) {
+            tier_undeleting_store(decision->records, decision->image, topic_image_id(topic), false);
+        }
+    }
+}
+
 void restore_elect(const struct decision *decision)
 {
     bool waiting = false;
 
     for (size_t i = 0; i < image_topic_count(decision->image); i++) {
-        const struct topic_image *topic = image_topic_at(decision->image, i);
-        struct partition_image row;
-
-        for (int32_t j = 0; topic_image_partition(topic, j, &row); j++) {
-            if (decision->records->count >= decision->elections_max) {
-                return;
-            }
-            if (image_partition_awaits_restore(decision->image, &row)) {
-                waiting = !elect(decision, topic_image_id(topic), j, row) || waiting;
-            }
-        }
+        waiting = !elect_partitions(decision, image_topic_at(decision->image, i)) || waiting;
     }
     if (!waiting && record_list_forget_restored(decision->records, decision->image, decision->elections_max)) {
         decision_set_config(decision, CONFIG_BROKER, STRING(RESTORE_RESOURCE), STRING(RESTORE_PENDING), STRING_NULL);

@@ -42,5 +42,8 @@ void restore_adopt(const struct decision *decision, const struct broker_heartbea
 /* Adds records for up to elections_max partitions whose replicas have all reported to decision->log_ends, and ends the
  * restore if none waits any more. Only when every registered node is active and its strays are adopted. */
 void restore_elect(const struct decision *decision);
+/* The same for the topics that are being undeleted from whole copies, while no restore is pending. It waits only for
+ * the active replicas, and ends a topic's undelete when none of its partitions waits any more. */
+void restore_elect_undeleted(const struct decision *decision);
 
 #endif

@@ -1,7 +1,9 @@
 /* See backups.h. */
 #include "controller/store/backups.h"
 
+#include "common/base/memory.h"
 #include "common/store/envelope.h"
+#include "common/tier/tier.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -43,16 +45,21 @@ static enum status backups_of(struct store *store, struct store_call *call, stru
     return status;
 }
 
-static enum status backups_prune(struct store *store, struct store_call *call, const struct store_key *own)
+static int32_t backup_history(const struct backup *backup)
+{
+    return (int32_t)(image_history_id(backup->image) & INT32_MAX);
+}
+
+enum status store_backup_prune(struct store *store, struct store_call *call, const struct backup *backup)
 {
     struct store_inventory backups = {0};
-    enum status status = backups_of(store, call, own->location.cluster, &backups);
+    enum status status = backups_of(store, call, backup->cluster_id, &backups);
     size_t seen = 0;
 
     for (size_t i = 0; i < backups.count && status == STATUS_OK; i++) {
         struct store_key key;
 
-        if (store_name_parse(string_of(backups.items[i].name.text), &key) && key.epoch == own->epoch &&
+        if (store_name_parse(string_of(backups.items[i].name.text), &key) && key.epoch == backup_history(backup) &&
             ++seen > STORE_BACKUPS_KEPT) {
             status = store_remove(store, call, backups.items[i].name.text);
         }
@@ -66,7 +73,7 @@ enum status store_backup_save(struct store *store, struct store_call *call, cons
 {
     const struct store_key key = {.location = {.cluster = backup->cluster_id},
                                   .kind = STORE_KIND_METADATA,
-                                  .epoch = (int32_t)(image_history_id(backup->image) & INT32_MAX),
+                                  .epoch = backup_history(backup),
                                   .number = image_offset(backup->image),
                                   .random = random};
     struct buffer file = {0};
@@ -82,7 +89,7 @@ enum status store_backup_save(struct store *store, struct store_call *call, cons
     }
     buffer_deinit(&file);
     buffer_deinit(&frame);
-    return status == STATUS_OK ? backups_prune(store, call, &key) : status;
+    return status;
 }
 
 static void sources_add(struct buffer *sources, const struct store_inventory *backups)
@@ -170,11 +177,35 @@ enum status store_backup_load(struct store *store, struct store_call *call, cons
     return status;
 }
 
-enum status store_backup_erase_cluster(struct store *store, struct store_call *call, struct uuid cluster_id)
+/* Whether the copies under this id can still be undeleted or restored. The nodes erase them when that has ended. */
+static bool copies_are_kept(const struct image *image, struct uuid topic_id)
 {
+    const struct uuid owner = tier_was_used(image, topic_id) ? topic_id : tier_successor(image, topic_id);
+    struct tier_tombstone tombstone;
+
+    return tier_tombstone_find(image, owner, &tombstone) ? !tombstone.erasing
+                                                         : tier_kept_copies_expiry(image, owner) >= 0;
+}
+
+enum status store_backup_erase_cluster(struct store *store, struct store_call *call, const struct image *image,
+                                       struct uuid cluster_id)
+{
+    struct store_inventory inventory = {0};
     char folder[2 * STORE_NAME_MAX];
 
-    /* The backups sort last and go first, so nobody restores a cluster whose copies are half gone. */
     (void)snprintf(folder, sizeof(folder), "%scluster/", store_folder_of_cluster(cluster_id).text);
-    return store_inventory_erase_folder(store, call, folder);
+    enum status status = store_inventory_load(&inventory, store, call, folder);
+    bool *kept = memory_alloc_zero(inventory.count, sizeof(*kept));
+
+    for (size_t i = 0; i < inventory.count; i++) {
+        struct store_key key;
+
+        kept[i] = store_name_parse(string_of(inventory.items[i].name.text), &key) && key.location.copy &&
+                  copies_are_kept(image, key.location.topic);
+    }
+    /* The backups sort last and go first, so nobody restores a cluster whose copies are half gone. */
+    status = status == STATUS_OK ? store_inventory_erase(&inventory, store, call, kept) : status;
+    memory_free(kept);
+    store_inventory_deinit(&inventory);
+    return status;
 }

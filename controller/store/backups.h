@@ -22,16 +22,19 @@ struct backup_source {
     size_t count;                                 /* of those, at least 1 */
 };
 
-/* Stores the backup, and then removes those of its history that are not among the newest. `random` is part of its
- * name. May be repeated with the same arguments. */
+/* Stores the backup. `random` is part of its name. May be repeated with the same arguments. */
 MUST_USE enum status store_backup_save(struct store *store, struct store_call *call, const struct backup *backup,
                                        uint64_t random);
+/* Removes the backups of that one's history that are not among the newest. */
+MUST_USE enum status store_backup_prune(struct store *store, struct store_call *call, const struct backup *backup);
 /* Replaces the contents of `sources` by a struct backup_source for each history that has a backup in the store. */
 MUST_USE enum status store_backup_list(struct store *store, struct store_call *call, struct buffer *sources);
 /* Loads the source's newest intact backup; the caller owns backup->image. *skipped is the number of newer ones. */
 MUST_USE enum status store_backup_load(struct store *store, struct store_call *call, const struct backup_source *source,
                                        struct backup *backup, size_t *skipped);
-/* Removes a cluster's backups, whole copies and markers. The objects of its tiered topics stay. */
-MUST_USE enum status store_backup_erase_cluster(struct store *store, struct store_call *call, struct uuid cluster_id);
+/* Removes a former cluster's backups, whole copies and markers. The objects of its tiered topics stay, and so do the
+ * copies that `image` keeps. */
+MUST_USE enum status store_backup_erase_cluster(struct store *store, struct store_call *call, const struct image *image,
+                                                struct uuid cluster_id);
 
 #endif

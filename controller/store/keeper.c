@@ -10,6 +10,7 @@
 #include "common/trace/trace.h"
 #include "controller/machine/machine.h"
 #include "controller/store/backups.h"
+#include "controller/store/copy_lookup.h"
 
 #define KEEPER_TICK_NS (100 * NS_PER_MS)
 #define KEEPER_BACKOFF_MAX_NS (5 * NS_PER_SECOND)
@@ -31,6 +32,8 @@ struct store_keeper {
     uint64_t random;
     uint64_t started_ns;
     bool erasing; /* the backup job also erases the former clusters */
+    enum status cleanup; /* of the deletions that follow a backup */
+    struct copy_lookup lookup;
     struct machine_write write;
     bool writing;
 
@@ -46,6 +49,10 @@ struct store_keeper {
     bool erased;
     uint64_t backup_failures;
     char backup_error[STORE_PROBLEM_MAX];
+    char cleanup_error[STORE_PROBLEM_MAX];
+
+    uint64_t lookup_due_ns;
+    char lookup_error[STORE_PROBLEM_MAX];
 
     void (*stopped)(void *context);
     void *stopped_context;
@@ -246,10 +253,10 @@ static bool backup_is_due(struct store_keeper *keeper)
     return administration_differs(keeper->saved, image);
 }
 
-static enum status backup_work(struct store_task *task)
+static enum status backup_clean_up(struct store_task *task)
 {
     const struct store_keeper *keeper = CONTAINER_OF(task, struct store_keeper, task);
-    enum status status = store_backup_save(task->store, &task->call, &keeper->backup, keeper->random);
+    enum status status = store_backup_prune(task->store, &task->call, &keeper->backup);
 
     for (size_t i = 0; keeper->erasing && status == STATUS_OK; i++) {
         const struct uuid former = image_former_cluster_at(keeper->backup.image, i);
@@ -258,9 +265,19 @@ static enum status backup_work(struct store_task *task)
             break;
         }
         if (!uuid_equal(former, keeper->cluster_id)) {
-            status = store_backup_erase_cluster(task->store, &task->call, former);
+            status = store_backup_erase_cluster(task->store, &task->call, keeper->backup.image, former);
         }
     }
+    return status;
+}
+
+/* A failed deletion does not fail the backup: each repetition would store one more that cannot be deleted. */
+static enum status backup_work(struct store_task *task)
+{
+    struct store_keeper *keeper = CONTAINER_OF(task, struct store_keeper, task);
+    const enum status status = store_backup_save(task->store, &task->call, &keeper->backup, keeper->random);
+
+    keeper->cleanup = status == STATUS_OK ? backup_clean_up(task) : status;
     return status;
 }
 
@@ -275,7 +292,10 @@ static void backup_done(struct store_task *task, enum status status)
         image_unref(keeper->saved);
         keeper->saved = keeper->backup.image;
         keeper->saved_ns = keeper->compared_ns = keeper->started_ns;
-        keeper->erased = keeper->erased || keeper->erasing;
+        keeper->erased = keeper->erased || (keeper->erasing && keeper->cleanup == STATUS_OK);
+        if (keeper_note(keeper, keeper->cleanup_error, keeper->cleanup)) {
+            trace_warn("backup_cleanup_failed", T_TEXT("why", keeper->cleanup_error));
+        }
     } else {
         image_unref(keeper->backup.image);
         keeper->verified = UUID_ZERO; /* the marker may have gone */
@@ -297,6 +317,49 @@ static void backup_start(struct store_keeper *keeper)
     keeper_start(keeper, backup_work, backup_done);
 }
 
+/* --- the copies of undeleted topics --- */
+
+static enum status lookup_work(struct store_task *task)
+{
+    return copy_lookup_run(&CONTAINER_OF(task, struct store_keeper, task)->lookup, task->store, &task->call);
+}
+
+static void lookup_recorded(struct machine_write *write, enum status status)
+{
+    struct store_keeper *keeper = write->context;
+
+    keeper->writing = false;
+    keeper_rest(keeper, status);
+}
+
+static void lookup_done(struct store_task *task, enum status status)
+{
+    struct store_keeper *keeper = CONTAINER_OF(task, struct store_keeper, task);
+    struct record_list records = {0};
+    struct decision decision;
+    struct arena arena;
+
+    if (keeper_note(keeper, keeper->lookup_error, status)) {
+        trace_error("copy_lookup_failed", T_TEXT("why", keeper->lookup_error));
+    }
+    /* Backups go on between the attempts. */
+    keeper->lookup_due_ns = status == STATUS_OK ? 0 : keeper_now(keeper) + KEEPER_BACKOFF_MAX_NS;
+    arena_init(&arena, SIZE_MAX / 2);
+    if (machine_is_active(keeper->machine)) {
+        machine_begin(keeper->machine, &arena, &records, &decision);
+        copy_lookup_decide(&keeper->lookup, &decision);
+    }
+    copy_lookup_deinit(&keeper->lookup);
+    if (records.count > 0) {
+        keeper->writing = true;
+        keeper->write = (struct machine_write){.done = lookup_recorded, .context = keeper};
+        machine_propose(keeper->machine, &decision, &keeper->write);
+    } else {
+        keeper_rest(keeper, STATUS_OK);
+    }
+    arena_deinit(&arena);
+}
+
 /* --- life cycle --- */
 
 static void keeper_tick(void *context)
@@ -316,6 +379,9 @@ static void keeper_tick(void *context)
 
     if (marker_is_wanted(keeper, machine_newest(machine))) {
         marker_write(keeper);
+    } else if (verified && machine->active && now_ns >= keeper->lookup_due_ns && copy_lookup_is_due(machine->image)) {
+        keeper->lookup = (struct copy_lookup){.image = image_ref(machine->image), .cluster_id = keeper->cluster_id};
+        keeper_start(keeper, lookup_work, lookup_done);
     } else if (verified && backup_is_due(keeper)) {
         backup_start(keeper);
     } else if (!uuid_is_zero(id) && (!verified || now_ns - keeper->verified_ns >= keeper->interval_ns)) {

@@ -125,21 +125,18 @@ static enum status survey_find_tiered(struct partition_search *search, const str
     return STATUS_OK;
 }
 
-static enum status survey_find_copy(struct partition_search *search, const struct store_location *location)
+static enum status survey_find_copy(struct partition_search *search, const struct image *image,
+                                    const struct store_location *location)
 {
-    enum status status = store_inventory_load(&search->inventory, search->store, search->call,
-                                              store_folder_of_partition(location).text);
-    struct whole_copy_search copies = {.inventory = &search->inventory, .position = search->inventory.count};
+    struct whole_copy copy;
+    const enum status status = whole_copy_find(search->store, search->call, image, location, false, &copy);
+    const bool found = copy.name.text[0] != '\0';
 
-    status = status == STATUS_OK ? whole_copy_next(&copies, search->store, search->call, &search->manifest) : status;
-    if (status == STATUS_OK) {
-        search->name = search->inventory.items[copies.position].name;
-        search->tally.found = 1;
-        search->tally.older = copies.skipped > 0 ? 1 : 0;
-    } else if (status == STATUS_END) {
-        search->tally.lost = copies.skipped > 0 ? 1 : 0;
-        status = STATUS_OK;
-    }
+    search->name = copy.name;
+    search->manifest = copy.manifest;
+    search->tally.found = found ? 1 : 0;
+    search->tally.older = found && copy.skipped > 0 ? 1 : 0;
+    search->tally.lost = !found && copy.skipped > 0 ? 1 : 0;
     return status;
 }
 
@@ -174,7 +171,8 @@ static enum status survey_search(void *context, size_t index, struct store_call 
     for (int i = 0; i < STORE_ATTEMPTS && status == STATUS_BUSY; i++) {
         struct partition_search search = {.store = survey->store, .call = call};
 
-        status = location->copy ? survey_find_copy(&search, location) : survey_find_tiered(&search, location, &known);
+        status = location->copy ? survey_find_copy(&search, survey->image, location)
+                                : survey_find_tiered(&search, location, &known);
         if (status == STATUS_OK) {
             survey_keep(&search, finding);
         }
@@ -196,7 +194,7 @@ static enum status survey_search_all(struct store_survey *survey, const struct b
         struct survey_finding finding = {
             .location = {.cluster = backup->cluster_id,
                          .topic = topic_image_id(topic),
-                         .copy = whole_copy_is_automatic(name) || tier_backup_is_enabled(image, name)},
+                         .copy = whole_copy_is_automatic(name) || tier_has_copies(image, topic)},
             .tiered = tier_is_enabled(image, name)};
 
         for (; finding.location.partition < topic_image_partition_count(topic); finding.location.partition++) {

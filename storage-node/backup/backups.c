@@ -36,6 +36,7 @@ void backups_destroy(struct shard *shard)
 {
     struct backups *backups = shard->backups;
 
+    ASSERT(backups_idle(shard));
     copy_schedule_deinit(&backups->schedules[0]);
     copy_schedule_deinit(&backups->schedules[1]);
     map_deinit(&backups->downloads.all);
@@ -67,11 +68,14 @@ bool backups_withhold_end(struct backups *backups, const struct partition *parti
 {
     const struct topic_partition key = {partition->topic->id, partition->index};
 
+    ASSERT(partition->state == PARTITION_ONLINE && partition->role.leader_id < 0);
     if (partition->role.isr_count > 0 || partition->role.has_eligible) {
         return false; /* a restore clears both */
     }
-    /* Partitions are opened before the shard gets the image that they come from. */
-    if (image_topic_by_id(backups->shard->image, key.topic_id) == NULL) {
+    /* Partitions are opened before the shard gets the image that they come from, and an undeleted one before the
+     * controller has chosen its copy. */
+    if (image_topic_by_id(backups->shard->image, key.topic_id) == NULL ||
+        tier_undelete_offset(backups->shard->image, key) < 0) {
         buffer_append(&backups->deferred, &key, sizeof(key));
         return true;
     }

@@ -1,6 +1,6 @@
 /* Whole copies on one shard (docs/decisions/0067-restoring-from-the-store.md). The leaders of the group offsets, of the
  * state of queues and of topics with remote.backup.enable copy their logs to the store periodically. After a restore
- * from the store, every replica of such a partition downloads its copy before a leader is elected.
+ * from the store or an undelete, every replica of such a partition downloads its copy before the election.
  *
  * Unless stated otherwise, the functions are called on the shard's loop. */
 #ifndef BACKUP_BACKUPS_H

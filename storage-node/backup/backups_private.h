@@ -3,9 +3,11 @@
 #ifndef BACKUP_BACKUPS_PRIVATE_H
 #define BACKUP_BACKUPS_PRIVATE_H
 
+#include "common/base/assert.h"
 #include "common/metadata/topic_partition.h"
 #include "common/store/manifest.h"
 #include "common/store/task.h"
+#include "common/tier/copies.h"
 #include "storage-node/backup/backups.h"
 #include "storage-node/replica/partition_read.h"
 
@@ -24,8 +26,10 @@ struct copy_upload {
 
     bool running;
     struct store_task task;
+    bool cleanup_failed; /* the copy is stored, but older ones are not deleted; `task.call.problem` says why */
 
     /* Private. */
+    struct buffer inherited; /* of struct store_name: the folders of former ids and clusters that may be erased */
     struct store_location location;
     struct manifest previous; /* the newest complete copy; empty if there is none */
     int32_t previous_epoch;   /* of its writer; -1 without one */
@@ -39,6 +43,8 @@ struct copy_upload {
     struct store_name name;    /* of `next` */
 };
 
+/* Whether the topic's leaders may erase the copies that they do not renew. */
+bool copies_may_be_erased(const struct image *image, struct uuid topic_id);
 /* The shard must have a verified store. */
 void copy_upload_start(struct copy_upload *upload);
 

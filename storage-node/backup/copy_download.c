@@ -1,4 +1,4 @@
-/* Downloads whole copies into the logs of restored partitions; see backups_private.h.
+/* Downloads whole copies into the logs of restored or undeleted partitions; see backups_private.h.
  *
  * Such a partition has no leader, so nobody else reads or writes its log. The log's end is the only state of a
  * download, and a restarted node goes on from there. All replicas append the same bytes, including the markers that
@@ -106,7 +106,7 @@ static bool download_is_needed(const struct image *image, const struct partition
     const int64_t end = partition_log_end_offset(partition->log);
     struct partition_image row;
 
-    *restored = image_restored_partition(image, (struct topic_partition){partition->topic->id, partition->index});
+    *restored = tier_download(image, (struct topic_partition){partition->topic->id, partition->index});
     if (restored->copy.size == 0 || partition->role.leader_id >= 0 || topic == NULL ||
         !topic_image_partition(topic, partition->index, &row) || !image_partition_awaits_restore(image, &row)) {
         return false;
@@ -126,6 +126,7 @@ static void download_drop_memory(struct copy_download *download)
 
 static void download_free(struct copy_download *download)
 {
+    ASSERT(!download->task.running && download->image == NULL);
     env_timer_stop(download->backups->shard->env, &download->timer);
     list_remove(&download->link);
     (void)map_remove(&download->backups->downloads.all,
@@ -153,6 +154,7 @@ static void download_postpone(struct copy_download *download)
 {
     struct copy_downloads *downloads = &download->backups->downloads;
 
+    ASSERT(downloads->active > 0 && list_empty(&download->link));
     download_drop_memory(download);
     downloads->active--;
     list_append(&downloads->waiting, &download->link);
@@ -183,6 +185,7 @@ static void download_append(struct copy_download *download, struct partition *pa
     struct batch_header header;
     struct bytes batch;
 
+    ASSERT(partition->role.leader_id < 0 && !partition->held);
     while (status == STATUS_OK && batch_next(&batches, &batch) == STATUS_OK &&
            batch_header_read(batch, &header) == STATUS_OK) {
         if (batch_last_offset(&header) >= end) {
@@ -270,6 +273,7 @@ static void download_finish(struct copy_download *download, const struct partiti
 {
     struct backups *backups = download->backups;
 
+    ASSERT(backups->downloads.active > 0);
     backups->downloads.active--;
     download_free(download);
     downloads_activate(backups);

@@ -1,7 +1,6 @@
 /* Decides when the partitions that a shard leads are copied; see backups_private.h. */
 #include "common/base/backoff.h"
 #include "common/base/memory.h"
-#include "common/metadata/restore.h"
 #include "common/tier/copies.h"
 #include "common/trace/trace.h"
 #include "storage-node/backup/backups_private.h"
@@ -26,6 +25,7 @@ struct copy_target {
     bool erase;    /* its topic is no longer copied */
     bool finished; /* its last copy, or the erasing, has succeeded */
     bool failing;
+    bool cleanup_failing;
     uint32_t skips;
     uint64_t pass;    /* the last one that saw it */
     uint64_t due_ns;
@@ -48,6 +48,7 @@ static void target_set_failing(struct copy_schedule *schedule, struct copy_targe
     if (failing && !target->failing) {
         schedule->failing++;
     } else if (!failing && target->failing) {
+        ASSERT(schedule->failing > 0);
         schedule->failing--;
     }
     target->failing = failing;
@@ -107,6 +108,11 @@ static void schedule_copied(struct copy_upload *upload, enum status status)
     target->finished = status == STATUS_OK;
     if (status == STATUS_OK) {
         target_set_failing(schedule, target, false);
+        if (upload->cleanup_failed && !target->cleanup_failing) {
+            trace_warn("copy_cleanup_failed", T_UUID("topic_id", upload->partition.topic_id),
+                       T_INT("partition", upload->partition.index), T_TEXT("why", upload->task.call.problem));
+        }
+        target->cleanup_failing = upload->cleanup_failed;
         target->skips = 0;
         target->backoff_ns = 0;
         target->whole_ns = target->begun_ns;
@@ -128,9 +134,10 @@ static bool schedule_visit(struct copy_schedule *schedule, const struct partitio
     struct copy_target *target = target_of(schedule, partition, erase);
     const uint64_t now_ns = env_now_ns(shard->env);
 
+    ASSERT(!schedule->upload.running && partition->role.leader);
     if (now_ns < target->due_ns || partition->state != PARTITION_ONLINE || !partition_end_is_known(partition) ||
         shard->replicas.unregistered || tier_store(shard) == NULL ||
-        (erase && (target->finished || image_deletion_is_paused(shard->image)))) {
+        (erase && (target->finished || !copies_may_be_erased(shard->image, target->key.topic_id)))) {
         return false;
     }
     const struct copy_extent extent = {partition_log_start_offset(partition->log), partition->high_watermark,
@@ -185,6 +192,13 @@ static bool schedule_has_topic(const struct copy_schedule *schedule, const struc
                : !schedule->internal && tier_was_used(schedule->image, topic_image_id(topic));
 }
 
+/* Judged by the shard's image, which says in one step that a topic is no longer copied and that its copies are kept.
+ * The partition's own settings may be ahead of it. */
+static bool schedule_erases(const struct copy_schedule *schedule, const struct topic_image *topic)
+{
+    return !schedule->internal && !tier_backup_is_enabled(schedule->backups->shard->image, topic_image_name(topic));
+}
+
 static void schedule_continue(struct env_step *step)
 {
     struct copy_schedule *schedule = CONTAINER_OF(step, struct copy_schedule, step);
@@ -202,7 +216,7 @@ static void schedule_continue(struct env_step *step)
                 replica_set_find(&shard->replicas, topic_image_id(topic), schedule->partition_at++);
 
             if (partition != NULL && partition->role.leader &&
-                schedule_visit(schedule, partition, !schedule->internal && !partition->topic->config.remote_backup)) {
+                schedule_visit(schedule, partition, schedule_erases(schedule, topic))) {
                 return;
             }
         }

@@ -6,6 +6,7 @@
  * copied yet, and the record that replaces it must then be in the copy. */
 #include "common/base/memory.h"
 #include "common/env/disk.h"
+#include "common/metadata/restore.h"
 #include "common/tier/copies.h"
 #include "storage-node/backup/backups_private.h"
 #include "storage-node/log/log_damage.h"
@@ -18,7 +19,10 @@
 
 static void keep_name(const struct store_inventory *inventory, bool *kept, const char *name)
 {
-    kept[store_inventory_find(inventory, name) - inventory->items] = true;
+    const struct inventory_item *item = store_inventory_find(inventory, name);
+
+    ASSERT(item != NULL); /* the copy is complete */
+    kept[item - inventory->items] = true;
 }
 
 /* Raises *sequence above those of the inventory's manifests. Fails for a deposed leader, which must not prune, because
@@ -71,9 +75,20 @@ static enum status upload_find_copies(struct copy_upload *upload, struct whole_c
     return status == STATUS_END ? STATUS_OK : status;
 }
 
+static enum status upload_erase_inherited(struct copy_upload *upload)
+{
+    const struct store_name *folders = (const void *)upload->inherited.data;
+    enum status status = STATUS_OK;
+
+    for (size_t i = 0; i < upload->inherited.size / sizeof(*folders) && status == STATUS_OK; i++) {
+        status = store_inventory_erase_folder(upload->task.store, &upload->task.call, folders[i].text);
+    }
+    return status;
+}
+
 /* Removes everything but the newest complete copies, which also collects what failed attempts have left. A manifest may
  * have been damaged only on its way here, so nothing is removed after such a read unless the copy that was just
- * written is intact. */
+ * written is intact. A failed removal fails only an erasure: copies go on in a store that denies deletions. */
 static enum status upload_prune(struct copy_upload *upload, int64_t *sequence)
 {
     struct store_task *task = &upload->task;
@@ -88,17 +103,18 @@ static enum status upload_prune(struct copy_upload *upload, int64_t *sequence)
         status = upload_find_copies(upload, &search, kept);
     }
     const struct inventory_item *own = store_inventory_find(&inventory, upload->name.text);
-    const bool safe = search.skipped == 0 || (own != NULL && kept[own - inventory.items]);
+    const bool stored = own != NULL && kept[own - inventory.items];
+    const bool safe = search.skipped == 0 || stored;
+    enum status removal =
+        status == STATUS_OK && safe ? store_inventory_erase(&inventory, task->store, &task->call, kept) : status;
 
-    /* Backwards, so that manifests go before data objects. */
-    for (size_t i = inventory.count; i > 0 && status == STATUS_OK && safe; i--) {
-        if (!kept[i - 1]) {
-            status = store_remove(task->store, &task->call, inventory.items[i - 1].name.text);
-        }
+    if (removal == STATUS_OK && (stored || upload->erase)) {
+        removal = upload_erase_inherited(upload);
     }
+    upload->cleanup_failed = removal != STATUS_OK && removal != STATUS_CLOSED;
     memory_free(kept);
     store_inventory_deinit(&inventory);
-    return status;
+    return upload->erase ? removal : status;
 }
 
 static enum status upload_begin_work(struct store_task *task)
@@ -161,6 +177,8 @@ static void upload_end(struct store_task *task, enum status status)
 {
     struct copy_upload *upload = CONTAINER_OF(task, struct copy_upload, task);
 
+    ASSERT(upload->running);
+    buffer_deinit(&upload->inherited);
     cold_reads_clear(&upload->cold);
     manifest_deinit(&upload->previous);
     manifest_deinit(&upload->next);
@@ -294,6 +312,7 @@ static void upload_continue(void *context)
     } else if (status == STATUS_COLD) {
         partition_read_wait(upload->shard->env, &upload->cold, upload_continue, upload);
     } else if (status == STATUS_END) {
+        ASSERT(!upload->erase && upload->next.pages.count == 0 && upload->next.garbage_count == 0);
         upload->next.written_ms = env_wall_ms(upload->shard->env);
         upload->name = upload_name(upload, STORE_KIND_MANIFEST, upload->next.sequence);
         upload_run(upload, upload_finish_work, upload_end);
@@ -316,12 +335,37 @@ static void upload_begun(struct store_task *task, enum status status)
     upload_continue(upload);
 }
 
+bool copies_may_be_erased(const struct image *image, struct uuid topic_id)
+{
+    /* Those of a deleted topic belong to its tombstone. */
+    return image_topic_by_id(image, topic_id) != NULL && tier_kept_copies_expiry(image, topic_id) < 0 &&
+           !image_deletion_is_paused(image);
+}
+
+static void upload_find_inherited(struct copy_upload *upload)
+{
+    const struct image *image = upload->shard->image;
+    const struct store_location *own = &upload->location;
+    struct store_location former;
+
+    for (size_t i = 1; copies_may_be_erased(image, own->topic) && whole_copy_location(image, own, i, &former); i++) {
+        const struct store_name folder = store_folder_of_partition(&former);
+
+        if (uuid_equal(former.cluster, own->cluster) ? !uuid_equal(former.topic, own->topic)
+                                                     : image_old_cluster_is_gone(image)) {
+            buffer_append(&upload->inherited, &folder, sizeof(folder));
+        }
+    }
+}
+
 void copy_upload_start(struct copy_upload *upload)
 {
+    ASSERT(!upload->running && tier_store(upload->shard) != NULL);
     upload->running = true;
     upload->location = (struct store_location){.cluster = tier_cluster_id(upload->shard),
                                                .topic = upload->partition.topic_id,
                                                .partition = upload->partition.index,
                                                .copy = true};
+    upload_find_inherited(upload);
     upload_run(upload, upload_begin_work, upload_begun);
 }

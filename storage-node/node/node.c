@@ -363,8 +363,7 @@ void shard_create_replicas(struct shard *shard)
     const struct config *config = node->options.config;
     const uint64_t files = node->options.descriptor_limit * NODE_DESCRIPTORS_FOR_FILES_PERCENT / 100;
     const struct replica_set_options options = {
-        .env = shard->env,
-        .index = shard->index,
+        .env = shard->env, .index = shard->index,
         .files_open_max = (size_t)(files / shard->count) + 1,
         .check_interval_ns = (uint64_t)config_int64(config, "log.retention.check.interval.ms") * NS_PER_MS,
         .compaction = &shard->service->compaction,
@@ -374,6 +373,7 @@ void shard_create_replicas(struct shard *shard)
         .isr_proposed = shard_isr_proposed,
         .records_lost = shard_records_lost,
         .resign = shard_replica_resigns,
+        .remote_producers = shard_remote_producers,
         .take_over = shard_replica_takes_over,
         .moved = shard_replica_moved,
         .move_throttle = &shard->service->move_throttle,

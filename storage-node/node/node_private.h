@@ -132,6 +132,8 @@ void shard_tell_end(struct shard *shard, const struct partition *partition);
 void shard_replica_moved(void *context, struct partition *partition, uint16_t source, bool retired);
 /* A replica cannot open its log, as `resign` in struct replica_set_options. */
 void shard_replica_resigns(void *context, struct partition *partition);
+/* As `remote_producers` there. */
+bool shard_remote_producers(void *context, const struct partition *partition, struct buffer *out);
 void shard_replica_takes_over(void *context, struct partition *partition);
 /* What the controllers made of a loss, as in struct directory_assignments_options. */
 void node_loss_told(void *context, struct uuid topic_id, int32_t partition, bool noted);

@@ -2,6 +2,7 @@
  * ISR proposals, directory assignments, lost records, resignations and log end offsets. */
 #include "common/base/memory.h"
 #include "storage-node/backup/backups.h"
+#include "storage-node/tier/remote_producers.h"
 #include "storage-node/cluster/alter_partition_sender.h"
 #include "storage-node/cluster/directory_assignments.h"
 #include "storage-node/log_dirs/partition_paths.h"
@@ -342,6 +343,11 @@ void shard_tell_end(struct shard *shard, const struct partition *partition)
                                           .offset = end}};
     report->message.deliver = node_end_reported;
     env_post(report->node->env, &report->message);
+}
+
+bool shard_remote_producers(void *context, const struct partition *partition, struct buffer *out)
+{
+    return remote_producers_load(context, partition, out);
 }
 
 /* --- the controllers' responses to lost records --- */

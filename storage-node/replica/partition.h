@@ -292,6 +292,11 @@ MUST_USE enum status partition_delete_before(struct partition *partition, int64_
 bool partition_is_tiered(const struct partition *partition);
 /* What the store holds of the partition, on followers too; NULL: nothing. Borrowed until the role changes. */
 const struct remote_log *partition_remote(const struct partition *partition);
+/* Whether the log's producers may still be those of a mirror's source. */
+static inline bool partition_has_source_producers(const struct partition *partition)
+{
+    return partition->role.mirror.active || partition->progress.adopting;
+}
 /* Whether the metadata names this node as the leader. It yields, and acts as a replica of a partition without a leader,
  * while its log must restart or its remote log `blocks`: it could otherwise assign an uploaded offset again. */
 static inline bool partition_is_elected(const struct partition *partition)

@@ -3,6 +3,7 @@
 
 #include "common/base/memory.h"
 #include "common/metadata/restore.h"
+#include "storage-node/log/earlier_producers.h"
 #include "storage-node/log/partition_log.h"
 
 bool remote_log_find(const struct image *image, const struct topic_image *topic, int32_t partition,
@@ -64,6 +65,10 @@ bool remote_log_contradicts(const struct remote_log *remote, const struct partit
     const int64_t end = remote->pointer.end_offset;
 
     if (partition_log_end_offset(log) < end) {
+        return true;
+    }
+    /* A crash or a full disk has interrupted the restart, or the log was restarted as a follower's. */
+    if (remote->pointer.has_producers && partition_log_end_offset(log) == end && partition_log_lacks_producers(log)) {
         return true;
     }
     const int32_t epoch = partition_log_start_offset(log) < end ? partition_log_epoch_of(log, end - 1) : -1;

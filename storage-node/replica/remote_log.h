@@ -41,7 +41,8 @@ static inline bool remote_log_exists(const struct remote_log *remote)
 /* The partition's first offset, given the local log's. `recorded` is the log start in the metadata, which the next
  * manifest includes. */
 int64_t remote_log_start_offset(const struct remote_log *remote, struct log_start recorded, int64_t local_start);
-/* Whether `log` does not continue the uploaded records: it ends before they do, or has another leader epoch there. */
+/* Whether `log` does not continue the uploaded records: it ends before they do, has another leader epoch there, or
+ * is empty there and does not know their producers. */
 bool remote_log_contradicts(const struct remote_log *remote, const struct partition_log *log);
 
 #endif

@@ -2,4 +2,5 @@
 millrace_library(node_tier_work SOURCES arrivals.c revision.c sweep.c LINK tier store env base)
 millrace_library(node_tier
     SOURCES eraser.c leader.c leader_log.c leader_work.c manifests.c proposals.c report.c tier.c unreadable.c
+        remote_producers.c
     LINK node_tier_work server_shard cluster replica partition_log tier store rpc config metadata wire trace env base)

@@ -3,7 +3,9 @@
  *     expired -> TIER_ERASE -> erasing -> sweep -> pause -> sweep -> TIER_ERASED
  *
  * The second sweep finds the objects of uploads that were in flight when the topic was deleted. Once the tombstone has
- * ended, nothing proves that they may be deleted. */
+ * ended, nothing proves that they may be deleted.
+ *
+ * The kept copies of a topic that exists take only the first step. Its leaders then erase them. */
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/metadata/restore.h"
@@ -118,12 +120,23 @@ static void eraser_send(struct tier_eraser *eraser, struct erasure *erasure, enu
     }
 }
 
+/* Finds the tombstone, or describes the kept copies of a topic as one that is not erasing. */
+static bool eraser_find(const struct image *image, struct uuid topic_id, struct tier_tombstone *tombstone)
+{
+    if (tier_tombstone_find(image, topic_id, tombstone)) {
+        return true;
+    }
+    tombstone->topic_id = topic_id;
+    tombstone->expires_ms = tier_kept_copies_expiry(image, topic_id);
+    return tombstone->expires_ms >= 0;
+}
+
 static void eraser_begin_step(struct tier_eraser *eraser, struct erasure *erasure)
 {
     struct tier *tier = eraser->tier;
     struct tier_tombstone tombstone;
 
-    if (!tier_tombstone_find(tier->shard->image, erasure->topic_id, &tombstone)) {
+    if (!eraser_find(tier->shard->image, erasure->topic_id, &tombstone)) {
         return;
     }
     if (!tombstone.erasing || erasure->sweeps >= ERASER_SWEEPS) {
@@ -153,6 +166,7 @@ static void eraser_follow_image(struct tier_eraser *eraser, int64_t now_ms)
 {
     const struct shard *shard = eraser->tier->shard;
     struct tier_tombstone tombstone;
+    struct uuid id;
     struct list known;
     struct list *link;
 
@@ -162,7 +176,7 @@ static void eraser_follow_image(struct tier_eraser *eraser, int64_t now_ms)
     while ((link = list_take_first(&known)) != NULL) {
         struct erasure *erasure = LIST_ENTRY(link, struct erasure, link);
 
-        if (tier_tombstone_find(shard->image, erasure->topic_id, &tombstone) &&
+        if (eraser_find(shard->image, erasure->topic_id, &tombstone) &&
             (tombstone.erasing || tombstone.expires_ms <= now_ms) &&
             tier_eraser(shard->image, erasure->topic_id) == shard->node_id) {
             list_append(&eraser->erasures, link);
@@ -175,7 +189,10 @@ static void eraser_follow_image(struct tier_eraser *eraser, int64_t now_ms)
         }
     }
     eraser->expires_ms = INT64_MAX;
-    for (size_t i = 0; tier_tombstone_at(shard->image, i, &tombstone); i++) {
+    for (size_t i = 0; !uuid_is_zero(id = tier_used_at(shard->image, i)); i++) {
+        if (!eraser_find(shard->image, id, &tombstone)) {
+            continue;
+        }
         if (!tombstone.erasing && tombstone.expires_ms > now_ms) {
             eraser->expires_ms = tombstone.expires_ms < eraser->expires_ms ? tombstone.expires_ms : eraser->expires_ms;
         } else if (tier_eraser(shard->image, tombstone.topic_id) == shard->node_id &&

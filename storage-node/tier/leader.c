@@ -54,14 +54,16 @@ static bool leader_revision_is_due(const struct tier_leader *leader)
     if (start < pointer->end_offset && partition_log_start_offset(partition->log) > pointer->end_offset) {
         return true; /* readers wait at the gap */
     }
+    if (pointer->start_offset < pointer->end_offset && start > pointer->start_offset) {
+        return true; /* until a manifest has the deletion, a restore would forget it */
+    }
     if (!leader->check_due) {
         return false;
     }
     const int64_t delay_ms = partition->topic->log.deletion_paused ? -1 : leader->tier->settings.delete_delay_ms;
 
     return garbage_is_due(pointer->garbage_ms, delay_ms, env_wall_ms(leader->tier->env)) ||
-           (pointer->start_offset < pointer->end_offset &&
-            (start > pointer->start_offset || leader_may_expire(leader, pointer)));
+           (pointer->start_offset < pointer->end_offset && leader_may_expire(leader, pointer));
 }
 
 static enum tier_work_kind leader_choose(struct tier_leader *leader, bool *upload)

@@ -1,4 +1,5 @@
 /* What a leader's work needs of the local log, and local retention. */
+#include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/batch/control_record.h"
 #include "common/batch/record_batch.h"
@@ -259,6 +260,7 @@ void tier_leader_restore_markers(struct tier_leader *leader)
     struct partition *partition = leader->partition;
     const struct manifest *manifest;
 
+    ASSERT(partition->role.leader && partition_lacks_markers(partition));
     if (partition->held || *partition->host->stopping ||
         tier_manifest(leader->tier->shard, &partition->role.remote->manifest, NULL, &manifest) != STATUS_OK) {
         return;
@@ -302,6 +304,7 @@ void tier_leader_retain_local(struct tier_leader *leader)
         arrivals_aged_end(&leader->arrivals, remote->pointer.end_offset < stable ? remote->pointer.end_offset : stable,
                           tier->settings.keep_ns, env_now_ns(tier->env));
 
+    ASSERT(partition->role.leader && bound <= remote->pointer.end_offset);
     if (partition_is_dirty(partition)) {
         partition_flush(partition); /* retention leaves a log with a queue alone */
     }

@@ -3,12 +3,14 @@
  *     gather slices -> worker -> propose -> the role has the pointer -> the next work
  *
  * A proposal is repeated unchanged until it is committed or refused, because a lost one may still be committed. */
+#include "common/base/assert.h"
 #include "common/base/backoff.h"
 #include "common/base/memory.h"
 #include "common/metadata/restore.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/log/log_damage.h"
+#include "storage-node/tier/remote_producers.h"
 #include "storage-node/tier/tier_private.h"
 
 #include <stdio.h>
@@ -45,6 +47,7 @@ static void work_free(struct tier_leader *leader)
 {
     struct tier *tier = leader->tier;
 
+    ASSERT(!leader->work->task.running && tier->working > 0);
     tier_leader_release_slices(leader);
     revision_deinit(&leader->work->revision);
     sweep_deinit(&leader->work->sweep);
@@ -60,6 +63,7 @@ static void work_free(struct tier_leader *leader)
 
 static void work_propose(struct tier_leader *leader, struct tier_pointer pointer, const struct store_name *manifest)
 {
+    ASSERT(leader->proposal == NULL);
     pointer.sequence = leader->partition->role.remote->pointer.sequence + 1;
     pointer.restore_offset = image_restored_offset(leader->tier->shard->image);
     leader->proposal = remote_log_copy(&(struct remote_log){.pointer = pointer, .manifest = *manifest});
@@ -274,6 +278,7 @@ void tier_work_continue(struct tier_leader *leader)
         work_free(leader);
         return;
     }
+    remote_producers_capture(tier->shard, partition, &work->revision.producers);
     for (uint32_t i = 0; i < work->revision.slice_count; i++) {
         throttle_take(&tier->shard->service->upload_throttle, work->revision.slices[i].size, env_now_ns(tier->env));
     }
@@ -286,6 +291,7 @@ void tier_work_start(struct tier_leader *leader, enum tier_work_kind kind, bool 
     const struct partition *partition = leader->partition;
     const struct remote_log *remote = partition->role.remote;
 
+    ASSERT(leader->work == NULL && leader->proposal == NULL && leader->epoch == partition->role.leader_epoch);
     leader->replaced = (struct store_name){0};
     if (kind == WORK_FENCE) {
         work_propose(leader, remote->pointer, &remote->manifest);

@@ -1,6 +1,8 @@
 /* See revision.h. */
 #include "storage-node/tier/revision.h"
 
+#include "common/base/assert.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -14,6 +16,7 @@ void revision_deinit(struct revision *revision)
     manifest_deinit(&revision->manifest);
     buffer_deinit(&revision->aborted);
     buffer_deinit(&revision->epochs);
+    buffer_deinit(&revision->producers);
     buffer_deinit(&revision->page);
 }
 
@@ -36,6 +39,19 @@ static void revision_note_problem(struct revision *revision, const struct store_
 
 /* --- garbage --- */
 
+/* A store that denies deletions would make each manifest longer than the one before, until none can be written. The
+ * oldest garbage that is due becomes orphans instead, which a sweep deletes when the store allows it. */
+static void revision_abandon_garbage(struct revision *revision)
+{
+    const struct manifest *manifest = &revision->manifest;
+
+    while (manifest->garbage_count - revision->removed > REVISION_REMOVALS_MAX &&
+           garbage_is_due(manifest->garbage[revision->removed + REVISION_REMOVALS_MAX].since_ms,
+                          revision->delete_delay_ms, revision->now_ms)) {
+        revision->removed++;
+    }
+}
+
 static void revision_collect(struct revision *revision, struct store *store, struct store_call *call)
 {
     const struct manifest *manifest = &revision->manifest;
@@ -57,8 +73,13 @@ static void revision_collect(struct revision *revision, struct store *store, str
             !(revision->former_gone || uuid_equal(key.location.cluster, revision->key.location.cluster))) {
             continue;
         }
-        if (store_remove(store, call, garbage->name.text) != STATUS_OK) {
+        const enum status status = store_remove(store, call, garbage->name.text);
+
+        if (status != STATUS_OK) {
             revision_note_problem(revision, call, &revision->delete_failed);
+            if (!store_status_is_transient(status)) {
+                revision_abandon_garbage(revision);
+            }
             return;
         }
         revision->deleted_objects++;
@@ -291,6 +312,9 @@ static void revision_complete(struct revision *revision)
 {
     struct manifest *manifest = &revision->manifest;
 
+    if (revision->uploaded_objects > 0) {
+        manifest_set_producers(manifest, buffer_bytes(&revision->producers));
+    }
     manifest_forget_garbage(manifest, revision->removed);
     revision->removed = 0;
     if (revision->base_name.text[0] != '\0') {
@@ -311,6 +335,8 @@ static enum status revision_save(struct revision *revision, struct store *store,
     const struct manifest *manifest = &revision->manifest;
     enum status status = STATUS_OK;
 
+    ASSERT(revision->phase == REVISION_SAVE && revision->removed <= manifest->garbage_count);
+    ASSERT(manifest->start_offset <= manifest->end_offset);
     if (revision->page.size > 0) {
         status = store_put_bytes(store, call, manifest->pages.entries[manifest->pages.count - 1].name.text,
                                  buffer_bytes(&revision->page));

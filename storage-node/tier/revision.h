@@ -30,6 +30,7 @@ struct revision {
     int64_t local_start;   /* if it is above the remote end and there is no slice, an empty object covers the gap */
     struct buffer aborted; /* of struct object_aborted: the transactions that overlap the slices */
     struct buffer epochs;  /* of struct manifest_epoch: those of the slices */
+    struct buffer producers; /* for the manifest, if its end advances */
     uint64_t object_bytes;
     bool flush; /* the last object may be small */
     /* Retention; -1: no limit. */

@@ -188,7 +188,8 @@ static const struct topic_config_definition definitions[] = {
                     "delivery.headers.enable."),
      {{0}}},
     {CONFIG_INT64("remote.undelete.ms", CONFIG_UNIT_MS, DYNAMIC | CONFIG_FLAG_OWN, "86400000", 0, INT64_MAX,
-                  "Time for which a tiered topic can be undeleted after its deletion; 0 erases it at once."),
+                  "Time for which the store keeps a deleted topic, or whole copies after remote.backup.enable is "
+                  "turned off; 0 erases them at once. At most log.remote.undelete.max.ms."),
      SYNONYM("log.remote.undelete.ms")},
     {CONFIG_INT64("retention.bytes", CONFIG_UNIT_BYTES, DYNAMIC, "-1", -1, INT64_MAX,
                   "Size of a partition above which its oldest segments are deleted; -1 means no limit."),

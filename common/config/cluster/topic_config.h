@@ -161,6 +161,8 @@ void topic_config_effective(const struct topic_config_sources *sources, struct t
 MUST_USE enum status topic_config_agree(const struct topic_config_sources *sources, struct config_problem *problem);
 /* One of them, which is a number, or a switch: 0 or 1. */
 int64_t topic_config_integer(const struct topic_config_sources *sources, const char *name);
+/* remote.undelete.ms, capped by log.remote.undelete.max.ms. */
+int64_t topic_config_undelete_ms(const struct topic_config_sources *sources);
 enum topic_durability topic_config_durability(const struct topic_config_sources *sources);
 
 static inline bool topic_config_validates_schemas(const struct topic_config *config)

@@ -353,6 +353,14 @@ int64_t topic_config_integer(const struct topic_config_sources *sources, const c
     return integer;
 }
 
+int64_t topic_config_undelete_ms(const struct topic_config_sources *sources)
+{
+    const int64_t wanted_ms = topic_config_integer(sources, "remote.undelete.ms");
+    const int64_t cap_ms = node_config_number(sources, "log.remote.undelete.max.ms");
+
+    return cap_ms >= 0 && cap_ms < wanted_ms ? cap_ms : wanted_ms;
+}
+
 /* Neither config has a default outside the topic. */
 static bool has_schema_validation(const struct topic_config_sources *sources)
 {

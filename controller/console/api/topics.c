@@ -66,7 +66,7 @@ static void write_topic_tiering(struct request *request, const struct topic_imag
 
     json_member_number(
         request->json, "undelete_ms",
-        tier_undelete_ms(sources.image, sources.topic, topic_config_integer(&sources, "remote.undelete.ms")));
+        tier_undelete_ms(sources.image, sources.topic, topic_config_undelete_ms(&sources)));
     json_member_string(request->json, "upload_problem",
                        shown ? tier_uploads_problem(sample->tier, 1, request->arena) : STRING_NULL);
 }

@@ -4,6 +4,7 @@
 #include "common/base/ids.h"
 #include "common/config/cluster/topic_config.h"
 #include "common/metadata/restore.h"
+#include "common/tier/tier.h"
 #include "controller/state/nodes/node_settings.h"
 #include "controller/state/partitions/eligible_leaders.h"
 #include "controller/state/partitions/log_ends.h"
@@ -61,7 +62,10 @@ struct partition_rules election_rules(const struct decision *decision, const str
         .longest = -1,
         .min_isr = eligible_leaders_minimum(decision, topic),
         .eligible = eligible,
-        .election = unclean ? ELECTION_UNCLEAN : ELECTION_ANY,
+        /* An unclean election would end the download of an undeleted partition. */
+        .election = unclean && (topic == NULL || !tier_is_undeleting(decision->image, topic_image_id(topic)))
+                        ? ELECTION_UNCLEAN
+                        : ELECTION_ANY,
     };
 }
 

@@ -179,7 +179,12 @@ struct string tier_table_growth_refusal(const struct decision *decision, struct 
 
 void tier_table_config_set(const struct decision *decision, struct uuid topic_id, struct config_image config)
 {
+    const struct topic_image *topic = image_topic_by_id(decision->image, topic_id);
+
     if ((string_is(config.name, ENABLE) || string_is(config.name, BACKUP)) && string_is(config.value, "true")) {
         tier_used_store(decision->records, decision->image, topic_id);
+    } else if (string_is(config.name, BACKUP) && topic != NULL &&
+               tier_backup_is_enabled(decision->image, topic_image_name(topic))) {
+        tier_table_keep_copies(decision, topic);
     }
 }

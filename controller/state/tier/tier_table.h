@@ -24,6 +24,8 @@ bool tier_table_passes_cut(const struct tier_pointer *pointer, int64_t cut_offse
 
 /* Call before a topic's removal is recorded. Returns for how long it can be undeleted. */
 int64_t tier_table_topic_deleted(const struct decision *decision, const struct topic_image *topic, bool purge);
+/* Call when remote.backup.enable of a topic is turned off. */
+void tier_table_keep_copies(const struct decision *decision, const struct topic_image *topic);
 /* Decides the request's tier_change, and sets only tier_result of the response. */
 void tier_table_alter(const struct decision *decision, const struct incremental_alter_configs_request *request,
                       struct incremental_alter_configs_response *response);
@@ -38,7 +40,7 @@ struct string tier_table_config_refusal(const struct decision *decision, const s
 /* For a config of the cluster or of one node. */
 struct string tier_table_default_refusal(const struct decision *decision, struct config_image change);
 struct string tier_table_growth_refusal(const struct decision *decision, struct string topic, int32_t partition_count);
-/* Call for each config that is set on a topic, which may be new. */
+/* Call for each config that is set or removed on a topic, which may be new. */
 void tier_table_config_set(const struct decision *decision, struct uuid topic_id, struct config_image config);
 
 #endif

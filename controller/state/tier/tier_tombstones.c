@@ -1,6 +1,7 @@
 /* The life of a tombstone: deletion, undeletion, purge and erasure; see tier_table.h. */
 #include "controller/state/tier/tier_table.h"
 
+#include "common/base/assert.h"
 #include "common/base/integers.h"
 #include "common/config/cluster/topic_config.h"
 #include "common/metadata/restore.h"
@@ -12,13 +13,45 @@
 
 /* --- deletion --- */
 
+static int64_t undelete_ms_of(const struct decision *decision, const struct topic_image *topic)
+{
+    const struct topic_config_sources sources = {
+        .image = decision->image, .config = decision->config, .broker_id = -1, .topic = topic_image_name(topic)};
+
+    return tier_undelete_ms(decision->image, sources.topic, topic_config_undelete_ms(&sources));
+}
+
+static int64_t expiry_after(const struct decision *decision, int64_t duration_ms)
+{
+    int64_t expires_ms;
+
+    return __builtin_add_overflow(decision->now_ms, duration_ms, &expires_ms) ? INT64_MAX : expires_ms;
+}
+
+void tier_table_keep_copies(const struct decision *decision, const struct topic_image *topic)
+{
+    const int64_t undelete_ms = undelete_ms_of(decision, topic);
+    const struct uuid id = topic_image_id(topic);
+
+    if (undelete_ms > 0 || tier_kept_copies_expiry(decision->image, id) >= 0) {
+        tier_kept_copies_store(decision->records, decision->image, id, expiry_after(decision, undelete_ms));
+    }
+}
+
 /* Sums a partition up, and keeps what DeleteRecords has deleted of it: the topic's removal removes its log start. */
-static void bury_partition(const struct decision *decision, struct topic_partition partition,
+static void bury_partition(const struct decision *decision, struct topic_partition partition, bool copied,
                            struct tier_tombstone *tombstone)
 {
     struct log_start start = image_log_start(decision->image, partition);
     struct tier_pointer pointer;
 
+    if (copied && !tombstone->erasing) {
+        tombstone->bytes = tombstone->records = -1; /* only the store knows */
+        if (start.offset > 0) {
+            tier_log_start_store(decision->records, decision->image, partition, start);
+        }
+        return;
+    }
     if (!tier_pointer_find(decision->image, partition, &pointer)) {
         return;
     }
@@ -40,10 +73,9 @@ static void bury_partition(const struct decision *decision, struct topic_partiti
 int64_t tier_table_topic_deleted(const struct decision *decision, const struct topic_image *topic, bool purge)
 {
     const struct image *image = decision->image;
-    const struct topic_config_sources sources = {
-        .image = image, .config = decision->config, .broker_id = -1, .topic = topic_image_name(topic)};
+    const bool copied = tier_has_copies(image, topic);
     struct tier_tombstone tombstone = {.topic_id = topic_image_id(topic),
-                                       .name = sources.topic,
+                                       .name = topic_image_name(topic),
                                        .partition_count = topic_image_partition_count(topic),
                                        .deleted_ms = decision->now_ms,
                                        .max_timestamp = -1};
@@ -52,18 +84,16 @@ int64_t tier_table_topic_deleted(const struct decision *decision, const struct t
     if (!tier_was_used(image, tombstone.topic_id)) {
         return 0;
     }
-    const int64_t undelete_ms =
-        purge ? 0 : tier_undelete_ms(image, tombstone.name, topic_config_integer(&sources, "remote.undelete.ms"));
+    const int64_t undelete_ms = purge ? 0 : undelete_ms_of(decision, topic);
 
     tombstone.erasing = undelete_ms == 0;
-    if (__builtin_add_overflow(decision->now_ms, undelete_ms, &tombstone.expires_ms)) {
-        tombstone.expires_ms = INT64_MAX;
-    }
+    tombstone.expires_ms = expiry_after(decision, undelete_ms);
+    tier_undeleting_store(decision->records, image, tombstone.topic_id, false);
     for (int32_t i = 0; topic_image_partition(topic, i, &row); i++) {
         tombstone.replication_factor =
             (int16_t)int64_max(tombstone.replication_factor, row.replica_count - row.removing_count);
         tombstone.leader_epoch = (int32_t)int64_max(tombstone.leader_epoch, row.leader_epoch);
-        bury_partition(decision, (struct topic_partition){tombstone.topic_id, i}, &tombstone);
+        bury_partition(decision, (struct topic_partition){tombstone.topic_id, i}, copied, &tombstone);
     }
     tier_tombstone_store(decision->records, image, &tombstone);
     for (size_t i = 0; !tombstone.erasing && i < image_config_count(image, CONFIG_TOPIC, tombstone.name); i++) {
@@ -127,14 +157,32 @@ static struct create_topics_request_topics topic_to_undelete(const struct tier_s
     return topic;
 }
 
+static bool returns_tiered(const struct create_topics_request_topics *topic)
+{
+    for (int32_t i = 0; i < topic->configs_count; i++) {
+        if (string_is(topic->configs[i].name, "remote.storage.enable")) {
+            return string_is(topic->configs[i].value, "true");
+        }
+    }
+    return false;
+}
+
 /* Moves all that belongs to the tombstone to the new topic `id`. */
-static void inherit(const struct tier_step *step, struct uuid id)
+static void inherit(const struct tier_step *step, struct uuid id, bool tiered)
 {
     struct record_list *records = step->decision->records;
     const struct image *image = step->decision->image;
     const struct uuid old_id = step->tombstone.topic_id;
+    const int64_t undelete_ms = step->tombstone.expires_ms - step->tombstone.deleted_ms;
     struct uuid former = old_id;
 
+    ASSERT(!step->tombstone.erasing && !tier_was_used(image, id));
+    if (!tiered) {
+        tier_used_store(records, image, id);
+        tier_undeleting_store(records, image, id, true);
+        /* The backups of the metadata still name the old id, so its copies outlast the first new one. */
+        tier_kept_copies_store(records, image, id, expiry_after(step->decision, undelete_ms));
+    }
     for (size_t i = 0; !uuid_is_zero(former); former = tier_former_id_at(image, old_id, i++)) {
         tier_former_id_store(records, image, id, former);
     }
@@ -144,7 +192,7 @@ static void inherit(const struct tier_step *step, struct uuid id)
         const struct log_start start = tier_log_start(image, from);
         struct tier_pointer pointer;
 
-        if (tier_pointer_find(image, from, &pointer)) {
+        if (tiered && tier_pointer_find(image, from, &pointer)) {
             tier_pointer_store(records, image, to, &pointer);
             tier_undelete_offset_store(records, image, to, pointer.end_offset);
         }
@@ -163,6 +211,7 @@ static bool undelete(const struct tier_step *step)
         arena_copy_string(decision->arena, step->change->new_name.size > 0 ? step->change->new_name : old_name);
     const size_t first = decision->records->count;
     struct create_topics_request_topics topic = topic_to_undelete(step, name);
+    const bool tiered = returns_tiered(&topic);
     struct create_topics_response response;
 
     /* Under another name the records get other readers. */
@@ -184,9 +233,13 @@ static bool undelete(const struct tier_step *step)
             struct partition_record *partition = decision->records->records[i].message;
 
             partition->leader_epoch = step->tombstone.leader_epoch + TIER_UNDELETE_EPOCH_JUMP;
+            if (!tiered) {
+                partition->leader = -1; /* until its replicas have downloaded the copy: restore_elect_undeleted */
+                partition->isr_count = 0;
+            }
         }
     }
-    inherit(step, response.topics[0].topic_id);
+    inherit(step, response.topics[0].topic_id, tiered);
     step->result->name = name;
     step->result->topic_id = response.topics[0].topic_id;
     return true;
@@ -226,10 +279,25 @@ static bool purge(struct tier_step *step)
 
 /* The node's clock has passed the expiry too, so one clock that jumps erases nothing. Deletion is paused after a
  * restore, whose lost history may have undeleted the topic. */
+static bool has_expired(const struct decision *decision, int64_t expires_ms)
+{
+    return decision->now_ms >= expires_ms && !image_deletion_is_paused(decision->image);
+}
+
+static bool release_copies(const struct tier_step *step, int64_t expires_ms)
+{
+    const struct decision *decision = step->decision;
+
+    if (!has_expired(decision, expires_ms) || tier_is_undeleting(decision->image, step->change->topic_id)) {
+        return refuse_step(step, ERROR_POLICY_VIOLATION, STRING("The topic's whole copies are still kept."));
+    }
+    tier_kept_copies_store(decision->records, decision->image, step->change->topic_id, -1);
+    return true;
+}
+
 static bool expire(struct tier_step *step)
 {
-    if (!step->tombstone.erasing &&
-        (step->decision->now_ms < step->tombstone.expires_ms || image_deletion_is_paused(step->decision->image))) {
+    if (!step->tombstone.erasing && !has_expired(step->decision, step->tombstone.expires_ms)) {
         return refuse_step(step, ERROR_POLICY_VIOLATION,
                            STRING("The topic can still be undeleted, or " RESTORE_PAUSE_KEY " is set."));
     }
@@ -260,6 +328,11 @@ static bool decide_step(struct tier_step *step)
         return refuse_step(step, ERROR_CLUSTER_AUTHORIZATION_FAILED, denial);
     }
     if (!tier_tombstone_find(decision->image, step->change->topic_id, &step->tombstone)) {
+        const int64_t expires_ms = tier_kept_copies_expiry(decision->image, step->change->topic_id);
+
+        if (operation == TIER_ERASE && expires_ms >= 0) {
+            return release_copies(step, expires_ms);
+        }
         return (operation == TIER_UNDELETE && is_undeleted(step)) ||
                refuse_step(step, ERROR_UNKNOWN_TOPIC_ID, STRING("No deleted topic has this id."));
     }

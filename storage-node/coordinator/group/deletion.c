@@ -355,6 +355,7 @@ static size_t expire_group(struct group_coordinator *groups, struct group *group
             topic_fate_find(*groups->service->image, offset->topic_id, &fate);
             /* A tombstone would also erase the newer offset that an open transaction holds for the partition. */
             if (offset->leaving == groups->expiry_round ||
+                undeleted_offset_waits(*groups->service->image, fate.successor, offset->partition) ||
                 (fate.successor == NULL && !offset_is_obsolete(groups, group, topic, offset, &fate, wall_ms)) ||
                 pending_offsets_has(&groups->pending, group->id, topic->name, offset->partition)) {
                 continue;

@@ -17,7 +17,7 @@ void topic_fate_find(const struct image *image, struct uuid id, struct topic_fat
     const struct topic_image *present = image_topic_by_id(image, id);
 
     if (present != NULL) {
-        fate->recoverable = tier_is_enabled(image, topic_image_name(present));
+        fate->recoverable = tier_is_enabled(image, topic_image_name(present)) || tier_has_copies(image, present);
     } else if (tier_tombstone_find(image, id, &tombstone)) {
         fate->recoverable = !tombstone.erasing;
     } else {
@@ -26,6 +26,12 @@ void topic_fate_find(const struct image *image, struct uuid id, struct topic_fat
         fate->successor = image_topic_by_id(image, successor);
         fate->recoverable = tier_tombstone_find(image, successor, &tombstone) && !tombstone.erasing;
     }
+}
+
+bool undeleted_offset_waits(const struct image *image, const struct topic_image *successor, int32_t partition)
+{
+    return successor != NULL &&
+           tier_undelete_offset(image, (struct topic_partition){topic_image_id(successor), partition}) < 0;
 }
 
 struct committed_offset undeleted_offset(const struct image *image, const struct topic_image *successor,

@@ -1,4 +1,4 @@
-/* The rules for the group offsets of a deleted tiered topic (docs/decisions/0067-restoring-from-the-store.md). They
+/* The rules for the group offsets of a deleted stored topic (docs/decisions/0067-restoring-from-the-store.md). They
  * stay, hidden by their topic id, while the topic can be undeleted. After an undelete an expiry round commits them
  * again for the new topic. Pure. */
 #ifndef COORDINATOR_UNDELETED_OFFSETS_H
@@ -16,6 +16,8 @@ struct topic_fate {
 
 /* Makes *fate that of `id`, unless it is already. Zero it first, and again for another image. */
 void topic_fate_find(const struct image *image, struct uuid id, struct topic_fate *fate);
+/* Whether there is a successor, and it is not known yet where its partition continues. */
+bool undeleted_offset_waits(const struct image *image, const struct topic_image *successor, int32_t partition);
 /* The offset for the successor: `offset`, but at most where the partition continued. The result has no metadata. */
 struct committed_offset undeleted_offset(const struct image *image, const struct topic_image *successor,
                                          const struct committed_offset *offset);

@@ -135,12 +135,23 @@ static void replica_set_sweep_producers(struct replica_set *set, int64_t now_ms)
 /* See partition_must_restart. */
 static void replica_set_restart_at_remote_end(struct replica_set *set, struct partition *partition)
 {
-    const struct replica_cut cut = {.offset = partition->role.remote->pointer.end_offset, .restart = true};
+    const struct tier_pointer *pointer = &partition->role.remote->pointer;
+    struct replica_cut cut = {.offset = pointer->end_offset, .restart = true};
     const int64_t end = partition_log_end_offset(partition->log);
-    const bool blank = partition_log_is_blank(partition->log);
+    const bool blank = partition_log_is_blank(partition->log) ||
+                       (end == cut.offset && partition_log_start_offset(partition->log) == end);
+    struct buffer producers = {0};
 
     /* Until the node is registered, its roles may come from old metadata. */
-    if (set->unregistered || !replica_set_cut(set, partition, &cut) || blank) {
+    if (set->unregistered ||
+        (pointer->has_producers && !set->options.remote_producers(set->options.context, partition, &producers))) {
+        return;
+    }
+    cut.producers = buffer_bytes(&producers);
+    const bool begun = replica_set_cut(set, partition, &cut);
+
+    buffer_deinit(&producers);
+    if (!begun || blank) {
         return; /* a restored or undeleted partition begins empty, and loses nothing */
     }
     set->host.tally.remote_restarts++;

@@ -164,7 +164,7 @@ static void replica_cut_work(struct replica_job *job)
         replica_job_reopen(job); /* which verifies what the work has met */
         return;
     }
-    if (job->status == STATUS_OK && job->adopted.size > 0) {
+    if (job->status == STATUS_OK && job->adopted.size > 0 && partition_log_lacks_producers(job->log)) {
         job->status = partition_log_adopt_producers(job->log, buffer_bytes(&job->adopted));
     }
     if (job->status == STATUS_OK && job->cut.purged_end > 0) {

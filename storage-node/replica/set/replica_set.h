@@ -56,6 +56,8 @@ struct replica_set_options {
     /* The log of `partition` is damaged or not open, so it should leave the ISR in its present leader epoch. Repeated
      * while that holds. Must not change the set. NULL: nobody can be told. */
     void (*resign)(void *context, struct partition *partition);
+    /* Appends the producers below the remote end of a partition whose pointer has some. False: not available now. */
+    bool (*remote_producers)(void *context, const struct partition *partition, struct buffer *out);
     /* Asks the controllers to elect this follower (fetcher/takeover.h). The request may be dropped. May be NULL. */
     void (*take_over)(void *context, struct partition *partition);
     /* The partition lies in another log directory now. Unless `retired`, its old copy may still be in log directory

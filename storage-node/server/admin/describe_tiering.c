@@ -66,7 +66,7 @@ static void tiering_add_topic(struct scatter *scatter, const struct image *image
         .name = sources.topic,
         .topic_id = topic_image_id(topic),
         .copy_disabled = topic_config_integer(&sources, "remote.log.copy.disable") != 0,
-        .undelete_ms = tier_undelete_ms(image, sources.topic, topic_config_integer(&sources, "remote.undelete.ms")),
+        .undelete_ms = tier_undelete_ms(image, sources.topic, topic_config_undelete_ms(&sources)),
         .partition_count = topic_image_partition_count(topic)};
     status->partitions =
         arena_need(&scatter->request->arena, (size_t)status->partition_count, sizeof(*status->partitions));

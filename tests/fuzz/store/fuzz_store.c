@@ -20,7 +20,12 @@ static void try_manifest(struct bytes frame)
     /* A valid manifest stays valid. */
     manifest_advance_start(&manifest, manifest.end_offset / 2);
     (void)manifest_trim(&manifest, NULL, 0);
+    manifest_set_producers(&manifest, frame);
+    buffer_clear(&again);
     ASSERT(manifest_encode(&manifest, "m", &again) == STATUS_OK);
+    manifest_deinit(&manifest);
+    ASSERT(manifest_decode(buffer_bytes(&again), "m", &manifest) == STATUS_OK);
+    ASSERT(bytes_equal(buffer_bytes(&manifest.producers), frame));
     buffer_deinit(&again);
     manifest_deinit(&manifest);
 }

@@ -160,7 +160,7 @@ static bool writer_create(struct lossy_part *part)
 static bool writer_send(struct lossy_part *part, struct rpc_client *rpc)
 {
     const struct partition *replica = peek_replica(part->scene->cluster, part->run->leader, part->id, 0);
-    const struct batch_options options = batch_options_default();
+    struct batch_options options = batch_options_default();
     struct produce_request_topic_data_partition_data data = {.index = 0};
     struct produce_request_topic_data topic = {
         .name = STRING(TOPIC), .partition_data_count = 1, .partition_data = &data};
@@ -177,6 +177,12 @@ static bool writer_send(struct lossy_part *part, struct rpc_client *rpc)
 
     part->records[part->record_count++] =
         (struct lossy_record){.offset = -1, .epoch = replica != NULL ? replica->role.leader_epoch : -1};
+    /* Part `tier` repeats such a batch. Its producer sends no other, so a loss causes no sequence error. */
+    if (part->scene->ledger.tiered && part->record_count % 4 == 0) {
+        options.producer_id = part->record_count;
+        options.producer_epoch = 0;
+        options.base_sequence = 0;
+    }
     batch_builder_init(&builder, &options);
     status = batch_builder_append(&builder, &draft);
     ASSERT(status == STATUS_OK);

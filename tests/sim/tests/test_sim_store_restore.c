@@ -47,7 +47,7 @@ static const char *const NODE_SETTINGS[] = {"offsets.topic.num.partitions=2",
                                             "remote.backup.interval.ms=1000",
                                             "remote.backup.topic.interval.ms=1000",
                                             "remote.upload.interval.ms=500",
-                                            "remote.log.manager.task.interval.ms=200",
+                                            "remote.log.manager.task.interval.ms=30000",
                                             "log.retention.ms=-1",
                                             NULL};
 
@@ -416,8 +416,12 @@ static void copies_share_objects_and_two_are_kept(void **state)
     assert_int_equal(restore_as(site, NEW_ID, (struct store_restore){0}), STATUS_OK);
     expect_report(site, "  copied: 4 offsets");
 
+    configure(old, CONFIG_TOPIC, "copied", "remote.undelete.ms", "20000");
     configure(old, CONFIG_TOPIC, "copied", COPIED, "false");
     sim_run_for(site->world, SETTLE_NS);
+    assert_int_equal(restore_as(site, NEW_ID, (struct store_restore){0}), STATUS_OK);
+    expect_report(site, "  copied: 4 offsets");
+    sim_run_for(site->world, 30 * NS_PER_SECOND);
     assert_int_equal(sim_store_count(site->store, data.text) + sim_store_count(site->store, manifests.text), 0);
 }
 
@@ -550,21 +554,36 @@ static void a_missing_marker_is_replaced_only_while_no_topic_needs_the_store(voi
     assert_true(keeper_of(old).backup_age_ms > 2000);
 }
 
-static void delete_and_undelete(struct rig *rig, const char *name, const char *new_name)
+/* Returns its id. */
+static struct uuid delete_topic(struct rig *rig, const char *name)
 {
     struct string topic = string_of(name);
     const struct delete_topics_request deletion = {
         .topic_names = &topic, .topic_names_count = 1, .timeout_ms = PATIENCE_MS};
-    struct tier_change change = tier_change_of(TIER_UNDELETE, id_of(rig, name));
-    struct incremental_alter_configs_request request;
+    const struct uuid id = id_of(rig, name);
 
     ask(rig, to_any_node(), API_DELETE_TOPICS, 5, &deletion, delete_topics_error);
     sim_run_for(rig->scene.world, SETTLE_NS);
-    assert_int_equal(committed(rig, name), -1);
-    change.new_name = string_of(new_name);
+    return id;
+}
+
+static void undelete(struct rig *rig, struct uuid id, const char *name)
+{
+    struct tier_change change = tier_change_of(TIER_UNDELETE, id);
+    struct incremental_alter_configs_request request;
+
+    change.new_name = string_of(name);
     tier_change_request(&request, &change);
     ask(rig, to_any_node(), API_INCREMENTAL_ALTER_CONFIGS, TIER_REQUEST_VERSION, &request, tier_change_error);
     sim_run_for(rig->scene.world, NS_PER_SECOND);
+}
+
+static void delete_and_undelete(struct rig *rig, const char *name, const char *new_name)
+{
+    const struct uuid id = delete_topic(rig, name);
+
+    assert_int_equal(committed(rig, name), -1);
+    undelete(rig, id, new_name);
 }
 
 static void an_undelete_brings_back_the_group_offsets(void **state)
@@ -584,6 +603,118 @@ static void an_undelete_brings_back_the_group_offsets(void **state)
     assert_int_equal(committed(rig, "orders"), -1);
 }
 
+static void a_topic_is_undeleted_from_its_whole_copy(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = &site->old;
+
+    create_topic(rig, "copied", COPIED);
+    configure(rig, CONFIG_TOPIC, "copied", "remote.undelete.ms", "60000");
+    configure(rig, CONFIG_TOPIC, "copied", "unclean.leader.election.enable", "true");
+    const struct store_name data = copies_of(rig, "copied", STORE_KIND_DATA);
+
+    produce(rig, 0, 7, 0);
+    sim_run_for(site->world, SETTLE_NS);
+    sim_store_faults_set(site->store, &(struct sim_store_faults){.down = true});
+    produce(rig, 0, 3, 0);
+    commit(rig, 0, 9);
+    delete_records(rig, 2);
+    delete_and_undelete(rig, "copied", "copied");
+    delete_and_undelete(rig, "copied", "again"); /* before anything was downloaded */
+    sim_run_for(site->world, SETTLE_NS);
+    assert_int_equal(peek_high_watermark(rig->scene.cluster, id_of(rig, "again"), 0), -1);
+    sim_store_faults_set(site->store, &(struct sim_store_faults){0});
+    sim_run_for(site->world, 4 * SETTLE_NS);
+    expect_log(rig, "again", OLD_NODES, 2, 7);
+    assert_int_equal(committed(rig, "again"), 7);
+    assert_null(tier_undeleting_at(image_of(rig), 0));
+
+    assert_true(sim_store_count(site->store, data.text) > 0);
+    sim_run_for(site->world, 60 * NS_PER_SECOND);
+    assert_int_equal(sim_store_count(site->store, data.text), 0);
+    assert_int_equal(sim_store_count(site->store, copies_of(rig, "again", STORE_KIND_DATA).text), 1);
+}
+
+static void an_undelete_waits_for_a_damaged_manifest_but_not_for_a_lost_node(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = &site->old;
+    struct store_inventory manifests = {0};
+
+    create_topic(rig, "copied", COPIED);
+    const struct store_name folder = copies_of(rig, "copied", STORE_KIND_MANIFEST);
+
+    produce(rig, 0, 7, 0);
+    sim_run_for(site->world, SETTLE_NS);
+    configure(rig, CONFIG_TOPIC, "copied", COPIED, "false");
+    const struct uuid id = delete_topic(rig, "copied");
+
+    assert_int_equal(
+        store_inventory_load(&manifests, sim_store_of(site->store, NULL), &(struct store_call){0}, folder.text),
+        STATUS_OK);
+    assert_true(manifests.count > 0);
+    assert_true(sim_store_damage(site->store, manifests.items[manifests.count - 1].name.text, SIM_DAMAGE_FLIPPED, 20));
+    store_inventory_deinit(&manifests);
+    undelete(rig, id, "copied");
+    sim_run_for(site->world, SETTLE_NS);
+    assert_int_equal(peek_high_watermark(rig->scene.cluster, id_of(rig, "copied"), 0), -1);
+    sim_process_crash(cluster_node(rig->scene.cluster, 2), SIM_POWER_CUT);
+    sim_store_repair(site->store);
+    sim_run_for(site->world, 5 * SETTLE_NS);
+    assert_int_equal(peek_high_watermark(rig->scene.cluster, id_of(rig, "copied"), 0), 7);
+}
+
+static void a_restored_cluster_knows_deleted_records_and_undeletes_old_copies(void **state)
+{
+    struct site *site = *state;
+    struct rig *restored = &site->restored;
+
+    create_topic(&site->old, "copied", COPIED);
+    produce(&site->old, 0, 5, 0);
+    create_topic(&site->old, "tiered", TIERED);
+    produce(&site->old, 0, 7, 0);
+    sim_run_for(site->world, SETTLE_NS);
+    const struct uuid id = delete_topic(&site->old, "copied");
+
+    delete_records(&site->old, 3);
+    lose_cluster(&site->old);
+    assert_int_equal(restore_as(site, NEW_ID, (struct store_restore){.confirmed = true}), STATUS_OK);
+    expect_report(site, "  tiered: 4 offsets"); /* by the manifest, long before retention is due */
+    cluster_start(restored->scene.cluster);
+    await_service(restored);
+    add_client(restored, "client-b");
+    configure(restored, CONFIG_BROKER, "", RESTORE_PAUSE_KEY, "false");
+    configure(restored, CONFIG_BROKER, "", RESTORE_GONE_KEY, "true");
+    sim_run_for(site->world, SETTLE_NS);
+    assert_int_equal(sim_store_count(site->store, CLUSTER_ID "/cluster/metadata/"), 0);
+    undelete(restored, id, "copied");
+    sim_run_for(site->world, SETTLE_NS);
+    expect_log(restored, "copied", OLD_NODES, 0, 5);
+}
+
+static void backups_keep_their_interval_while_deletions_are_denied(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = &site->old;
+
+    create_topic(rig, "copied", COPIED);
+    const struct store_name manifests = copies_of(rig, "copied", STORE_KIND_MANIFEST);
+
+    sim_run_for(site->world, SETTLE_NS);
+    sim_store_faults_set(site->store, &(struct sim_store_faults){.removals_denied = true});
+    for (int second = 0; second < 30; second++) {
+        produce(rig, 0, 1, 0);
+        sim_run_for(site->world, NS_PER_SECOND);
+    }
+    assert_int_equal(keeper_of(rig).backup_failures, 0);
+    assert_in_range(sim_store_count(site->store, CLUSTER_ID "/cluster/metadata/"), 20, 35);
+    assert_in_range(sim_store_count(site->store, manifests.text), 20, 35);
+    sim_store_faults_set(site->store, &(struct sim_store_faults){0});
+    sim_run_for(site->world, 3 * SETTLE_NS);
+    assert_int_equal(sim_store_count(site->store, CLUSTER_ID "/cluster/metadata/"), STORE_BACKUPS_KEPT);
+    assert_int_equal(sim_store_count(site->store, manifests.text), 2);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -597,6 +728,10 @@ int main(void)
         TEST(servers_that_return_empty_do_not_replace_the_backups),
         TEST(a_missing_marker_is_replaced_only_while_no_topic_needs_the_store),
         TEST(an_undelete_brings_back_the_group_offsets),
+        TEST(a_topic_is_undeleted_from_its_whole_copy),
+        TEST(an_undelete_waits_for_a_damaged_manifest_but_not_for_a_lost_node),
+        TEST(a_restored_cluster_knows_deleted_records_and_undeletes_old_copies),
+        TEST(backups_keep_their_interval_while_deletions_are_denied),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -382,28 +382,65 @@ static void a_new_replica_knows_open_transactions_and_recent_batches(void **stat
     assert_int_equal(expect_records(0, 23), 10);
 }
 
-static void the_store_wins_an_unclean_election(void **state)
+/* Returns the index of a follower that is now down and out of sync. */
+static unsigned leave_one_behind(void)
 {
-    (void)state;
     configure(CONFIG_TOPIC, "unclean.leader.election.enable", "true");
     configure(CONFIG_TOPIC, "min.insync.replicas", "1");
-    send_records(5);
     const unsigned behind = leader_index() == 0 ? 1 : 0;
 
     sim_process_crash(node(behind), SIM_KILL);
     wait_ns(FAILOVER_NS);
-    send_records(15);
-    wait_ns(SETTLE_NS);
+    return behind;
+}
+
+static void elect_without_store(unsigned behind)
+{
+    set_store_down(true);
     sim_process_crash(node(behind + 1), SIM_KILL);
     sim_process_crash(node(behind + 2), SIM_KILL);
-    set_store_down(true);
     sim_process_start(node(behind));
     wait_ns(6 * FAILOVER_NS);
     assert_int_equal(leader_index(), behind);
+    site.rig.scene.hosts[0] = sim_process_name(node(behind)); /* the client may know only the other two */
+    sim_process_crash(site.rig.process, SIM_KILL);
+    site.rig.call = (struct kafka_call){0};
+    sim_process_start(site.rig.process);
+}
+
+static void the_store_wins_an_unclean_election(void **state)
+{
+    (void)state;
+    send_records(5);
+    const unsigned behind = leave_one_behind();
+
+    send_records(15);
+    wait_ns(SETTLE_NS);
+    elect_without_store(behind);
     assert_int_equal(send_record(0, 0), 20);
     set_store_down(false);
     wait_ns(FAILOVER_NS);
     (void)expect_records(0, 21);
+}
+
+static void a_leader_that_restarts_at_the_remote_end_recognizes_a_retry(void **state)
+{
+    (void)state;
+    const unsigned behind = leave_one_behind();
+
+    assert_int_equal(send_record(7, 0), 0);
+    wait_ns(SETTLE_NS);
+    elect_without_store(behind);
+    set_store_down(false);
+    wait_ns(FAILOVER_NS);
+    assert_int_equal(send_record(7, 0), 0);
+    sim_process_crash(node(behind), SIM_KILL); /* as if between the restart of the log and these two files */
+    assert_int_equal(disk_remove(sim_disk(node(behind)), "/data/events-0/00000000000000000001.producers"), STATUS_OK);
+    assert_int_equal(disk_remove(sim_disk(node(behind)), "/data/events-0/00000000000000000001.snapshot"), STATUS_OK);
+    sim_process_start(node(behind));
+    wait_ns(6 * FAILOVER_NS);
+    assert_int_equal(send_record(7, 0), 0);
+    assert_int_equal(send_record(7, 1), 1);
 }
 
 static void a_producer_continues_on_a_replica_that_has_only_its_marker(void **state)
@@ -443,29 +480,20 @@ static bool has_uploaded(void *context)
 /* The first object is full before the transaction's marker, and an unclean election then loses the rest. */
 static void lose_marker(bool commit)
 {
-    configure(CONFIG_TOPIC, "unclean.leader.election.enable", "true");
-    configure(CONFIG_TOPIC, "min.insync.replicas", "1");
     const int64_t producer_id = begin_transaction(&site.rig);
     const struct end_txn_request end = {
         .transactional_id = TRANSACTION, .producer_id = producer_id, .committed = commit};
-    const unsigned behind = leader_index() == 0 ? 1 : 0;
+    const unsigned behind = leave_one_behind();
 
-    sim_process_crash(node(behind), SIM_KILL);
-    wait_ns(FAILOVER_NS);
     produce(&site.rig, 0, 1, producer_id);
     send_records(7);
     ask(&site.rig, to_transaction(), API_END_TXN, 3, &end, end_txn_error);
     assert_true(sim_run_until(site.world, has_uploaded, NULL, SETTLE_NS));
-    set_store_down(true);
     const int64_t remote_end = pointer().end_offset;
 
     assert_int_equal(pointer().open_count, 1);
-    sim_process_crash(node(behind + 1), SIM_KILL);
-    sim_process_crash(node(behind + 2), SIM_KILL);
-    sim_process_start(node(behind));
-    wait_ns(6 * FAILOVER_NS);
-    assert_true(replica(behind)->role.leader && partition_lacks_markers(replica(behind)));
-    assert_int_equal(offer_record(0, 0, no_error)->error_code, ERROR_KAFKA_STORAGE_ERROR);
+    elect_without_store(behind);
+    assert_true(partition_must_restart(replica(behind)));
     set_store_down(false);
     wait_ns(FAILOVER_NS);
     assert_int_equal(send_record(0, 0), remote_end + 1);
@@ -603,6 +631,7 @@ int main(int count, char **arguments)
         LOCAL_TEST(a_backup_reports_a_damaged_batch),
         TEST(a_new_replica_knows_open_transactions_and_recent_batches),
         TEST(the_store_wins_an_unclean_election),
+        TEST(a_leader_that_restarts_at_the_remote_end_recognizes_a_retry),
         TEST(a_producer_continues_on_a_replica_that_has_only_its_marker),
         TEST(a_lost_commit_marker_is_written_before_any_record),
         TEST(a_lost_abort_marker_is_written_before_any_record),

@@ -106,7 +106,7 @@ static inline int set_up_local(void **state)
     site.rig.topic = STRING(TOPIC);
     cluster_start(site.cluster);
     assert_true(sim_run_until(site.world, is_serving, NULL, PATIENCE_MS * NS_PER_MS));
-    (void)test_process(site.world, "client", 1, &site.rig.program);
+    site.rig.process = test_process(site.world, "client", 1, &site.rig.program);
     ask(&site.rig, to_any_node(), API_CREATE_TOPICS, 7, &request, create_topics_error);
     site.id = topic_image_id(image_topic_by_name(peek_image(site.cluster), STRING(TOPIC)));
     return 0;

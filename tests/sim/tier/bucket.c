@@ -96,6 +96,7 @@ static struct sim_store_faults bucket_draw_faults(const struct bucket *bucket)
     const int32_t kind = bucket_draw(bucket, 0, 15);
     struct sim_store_faults faults = {.down = kind == 0, .denied = kind == 1, .slow_ns = SLOW_NS, .late_ns = LATE_NS};
 
+    faults.removals_denied = kind == 11;
     if (kind == 2) {
         faults.cut_off = cluster_node(scene->cluster, (unsigned)prng_below(sim_prng(scene->world), scene->shape.nodes));
     } else if (kind < 11) {

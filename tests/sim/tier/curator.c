@@ -1,6 +1,7 @@
 /* See curator.h. */
 #include "tests/sim/tier/curator.h"
 
+#include "common/base/memory.h"
 #include "common/metadata/restore.h"
 #include "common/tier/tier.h"
 #include "common/wire/error.h"
@@ -13,6 +14,7 @@
 #include "wire/incremental_alter_configs.h"
 #include "wire/offset_commit.h"
 #include "wire/offset_fetch.h"
+#include "wire/produce.h"
 
 #include <stdio.h>
 
@@ -25,6 +27,7 @@
 #define DELETE_VERSION 6
 #define COMMIT_VERSION 8
 #define FETCH_VERSION 7
+#define PRODUCE_VERSION 9
 
 WORKLOAD_SITUATIONS("tier", "tier: undeleted in the storm", "tier: purged", "tier: turned off", "tier: uploads paused");
 
@@ -213,6 +216,9 @@ static void curator_play(struct curator *curator, struct rpc_client *rpc, const 
     } else if ((kind == 17 || kind == 18) && churn != NULL) {
         sim_reached(curator->caller.agent.world, "tier: uploads paused");
         curator_set(curator, rpc, CONFIG_TOPIC, STRING("churn"), pause, ARRAY_COUNT(pause));
+    } else if (kind == 20 && tier_backup_is_enabled(image, STRING(KEYED_TOPIC))) {
+        curator_set(curator, rpc, CONFIG_TOPIC, STRING(KEYED_TOPIC),
+                    &(struct setting){"remote.backup.enable", "false"}, 1);
     }
 }
 
@@ -265,6 +271,47 @@ static void curator_fetch(struct curator *curator, struct rpc_client *rpc)
     caller_send(&curator->caller, rpc, API_OFFSET_FETCH, FETCH_VERSION, &request, fetch_done);
 }
 
+/* --- a producer's retry --- */
+
+static void repeat_done(void *context, const void *response)
+{
+    const struct produce_response *produced = response;
+    struct curator *curator = context;
+
+    if (produced != NULL) {
+        const int16_t error = produced->responses->partition_responses->error_code;
+
+        sim_say(curator->caller.agent.world, "a repeated batch: %s", kafka_error_name(error));
+        curator->offset = produced->responses->partition_responses->base_offset;
+        curator_finish(curator, error == ERROR_NONE);
+    }
+}
+
+static void curator_repeat(struct curator *curator)
+{
+    const struct archive_log *log = curator->log;
+    struct partition_image row;
+    struct rpc_client *rpc = peek_row(curator->caller.options.scene->cluster, log->topic_id, log->partition, &row)
+                                 ? agent_reach_node(&curator->caller.agent, row.leader)
+                                 : NULL;
+
+    if (rpc == NULL) {
+        agent_refresh(&curator->caller.agent);
+        return;
+    }
+    const struct space batch = {memory_copy(curator->batch.data, curator->batch.size), curator->batch.size};
+    struct produce_request_topic_data_partition_data data = {.index = log->partition,
+                                                             .records = {.data = batch.data, .size = batch.size}};
+    struct produce_request_topic_data topic = {
+        .name = string_of(log->topic), .partition_data = &data, .partition_data_count = 1};
+    const struct produce_request request = {
+        .acks = -1, .timeout_ms = AGENT_TIMEOUT_MS, .topic_data = &topic, .topic_data_count = 1};
+
+    batch_assign(batch, 0, -1);
+    caller_send(&curator->caller, rpc, API_PRODUCE, PRODUCE_VERSION, &request, repeat_done);
+    memory_free(batch.data);
+}
+
 /* --- the whole --- */
 
 static void curator_act(void *context)
@@ -297,6 +344,9 @@ static void curator_act(void *context)
         break;
     case CURATOR_UNDELETES:
         curator_change(curator, rpc, tier_change_of(TIER_UNDELETE, curator->topic_id));
+        break;
+    case CURATOR_REPEATS:
+        curator_repeat(curator);
         break;
     case CURATOR_RESUMES:
         curator_resume(curator, rpc);

@@ -6,6 +6,7 @@
 #define SIM_CURATOR_H
 
 #include "tests/sim/clients/caller.h"
+#include "tests/sim/tier/archive.h"
 
 #define CURATOR_UNDELETED_PREFIX LEDGER_FOREIGN_PREFIX "back-"
 #define CURATOR_TOPIC "storm" /* of the tasks */
@@ -17,6 +18,7 @@ enum curator_task {
     CURATOR_FETCHES,   /* sets `offset` to that offset */
     CURATOR_DELETES,   /* the topic with `topic_id` */
     CURATOR_UNDELETES, /* likewise */
+    CURATOR_REPEATS,   /* produces `batch` to `log`, and sets `offset` to the one in the response */
     CURATOR_RESUMES,   /* ends the pause of deletion after a restore, and says that the old cluster is gone */
 };
 
@@ -26,6 +28,8 @@ struct curator {
     enum curator_task sent; /* the task of the request in flight */
     struct uuid topic_id;
     int64_t offset;
+    const struct archive_log *log;
+    struct bytes batch;
     int32_t undelete_ms; /* of topics other than CURATOR_TOPIC */
     unsigned undeletes;  /* that it has asked for in the storm */
 };

@@ -16,13 +16,16 @@
 #define NEW_CLUSTER_ID "q1Sh-9_ISia_zwGINzRvyQ"
 #define WRITING_MOST_NS (3 * NS_PER_SECOND)
 #define DELETED_MOST_NS (3 * NS_PER_SECOND)
+#define IN_FLIGHT_MAX 5 /* batches of an idempotent producer */
+#define RETRIES_PER_LOG 4
 #define COPY_SLACK_MS 2000
 #define POLL_NS (300 * NS_PER_MS)
 #define RESUMED_NS (6 * NS_PER_SECOND)
 
 WORKLOAD_SITUATIONS("tier", "tier: undeleted with its offsets", "tier: undelete loses the tail",
                     "tier: restored from the store", "tier: compacted topic restored from a whole copy",
-                    "tier: read after a restore of the metadata");
+                    "tier: read after a restore of the metadata", "tier: undeleted from a whole copy",
+                    "tier: retry after an undelete", "tier: retry after a restore", "tier: retry on a lossy topic");
 
 static void process_restart(struct sim_process *process)
 {
@@ -72,6 +75,62 @@ static bool offset_returns(struct scene *scene, struct tier_part *part, int64_t 
     return sim_failure(scene->world) == NULL;
 }
 
+/* --- retries --- */
+
+/* Whether the batch's producer has sent so little after it that the batch could still be in flight. */
+static bool batch_may_be_retried(struct ledger *ledger, const struct archive_log *log,
+                                 const struct batch_header *header)
+{
+    const struct ledger_topic *topic = ledger_find(ledger, log->topic_id);
+    const struct ledger_partition *known = topic != NULL ? &topic->partitions[log->partition] : NULL;
+    const int64_t last = batch_last_offset(header);
+    const uint64_t next = known != NULL && last < known->place_count ? known->places[last].number : 0;
+    unsigned later = 0;
+
+    for (uint64_t i = next; next > 0 && i < ledger->record_count; i++) {
+        const struct ledger_record *own = &ledger->records[next - 1];
+        const struct ledger_record *other = &ledger->records[i];
+
+        later += other->session == own->session && other->topic == own->topic && other->partition == own->partition;
+    }
+    return batch_has_producer(header) && !header->transactional && header->base_offset >= log->start &&
+           (log->lossy || (next > 0 && later < IN_FLIGHT_MAX));
+}
+
+/* Repeats some of the topic's uploaded batches, from a random one on. */
+static bool retries_are_recognized(struct scene *scene, struct tier_part *part, const char *name, const char *situation)
+{
+    const struct archive *archive = part->bucket.archive;
+
+    for (size_t i = 0; i < archive->log_count && !scene->ledger.producers_expire && !scene->ledger.rot; i++) {
+        const struct archive_log *log = &archive->logs[i];
+        const size_t count = log->live && strcmp(log->topic, name) == 0 ? log->batch_count : 0;
+        const size_t first = (size_t)prng_below(sim_prng(scene->world), count + 1);
+
+        for (size_t k = 0, retries = 0; k < count && retries < RETRIES_PER_LOG; k++) {
+            const struct archive_batch batch = log->batches[(first + k) % count];
+
+            if (!batch_may_be_retried(&scene->ledger, log, &batch.header)) {
+                continue;
+            }
+            retries++;
+            part->curator.log = log;
+            part->curator.batch = batch.bytes;
+            if (curator_do(&part->curator, CURATOR_REPEATS) && part->curator.offset != batch.header.base_offset) {
+                sim_fail(scene->world, "E6: %s-%d stores the batch at %" PRId64 " again at %" PRId64, name,
+                         log->partition, batch.header.base_offset, part->curator.offset);
+            }
+            sim_reached(scene->world, situation);
+        }
+    }
+    return sim_failure(scene->world) == NULL;
+}
+
+bool ending_retry_lossy(struct scene *scene, struct tier_part *part)
+{
+    return retries_are_recognized(scene, part, LEDGER_FOREIGN_PREFIX "lossy", "tier: retry on a lossy topic");
+}
+
 /* --- undelete --- */
 
 static const struct topic_image *curated_topic(const struct scene *scene)
@@ -86,11 +145,9 @@ static bool topic_is_undeleted(void *scene)
     return curated_topic(scene) != NULL;
 }
 
-bool ending_undelete(struct scene *scene, struct tier_part *part)
+/* Deletes it, stops the clients, and lets some time pass. */
+static bool topic_is_deleted(struct scene *scene, struct tier_part *part, const struct ledger_topic *topic)
 {
-    struct ledger_topic *topic = ledger_find_name(&scene->ledger, CURATOR_TOPIC);
-    const int64_t offset = ending_prepare(scene, part, topic);
-
     part->curator.topic_id = topic->id;
     if (!curator_do(&part->curator, CURATOR_DELETES) ||
         !scene_wait(scene, watch_images_agree, scene->watch, "all servers know of the deletion")) {
@@ -101,6 +158,17 @@ bool ending_undelete(struct scene *scene, struct tier_part *part)
         process_restart(cluster_node(scene->cluster, (unsigned)prng_below(sim_prng(scene->world), scene->shape.nodes)));
     }
     sim_run_for(scene->world, prng_below(sim_prng(scene->world), DELETED_MOST_NS));
+    return true;
+}
+
+bool ending_undelete(struct scene *scene, struct tier_part *part)
+{
+    struct ledger_topic *topic = ledger_find_name(&scene->ledger, CURATOR_TOPIC);
+    const int64_t offset = ending_prepare(scene, part, topic);
+
+    if (!topic_is_deleted(scene, part, topic)) {
+        return false;
+    }
     for (int32_t i = 0; i < topic->partition_count; i++) {
         const int64_t end = archive_end(part->bucket.archive, topic->id, i);
 
@@ -119,8 +187,9 @@ bool ending_undelete(struct scene *scene, struct tier_part *part)
     sim_run_for(scene->world, prng_below(sim_prng(scene->world), DELETED_MOST_NS));
     bucket_rest(&part->bucket);
     sim_reached(scene->world, "tier: undeleted with its offsets");
-    return offset_returns(scene, part, offset) && scene_verify_again(scene) && bucket_settles(&part->bucket) &&
-           historian_sweep(&part->historian);
+    return offset_returns(scene, part, offset) &&
+           retries_are_recognized(scene, part, CURATOR_TOPIC, "tier: retry after an undelete") &&
+           scene_verify_again(scene) && bucket_settles(&part->bucket) && historian_sweep(&part->historian);
 }
 
 /* --- restores --- */
@@ -129,7 +198,7 @@ static bool all_partitions_are_led(void *context)
 {
     const struct scene *scene = context;
     const struct image *image = peek_image(scene->cluster);
-    bool led = image != NULL && image_restored_offset(image) >= 0 && cluster_is_ready(scene->cluster);
+    bool led = image != NULL && cluster_is_ready(scene->cluster);
 
     for (int i = 0; led && i < scene->ledger.topic_count; i++) {
         const struct ledger_topic *topic = &scene->ledger.topics[i];
@@ -237,8 +306,60 @@ bool ending_lose_all_disks(struct scene *scene, struct tier_part *part)
     }
     ledger_accept_restore(scene, copied);
     sim_reached(scene->world, "tier: restored from the store");
-    return offset_returns(scene, part, offset) && scene_verify_again(scene) &&
-           restored_records_stay(scene, part, removed_count);
+    return offset_returns(scene, part, offset) &&
+           retries_are_recognized(scene, part, CURATOR_TOPIC, "tier: retry after a restore") &&
+           scene_verify_again(scene) && restored_records_stay(scene, part, removed_count);
+}
+
+static bool keyed_topic_is_undeleted(void *context)
+{
+    const struct image *image = peek_image(((const struct scene *)context)->cluster);
+
+    return image != NULL && image_topic_by_name(image, STRING(KEYED_TOPIC)) != NULL;
+}
+
+bool ending_undelete_copied(struct scene *scene, struct tier_part *part)
+{
+    struct ledger_topic *keyed = ledger_find_name(&scene->ledger, KEYED_TOPIC);
+    struct prng *prng = sim_prng(scene->world);
+    int64_t copied[LEDGER_PARTITIONS_MAX] = {0};
+
+    if (keyed == NULL) {
+        return true;
+    }
+    for (int32_t i = 0; i < keyed->partition_count; i++) {
+        copied[i] = keyed->partitions[i].acknowledged_end;
+    }
+    (void)ending_prepare(scene, part, ledger_find_name(&scene->ledger, CURATOR_TOPIC));
+    if (!topic_is_deleted(scene, part, keyed)) {
+        return false;
+    }
+    part->curator.task = CURATOR_UNDELETES;
+    if (!scene_wait(scene, keyed_topic_is_undeleted, scene, "a topic is undeleted")) {
+        return false;
+    }
+    part->curator.task = CURATOR_RESTS;
+    ledger_move(keyed, topic_image_id(image_topic_by_name(peek_image(scene->cluster), STRING(KEYED_TOPIC))));
+    sim_run_for(scene->world, prng_below(prng, POLL_NS));
+    process_restart(prng_below(prng, 2) == 0
+                        ? cluster_node(scene->cluster, (unsigned)prng_below(prng, scene->shape.nodes))
+                        : cluster_controller(scene->cluster, (unsigned)prng_below(prng, scene->shape.controllers)));
+    sim_run_for(scene->world, prng_below(prng, DELETED_MOST_NS));
+    bucket_rest(&part->bucket);
+    if (!scene_wait(scene, all_partitions_are_led, scene, "E5: every undeleted partition has a leader")) {
+        return false;
+    }
+    for (int32_t i = 0; i < keyed->partition_count; i++) {
+        const int64_t end = peek_high_watermark(scene->cluster, keyed->id, i);
+
+        if (end < copied[i]) {
+            sim_fail(scene->world, "E5: " KEYED_TOPIC "-%d had %" PRId64 " records, and returns with %" PRId64, i,
+                     copied[i], end);
+        }
+        ledger_truncate(&scene->ledger, keyed, i, end);
+    }
+    sim_reached(scene->world, "tier: undeleted from a whole copy");
+    return scene_verify_again(scene);
 }
 
 static bool topic_is_tiered_or_unknown(void *context)

@@ -4,7 +4,10 @@
  *     E2 so has every tiered topic after all disks are lost and the cluster is restored from the store; a topic with
  *        remote.backup.enable has the records of its last whole copy
  *     E3 after a restore of older metadata, every uploaded record is readable again
- *     E4 after either restore, no object of a partition is deleted until the administrator allows it */
+ *     E4 after either restore, no object of a partition is deleted until the administrator allows it
+ *     E5 an undeleted topic with remote.backup.enable has the records of its last whole copy, and takes new ones
+ *     E6 a retry of an uploaded batch gets its first offset: after an undelete, after a restore from the store, and
+ *        where leaders have lost their tails */
 #ifndef SIM_TIER_ENDINGS_H
 #define SIM_TIER_ENDINGS_H
 
@@ -19,6 +22,8 @@ struct tier_part {
 };
 
 bool ending_undelete(struct scene *scene, struct tier_part *part);
+bool ending_undelete_copied(struct scene *scene, struct tier_part *part);
+bool ending_retry_lossy(struct scene *scene, struct tier_part *part);
 bool ending_lose_all_disks(struct scene *scene, struct tier_part *part);
 /* After the ending of part `restore`. */
 bool ending_after_restore(struct scene *scene, struct tier_part *part);

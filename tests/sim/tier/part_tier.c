@@ -95,8 +95,10 @@ static bool tier_end(struct scene *scene, void *state)
         return ending_undelete(scene, state);
     case 1:
         return ending_lose_all_disks(scene, state);
+    case 2:
+        return ending_retry_lossy(scene, state) && ending_undelete_copied(scene, state);
     default:
-        return true;
+        return ending_retry_lossy(scene, state);
     }
 }
 

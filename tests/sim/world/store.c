@@ -272,6 +272,9 @@ static enum status handle_remove(struct store *base, struct store_call *call, co
     const struct store_handle *handle = handle_of(base);
     const enum status status = handle_admit(handle, call, name);
 
+    if (status == STATUS_OK && handle->process != NULL && handle->store->faults.removals_denied) {
+        return store_fail(call, STATUS_DENIED, "the removal of %s is denied", name);
+    }
     return status == STATUS_OK ? handle_change(handle, call, name, object_create(name, 0), true) : status;
 }
 

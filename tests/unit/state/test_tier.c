@@ -363,7 +363,7 @@ static void erasing_begins_on_expiry_or_purge_and_is_final(void **state)
     assert_int_equal(tier_resource_count(fixture->image), 1);
 }
 
-static void only_a_tiered_topic_waits_to_be_erased(void **state)
+static void a_purged_topic_does_not_wait_to_be_erased(void **state)
 {
     struct fixture *fixture = *state;
     const struct uuid id = id_of(fixture, "a");
@@ -375,7 +375,7 @@ static void only_a_tiered_topic_waits_to_be_erased(void **state)
     must_create(fixture, "copied", 1);
     ACCEPTED(CONFIG_TOPIC, "copied", "remote.backup.enable", "true");
     ACCEPTED(CONFIG_TOPIC, "copied", "remote.backup.enable", "false");
-    assert_int_equal(delete_topic(fixture, "copied", false), 0);
+    assert_int_equal(delete_topic(fixture, "copied", true), 0);
     assert_int_equal(create_tiered(fixture, "brief", 1, "remote.undelete.ms", "0"), ERROR_NONE);
     assert_int_equal(delete_topic(fixture, "brief", false), 0);
     assert_int_equal(create_tiered(fixture, "purged", 1, NULL, NULL), ERROR_NONE);
@@ -385,6 +385,46 @@ static void only_a_tiered_topic_waits_to_be_erased(void **state)
     for (size_t i = 0; i < 4; i++) {
         assert_true(tier_tombstone_at(fixture->image, i, &tombstone) && tombstone.erasing);
     }
+}
+
+static void set_store_level(struct fixture *fixture, int16_t level)
+{
+    struct feature_level_record *record = record_list_add(decide(fixture)->records, METADATA_FEATURE_LEVEL_RECORD);
+
+    record->name = STRING(FEATURE_STORE);
+    record->feature_level = level;
+    commit(fixture);
+}
+
+static struct uuid create_copied(struct fixture *fixture, const char *name)
+{
+    must_create(fixture, name, 1);
+    ACCEPTED(CONFIG_TOPIC, name, "remote.backup.enable", "true");
+    return id_of(fixture, name);
+}
+
+static void whole_copies_are_kept_for_the_capped_time(void **state)
+{
+    struct fixture *fixture = *state;
+
+    set_store_level(fixture, 0);
+    (void)create_copied(fixture, "early");
+    assert_int_equal(delete_topic(fixture, "early", false), 0);
+
+    set_store_level(fixture, 1);
+    ACCEPTED(CONFIG_BROKER, "", "log.remote.undelete.max.ms", "5000");
+    assert_int_equal(delete_topic(fixture, "a", false), 5000);
+    (void)create_copied(fixture, "deleted");
+    assert_int_equal(delete_topic(fixture, "deleted", false), 5000);
+    const struct uuid id = create_copied(fixture, "unset");
+
+    ACCEPTED(CONFIG_TOPIC, "unset", "remote.backup.enable", NULL);
+    const int64_t expires_ms = fixture->decision.now_ms + 5000;
+
+    assert_int_equal(tier_kept_copies_expiry(fixture->image, id), expires_ms);
+    assert_int_equal(change_at(fixture, TIER_ERASE, id, expires_ms - 1), ERROR_POLICY_VIOLATION);
+    assert_int_equal(change_at(fixture, TIER_ERASE, id, expires_ms), ERROR_NONE);
+    assert_int_equal(delete_topic(fixture, "unset", false), 0);
 }
 
 static struct string deny_with_name(void *request UNUSED, enum acl_operation operation UNUSED,
@@ -470,6 +510,8 @@ static void the_feature_level_and_the_store_guard_tiering(void **state)
     delete_topic(fixture, "a", true);
     assert_int_equal(set_level(fixture, METADATA_VERSION_WITH_TIERING - 1), ERROR_INVALID_UPDATE_VERSION);
     assert_int_equal(change_at(fixture, TIER_ERASED, id, 0), ERROR_NONE);
+    assert_int_equal(set_level(fixture, METADATA_VERSION_WITH_TIERING - 1), ERROR_INVALID_UPDATE_VERSION);
+    assert_int_equal(change_at(fixture, TIER_ERASE, id_of(fixture, "b"), INT64_MAX), ERROR_NONE);
     assert_int_equal(set_level(fixture, METADATA_VERSION_WITH_TIERING - 1), ERROR_NONE);
     assert_int_equal(tier_resource_count(fixture->image), 0);
     REFUSED("metadata.version 36", CONFIG_TOPIC, "b", ENABLE, "true");
@@ -528,7 +570,8 @@ int run_tier_tests(void)
         TEST(a_pointer_is_swapped_by_the_present_leader_only),
         TEST(an_undeleted_topic_has_a_new_id_and_all_that_the_old_one_had),
         TEST(erasing_begins_on_expiry_or_purge_and_is_final),
-        TEST(only_a_tiered_topic_waits_to_be_erased),
+        TEST(a_purged_topic_does_not_wait_to_be_erased),
+        TEST(whole_copies_are_kept_for_the_capped_time),
         TEST(another_name_needs_the_right_to_read_the_old_one),
         TEST(the_feature_level_and_the_store_guard_tiering),
         TEST(a_mirror_neither_cuts_nor_compacts_what_is_uploaded),

@@ -32,6 +32,7 @@ static struct {
     struct file *file;
     size_t batch_size;
     int64_t garbage_max;
+    int64_t removals_max; /* 0: the usual one */
     struct store_key key; /* of the leader */
     uint64_t seed;
     struct store_name name; /* the committed manifest */
@@ -42,6 +43,9 @@ static struct {
 static int64_t thresholds(const char *name, int64_t usual, int64_t least, int64_t most)
 {
     (void)least, (void)most;
+    if (strcmp(name, "tier.removals_at_once") == 0 && world.removals_max > 0) {
+        return world.removals_max;
+    }
     if (strcmp(name, "tier.garbage_max") == 0) {
         return world.garbage_max;
     }
@@ -356,6 +360,21 @@ static void garbage_goes_after_the_delay_without_a_new_manifest(void **state)
     assert_int_equal(world.pointer.garbage_removed, 0);
 }
 
+static void manifests_stay_small_while_deletions_are_denied(void **state)
+{
+    (void)state;
+    world.removals_max = 3;
+    world.removals_denied = true;
+    for (int64_t from = 0; from < BATCHES; from += 4) {
+        prepare(from, from + 4)->delete_delay_ms = 0;
+        run_and_commit();
+        assert_in_range(world.revision.manifest.garbage_count, 0, 4);
+    }
+    assert_true(world.revision.delete_failed);
+    assert_int_equal(world.pointer.end_offset, BATCHES);
+    assert_int_equal(count(STORE_KIND_MANIFEST), BATCHES / 4);
+}
+
 static void garbage_that_a_late_put_brings_back_is_an_orphan(void **state)
 {
     (void)state;
@@ -554,6 +573,7 @@ int main(void)
         TEST(records_from_the_future_age_from_their_upload),
         TEST(retention_by_size_counts_each_record_once),
         TEST(garbage_goes_after_the_delay_without_a_new_manifest),
+        TEST(manifests_stay_small_while_deletions_are_denied),
         TEST(garbage_that_a_late_put_brings_back_is_an_orphan),
         TEST(a_large_deletion_becomes_garbage_in_parts),
         TEST(a_missing_page_expires_as_a_whole),

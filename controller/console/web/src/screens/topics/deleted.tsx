@@ -1,4 +1,4 @@
-// Deleted tiered topics, which can be brought back until they are erased from the store.
+// Deleted topics, which can be brought back until they are erased from the store.
 import { send, source } from "../../api/client";
 import type { Schema } from "../../api/types";
 import { href, navigate, topicHref } from "../../shell/address";
@@ -16,6 +16,8 @@ interface Props {
     topic: Schema<"DeletedTopic">;
 }
 
+const messagesOf = ({ messages }: Props["topic"]) => (messages === null ? "messages" : plural(messages, "message"));
+
 function Undelete({ topic, onClose }: Props & Closable) {
     const undelete = async (value: FormValue) => {
         const name = value("name") || topic.name;
@@ -26,8 +28,8 @@ function Undelete({ topic, onClose }: Props & Closable) {
     return (
         <FormDialog title={`Undelete ${topic.name}`} verb="Undelete" action={undelete} onClose={onClose}>
             <p>
-                The topic returns with its settings and the {plural(topic.messages, "message")} that had been uploaded,
-                at their offsets. Later messages are lost.
+                The topic returns with its settings and the {messagesOf(topic)} that had been uploaded, at their
+                offsets. Later messages are lost.
             </p>
             <Field label="Name" name="name" placeholder={topic.name} maxLength={249} hint="Optional: another name." />
         </FormDialog>
@@ -41,7 +43,7 @@ function Erase({ topic, onClose }: Props & Closable) {
     };
     return (
         <Confirm verb="Erase topic" name={topic.name} typed action={erase} onClose={onClose}>
-            This erases {plural(topic.messages, "message")} from the store. It cannot be undone.
+            This erases {messagesOf(topic)} from the store. It cannot be undone.
         </Confirm>
     );
 }

@@ -1,0 +1,109 @@
+/* See copy_lookup.h. */
+#include "controller/store/copy_lookup.h"
+
+#include "common/base/integers.h"
+#include "common/tier/copies.h"
+#include "common/tier/stored.h"
+#include "common/trace/trace.h"
+
+#define LOOKUPS_AT_ONCE THRESHOLD("store.lookups_at_once", (size_t)64, 1, 2)
+
+struct found_copy {
+    struct topic_partition partition;
+    struct whole_copy copy;
+};
+
+struct lookup_position {
+    size_t topic;
+    int32_t partition;
+};
+
+/* Finds the next partition that waits, from *at on. */
+static bool lookup_next(const struct image *image, struct lookup_position *at, struct topic_partition *partition)
+{
+    const struct topic_image *topic;
+
+    for (; (topic = tier_undeleting_at(image, at->topic)) != NULL; at->topic++, at->partition = 0) {
+        while (at->partition < topic_image_partition_count(topic)) {
+            *partition = (struct topic_partition){topic_image_id(topic), at->partition++};
+            if (tier_undelete_offset(image, *partition) < 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+bool copy_lookup_is_due(const struct image *image)
+{
+    struct topic_partition partition;
+
+    return lookup_next(image, &(struct lookup_position){0}, &partition);
+}
+
+enum status copy_lookup_run(struct copy_lookup *lookup, struct store *store, struct store_call *call)
+{
+    struct lookup_position at = {0};
+    enum status failure = STATUS_OK;
+    struct found_copy found;
+
+    while ((failure == STATUS_OK || store_status_is_damage(failure)) &&
+           lookup->found.size / sizeof(found) < LOOKUPS_AT_ONCE && lookup_next(lookup->image, &at, &found.partition)) {
+        const struct store_location location = {.cluster = lookup->cluster_id,
+                                                .topic = found.partition.topic_id,
+                                                .partition = found.partition.index,
+                                                .copy = true};
+        const enum status status = whole_copy_find(store, call, lookup->image, &location, true, &found.copy);
+
+        if (status == STATUS_OK) {
+            buffer_append(&lookup->found, &found, sizeof(found));
+        } else {
+            manifest_deinit(&found.copy.manifest);
+            failure = status;
+        }
+    }
+    return failure;
+}
+
+static void lookup_record(const struct decision *decision, const struct found_copy *found)
+{
+    const struct manifest *manifest = &found->copy.manifest;
+    const struct log_start deleted = image_log_start(decision->image, found->partition);
+    const struct restored_partition download = {
+        .end_offset = manifest->end_offset,
+        .first_offset = manifest->objects.count > 0 ? manifest->objects.entries[0].base_offset : manifest->start_offset,
+        .copy = string_of(found->copy.name.text)};
+    struct log_start start = deleted;
+
+    /* New records reuse the offsets of deleted ones that the copy does not reach. */
+    start.offset = int64_min(deleted.offset, manifest->end_offset);
+    if (start.offset != deleted.offset) {
+        record_list_add_log_start(decision->records, decision->arena, found->partition, start);
+    }
+    tier_download_store(decision->records, decision->image, found->partition, &download);
+    trace_info("copy_chosen", T_UUID("topic_id", found->partition.topic_id), T_INT("partition", found->partition.index),
+               T_INT("end", manifest->end_offset), T_INT("copied_ms", manifest->written_ms),
+               T_UINT("incomplete", found->copy.skipped));
+}
+
+void copy_lookup_decide(const struct copy_lookup *lookup, const struct decision *decision)
+{
+    const struct found_copy *found = (const void *)lookup->found.data;
+
+    for (size_t i = 0; i < lookup->found.size / sizeof(*found); i++) {
+        if (tier_undelete_offset(decision->image, found[i].partition) < 0) {
+            lookup_record(decision, &found[i]);
+        }
+    }
+}
+
+void copy_lookup_deinit(struct copy_lookup *lookup)
+{
+    struct found_copy *found = (void *)lookup->found.data;
+
+    for (size_t i = 0; i < lookup->found.size / sizeof(*found); i++) {
+        manifest_deinit(&found[i].copy.manifest);
+    }
+    buffer_deinit(&lookup->found);
+    image_unref(lookup->image);
+}
