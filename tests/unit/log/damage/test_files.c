@@ -136,6 +136,23 @@ static void a_deleted_directory_is_repaired(void **state)
     }
 }
 
+static void a_log_that_workers_write_keeps_its_end_when_its_directory_is_deleted(void **state)
+{
+    static struct disk_pace pace;
+    struct world *world = *state;
+
+    world->pace = &pace;
+    fill_and_stop(world, STOP_NONE);
+    write_file(world, WORLD_AROUND "/" META_NAME, bytes_of("\n", 1));
+    pace.busy_until_ns = UINT64_MAX;
+    remove_directory(world);
+    assert_false(append_large(world));
+    assert_true(partition_log_stale(world->log));
+    world_close(world);
+    start_as_leader(world, STOP_KILL);
+    expect_damage(world, 0, RECORDS);
+}
+
 static void an_emptied_log_directory_fails(void **state)
 {
     struct world *world = *state;
@@ -273,6 +290,7 @@ int main(void)
         TEST(a_stray_empty_segment_hides_no_offsets),
         TEST(maintenance_notices_writes_to_a_deleted_segment),
         TEST(a_deleted_directory_is_repaired),
+        TEST(a_log_that_workers_write_keeps_its_end_when_its_directory_is_deleted),
         TEST(an_emptied_log_directory_fails),
         TEST(a_disk_that_reads_nothing_fails_and_is_not_repaired),
         TEST(a_move_reports_damage),
