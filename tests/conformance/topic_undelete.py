@@ -49,6 +49,12 @@ class Undelete(LoadedCluster):
         expect_in('a purged topic', 'cannot undelete', self.refusal('topic', 'undelete', 'events'))
         expect_in('an unknown name', 'does not exist', self.refusal('topic', 'delete', 'other', '--purge', '--yes'))
 
+    def the_size_of_whole_copies_is_unknown(self):
+        self.run('topic', 'create', 'accounts', '-c', 'remote.backup.enable=true')
+        self.run('topic', 'delete', 'accounts', '--yes')
+        expect('records', [None], [topic['records'] for topic in self.deleted()])
+        expect('records', None, self.json('topic', 'undelete', 'accounts')['records'])
+
     def a_deleted_topic_expires(self):
         self.create(1)
         self.run('topic', 'set', 'events', 'remote.undelete.ms=1')
@@ -83,7 +89,8 @@ def run(suite):
     cluster = Undelete()
     try:
         for step in (cluster.start, cluster.one_of_two_namesakes_is_chosen_by_its_id,
-                     cluster.a_purge_erases_the_topic_and_then_its_deleted_namesakes, cluster.a_deleted_topic_expires):
+                     cluster.a_purge_erases_the_topic_and_then_its_deleted_namesakes,
+                     cluster.the_size_of_whole_copies_is_unknown, cluster.a_deleted_topic_expires):
             if not suite.test(step.__name__.replace('_', ' '), step):
                 break
     finally:
