@@ -125,7 +125,7 @@ static bool download_takes_room(enum download_state state)
 static bool download_may_move(enum download_state from, enum download_state to)
 {
     if (to == DOWNLOAD_READY || to == DOWNLOAD_SPENT) {
-        return to == DOWNLOAD_READY ? download_takes_room(from) : from == DOWNLOAD_READY;
+        return from == DOWNLOAD_READY || from == DOWNLOAD_SPENT || (from == DOWNLOAD_LOADING && to == DOWNLOAD_READY);
     }
     return to == DOWNLOAD_FAILED || from == DOWNLOAD_QUEUED || from == DOWNLOAD_AHEAD;
 }
@@ -715,7 +715,8 @@ enum status downloads_get(struct downloads *downloads, const struct download_req
     }
     if (download->state == DOWNLOAD_READY || download->state == DOWNLOAD_SPENT) {
         download->owner = download->state == DOWNLOAD_SPENT ? request->owner : download->owner;
-        download_move(download, DOWNLOAD_READY);
+        /* Reading ahead must not claim a spent chunk: it could fill the part that the reader needs first. */
+        download_move(download, request->ahead ? download->state : DOWNLOAD_READY);
         download->served |= !request->ahead;
         *result = &download->result;
         return STATUS_OK;
