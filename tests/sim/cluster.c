@@ -420,6 +420,11 @@ void cluster_start(struct cluster *cluster)
     }
 }
 
+const char *cluster_id_of(const struct cluster *cluster)
+{
+    return cluster->options.id;
+}
+
 unsigned cluster_controller_count(const struct cluster *cluster)
 {
     return cluster->options.controllers;

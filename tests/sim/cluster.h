@@ -49,6 +49,7 @@ struct cluster *cluster_create(struct sim_world *world, const struct cluster_opt
 void cluster_destroy(struct cluster *cluster);
 void cluster_start(struct cluster *cluster);
 
+const char *cluster_id_of(const struct cluster *cluster);
 unsigned cluster_controller_count(const struct cluster *cluster);
 unsigned cluster_node_count(const struct cluster *cluster);
 struct sim_process *cluster_controller(const struct cluster *cluster, unsigned index);

@@ -477,21 +477,75 @@ static bool has_uploaded(void *context)
     return pointer().end_offset > 0;
 }
 
-/* The first object is full before the transaction's marker, and an unclean election then loses the rest. */
-static void lose_marker(bool commit)
+static void count_outcome(void *counts, const struct record *record, bool committed)
 {
-    const int64_t producer_id = begin_transaction(&site.rig);
+    (void)record;
+    ((int *)counts)[committed ? 1 : 0]++;
+}
+
+/* The topic has one record of a transaction. */
+static void expect_mirrored_outcome(bool commit)
+{
+    int counts[2] = {0};
+
+    site.mirror = (struct late_mirror){
+        .world = site.world, .source = site.cluster, .topic = TOPIC, .visit = count_outcome, .context = counts};
+    assert_true(late_mirror_read(&site.mirror));
+    assert_int_equal(counts[0], !commit);
+    assert_int_equal(counts[1], commit);
+}
+
+/* The first object is full before the transaction's marker, and the store is down from then on. */
+static void upload_without_marker(int64_t producer_id, bool commit)
+{
     const struct end_txn_request end = {
         .transactional_id = TRANSACTION, .producer_id = producer_id, .committed = commit};
-    const unsigned behind = leave_one_behind();
 
     produce(&site.rig, 0, 1, producer_id);
     send_records(7);
     ask(&site.rig, to_transaction(), API_END_TXN, 3, &end, end_txn_error);
     assert_true(sim_run_until(site.world, has_uploaded, NULL, SETTLE_NS));
+    set_store_down(true);
+    assert_int_equal(pointer().open_count, 1);
+}
+
+static void undelete_without_marker(bool commit)
+{
+    struct delete_topics_request_topics topic = {.topic_id = site.id};
+    const struct delete_topics_request deletion = {.topics = &topic, .topics_count = 1, .timeout_ms = PATIENCE_MS};
+    struct tier_change change = tier_change_of(TIER_UNDELETE, site.id);
+    struct incremental_alter_configs_request undeletion;
+
+    upload_without_marker(begin_transaction(&site.rig), commit);
+    ask(&site.rig, to_any_node(), API_DELETE_TOPICS, 6, &deletion, delete_topics_error);
+    set_store_down(false);
+    tier_change_request(&undeletion, &change);
+    ask(&site.rig, to_any_node(), API_INCREMENTAL_ALTER_CONFIGS, TIER_REQUEST_VERSION, &undeletion, no_error);
+    expect_mirrored_outcome(commit);
+    assert_true(was_logged("transaction_markers_restored"));
+}
+
+static void a_mirror_of_an_undeleted_topic_gets_the_lost_commit_marker(void **state)
+{
+    (void)state;
+    undelete_without_marker(true);
+}
+
+static void a_mirror_of_an_undeleted_topic_gets_the_lost_abort_marker(void **state)
+{
+    (void)state;
+    undelete_without_marker(false);
+}
+
+/* An unclean election loses what was not uploaded. */
+static void lose_marker(bool commit)
+{
+    const int64_t producer_id = begin_transaction(&site.rig);
+    const unsigned behind = leave_one_behind();
+
+    upload_without_marker(producer_id, commit);
     const int64_t remote_end = pointer().end_offset;
 
-    assert_int_equal(pointer().open_count, 1);
     elect_without_store(behind);
     assert_true(partition_must_restart(replica(behind)));
     set_store_down(false);
@@ -503,6 +557,7 @@ static void lose_marker(bool commit)
     wait_ns(SETTLE_NS);
     assert_int_equal(pointer().end_offset, remote_end + 2);
     assert_int_equal(pointer().open_count, 0);
+    expect_mirrored_outcome(commit);
 }
 
 static void a_lost_commit_marker_is_written_before_any_record(void **state)
@@ -633,6 +688,8 @@ int main(int count, char **arguments)
         TEST(the_store_wins_an_unclean_election),
         TEST(a_leader_that_restarts_at_the_remote_end_recognizes_a_retry),
         TEST(a_producer_continues_on_a_replica_that_has_only_its_marker),
+        TEST(a_mirror_of_an_undeleted_topic_gets_the_lost_commit_marker),
+        TEST(a_mirror_of_an_undeleted_topic_gets_the_lost_abort_marker),
         TEST(a_lost_commit_marker_is_written_before_any_record),
         TEST(a_lost_abort_marker_is_written_before_any_record),
         TEST(a_restore_of_the_metadata_keeps_the_later_uploads),

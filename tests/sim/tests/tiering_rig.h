@@ -8,6 +8,7 @@
 #include "storage-node/tier/tier.h"
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/tests/client_rig.h"
+#include "tests/sim/tier/late_mirror.h"
 #include "tests/sim/world/narration.h"
 #include "tests/sim/world/store.h"
 #include "wire/delete_records.h"
@@ -42,6 +43,7 @@ static struct {
     struct uuid id;
     size_t batch_size;
     struct transaction_marker marker; /* the last one that expect_records has read */
+    struct late_mirror mirror;
 } site;
 
 static const char *const NODE_SETTINGS[] = {"transaction.state.log.num.partitions=1",
@@ -141,6 +143,7 @@ static inline int tear_down(void **state)
     sim_world_destroy(site.world);
     sim_store_destroy(site.store);
     cluster_destroy(site.cluster);
+    late_mirror_deinit(&site.mirror);
     return 0;
 }
 

@@ -14,7 +14,9 @@
 #include "tests/sim/queues/queue_model.h"
 #include "tests/sim/situations.h"
 #include "tests/sim/tier/curator.h"
+#include "tests/sim/tier/manifest_check.h"
 #include "tests/sim/transactions/transfers.h"
+#include "tests/sim/world/process.h"
 #include "tests/sim/world/store.h"
 #include "tests/sim/world/world.h"
 
@@ -27,7 +29,8 @@
 WORKLOAD_SITUATIONS("tier", "tier: pointers committed", "tier: manifest has pages", "tier: object spans leader epochs",
                     "tier: retention deletes uploaded records", "tier: DeleteRecords deletes uploaded records",
                     "tier: pointer recovered after a restore", "tier: upload during a reassignment",
-                    "tier: objects removed", "tier: aborted transaction spans objects");
+                    "tier: objects removed", "tier: aborted transaction spans objects",
+                    "tier: uploaded records expire by time", "tier: transaction open at the remote end");
 
 /* One new pointer of a log. */
 struct commit {
@@ -37,6 +40,8 @@ struct commit {
     struct store_call call;
     struct object_footer footer; /* of the object that is being read, which begins at ... */
     int64_t object_base;
+    int64_t aged_ms; /* of that object, as in struct archive_batch */
+    int64_t latest_ms;
     int64_t next;   /* the offset after the objects so far; -1: there was none */
     uint64_t bytes; /* of the objects so far */
 };
@@ -101,6 +106,17 @@ uint64_t archive_bytes_from(const struct archive_log *log, int64_t offset)
     return bytes;
 }
 
+int64_t archive_latest_ms(const struct archive *archive)
+{
+    const struct sim_world *world = archive->world;
+    int64_t latest_ms = 0;
+
+    for (unsigned i = 0; i < world->process_count; i++) {
+        latest_ms = int64_max(latest_ms, clock_peak_wall_ms(&world->processes[i]->clock, world->now_ns));
+    }
+    return latest_ms;
+}
+
 static bool archive_checks(const struct archive *archive)
 {
     return archive->ledger == NULL || !archive->ledger->rot;
@@ -158,7 +174,8 @@ static struct archive_log *archive_add_log(struct archive *archive, const struct
 
     ASSERT(archive->log_count < ARCHIVE_LOGS_MAX);
     archive->log_count++;
-    *log = (struct archive_log){.topic_id = topic_image_id(topic), .partition = partition, .retention_least = -1};
+    *log = (struct archive_log){
+        .topic_id = topic_image_id(topic), .partition = partition, .retention_least = -1, .retention_ms_least = -1};
     (void)snprintf(log->topic, sizeof(log->topic), "%.*s", STRING_ARGS(topic_image_name(topic)));
     log->trims = strcmp(log->topic, "trim") == 0 || strcmp(log->topic, "churn") == 0 ||
                  strcmp(log->topic, QUEUE_TOPIC) == 0 || name_begins(log->topic, CURATOR_UNDELETED_PREFIX);
@@ -175,6 +192,16 @@ static bool commit_fail(const struct commit *commit, const char *what, int64_t o
              commit->log->topic, commit->log->partition, commit->pointer.start_offset, commit->pointer.end_offset, what,
              offset, commit->call.problem);
     return false;
+}
+
+/* `field` is a result of manifest_check.h. */
+static bool commit_agrees(const struct commit *commit, const char *field)
+{
+    if (field != NULL) {
+        sim_fail(commit->archive->world, "A7: %s-%d, %s: something is wrong with %s", commit->log->topic,
+                 commit->log->partition, commit->log->manifest.text, field);
+    }
+    return field == NULL;
 }
 
 static struct ledger_topic *commit_ledger_topic(const struct commit *commit)
@@ -253,7 +280,8 @@ static bool commit_take_batch(const struct commit *commit, const struct batch_he
     if (header->control && batch_has_producer(header) && !commit_check_marker(commit, header, batch)) {
         return false;
     }
-    log_add_batch(log, (struct archive_batch){*header, batch, commit_lists_as_aborted(commit, header)});
+    log_add_batch(log,
+                  (struct archive_batch){*header, batch, commit_lists_as_aborted(commit, header), commit->aged_ms});
     return cursor.topic == NULL || cursor_take(&cursor, batch, -1);
 }
 
@@ -266,6 +294,7 @@ static bool commit_take_batches(struct commit *commit, const struct object_entry
 
     object_footer_deinit(&commit->footer);
     commit->object_base = entry->base_offset;
+    commit->aged_ms = int64_min(entry->max_timestamp, entry->uploaded_ms);
     if (object_footer_load(sim_store_of(commit->archive->store, NULL), &commit->call, entry, &commit->footer) !=
         STATUS_OK) {
         return commit_fail(commit, "A1: a footer cannot be read", next);
@@ -306,7 +335,10 @@ static bool commit_take_objects(struct commit *commit, const struct object_list 
         if (contents.size != entry->bytes + entry->index_size) {
             return commit_fail(commit, "A1: a data object is missing", entry->base_offset);
         }
-        if (is_new && !commit_take_batches(commit, entry, bytes_of(contents.data, (size_t)entry->bytes))) {
+        const struct bytes batches = bytes_of(contents.data, (size_t)entry->bytes);
+
+        if ((is_new && !commit_take_batches(commit, entry, batches)) ||
+            !commit_agrees(commit, manifest_check_object(entry, batches, commit->latest_ms))) {
             return false;
         }
         log->first_object_bytes = commit->next < 0 ? entry->bytes : log->first_object_bytes;
@@ -329,7 +361,8 @@ static bool commit_take_pages(struct commit *commit, const struct object_list *p
             return commit_fail(commit, "A1: a page cannot be read", entry->base_offset);
         }
         log_add_name(commit->log, &entry->name);
-        well = commit_take_objects(commit, &page, entry->base_offset);
+        well = commit_take_objects(commit, &page, entry->base_offset) &&
+               commit_agrees(commit, manifest_check_page(entry, &page));
         object_list_deinit(&page);
     }
     if (pages->count > 0) {
@@ -346,6 +379,7 @@ static bool commit_take_manifest(struct commit *commit)
     bool well;
 
     log->name_count = 0;
+    commit->latest_ms = archive_latest_ms(commit->archive);
     if (!store_name_set(&log->manifest, pointer->manifest) ||
         manifest_load(sim_store_of(commit->archive->store, NULL), &commit->call, log->manifest.text, &manifest) !=
             STATUS_OK) {
@@ -357,6 +391,11 @@ static bool commit_take_manifest(struct commit *commit)
                  int64_max(commit->next, pointer->start_offset) != pointer->end_offset ||
                  commit->bytes != (uint64_t)pointer->bytes)) {
         well = commit_fail(commit, "A1: the pointer has other offsets or bytes than its objects", commit->next);
+    }
+    well = well && commit_agrees(commit, manifest_check(&manifest, log, commit->latest_ms)) &&
+           commit_agrees(commit, manifest_check_pointer(pointer, &manifest, log));
+    if (manifest.open_count > 0) {
+        sim_reached(commit->archive->world, "tier: transaction open at the remote end");
     }
     object_footer_deinit(&commit->footer);
     manifest_deinit(&manifest);
@@ -398,6 +437,16 @@ static void local_sum_add(void *context, const struct batch_header *header, stru
     sum->bytes += header->base_offset >= sum->from ? batch_size(header) : 0;
 }
 
+/* Whether the last batch below the new start is older than retention.ms by some clock. */
+static bool commit_deletes_by_time(const struct commit *commit)
+{
+    const struct archive_log *log = commit->log;
+    const size_t kept = archive_seek(log, commit->pointer.start_offset);
+
+    return log->retention_ms_least >= 0 && kept > 0 &&
+           commit->latest_ms - log->batches[kept - 1].aged_ms > log->retention_ms_least;
+}
+
 /* Retention leaves at least retention.bytes, of which some are uploaded and the rest are local. */
 static void commit_check_start(const struct commit *commit, const struct partition *leader)
 {
@@ -410,6 +459,8 @@ static void commit_check_start(const struct commit *commit, const struct partiti
         (void)commit_fail(commit, "A4: records are deleted that are to be kept", log->start);
     } else if (topic != NULL && start <= topic->partitions[log->partition].delete_asked) {
         sim_reached(commit->archive->world, "tier: DeleteRecords deletes uploaded records");
+    } else if (commit_deletes_by_time(commit)) {
+        sim_reached(commit->archive->world, "tier: uploaded records expire by time");
     } else if (topic != NULL && log->retention_least >= 0 && leader != NULL && start <= log->end &&
                !damage_affects(cluster_damage(commit->archive->cluster), leader->topic->id, leader->index) &&
                partition_log_written_end(leader->log) == partition_log_end_offset(leader->log)) {
@@ -466,16 +517,17 @@ static void log_inherit(struct archive *archive, const struct image *image, stru
     }
 }
 
-static void log_note_retention(struct archive_log *log, const struct image *image)
+static void log_note_retention(const struct archive_log *log, const struct image *image, struct string key,
+                               int64_t *least)
 {
-    const struct string text = image_config(image, CONFIG_TOPIC, string_of(log->topic), STRING("retention.bytes"));
+    const struct string text = image_config(image, CONFIG_TOPIC, string_of(log->topic), key);
     char number[NUMBER_SIZE];
-    int64_t bytes;
+    int64_t limit;
 
     (void)snprintf(number, sizeof(number), "%.*s", STRING_ARGS(text.size > 0 ? text : STRING("-1")));
-    bytes = strtoll(number, NULL, 10);
-    if (bytes >= 0 && (log->retention_least < 0 || bytes < log->retention_least)) {
-        log->retention_least = bytes;
+    limit = strtoll(number, NULL, 10);
+    if (limit >= 0 && (*least < 0 || limit < *least)) {
+        *least = limit;
     }
 }
 
@@ -490,7 +542,8 @@ static void archive_look_at_partition(struct archive *archive, const struct imag
         log = archive_add_log(archive, topic, partition);
         log_inherit(archive, image, log);
     }
-    log_note_retention(log, image);
+    log_note_retention(log, image, STRING("retention.bytes"), &log->retention_least);
+    log_note_retention(log, image, STRING("retention.ms"), &log->retention_ms_least);
     /* A pointer from before a restore may lead to objects that have been deleted since. */
     if (!tier_pointer_find(image, (struct topic_partition){log->topic_id, partition}, &commit.pointer) ||
         commit.pointer.restore_offset != archive->restored_offset ||

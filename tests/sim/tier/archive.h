@@ -4,9 +4,10 @@
  *        without a gap or an overlap
  *     A2 only committed and stable records are uploaded; they are the ledger's, and never change
  *     A3 the remote start and end never go back, also after a restore of older metadata or an undelete
- *     A4 the remote start advances only as far as DeleteRecords has asked, or as retention.bytes allows
+ *     A4 the remote start advances only as far as DeleteRecords has asked, or as either retention allows
  *     A5 no object that the newest pointer leads to is deleted, unless its topic is being erased or is no longer tiered
  *     A6 a footer lists the transactions of its batches that are aborted, and no other, wherever their markers lie
+ *     A7 the other fields of the manifest and the pointer agree with the batches (manifest_check.h)
  *
  * Nothing is checked where disks rot. */
 #ifndef SIM_ARCHIVE_H
@@ -24,6 +25,7 @@ struct archive_batch {
     struct batch_header header;
     struct bytes bytes; /* owned */
     bool aborted;       /* its object's footer says so */
+    int64_t aged_ms;    /* the earliest time from which retention.ms may count for its object */
 };
 
 /* What has been uploaded of one partition. */
@@ -43,6 +45,7 @@ struct archive_log {
     size_t name_count;
     uint64_t first_object_bytes;
     int64_t retention_least; /* the lowest retention.bytes that the topic has had; -1: none */
+    int64_t retention_ms_least; /* likewise */
 };
 
 struct archive {
@@ -69,6 +72,8 @@ int64_t archive_end(const struct archive *archive, struct uuid topic_id, int32_t
 /* Whether the newest pointer of a live partition leads to that object. */
 bool archive_needs(const struct archive *archive, const char *name);
 
+/* The latest time that any wall clock has shown. */
+int64_t archive_latest_ms(const struct archive *archive);
 /* The index of the first batch that ends after `offset`; batch_count if there is none. */
 size_t archive_seek(const struct archive_log *log, int64_t offset);
 /* The bytes of the batches from that one on. */

@@ -1,7 +1,6 @@
 /* See bucket.h. */
 #include "tests/sim/tier/bucket.h"
 
-#include "common/base/integers.h"
 #include "common/tier/tier.h"
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/situations.h"
@@ -17,7 +16,7 @@
 #define SETTLE_POLL_NS (300 * NS_PER_MS)
 #define LONG_KEEP_MS 20000
 #define LACK_SIZE 320
-/* A tombstone that expires within this time is waited for. */
+/* A tombstone or a record that expires within this time is waited for. */
 #define EXPIRES_SOON_MS 30000
 
 WORKLOAD_SITUATIONS("tier", "store: slow call", "store: down", "store: access denied", "store: one server cut off",
@@ -168,11 +167,8 @@ static int64_t bucket_align_clocks(const struct bucket *bucket)
 {
     const struct sim_world *world = bucket->scene->world;
     struct sim_process *server;
-    int64_t peak_ms = 0;
+    const int64_t peak_ms = archive_latest_ms(bucket->archive);
 
-    for (unsigned i = 0; i < world->process_count; i++) {
-        peak_ms = int64_max(peak_ms, clock_peak_wall_ms(&world->processes[i]->clock, world->now_ns));
-    }
     for (unsigned i = 0; (server = bucket_server(bucket, i)) != NULL; i++) {
         const int64_t behind_ms = peak_ms - clock_wall_ms(&server->clock, world->now_ns);
 
@@ -222,6 +218,10 @@ static const char *partition_lacks(const struct bucket *bucket, const struct top
     if (leader->topic->log.retention_bytes >= 0 && log->start < log->end &&
         archive_bytes_from(log, log->start) >= log->first_object_bytes + (uint64_t)leader->topic->log.retention_bytes) {
         return "B2: retention is applied";
+    }
+    if (leader->topic->log.retention_ms >= 0 && leader->topic->log.retention_ms < EXPIRES_SOON_MS &&
+        log->start < log->end) {
+        return "B2: retention by time is applied";
     }
     return replicas_lack(bucket, leader);
 }

@@ -11,14 +11,18 @@
 #ifndef SIM_TIER_ENDINGS_H
 #define SIM_TIER_ENDINGS_H
 
+#include "tests/sim/clients/admin.h"
 #include "tests/sim/tier/bucket.h"
 #include "tests/sim/tier/curator.h"
 #include "tests/sim/tier/historian.h"
+#include "tests/sim/tier/late_mirror.h"
 
 struct tier_part {
     struct bucket bucket;
     struct curator curator;
     struct historian historian;
+    struct late_mirror mirror;
+    struct admin admin; /* sets a short retention.ms, in some seeds */
 };
 
 bool ending_undelete(struct scene *scene, struct tier_part *part);

@@ -1,10 +1,11 @@
-/* See historian.h. Requests name the newest leader epoch, so that no deposed leader responds. */
+/* See historian.h. Requests to the leader name the newest leader epoch, so that no deposed one responds. */
 #include "tests/sim/tier/historian.h"
 
 #include "common/base/integers.h"
 #include "common/metadata/restore.h"
 #include "common/tier/tier.h"
 #include "common/wire/error.h"
+#include "storage-node/replica/remote_log.h"
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/situations.h"
 #include "wire/fetch.h"
@@ -22,7 +23,9 @@
 enum { LIST_START = -2, LIST_LOCAL_START = -4, LIST_LAST_TIERED = -5, LIST_FIRST_PENDING = -6 };
 
 WORKLOAD_SITUATIONS("tier", "tier: records read from the store", "tier: aborted transactions read from the store",
-                    "tier: storage error for a reader", "tier: time found in the store");
+                    "tier: storage error for a reader", "tier: time found in the store",
+                    "tier: store read with stale metadata", "tier: time found with stale metadata",
+                    "tier: offset neither local nor in stale metadata");
 
 static const struct archive_log *historian_log(const struct historian *historian)
 {
@@ -59,7 +62,8 @@ static void historian_take_batches(struct historian *historian, struct bytes rec
         }
         historian->offset = batch_last_offset(&log->batches[at].header) + 1;
         if (historian->remote) {
-            sim_reached(historian->archive->world, "tier: records read from the store");
+            sim_reached(historian->archive->world, historian->stale ? "tier: store read with stale metadata"
+                                                                    : "tier: records read from the store");
         }
     }
 }
@@ -117,6 +121,7 @@ static void historian_fetch(struct historian *historian, struct rpc_client *rpc,
     request.min_bytes = 1;
     request.max_bytes = SWEEP_BYTES;
     request.isolation_level = (int8_t)caller_draw(&historian->caller, 0, 1);
+    request.rack_id = STRING("nowhere"); /* followers serve it, and leaders do not redirect it */
     request.session_epoch = -1;
     request.topics = &topic;
     request.topics_count = 1;
@@ -143,7 +148,8 @@ static bool historian_accepts(const struct historian *historian, int64_t offset)
             at++;
         }
         if (historian->remote) {
-            sim_reached(historian->archive->world, "tier: time found in the store");
+            sim_reached(historian->archive->world,
+                        historian->stale ? "tier: time found with stale metadata" : "tier: time found in the store");
         }
         return offset >= log->batches[at].header.base_offset && offset <= batch_last_offset(&log->batches[at].header);
     }
@@ -215,6 +221,36 @@ static bool historian_choose(struct historian *historian, const struct image *im
     return historian_has_more(historian, image);
 }
 
+/* The replica to ask in the leader's place, or NULL. Half of the requests are for its last deleted records. */
+static const struct partition *historian_choose_stale(struct historian *historian)
+{
+    const struct archive_log *log = historian_log(historian);
+
+    /* An unclean election takes back what a deposed leader still shows. */
+    if (historian->stale_node == 0 || log->lossy) {
+        return NULL;
+    }
+    const struct partition *replica =
+        peek_replica(historian->archive->cluster, historian->stale_node, log->topic_id, log->partition);
+
+    if (replica == NULL || historian->offset >= replica->high_watermark) {
+        return NULL;
+    }
+    const struct remote_log *remote = partition_remote(replica);
+    const int64_t known_end = remote != NULL ? remote->pointer.end_offset : 0;
+    const int64_t local_start = partition_log_start_offset(replica->log);
+
+    if (local_start > log->start && archive_seek(log, local_start - 1) < log->batch_count &&
+        caller_chance(&historian->caller, 2)) {
+        historian->offset = local_start - 1;
+    }
+    historian->stale = known_end < log->end;
+    if (historian->offset >= known_end && historian->offset < local_start) {
+        sim_reached(historian->archive->world, "tier: offset neither local nor in stale metadata");
+    }
+    return replica;
+}
+
 static void historian_act(void *context)
 {
     struct historian *historian = context;
@@ -243,6 +279,14 @@ static void historian_act(void *context)
         partition_log_end_offset(leader->log) >= log->end) {
         historian->offset = log->end;
         return;
+    }
+    historian->stale = false;
+    const struct partition *stale = historian_choose_stale(historian);
+
+    if (stale != NULL) {
+        leader = stale;
+        row.leader = historian->stale_node;
+        row.leader_epoch = -1;
     }
     historian->remote = leader != NULL && historian->offset < partition_log_start_offset(leader->log);
     historian->timestamp = -1;

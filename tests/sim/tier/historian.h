@@ -4,7 +4,9 @@
  *     H2 an uploaded offset is never out of range, unless records were deleted, whatever the store does
  *     H3 ListOffsets finds the start, the uploaded end and the first record of a time; no local start is above the
  *        remote end
- *     H4 without faults, every uploaded offset from the start on can be read */
+ *     H4 without faults, every uploaded offset from the start on can be read
+ *
+ * H1 to H3 also hold at a follower or a deposed leader whose metadata is stale, below its high watermark. */
 #ifndef SIM_HISTORIAN_H
 #define SIM_HISTORIAN_H
 
@@ -18,9 +20,11 @@ struct historian {
     bool sweeping;
     size_t log_index; /* of the archive's log that it reads */
     int64_t offset;   /* next to read; -1: not chosen */
+    int32_t stale_node; /* the id of a node whose metadata is being delayed; 0: none */
     /* Of the request in flight. */
     int64_t timestamp;
-    bool remote; /* the leader's disk did not have the offset */
+    bool remote; /* the replica's disk did not have the offset */
+    bool stale;  /* its metadata lacked the last upload */
 };
 
 void historian_add(struct historian *historian, struct scene *scene, const struct archive *archive);

@@ -312,6 +312,17 @@ static bool transactions_audit(struct scene *scene, void *state)
            (!part->style.ids_expire || transactions_expire(scene, part));
 }
 
+struct transfers *transfers_resume(const struct scene *scene)
+{
+    struct transactions_part *part = scene_state(scene, "transactions");
+
+    if (part == NULL || part->style.ids_expire) {
+        return NULL;
+    }
+    part->transfers.resting = false;
+    return &part->transfers;
+}
+
 static void transactions_tally(const struct scene *scene, const void *state, struct tally *tally)
 {
     const struct transactions_part *part = state;

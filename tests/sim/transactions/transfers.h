@@ -141,6 +141,11 @@ void transfers_deinit(struct transfers *transfers);
 void transfers_count(struct transfers *transfers, enum transfers_event event);
 const char *transfers_event_name(enum transfers_event event);
 
+/* For an ending: the producers of part `transactions` work again. NULL if the seed lacks the part, or if their ids
+ * expire within a second by now. */
+struct scene;
+struct transfers *transfers_resume(const struct scene *scene);
+
 struct string transfers_transactional_id(unsigned id);
 /* The group of that transfer's offset, written to `name`, which has TRANSFERS_GROUP_SIZE bytes. */
 struct string transfers_group(const struct transfers *transfers, uint64_t number, char *name);

@@ -32,6 +32,7 @@
 #define ROT_NS (15 * NS_PER_SECOND)
 #define SMALL_STORM_NS (8 * NS_PER_SECOND)
 #define TIER_STORM_NS (14 * NS_PER_SECOND)
+#define TIERED_BALANCE_ONE_IN 23
 #define TIERED_MIRROR_ONE_IN 10
 
 /* Larger clusters seldom have every replica of a stopped node to spare. */
@@ -568,6 +569,10 @@ void workload_tier(const struct sim_options *options, struct verdict *verdict)
         if (wanted == NULL || strcmp(wanted, "mirror") == 0) {
             workload_tiered_mirror(options, verdict);
         }
+        return;
+    }
+    if (options->seed % TIERED_BALANCE_ONE_IN == 0) {
+        scene_run(options, verdict, false, (const char *const[]){"tier", "balance", NULL});
         return;
     }
     for (size_t i = 0; i < ARRAY_COUNT(others); i++) {

@@ -666,6 +666,18 @@ static void shards_take_turns_at_the_rate_limit(void **state)
     assert_in_range(chunks_of_shard(fixture, 1), 4, 6);
 }
 
+/* Another user keeps reading the last uploaded batch of partition 0. */
+static void occupy_one_chunk(struct fixture *fixture)
+{
+    const struct partition_read read = {.offset = REMOTE_END - 1, .end = REMOTE_END, .remote = true, .owner.user = 1};
+    struct log_slice slice;
+    const enum status status =
+        partition_read(box_partition(&fixture->box, 1, 0), &read, &(struct cold_reads){0}, &slice);
+
+    assert_true(status == STATUS_OK || status == STATUS_PENDING);
+    file_unref(slice.file);
+}
+
 /* Reads all tiered partitions in a session, with room for one batch and a half in each response. */
 static void expect_backfill_without_waste(struct fixture *fixture, uint64_t pause_ns)
 {
@@ -676,6 +688,7 @@ static void expect_backfill_without_waste(struct fixture *fixture, uint64_t paus
         add_fetch(fixture, i, 0);
     }
     for (int64_t left = (int64_t)(PARTITIONS - 1) * (REMOTE_END + BATCH_OFFSETS); left > 0;) {
+        occupy_one_chunk(fixture);
         send_fetch(fixture, VERSION);
         world_sleep(&fixture->box.world, pause_ns);
         assert_true(fetch_answered(fixture, VERSION));
