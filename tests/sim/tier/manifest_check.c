@@ -2,6 +2,7 @@
 #include "tests/sim/tier/manifest_check.h"
 
 #include "common/base/integers.h"
+#include "storage-node/log/producers/producer_snapshot.h"
 
 static bool time_is_possible(int64_t time_ms, int64_t latest_ms)
 {
@@ -112,6 +113,46 @@ static bool open_transactions_agree(const struct manifest *manifest, const struc
     return count == manifest->open_count || manifest->start_offset > 0; /* others may have only deleted records */
 }
 
+/* A remembered batch may also lie above the remote end, or have only a sequence number and no timestamp. */
+static bool producer_agrees(const struct producer *producer, const struct archive_log *log)
+{
+    for (int i = 0; i < producer->batch_count; i++) {
+        const struct producer_batch *batch = &producer->batches[i];
+        const size_t at = archive_seek(log, batch->last_offset);
+
+        if (at == log->batch_count || log->batches[at].header.base_offset > batch->last_offset ||
+            batch->timestamp == TIMESTAMP_NONE) {
+            continue;
+        }
+        const struct batch_header *header = &log->batches[at].header;
+
+        if (header->producer_id != producer->id || header->producer_epoch != producer->epoch ||
+            batch_last_offset(header) != batch->last_offset || header->last_offset_delta != batch->offset_delta ||
+            sequence_add(header->base_sequence, header->last_offset_delta) != batch->last_sequence) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* The endings check that no producer is missing, by retries. */
+static bool producers_agree(const struct manifest *manifest, const struct archive_log *log)
+{
+    const struct producer *producer;
+    struct producer_state state;
+    size_t next = 0;
+
+    producer_state_init(&state);
+    bool agree = manifest->producers.size == 0 ||
+                 producer_snapshot_decode(buffer_bytes(&manifest->producers), INT64_MAX, &state) == STATUS_OK;
+
+    while (agree && (producer = map_next(&state.producers, &next)) != NULL) {
+        agree = producer_agrees(producer, log);
+    }
+    producer_state_deinit(&state);
+    return agree;
+}
+
 static bool garbage_agrees(const struct manifest *manifest, const struct archive_log *log, int64_t latest_ms)
 {
     bool agrees = true;
@@ -138,6 +179,9 @@ const char *manifest_check(const struct manifest *manifest, const struct archive
     }
     if (!open_transactions_agree(manifest, log)) {
         return "the open transactions";
+    }
+    if (!producers_agree(manifest, log)) {
+        return "the producers";
     }
     return garbage_agrees(manifest, log, latest_ms) ? NULL : "the garbage";
 }

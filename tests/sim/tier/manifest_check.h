@@ -1,5 +1,5 @@
-/* A7 of archive.h: derives what a manifest and its pointer must say from the uploaded batches, without the product's
- * code. Each function returns the name of a field that differs, or NULL. */
+/* A7 of archive.h: derives what a manifest and its pointer must say from the uploaded batches.
+ * Each function returns the name of a field that differs, or NULL. */
 #ifndef SIM_MANIFEST_CHECK_H
 #define SIM_MANIFEST_CHECK_H
 

@@ -6,6 +6,8 @@ millrace_test(test_server_replica_fetch SOURCES test_replica_fetch.c LINK test_b
 millrace_test(test_server_durable_offset SOURCES test_durable_offset.c LINK test_box)
 millrace_test(test_server_offsets SOURCES test_offsets.c LINK test_box)
 millrace_test(test_server_wakes SOURCES test_wakeups.c LINK test_box)
-millrace_test(test_server_remote_fetch SOURCES test_remote_fetch.c LINK test_box tier_cache)
-target_link_options(test_server_remote_fetch PRIVATE
-    LINKER:--wrap=tier_manifest,--wrap=tier_page,--wrap=tier_peek_manifest)
+foreach(name downloads remote_fetch)
+    millrace_test(test_server_${name} SOURCES test_${name}.c LINK test_box tier_cache)
+    target_link_options(test_server_${name} PRIVATE
+        LINKER:--wrap=tier_manifest,--wrap=tier_page,--wrap=tier_peek_manifest)
+endforeach()
