@@ -1,11 +1,13 @@
 """The tests of tiering.py on MinIO over HTTPS, some of them on SeaweedFS, and those that only S3 needs."""
 import re
+import subprocess
 
 import stores
-from cluster import await_equal, wait_until
+from cluster import MILLRACE, await_equal, wait_until
+from ports import free_port
 from suite import HANG_SECONDS, expect, expect_in
-from tiered_cluster import LAST_TIERED, LATEST
-from tiering import Tiering, all_tests, run_tests
+from tiered_cluster import CONTROLLER_ID, LAST_TIERED, LATEST
+from tiering import CONTROLLER, Tiering, all_tests, run_tests
 
 LISTING_PAGE = 1000
 
@@ -55,6 +57,20 @@ class S3Tiering(Tiering):
         await_equal('the orphan', None, lambda: self.store.get(orphan))
         expect('the foreign objects', foreign, self.store.names(folder)[:LISTING_PAGE])
 
+    def attempt(self, *words, **variables):
+        """The output of a command that may fail."""
+        return subprocess.run(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False,
+                              timeout=HANG_SECONDS, cwd=self.home, env=self.environment | variables).stdout
+
+    def doctor_passes_the_store(self):
+        expect_in('the findings', 'listed and deleted', self.attempt(MILLRACE, 'doctor', '-o', 'json'))
+        expect('objects of the probe', [], self.store.names(self.setting('profile', 'cluster.id') + '/cluster/probe/'))
+
+    def a_restore_waits_for_the_store(self):
+        expect_in('its output', 'Waiting for the store', self.attempt(
+            CONTROLLER, '--config', self.directory / f'controller-{CONTROLLER_ID}.properties', '--restore-from-store',
+            MILLRACE_REMOTE_STORAGE_S3_ENDPOINT=f'http://{stores.HOST}:{free_port()}'))
+
     def no_secret_is_shown(self):
         shown = self.logs() + self.problems() + self.run('config', 'get', 'node', '1', '--all')
         expect_in('the settings', 'remote.storage.url', shown)
@@ -63,12 +79,13 @@ class S3Tiering(Tiering):
 
 def on_minio(cluster):
     start, *others, restore = all_tests(cluster, ('librdkafka', 'java', 'go', 'kafka-python', 'millrace'))
-    return [start, cluster.credentials_change_without_a_restart, cluster.an_untrusted_certificate_is_refused, *others,
+    return [start, cluster.doctor_passes_the_store, cluster.a_restore_waits_for_the_store,
+            cluster.credentials_change_without_a_restart, cluster.an_untrusted_certificate_is_refused, *others,
             restore, cluster.an_orphan_is_found_on_the_second_page_of_a_listing, cluster.no_secret_is_shown]
 
 
 def on_seaweed(cluster):
-    return [cluster.start, cluster.a_log_of_ten_times_the_local_retention_is_uploaded,
+    return [cluster.start, cluster.doctor_passes_the_store, cluster.a_log_of_ten_times_the_local_retention_is_uploaded,
             (cluster.it_is_read_by, 'librdkafka'), cluster.a_topic_continues_after_undelete_until_it_is_purged,
             cluster.the_cluster_is_restored_from_the_store_alone,
             cluster.an_orphan_is_found_on_the_second_page_of_a_listing, cluster.no_secret_is_shown]

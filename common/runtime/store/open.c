@@ -81,7 +81,7 @@ enum status runtime_store_open(const struct runtime_store_options *options, stru
     const enum status status =
         folder != NULL ? open_folder(options, folder, store, problem) : s3_store_create(options, store, problem);
 
-    if (status == STATUS_OK && options->offline) {
+    if (*store != NULL && options->offline) {
         (*store)->offline =
             (struct store_offline){.back_off = offline_back_off, .run = offline_run, .threads = readers};
     }

@@ -53,11 +53,11 @@ bool s3_keys_set(struct s3_keys *keys, struct string id, struct string secret, s
 }
 
 /* Takes what precedes the first of the `separators` off `rest`, or all of it. */
-static struct string take_until(struct string *rest, const char *separators)
+static struct string take_until(struct string *rest, struct string separators)
 {
     struct string taken = {.data = rest->data};
 
-    while (taken.size < rest->size && memchr(separators, rest->data[taken.size], strlen(separators)) == NULL) {
+    while (taken.size < rest->size && memchr(separators.data, rest->data[taken.size], separators.size) == NULL) {
         taken.size++;
     }
     *rest = taken.size < rest->size
@@ -84,11 +84,11 @@ static struct string file_value(struct string text)
 /* Of "[NAME]", or of "[profile NAME]" as ~/.aws/config has it. */
 static struct string file_section(struct string line)
 {
-    (void)take_until(&line, "[");
-    struct string name = take_until(&line, "]");
+    (void)take_until(&line, STRING("["));
+    struct string name = take_until(&line, STRING("]"));
 
     if (string_starts_with(name, STRING("profile "))) {
-        (void)take_until(&name, " ");
+        (void)take_until(&name, STRING(" "));
     }
     return file_value(name);
 }
@@ -107,10 +107,10 @@ bool s3_keys_from_file(struct s3_keys *keys, struct bytes file, const char *prof
     text_decoder_add(&decoder, file, &decoded);
     text_decoder_end(&decoder, &decoded);
     for (struct string text = {.data = (const char *)decoded.data, .size = decoded.size}; text.size > 0;) {
-        struct string line = take_until(&text, "\r\n");
+        struct string line = take_until(&text, STRING("\r\n"));
 
         section = string_starts_with(line, STRING("[")) ? file_section(line) : section;
-        const struct string name = take_until(&line, "=:");
+        const struct string name = take_until(&line, STRING("=:"));
 
         for (size_t i = 0; i < ARRAY_COUNT(names) && string_is(section, profile); i++) {
             if (name.size == strlen(names[i]) && strncasecmp(name.data, names[i], name.size) == 0) {
