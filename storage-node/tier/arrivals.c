@@ -1,6 +1,8 @@
 /* See arrivals.h. */
 #include "storage-node/tier/arrivals.h"
 
+#include "common/base/assert.h"
+
 #include <string.h>
 
 /* Merges the run at `index` into the next. */
@@ -8,6 +10,7 @@ static void arrivals_merge(struct arrivals *arrivals, uint32_t index)
 {
     struct arrival *runs = arrivals->runs;
 
+    ASSERT(index + 1 < arrivals->count && runs[index].end < runs[index + 1].end);
     runs[index + 1].first_ns = runs[index].first_ns;
     arrivals->count--;
     memmove(&runs[index], &runs[index + 1], (arrivals->count - index) * sizeof(*runs));

@@ -1,4 +1,5 @@
 /* A partition that the shard leads: its life cycle, and which work is due. */
+#include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "storage-node/tier/tier_private.h"
 
@@ -206,6 +207,7 @@ static struct tier_leader *leader_create(struct tier *tier, struct partition *pa
     const struct remote_log *remote = partition->role.remote;
     struct tier_leader *leader = memory_alloc_zero(1, sizeof(*leader));
 
+    ASSERT(!tier->stopping && tier_leader_find(partition) == NULL);
     leader->tier = tier;
     leader->partition = partition;
     leader->epoch = partition->role.leader_epoch;
@@ -264,6 +266,7 @@ void tier_leader_retire(struct tier_leader *leader)
         tier->retired++;
     }
     if (leader->work == NULL && !leader->cold_wait) {
+        ASSERT(tier->retired > 0);
         tier->retired--;
         cold_reads_clear(&leader->cold);
         memory_free(leader->proposal);

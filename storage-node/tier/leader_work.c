@@ -324,6 +324,7 @@ void tier_work_start(struct tier_leader *leader, enum tier_work_kind kind, bool 
         return;
     }
     if (kind == WORK_SWEEP) {
+        ASSERT(leader->fenced); /* no earlier proposal can be committed any more */
         tier_prepare_sweep(tier, partition->topic->id, &work->sweep);
         work->sweep.partition = partition->index;
         work->sweep.leader_epoch = leader->epoch;

@@ -1,4 +1,5 @@
 /* The manifests and pages that a shard holds in memory. A name never gets other contents, so no entry is stale. */
+#include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/trace/trace.h"
 #include "storage-node/tier/tier_private.h"
@@ -60,9 +61,9 @@ static struct manifest_entry *manifest_entry_create(struct tier *tier, const str
     return entry;
 }
 
-/* The entry must be loaded. */
 static void manifest_entry_free(struct tier_manifests *manifests, struct manifest_entry *entry)
 {
+    ASSERT(entry->status != STATUS_PENDING && list_empty(&entry->waiters));
     manifests->bytes -= manifest_entry_bytes(entry);
     (void)map_remove(&manifests->entries, manifest_entry_hash(&entry->source.name), entry);
     list_remove(&entry->link);
@@ -92,6 +93,7 @@ static void manifest_entry_loaded(struct manifest_entry *entry, enum status stat
 {
     struct tier_manifests *manifests = &entry->tier->manifests;
 
+    ASSERT(entry->status == STATUS_PENDING && status != STATUS_PENDING);
     entry->status = status;
     entry->loaded_ns = env_now_ns(entry->tier->env);
     entry->used_ns = entry->loaded_ns;
@@ -189,13 +191,6 @@ const struct manifest *tier_peek_manifest(const struct shard *shard, const struc
     return entry != NULL && entry->status == STATUS_OK ? &entry->manifest : NULL;
 }
 
-const struct object_list *tier_peek_page(const struct shard *shard, const struct object_entry *entry)
-{
-    const struct manifest_entry *found = manifest_entry_find(shard->tier, &entry->name);
-
-    return found != NULL && found->status == STATUS_OK ? &found->page : NULL;
-}
-
 void tier_manifests_add(struct tier *tier, const struct store_name *name, struct manifest *manifest)
 {
     if (manifest_entry_find(tier, name) == NULL) {
@@ -239,5 +234,6 @@ void tier_manifests_deinit(struct tier *tier)
     while ((link = list_take_first(&tier->manifests.loaded)) != NULL) {
         manifest_entry_free(&tier->manifests, LIST_ENTRY(link, struct manifest_entry, link));
     }
+    ASSERT(tier->manifests.entries.count == 0 && tier->manifests.bytes == 0);
     map_deinit(&tier->manifests.entries);
 }

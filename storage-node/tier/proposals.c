@@ -1,5 +1,6 @@
 /* Sends a shard's proposed pointers and log starts to the active controller, one AlterPartition request at a time. The
  * first shard makes the call, on the connection for forwarded requests, so that no ISR change ever waits for it. */
+#include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "storage-node/cluster/controller_link.h"
@@ -66,6 +67,7 @@ static void proposal_call_done(struct shard_call *base)
     struct proposal_call *call = CONTAINER_OF(base, struct proposal_call, call);
     struct tier *tier = base->home->tier;
 
+    ASSERT(tier->proposals.call == call);
     for (int32_t i = 0; i < call->count; i++) {
         const struct tier_proposal *sent = &call->proposals[i];
         const struct partition *partition =
@@ -131,6 +133,7 @@ void tier_proposals_add(struct tier_leader *leader)
 {
     struct tier *tier = leader->tier;
 
+    ASSERT(leader->partition != NULL && leader->proposal != NULL);
     leader->resend_ns = UINT64_MAX;
     list_remove(&leader->proposal_link);
     list_append(&tier->proposals.queue, &leader->proposal_link);

@@ -1,6 +1,7 @@
 /* See sweep.h. */
 #include "storage-node/tier/sweep.h"
 
+#include "common/base/assert.h"
 #include "common/base/memory.h"
 
 #include <stdlib.h>
@@ -108,6 +109,7 @@ static enum status sweep_folder(struct sweep *sweep, struct store *store, struct
         const size_t count = listing.doomed.size / sizeof(*doomed);
         const char *names[STORE_REMOVE_MAX];
 
+        ASSERT(count <= STORE_REMOVE_MAX);
         for (size_t i = 0; i < count; i++) {
             names[i] = doomed[i].text;
         }

@@ -1,5 +1,6 @@
 /* The component: one timer drives the check of the marker, a round over the leaders, and the eraser. An append costs it
  * nothing. */
+#include "common/base/assert.h"
 #include "common/base/backoff.h"
 #include "common/base/memory.h"
 #include "common/metadata/restore.h"
@@ -280,6 +281,7 @@ void tier_destroy(struct shard *shard)
     struct tier *tier = shard->tier;
 
     if (tier != NULL) {
+        ASSERT(tier_idle(shard) && tier->working == 0 && list_empty(&tier->leaders));
         tier_eraser_destroy(tier->eraser);
         tier_manifests_deinit(tier);
         memory_free(tier);

@@ -48,9 +48,8 @@ MUST_USE enum status tier_manifest(struct shard *shard, const struct store_name 
 /* The same for one of a manifest's sealed pages. */
 MUST_USE enum status tier_page(struct shard *shard, const struct object_entry *entry, struct partition_wait *wait,
                                const struct object_list **page);
-/* These load nothing. NULL: not in memory. */
+/* Loads nothing. NULL: not in memory. */
 const struct manifest *tier_peek_manifest(const struct shard *shard, const struct store_name *name);
-const struct object_list *tier_peek_page(const struct shard *shard, const struct object_entry *entry);
 
 /* --- monitoring --- */
 
