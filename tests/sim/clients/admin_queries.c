@@ -245,6 +245,10 @@ static int16_t check_cluster(const struct admin *admin, const void *message, con
     for (int32_t i = 0; i < response->problems_count; i++) {
         const struct describe_cluster_response_problems *problem = &response->problems[i];
 
+        /* A node learns of the store's repair only after its back-off. The query is repeated, and must succeed. */
+        if (string_is(problem->name, "remote_unreadable")) {
+            return ERROR_KAFKA_STORAGE_ERROR;
+        }
         if (problem->severity == PROBLEM_UNHEALTHY) {
             sim_fail(admin->scene->world, "a server of a recovered cluster reports %.*s: %.*s", (int)problem->name.size,
                      problem->name.data, (int)problem->message.size, problem->message.data);

@@ -20,6 +20,8 @@
 #include <stdio.h>
 
 #define ADMIN_BOUND_NS (8 * NS_PER_SECOND)
+/* Until a node stops reporting unreadable records: its longest back-off, and a second for each download. */
+#define STORE_RECHECK_NS (15 * NS_PER_SECOND)
 #define CALM_PACE_NS (50 * NS_PER_MS)
 #define THROTTLED_NS (1500 * NS_PER_MS)
 #define METADATA_LATENCY_MOST_NS (30 * NS_PER_MS)
@@ -280,9 +282,12 @@ static bool wait_for(struct admin_part *part, bool (*reached)(void *context), co
 
 static bool carry_out(struct admin_part *part, const struct admin_order *order)
 {
+    const bool sees_store = order->kind == ADMIN_QUERY && scene_state(part->scene, "tier") != NULL;
+
     part->wanted = *order;
     part->wanting = true;
-    return wait_for(part, is_carried_out, "an admin request succeeds in the calm spell");
+    return scene_wait_within(part->scene, ADMIN_BOUND_NS + (sees_store ? STORE_RECHECK_NS : 0), is_carried_out, part,
+                             "an admin request succeeds in the calm spell");
 }
 
 static bool set_for_nodes(struct admin_part *part, const char *key, const char *value)
