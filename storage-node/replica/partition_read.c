@@ -187,7 +187,8 @@ bool partition_lags_store(const struct partition *partition, int64_t offset)
 {
     const struct remote_log *remote = partition_remote(partition);
 
-    return !partition->role.leader && partition_is_tiered(partition) &&
+    /* The metadata may not even show yet that the topic is tiered. */
+    return !partition->role.leader && (partition_is_tiered(partition) || partition->host->remote != NULL) &&
            offset < partition_log_start_offset(partition->log) &&
            offset >= (remote != NULL ? remote->pointer.end_offset : 0);
 }

@@ -88,6 +88,9 @@ static void only_deleted_offsets_are_out_of_range(void **state)
     set_role(fixture, 0, false);
     assert_true(partition_lags_store(box_partition(&fixture->box, 1, 0), 550));
     assert_false(partition_lags_store(box_partition(&fixture->box, 1, 0), 450));
+    bucket.remote.enabled = false;
+    set_role(fixture, 0, false);
+    assert_true(partition_lags_store(box_partition(&fixture->box, 1, 0), 450));
 }
 
 static void a_slow_store_holds_up_no_local_partition_and_the_download_outlives_the_fetch(void **state)
