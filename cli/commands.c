@@ -435,6 +435,17 @@ static const struct example profile_add_examples[] = {
 static const struct option profile_use_options[] = {{"none", 0, NULL, "select no profile"}, NO_OPTION};
 static const struct option profile_rm_options[] = {YES_OPTION, NO_OPTION};
 
+static const struct option store_claim_options[] = {
+    {"force", 0, NULL, "take the folder from a cluster that still runs"},
+    YES_OPTION,
+    NO_OPTION,
+};
+static const struct option store_repair_options[] = {
+    {"accept-loss", 0, NULL, "give up the missing records, and accept an empty store"},
+    YES_OPTION,
+    NO_OPTION,
+};
+
 static const struct option upgrade_options[] = {
     {"dry-run", 0, NULL, "show the available feature levels without changing anything"},
     NO_OPTION,
@@ -864,6 +875,14 @@ const struct command command_table[] = {
      "Run this after upgrading all controllers and nodes. Afterwards, servers of the previous release can\n"
      "no longer join the cluster.",
      upgrade_options, upgrade_examples, upgrade_command},
+    {"store claim", "", 0, 0, "Make a restored or copied cluster the owner of its folder in the store",
+     "The cluster then deletes all that it does not need there, so never run this in a drill. It is refused\n"
+     "while the owner runs, which takes up to 30 seconds to tell.",
+     store_claim_options, NULL, store_claim_command},
+    {"store repair", "", 0, 0, "Rebuild the store's marker and manifests, and list the records that are lost",
+     "Missing records that a leader still has are uploaded again. The exit code is 1 if others are missing\n"
+     "and have not been given up.",
+     store_repair_options, NULL, store_repair_command},
     {"disk", "", 0, 0, "Show the state, size and free space of all log directories", NULL, NULL, NULL, disk_command},
     {"config get", "topic NAME | node ID | cluster [KEY...] | group NAME [KEY...]", 1, ARGUMENTS_ANY,
      "Show settings and their sources", NULL, config_get_options, config_get_examples, config_get_command},

@@ -119,6 +119,9 @@ static void on_role(void *context)
 {
     struct controller *controller = context;
 
+    if (controller->machine != NULL) {
+        store_keeper_activate(controller->machine->keeper);
+    }
     /* Not as soon as it steps down: its vote has yet to leave, and the successor needs it while another voter is fresh
      * or down. */
     if (controller->stopping && !controller->closing && !controller->machine->active &&

@@ -22,7 +22,8 @@ static const char CONSEQUENCES[] =
     "Start the nodes that were added since then first: they are not waited for, and a node that comes after the\n"
     "elections sets its partitions aside, with any records that only it has.\n"
     "No leader is elected until every registered node has been restarted; then the longest log of each partition\n"
-    "leads. Retention and compaction are paused until you unset " RESTORE_PAUSE_KEY ".\n";
+    "leads. Retention and compaction are paused until you unset " RESTORE_PAUSE_KEY ".\n"
+    "A cluster with a store neither deletes nor backs up there until you run millrace store claim.\n";
 
 struct restoration {
     struct env *env;

@@ -25,6 +25,8 @@ int move_plan_command(struct cli *cli);
 int move_apply_command(struct cli *cli);
 int move_status_command(struct cli *cli);
 int move_cancel_command(struct cli *cli);
+int store_claim_command(struct cli *cli);
+int store_repair_command(struct cli *cli);
 int upgrade_command(struct cli *cli);
 int disk_command(struct cli *cli);
 int user_create_command(struct cli *cli);

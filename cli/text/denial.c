@@ -76,6 +76,8 @@ static const struct need {
     {"Alter", "move cancel", CLUSTER, NO_ARGUMENT},
     {"Alter", "user create", CLUSTER, NO_ARGUMENT},
     {"Alter", "user delete", CLUSTER, NO_ARGUMENT},
+    {"Alter", "store claim", CLUSTER, NO_ARGUMENT},
+    {"Alter", "store repair", CLUSTER, NO_ARGUMENT},
     {"Alter", "upgrade", CLUSTER, NO_ARGUMENT},
     {"Alter", "acl add", CLUSTER, NO_ARGUMENT},
     {"Alter", "acl rm", CLUSTER, NO_ARGUMENT},

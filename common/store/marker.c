@@ -58,9 +58,30 @@ enum status store_marker_check(struct store *store, struct store_call *call, str
         status = envelope_explain(call, name.text, status);
         status = status == STATUS_OK ? marker_check_range(store, call, name.text, buffer_bytes(&frame)) : status;
     } else if (status == STATUS_NOT_FOUND) {
-        (void)store_fail(call, status, "%s lacks the cluster's marker: it is another store, or is not mounted (%s)",
+        (void)store_fail(call, status, "%s lacks the cluster's marker: it is another store, or is not mounted; if "
+                                       "objects were lost, run millrace store repair (%s)",
                          store->url, name.text);
     }
     buffer_deinit(&frame);
     return status;
+}
+
+static bool witness_visit(void *found, const struct store_entry *entry)
+{
+    (void)entry;
+    *(bool *)found = true;
+    return false;
+}
+
+bool store_marker_has_witness(struct store *store, struct uuid cluster, struct uuid id, const char *folder)
+{
+    struct store_call call = {0};
+    bool found = false;
+
+    if (store->ops->require != NULL) {
+        store->ops->require(store, folder);
+    }
+    (void)!store_list(store, &call, folder, NULL, witness_visit, &found);
+    (void)marker_require(store, cluster, id);
+    return found;
 }

@@ -7,12 +7,14 @@
 #include "common/base/uuid.h"
 #include "common/env/store.h"
 
-/* Writes the marker and reads it back. Never write a marker that the metadata already records: if that one is missing,
- * this is another store. */
+/* Writes the marker and reads it back. If a marker that the metadata records is missing, this may be another store:
+ * write it again only after store_marker_has_witness, or for an operator. */
 MUST_USE enum status store_marker_write(struct store *store, struct store_call *call, struct uuid cluster,
                                         struct uuid id);
 /* NOT_FOUND: this is not the cluster's store. CORRUPT, UNSUPPORTED: as envelope_read. */
 MUST_USE enum status store_marker_check(struct store *store, struct store_call *call, struct uuid cluster,
                                         struct uuid id);
+/* Whether there is an object below `folder`, although the marker is missing. False after any failure. */
+bool store_marker_has_witness(struct store *store, struct uuid cluster, struct uuid id, const char *folder);
 
 #endif

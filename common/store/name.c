@@ -66,6 +66,16 @@ struct store_name store_name_of_marker(struct uuid cluster, struct uuid id)
     return name_extend(store_folder_of_cluster(cluster), "cluster/marker/%s", uuid_format(id, text));
 }
 
+struct store_name store_folder_of_claims(struct uuid cluster, int32_t history)
+{
+    return name_extend(store_folder_of_cluster(cluster), "cluster/claim/%010" PRId32 "/", history);
+}
+
+struct store_name store_name_of_claim(const struct store_name *folder, int64_t number, int64_t nonce)
+{
+    return name_extend(*folder, "%020" PRId64 "-%016" PRIx64, number, (uint64_t)nonce);
+}
+
 struct store_name store_name_format(const struct store_key *key)
 {
     const struct store_name folder = store_folder_of_kind(&key->location, key->kind);

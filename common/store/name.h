@@ -5,6 +5,7 @@
  *     CLUSTER/TOPIC-ID/PARTITION/page/EPOCH-SEQUENCE-RANDOM      a sealed page of a manifest
  *     CLUSTER/cluster/copy/TOPIC-ID/PARTITION/...                the same three, for a whole copy of a local partition
  *     CLUSTER/cluster/metadata/EPOCH-SEQUENCE-RANDOM             a backup of the metadata
+ *     CLUSTER/cluster/claim/HISTORY/NUMBER-NONCE                 claim.h
  *     CLUSTER/cluster/marker/ID                                  marker.h */
 #ifndef STORE_NAME_H
 #define STORE_NAME_H
@@ -42,6 +43,7 @@ MUST_USE bool store_name_parse(struct string name, struct store_key *key);
 MUST_USE bool store_name_set(struct store_name *name, struct string text);
 
 struct store_name store_name_of_marker(struct uuid cluster, struct uuid id);
+struct store_name store_name_of_claim(const struct store_name *folder, int64_t number, int64_t nonce);
 
 /* Folders for store_list, with their final slash. */
 struct store_name store_folder_of_kind(const struct store_location *location, enum store_kind kind);
@@ -49,5 +51,7 @@ struct store_name store_folder_of_partition(const struct store_location *locatio
 struct store_name store_folder_of_topic(const struct store_location *location);
 struct store_name store_folder_of_copies(struct uuid cluster);
 struct store_name store_folder_of_cluster(struct uuid cluster);
+/* Each history of the metadata has its own claims, as it has its own topic ids and backups. */
+struct store_name store_folder_of_claims(struct uuid cluster, int32_t history);
 
 #endif

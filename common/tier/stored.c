@@ -15,6 +15,8 @@
 #define NO_WORD "/" /* stands for an empty word; no topic or object has this name */
 
 #define KEY_STORE_ID STRING("store.id")
+#define KEY_OWNERSHIP STRING("ownership")
+#define KEY_ADDRESSES STRING("owner.addresses")
 #define KEY_USED STRING(CONFIG_TIER_TOPIC_KEY)
 #define KEY_TOMBSTONE STRING("tombstone")
 #define KEY_POINTER STRING("pointer")
@@ -112,6 +114,28 @@ struct uuid tier_store_id(const struct image *image)
     return id_of(get(image, cluster_resource(), KEY_STORE_ID));
 }
 
+struct tier_ownership tier_ownership_of(const struct image *image)
+{
+    struct string value = get(image, cluster_resource(), KEY_OWNERSHIP);
+    struct tier_ownership ownership = {.guest_folder = id_of(take_word(&value))};
+
+    ownership.role = (enum tier_role)take_number(&value);
+    ownership.claim.number = take_number(&value);
+    ownership.claim.nonce = take_number(&value);
+    ownership.confirmed_offset = take_number(&value);
+    ownership.generation = (int32_t)take_number(&value);
+    ownership.accepts_loss = take_number(&value) != 0;
+    ownership.request = (int8_t)take_number(&value);
+    ownership.refused = take_number(&value) != 0;
+    ownership.backup_base = take_number(&value);
+    return ownership;
+}
+
+struct string tier_owner_addresses(const struct image *image)
+{
+    return get(image, cluster_resource(), KEY_ADDRESSES);
+}
+
 bool tier_was_used(const struct image *image, struct uuid topic_id)
 {
     return get(image, topic_resource(CONFIG_TIER_TOPIC, topic_id), KEY_USED).data != NULL;
@@ -172,6 +196,10 @@ bool tier_pointer_find(const struct image *image, struct topic_partition partiti
     pointer->garbage_removed = (int32_t)take_number(&value);
     pointer->open_count = (int32_t)take_number(&value);
     pointer->has_producers = take_number(&value) != 0;
+    pointer->generation = (int32_t)take_number(&value);
+    pointer->lost_offsets = take_number(&value);
+    pointer->lost_start = take_number(&value);
+    pointer->lost_end = take_number(&value);
     return pointer->manifest.size > 0;
 }
 
@@ -304,6 +332,24 @@ void tier_store_id_store(struct record_list *records, const struct image *image,
         uuid_is_zero(id) ? STRING_NULL : string_of(uuid_format(id, text)));
 }
 
+void tier_ownership_store(struct record_list *records, const struct image *image,
+                          const struct tier_ownership *ownership)
+{
+    char folder[UUID_TEXT_SIZE + 1];
+
+    put(records, image, cluster_resource(), KEY_OWNERSHIP,
+        arena_format(records->arena, "%s %d %" PRId64 " %" PRId64 " %" PRId64 " %" PRId32 " %d %d %d %" PRId64,
+                     uuid_is_zero(ownership->guest_folder) ? NO_WORD : uuid_format(ownership->guest_folder, folder),
+                     (int)ownership->role, ownership->claim.number, ownership->claim.nonce,
+                     ownership->confirmed_offset, ownership->generation, ownership->accepts_loss, ownership->request,
+                     ownership->refused, ownership->backup_base));
+}
+
+void tier_owner_addresses_store(struct record_list *records, const struct image *image, struct string addresses)
+{
+    put(records, image, cluster_resource(), KEY_ADDRESSES, addresses);
+}
+
 void tier_used_store(struct record_list *records, const struct image *image, struct uuid topic_id)
 {
     put(records, image, topic_resource(CONFIG_TIER_TOPIC, topic_id), KEY_USED, STRING("1"));
@@ -321,16 +367,17 @@ void tier_pointer_store(struct record_list *records, const struct image *image, 
                         const struct tier_pointer *pointer)
 {
     const struct string manifest = pointer->manifest.size > 0 ? pointer->manifest : STRING(NO_WORD);
-    char value[TIER_NAME_MAX + 12 * NUMBER_SIZE];
+    char value[TIER_NAME_MAX + 16 * NUMBER_SIZE];
 
     ASSERT(manifest.size <= TIER_NAME_MAX && pointer->start_offset <= pointer->end_offset);
     (void)snprintf(value, sizeof(value),
                    "%.*s %" PRId64 " %" PRId64 " %" PRId64 " %" PRId32 " %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64
-                   " %" PRId64 " %" PRId32 " %" PRId32 "%s",
+                   " %" PRId64 " %" PRId32 " %" PRId32 " %d %" PRId32 " %" PRId64 " %" PRId64 " %" PRId64,
                    STRING_ARGS(manifest), pointer->sequence, pointer->start_offset, pointer->end_offset,
                    pointer->last_epoch, pointer->bytes, pointer->max_timestamp, pointer->first_timestamp,
                    pointer->garbage_ms, pointer->restore_offset, pointer->garbage_removed, pointer->open_count,
-                   pointer->has_producers ? " 1" : "");
+                   pointer->has_producers, pointer->generation, pointer->lost_offsets, pointer->lost_start,
+                   pointer->lost_end);
     put(records, image, partition_resource(partition), KEY_POINTER, string_of(value));
 }
 
@@ -404,4 +451,6 @@ void tier_forget_all(struct record_list *records, const struct image *image)
         tier_topic_forget(records, image, tier_used_at(image, i));
     }
     tier_store_id_store(records, image, UUID_ZERO);
+    tier_owner_addresses_store(records, image, STRING_NULL);
+    put(records, image, cluster_resource(), KEY_OWNERSHIP, STRING_NULL);
 }

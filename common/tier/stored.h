@@ -6,10 +6,16 @@
 
 #include "common/metadata/log_starts.h"
 #include "common/metadata/records.h"
+#include "common/tier/ownership.h"
 #include "common/tier/tier.h"
 
 /* The marker with this id must be in the store. Zero removes the id. */
 void tier_store_id_store(struct record_list *records, const struct image *image, struct uuid id);
+void tier_ownership_store(struct record_list *records, const struct image *image,
+                          const struct tier_ownership *ownership);
+/* The controllers' addresses at the last claim, each between two spaces. Null: none are recorded. */
+struct string tier_owner_addresses(const struct image *image);
+void tier_owner_addresses_store(struct record_list *records, const struct image *image, struct string addresses);
 
 /* For tier_was_used. A topic needs this before anything else is stored under its id. */
 void tier_used_store(struct record_list *records, const struct image *image, struct uuid topic_id);

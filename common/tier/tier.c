@@ -78,7 +78,7 @@ bool tier_pointer_equal(const struct tier_pointer *a, const struct tier_pointer 
            a->max_timestamp == b->max_timestamp && a->first_timestamp == b->first_timestamp &&
            a->garbage_ms == b->garbage_ms && a->restore_offset == b->restore_offset &&
            a->garbage_removed == b->garbage_removed && a->open_count == b->open_count &&
-           a->has_producers == b->has_producers;
+           a->has_producers == b->has_producers && a->generation == b->generation;
 }
 
 static bool pointer_is_valid(const struct tier_pointer *pointer)
@@ -108,7 +108,8 @@ int16_t tier_pointer_judge(const struct tier_pointer *present, const struct tier
         return ERROR_POLICY_VIOLATION;
     }
     if (enabled && present->manifest.size > 0 &&
-        (next->start_offset < present->start_offset || next->end_offset < present->end_offset)) {
+        (next->start_offset < present->start_offset ||
+         (next->end_offset < present->end_offset && next->generation <= present->generation))) {
         return ERROR_INVALID_REQUEST;
     }
     return ERROR_NONE;
@@ -177,7 +178,8 @@ int32_t tier_tombstones_list(const struct image *image, const struct acl_view *r
 
 const char *tier_operation_name(int8_t operation)
 {
-    static const char *const names[TIER_OPERATION_COUNT] = {"unknown", "undelete", "purge", "erase", "erased"};
+    static const char *const names[TIER_OPERATION_COUNT] = {
+        "unknown", "undelete", "purge", "erase", "erased", "claim", "force_claim", "repair", "force_repair"};
 
     return names[operation > 0 && operation < TIER_OPERATION_COUNT ? operation : 0];
 }

@@ -91,7 +91,8 @@ bool tier_pointer_equal(const struct tier_pointer *a, const struct tier_pointer 
  *     NONE                    committed, also if it had been before
  *     INVALID_UPDATE_VERSION  the sequence is not the next one: another proposal has won
  *     POLICY_VIOLATION        a tiered topic would lose its manifest, or another topic would get a new one
- *     INVALID_REQUEST         the pointer is malformed, or its start or end is below the present one
+ *     INVALID_REQUEST         the pointer is malformed, or its start or end is below the present one; only a repair, in
+ *                             a later generation, may lower the end
  *
  * After a lost response the proposal may still be committed, until the sequence or the leader epoch has moved on. */
 int16_t tier_pointer_judge(const struct tier_pointer *present, const struct tier_pointer *next, bool enabled);
@@ -128,6 +129,12 @@ enum tier_operation {
     /* A node's. They need ClusterAction. TIER_ERASE also ends the kept copies of a topic that exists. */
     TIER_ERASE,  /* topic_id. POLICY_VIOLATION: not expired by the controller's clock, or log.deletion.paused is set. */
     TIER_ERASED, /* topic_id. Ends a tombstone that is erasing. */
+
+    /* The operator's requests about the store (ownership.h). They read no field, and need Alter on the cluster. */
+    TIER_CLAIM,
+    TIER_FORCE_CLAIM, /* although the owner runs */
+    TIER_REPAIR,
+    TIER_FORCE_REPAIR, /* gives up what is lost, and accepts an empty store */
     TIER_OPERATION_COUNT
 };
 

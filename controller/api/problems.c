@@ -1,6 +1,7 @@
 /* The problems that a controller reports to `millrace status` (common/rpc/problems.h). Each check reads the
  * controller's current state and must be cheap: it runs for every `status`. */
 #include "common/metadata/restore.h"
+#include "common/tier/ownership.h"
 #include "common/metadata/restored_partitions.h"
 #include "common/tier/tier.h"
 #include "controller/api/api.h"
@@ -117,6 +118,9 @@ static void check_store(const struct machine *machine, struct problems *problems
 {
     const struct store_keeper_status status = store_keeper_status(machine->keeper);
 
+    if (tier_ownership_of(machine->image).role == TIER_GUEST) {
+        problems_add(problems, PROBLEM_NOTICE, "store_not_owned", TIER_GUEST_NOTICE);
+    }
     if (status.marker_error != NULL) {
         problems_add(problems, PROBLEM_NOTICE, "store_unusable", "the controller cannot use the store: %s",
                      status.marker_error);

@@ -175,6 +175,10 @@ static struct string update_problem(const struct update *update)
         return arena_format(arena, "Topic %.*s has schema validation, which earlier versions ignore; turn it off "
                                    "first.", STRING_ARGS(topic_with_schema_validation(update->decision->image)));
     }
+    if (string_is(update->name, FEATURE_STORE) && update->level < present &&
+        tier_store_is_needed(update->decision->image)) {
+        return STRING("Topics use the store, and earlier versions cannot read all that it holds of them.");
+    }
     if (string_is(update->name, FEATURE_DYNAMIC_QUORUM) && update->level < present &&
         update->decision->dynamic_quorum) {
         return STRING("The members of the quorum have changed, which earlier versions cannot read.");

@@ -13,6 +13,7 @@
 #include "controller/state/partitions/election.h"
 #include "controller/state/partitions/log_ends.h"
 #include "controller/state/producer_ids.h"
+#include "controller/state/tier/tier_table.h"
 #include "controller/state/topics/placement.h"
 #include "wire/broker_heartbeat.h"
 
@@ -94,6 +95,7 @@ static void begin_cluster(const struct decision *decision, int64_t offset)
     /* A topic's retention may have been raised, or its compaction turned off, in the history that is lost. */
     decision_set_config(decision, CONFIG_BROKER, STRING(""), STRING(RESTORE_PAUSE_KEY), STRING("true"));
     mirror_table_pause_all(decision);
+    tier_table_restored(decision);
 }
 
 enum status restore_begin(struct image **image, int64_t taken_ms, int64_t now_ms, uint64_t seed)

@@ -3,6 +3,7 @@
 
 #include "common/base/memory.h"
 #include "common/store/envelope.h"
+#include "common/tier/ownership.h"
 #include "common/tier/tier.h"
 
 #include <stdio.h>
@@ -74,7 +75,7 @@ enum status store_backup_save(struct store *store, struct store_call *call, cons
     const struct store_key key = {.location = {.cluster = backup->cluster_id},
                                   .kind = STORE_KIND_METADATA,
                                   .epoch = backup_history(backup),
-                                  .number = image_offset(backup->image),
+                                  .number = image_offset(backup->image) + tier_ownership_of(backup->image).backup_base,
                                   .random = random};
     struct buffer file = {0};
     struct buffer frame = {0};

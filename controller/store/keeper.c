@@ -11,6 +11,7 @@
 #include "controller/machine/machine.h"
 #include "controller/store/backups.h"
 #include "controller/store/copy_lookup.h"
+#include "controller/store/owner.h"
 
 #define KEEPER_TICK_NS (100 * NS_PER_MS)
 #define KEEPER_BACKOFF_MAX_NS (5 * NS_PER_SECOND)
@@ -22,6 +23,7 @@ struct store_keeper {
     struct store *store;
     struct uuid cluster_id;
     uint64_t interval_ns;
+    struct store_owner *owner;
     struct env_timer timer;
     uint64_t backoff_ns;
 
@@ -56,6 +58,7 @@ struct store_keeper {
 
     void (*stopped)(void *context);
     void *stopped_context;
+    int stopping; /* how many of the job and the owner have yet to end */
 };
 
 static uint64_t keeper_now(const struct store_keeper *keeper)
@@ -63,11 +66,20 @@ static uint64_t keeper_now(const struct store_keeper *keeper)
     return env_now_ns(keeper->machine->env);
 }
 
+static void keeper_part_stopped(void *context)
+{
+    struct store_keeper *keeper = context;
+
+    if (--keeper->stopping == 0) {
+        keeper->stopped(keeper->stopped_context);
+    }
+}
+
 /* Ends a job: plans the next tick, or completes the stop. */
 static void keeper_rest(struct store_keeper *keeper, enum status status)
 {
     if (keeper->stopped != NULL) {
-        keeper->stopped(keeper->stopped_context);
+        keeper_part_stopped(keeper);
         return;
     }
     if (status != STATUS_OK) {
@@ -240,10 +252,11 @@ static bool backup_is_due(struct store_keeper *keeper)
     const uint64_t now_ns = keeper_now(keeper);
 
     /* Until a restore has ended the cluster has no copies of its own, and is better restored from its origin again. */
-    if (!keeper->machine->active || image_restore_is_pending(image)) {
+    if (!store_owner_is_confirmed(keeper->owner) || image_restore_is_pending(image)) {
         return false;
     }
-    if (keeper->saved == NULL || keeper->backup_error[0] != '\0' || now_ns - keeper->saved_ns >= keeper->interval_ns) {
+    if (keeper->saved == NULL || keeper->backup_error[0] != '\0' || now_ns - keeper->saved_ns >= keeper->interval_ns ||
+        tier_ownership_of(keeper->saved).generation != tier_ownership_of(image).generation) {
         return true;
     }
     if (now_ns - keeper->compared_ns < keeper->interval_ns / KEEPER_EARLY_DIVISOR) {
@@ -404,9 +417,17 @@ struct store_keeper *store_keeper_create(struct machine *machine, struct store *
     keeper->cluster_id = cluster_id;
     keeper->interval_ns = (uint64_t)config_int32(machine->options.config, "remote.backup.interval.ms") * NS_PER_MS;
     keeper->saved_ns = keeper_now(keeper);
+    keeper->owner = store_owner_create(machine, store, cluster_id, keeper->interval_ns);
     env_timer_init(&keeper->timer, keeper_tick, keeper);
     keeper_rest(keeper, STATUS_OK);
     return keeper;
+}
+
+void store_keeper_activate(struct store_keeper *keeper)
+{
+    if (keeper != NULL) {
+        store_owner_activate(keeper->owner);
+    }
 }
 
 void store_keeper_stop(struct store_keeper *keeper, void (*done)(void *context), void *context)
@@ -418,9 +439,8 @@ void store_keeper_stop(struct store_keeper *keeper, void (*done)(void *context),
     keeper->stopped_context = context;
     env_timer_stop(keeper->machine->env, &keeper->timer);
     store_task_cancel(&keeper->task);
-    if (!keeper->task.running && !keeper->writing) {
-        done(context);
-    }
+    keeper->stopping = keeper->task.running || keeper->writing ? 2 : 1;
+    store_owner_stop(keeper->owner, keeper_part_stopped, keeper);
 }
 
 void store_keeper_destroy(struct store_keeper *keeper)
@@ -428,6 +448,7 @@ void store_keeper_destroy(struct store_keeper *keeper)
     if (keeper != NULL) {
         env_timer_stop(keeper->machine->env, &keeper->timer);
         image_unref(keeper->saved);
+        store_owner_destroy(keeper->owner);
         memory_free(keeper);
     }
 }
@@ -442,6 +463,6 @@ struct store_keeper_status store_keeper_status(const struct store_keeper *keeper
     return (struct store_keeper_status){
         .backup_age_ms = active ? (int64_t)((keeper_now(keeper) - keeper->saved_ns) / NS_PER_MS) : -1,
         .backup_failures = keeper->backup_failures,
-        .marker_error = keeper->marker_error[0] != '\0' ? keeper->marker_error : NULL,
+        .marker_error = keeper->marker_error[0] != '\0' ? keeper->marker_error : store_owner_error(keeper->owner),
         .backup_error = active && keeper->backup_error[0] != '\0' ? keeper->backup_error : NULL};
 }

@@ -253,9 +253,9 @@ static void download_fetch(struct copy_download *download, const struct restored
 
     if (shard->service->store == NULL) {
         download_fail(download, "this node has no remote.storage.url");
-    } else if (tier_store(shard) == NULL && tier_store_problem(shard) != NULL) {
+    } else if (tier_readable_store(shard) == NULL && tier_store_problem(shard) != NULL) {
         download_fail(download, tier_store_problem(shard));
-    } else if (tier_store(shard) == NULL) {
+    } else if (tier_readable_store(shard) == NULL) {
         download_postpone(download);
     } else if (!store_name_set(&download->name, restored->copy)) {
         download_fail(download, "the metadata names no valid copy");
@@ -264,7 +264,7 @@ static void download_fetch(struct copy_download *download, const struct restored
         download->image = image_ref(shard->image);
         download->task =
             (struct store_task){.work = download_work, .done = download_done, .attempts_max = DOWNLOAD_ATTEMPTS};
-        store_task_start(&download->task, shard->env, tier_store(shard), ENV_LANE_STORE_READ);
+        store_task_start(&download->task, shard->env, tier_readable_store(shard), ENV_LANE_STORE_READ);
     }
 }
 

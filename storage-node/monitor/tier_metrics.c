@@ -10,7 +10,7 @@ void tier_snapshot_take(struct tier_snapshot *snapshot, const struct shard *shar
         return;
     }
     snapshot->configured = true;
-    snapshot->usable = tier_store(shard) != NULL && tier_store_problem(shard) == NULL;
+    snapshot->usable = tier_readable_store(shard) != NULL && tier_store_problem(shard) == NULL;
     snapshot->uploads = tier_read_counters(shard);
     snapshot->cache = tier_cache_counts(shard->replicas.host.remote);
     snapshot->store = store_read_counters(shard->service->store);

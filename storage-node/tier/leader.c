@@ -61,10 +61,30 @@ static bool leader_revision_is_due(const struct tier_leader *leader)
     if (!leader->check_due) {
         return false;
     }
-    const int64_t delay_ms = partition->topic->log.deletion_paused ? -1 : leader->tier->settings.delete_delay_ms;
+    const int64_t delay_ms =
+        partition->topic->log.deletion_paused || !leader->tier->owns ? -1 : leader->tier->settings.delete_delay_ms;
 
     return garbage_is_due(pointer->garbage_ms, delay_ms, env_wall_ms(leader->tier->env)) ||
            (pointer->start_offset < pointer->end_offset && leader_may_expire(leader, pointer));
+}
+
+static bool leader_repair_is_due(const struct tier_leader *leader)
+{
+    const struct remote_log *remote = partition_remote(leader->partition);
+
+    return remote != NULL && remote->pointer.generation < leader->generation;
+}
+
+/* Work of an earlier generation may write to the wrong folder, and its failures may have been repaired. */
+static void leader_follow_generation(struct tier_leader *leader)
+{
+    if (leader->generation != leader->tier->ownership.generation) {
+        leader->generation = leader->tier->ownership.generation;
+        tier_work_abandon(leader);
+        memory_free(leader->error);
+        leader->error = NULL;
+        leader->retry_ns = 0;
+    }
 }
 
 static enum tier_work_kind leader_choose(struct tier_leader *leader, bool *upload)
@@ -75,10 +95,14 @@ static enum tier_work_kind leader_choose(struct tier_leader *leader, bool *uploa
     if (partition->role.remote->stale) {
         return WORK_RECOVER;
     }
+    if (leader_repair_is_due(leader)) {
+        return WORK_REPAIR;
+    }
     if (!partition->role.leader) {
         return WORK_NONE; /* its log is about to restart */
     }
-    if (env_now_ns(leader->tier->env) >= leader->sweep_ns && !partition->topic->log.deletion_paused) {
+    if (leader->tier->owns && env_now_ns(leader->tier->env) >= leader->sweep_ns &&
+        !partition->topic->log.deletion_paused) {
         return leader->fenced ? WORK_SWEEP : WORK_FENCE;
     }
     if (!leader->enabled) {
@@ -99,8 +123,8 @@ static void leader_begin_work(struct tier_leader *leader, bool first)
     bool upload;
 
     if (leader->partition->state != PARTITION_ONLINE || leader->work != NULL || leader->proposal != NULL ||
-        leader->cold_wait || !list_empty(&leader->waiting_link) || !tier_is_usable(tier) ||
-        env_now_ns(tier->env) < leader->retry_ns) {
+        leader->cold_wait || !list_empty(&leader->waiting_link) || tier_leader_store(tier) == NULL ||
+        env_now_ns(tier->env) < leader->retry_ns || leader->generation != tier->ownership.generation) {
         return;
     }
     const enum tier_work_kind kind = leader_choose(leader, &upload);
@@ -130,6 +154,7 @@ void tier_leader_visit(struct tier_leader *leader)
     if (partition->state != PARTITION_ONLINE || partition->set->unregistered) {
         return;
     }
+    leader_follow_generation(leader);
     if (leader->proposal != NULL && now_ns >= leader->resend_ns) {
         tier_proposals_add(leader);
     }
@@ -141,6 +166,9 @@ void tier_leader_visit(struct tier_leader *leader)
     }
     if (partition->role.leader && partition_lacks_markers(partition)) {
         tier_leader_restore_markers(leader);
+        if (leader_repair_is_due(leader)) {
+            leader_begin_work(leader, false);
+        }
         return;
     }
     if (leader->enabled && partition->role.leader) {
@@ -153,6 +181,9 @@ void tier_leader_visit(struct tier_leader *leader)
         if (checks) {
             leader->check_ns = now_ns + leader->tier->settings.check_ns;
             leader->check_due = true;
+        }
+        /* No restore finds what a guest has uploaded, and a repair uploads again what the disk still has. */
+        if (checks && leader->tier->ownership.role == TIER_OWNER && !leader_repair_is_due(leader)) {
             tier_leader_retain_local(leader);
         }
     }

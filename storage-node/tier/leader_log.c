@@ -294,7 +294,7 @@ void tier_leader_retain_local(struct tier_leader *leader)
                                          .bytes = partition->topic->config.local_retention_bytes};
     struct log_expired expired;
 
-    if (remote == NULL || tier_store(tier->shard) == NULL) {
+    if (remote == NULL || tier_readable_store(tier->shard) == NULL) {
         return;
     }
     /* A mirror compares its last batch with the source's before it continues. */

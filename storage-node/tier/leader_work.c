@@ -18,6 +18,8 @@
 #define PROPOSAL_RESEND_NS (500 * NS_PER_MS)
 /* Uploads go on between the attempts of a sweep that fails. */
 #define SWEEP_RETRY_NS (600 * NS_PER_SECOND)
+/* A repair that keeps failing downloads 100 kB/s on average. */
+#define REPAIR_PAUSE_NS_PER_BYTE 10000
 
 static bool work_is_erasing(const struct tier_leader *leader)
 {
@@ -112,6 +114,16 @@ static void work_take_revision(struct tier_leader *leader)
     const struct remote_log *remote = leader->partition->role.remote;
     const bool recovered = leader->work->kind == WORK_RECOVER;
 
+    revision->pointer.generation = leader->generation;
+    if (leader->work->kind == WORK_REVISE) {
+        revision->pointer.lost_offsets = remote->pointer.lost_offsets;
+        revision->pointer.lost_start = remote->pointer.lost_start;
+        revision->pointer.lost_end = remote->pointer.lost_end;
+    } else if (revision->pointer.lost_offsets > 0) {
+        trace_error("remote_records_missing", T_TEXT("topic", leader->partition->topic->name),
+                    T_INT("partition", leader->partition->index), T_INT("offsets", revision->pointer.lost_offsets),
+                    T_INT("from", revision->pointer.lost_start), T_INT("to", revision->pointer.lost_end));
+    }
     work_note_result(leader, revision->upload_failed || revision->delete_failed ? revision->problem : NULL);
     if (revision->upload_failed) {
         work_back_off(leader);
@@ -192,6 +204,7 @@ static void work_done(struct store_task *task, enum status status)
         if (status != STATUS_OK) {
             work_note_result(leader, task->call.problem);
             work_back_off(leader);
+            leader->retry_ns += work->repair.downloaded_bytes * REPAIR_PAUSE_NS_PER_BYTE;
             tier_doubt_store(leader->tier);
         }
         if (work->kind == WORK_SWEEP) {
@@ -212,11 +225,43 @@ static enum status work_run(struct store_task *task)
 {
     struct tier_work *work = CONTAINER_OF(task, struct tier_work, task);
 
-    if (work->kind == WORK_SWEEP) {
-        return sweep_partition(&work->sweep, task->store, &task->call);
+    if (work->kind == WORK_REPAIR) {
+        return repair_run(&work->repair, task->store, &task->call);
     }
-    return work->kind == WORK_RECOVER ? revision_recover(&work->revision, task->store, &task->call)
-                                      : revision_run(&work->revision, task->store, &task->call);
+    const enum status status =
+        work->kind == WORK_SWEEP     ? sweep_partition(&work->sweep, task->store, &task->call)
+        : work->kind == WORK_RECOVER ? revision_recover(&work->revision, task->store, &task->call)
+                                     : revision_run(&work->revision, task->store, &task->call);
+
+    if (!repair_may_help(status)) {
+        return status;
+    }
+    if (work->kind == WORK_RECOVER && work->repair.accepts_loss) {
+        return repair_run(&work->repair, task->store, &task->call);
+    }
+    return store_fail(&task->call, status, "%s; run millrace store repair%s", task->call.problem,
+                      work->kind == WORK_RECOVER ? " --accept-loss" : "");
+}
+
+static void work_prepare_repair(struct tier_leader *leader)
+{
+    const struct tier *tier = leader->tier;
+    const struct partition *partition = leader->partition;
+    struct tier_work *work = leader->work;
+
+    if (tier_is_guest(&tier->ownership)) {
+        buffer_append(&work->sweep.clusters, &tier->ownership.guest_folder, sizeof(struct uuid));
+    }
+    work->repair = (struct repair){.revision = &work->revision,
+                                   .folders = &work->sweep,
+                                   .accepts_loss = tier->ownership.accepts_loss,
+                                   .accepts_later_start = tier_is_guest(&tier->ownership),
+                                   .stale = work->kind == WORK_RECOVER};
+    /* A stale pointer may end below records that only the store has. */
+    work->revision.start_offset = work->repair.stale ? 0 : partition_start_offset(partition);
+    work->revision.local_start = remote_log_contradicts(partition->role.remote, partition->log)
+                                     ? INT64_MAX
+                                     : partition_log_start_offset(partition->log);
 }
 
 static void work_prepare_revision(struct tier_leader *leader)
@@ -225,13 +270,8 @@ static void work_prepare_revision(struct tier_leader *leader)
     const struct partition *partition = leader->partition;
     const struct log_config *config = &partition->topic->log;
     const bool expires = config->delete_old && !config->deletion_paused && !partition->role.mirror.active;
-    const struct manifest *cached = tier_peek_manifest(tier->shard, &partition->role.remote->manifest);
     struct revision *revision = &leader->work->revision;
 
-    revision->loaded = cached != NULL;
-    if (cached != NULL) {
-        manifest_copy(&revision->manifest, cached);
-    }
     revision->start_offset = partition_start_offset(partition);
     revision->local_start = partition_log_start_offset(partition->log);
     revision->object_bytes = tier->settings.object_bytes;
@@ -240,7 +280,8 @@ static void work_prepare_revision(struct tier_leader *leader)
     revision->retention_bytes = expires ? config->retention_bytes : -1;
     /* Not tier_leader_pending_bytes, which also counts the appends that a full disk has refused since. */
     revision->pending_bytes = leader->measured_from == tier_leader_pending_from(leader) ? leader->measured_bytes : 0;
-    revision->delete_delay_ms = config->deletion_paused || !leader->check_due ? -1 : tier->settings.delete_delay_ms;
+    revision->delete_delay_ms =
+        config->deletion_paused || !tier->owns || !leader->check_due ? -1 : tier->settings.delete_delay_ms;
     revision->former_gone = image_old_cluster_is_gone(tier->shard->image);
     leader->check_due = false;
     if (revision->start_offset < revision->base.end_offset && revision->local_start > revision->base.end_offset &&
@@ -258,7 +299,7 @@ void tier_work_continue(struct tier_leader *leader)
     const struct partition *partition = leader->partition;
 
     /* DeleteRecords may have passed the slices while they were gathered. */
-    if (!partition->role.leader || !tier_is_usable(tier) ||
+    if (!partition->role.leader || tier_leader_store(tier) == NULL ||
         partition_log_start_offset(partition->log) != work->revision.local_start) {
         work_free(leader);
         return;
@@ -282,7 +323,7 @@ void tier_work_continue(struct tier_leader *leader)
     for (uint32_t i = 0; i < work->revision.slice_count; i++) {
         throttle_take(&tier->shard->service->upload_throttle, work->revision.slices[i].size, env_now_ns(tier->env));
     }
-    store_task_start(&work->task, tier->env, tier_store(tier->shard), ENV_LANE_STORE_WRITE);
+    store_task_start(&work->task, tier->env, tier_leader_store(tier), ENV_LANE_STORE_WRITE);
 }
 
 void tier_work_start(struct tier_leader *leader, enum tier_work_kind kind, bool upload)
@@ -315,6 +356,17 @@ void tier_work_start(struct tier_leader *leader, enum tier_work_kind kind, bool 
     revision->base_name = remote->manifest;
     revision->base = remote->pointer;
     revision->deleted = partition->role.log_start;
+    revision->home = revision->key.location.cluster;
+    if (!tier->owns) {
+        ASSERT(tier_is_guest(&tier->ownership) && kind != WORK_SWEEP);
+        revision->key.location.cluster = tier->ownership.guest_folder;
+    }
+    const struct manifest *cached = tier_peek_manifest(tier->shard, &remote->manifest);
+
+    revision->loaded = cached != NULL && (kind == WORK_REVISE || kind == WORK_REPAIR);
+    if (revision->loaded) {
+        manifest_copy(&revision->manifest, cached);
+    }
     if (kind == WORK_REVISE) {
         work->needed = !upload || leader->check_due;
         work->gather_end = upload ? leader->eligible_end : 0;
@@ -323,15 +375,17 @@ void tier_work_start(struct tier_leader *leader, enum tier_work_kind kind, bool 
         tier_work_continue(leader);
         return;
     }
-    if (kind == WORK_SWEEP) {
+    tier_prepare_sweep(tier, partition->topic->id, &work->sweep);
+    work->sweep.partition = partition->index;
+    if (kind != WORK_SWEEP) {
+        work_prepare_repair(leader);
+    } else {
         ASSERT(leader->fenced); /* no earlier proposal can be committed any more */
-        tier_prepare_sweep(tier, partition->topic->id, &work->sweep);
-        work->sweep.partition = partition->index;
         work->sweep.leader_epoch = leader->epoch;
         work->sweep.garbage_removed = (uint32_t)remote->pointer.garbage_removed;
         work->sweep.manifest = leader->enabled ? remote->manifest : (struct store_name){0};
     }
-    store_task_start(&work->task, tier->env, tier_store(tier->shard), ENV_LANE_STORE_WRITE);
+    store_task_start(&work->task, tier->env, tier_leader_store(tier), ENV_LANE_STORE_WRITE);
 }
 
 void tier_work_abandon(struct tier_leader *leader)

@@ -145,12 +145,12 @@ static enum status manifest_entry_get(struct shard *shard, const struct object_e
         entry = NULL;
     }
     if (entry == NULL) {
-        if (tier == NULL || tier_store(shard) == NULL) {
+        if (tier == NULL || tier_readable_store(shard) == NULL) {
             return STATUS_UNREACHABLE;
         }
         entry = manifest_entry_create(tier, source, is_page);
         entry->task = (struct store_task){.work = manifest_entry_work, .done = manifest_entry_done, .attempts_max = 2};
-        store_task_start(&entry->task, tier->env, tier_store(shard), ENV_LANE_STORE_READ);
+        store_task_start(&entry->task, tier->env, tier_readable_store(shard), ENV_LANE_STORE_READ);
     }
     if (entry->status != STATUS_PENDING) {
         entry->used_ns = env_now_ns(tier->env);

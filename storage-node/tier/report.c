@@ -3,7 +3,7 @@
 
 #include "common/rpc/problems.h"
 #include "storage-node/server/shard/service.h"
-#include "storage-node/tier/tier.h"
+#include "storage-node/tier/tier_private.h"
 #include "storage-node/tier/unreadable.h"
 
 #include <inttypes.h>
@@ -31,6 +31,14 @@ bool tier_report_partition(const struct shard *shard, const struct partition *pa
                                              .pending_age_ms = progress.pending_age_ms,
                                              .overdue = progress.overdue,
                                              .error = progress.error != NULL ? string_of(progress.error) : STRING_NULL};
+    status->generation = shard->tier->ownership.generation;
+    status->unchecked = partition->role.remote->blocks;
+    if (remote != NULL) {
+        status->unchecked |= remote->pointer.generation < status->generation;
+        status->lost_offsets = remote->pointer.lost_offsets;
+        status->lost_start = remote->pointer.lost_start;
+        status->lost_end = remote->pointer.lost_end;
+    }
     return true;
 }
 
@@ -75,6 +83,8 @@ void tier_report_problems(const struct shard *shard, struct problems *problems)
 
     if (problem != NULL) {
         problems_add(problems, PROBLEM_NOTICE, "store_unusable", "cannot use the object store: %s", problem);
+    } else if (tier_ownership_problem(shard) != NULL) {
+        problems_add(problems, PROBLEM_NOTICE, "store_not_owned", "%s", tier_ownership_problem(shard));
     } else if (shard->service->store == NULL && shard->image != NULL && !uuid_is_zero(tier_store_id(shard->image)) &&
                tier_store_is_needed(shard->image)) {
         problems_add(problems, PROBLEM_NOTICE, "store_unusable",

@@ -20,8 +20,7 @@ void revision_deinit(struct revision *revision)
     buffer_deinit(&revision->page);
 }
 
-/* Each call gives another name, so that an attempt never overwrites what an earlier one may still store. */
-static struct store_name revision_name(struct revision *revision, enum store_kind kind, int64_t number)
+struct store_name revision_name(struct revision *revision, enum store_kind kind, int64_t number)
 {
     struct store_key key = revision->key;
 
@@ -398,19 +397,33 @@ enum status revision_run(struct revision *revision, struct store *store, struct 
     return status == STATUS_OK ? revision_save(revision, store, call) : status;
 }
 
+enum status revision_store(struct revision *revision, int32_t last_epoch, struct store *store, struct store_call *call)
+{
+    if (revision->phase != REVISION_SAVE) {
+        revision->phase = REVISION_SAVE;
+        revision->changed = true;
+        revision->last_epoch = last_epoch;
+        revision_complete(revision);
+    }
+    return revision_save(revision, store, call);
+}
+
 /* --- after a restore --- */
 
 /* Loads the newest manifest, and makes it the base; or else the committed one, if there is one. */
 static enum status revision_load_newest(struct revision *revision, struct store *store, struct store_call *call)
 {
     struct manifest *manifest = &revision->manifest;
+    const struct store_location home = {.cluster = revision->home,
+                                        .topic = revision->key.location.topic,
+                                        .partition = revision->key.location.partition};
     struct store_name newest;
     struct store_key key;
-    enum status status = tier_newest_manifest(store, call, &revision->key.location, &newest, manifest);
+    enum status status = tier_newest_manifest(store, call, &home, &newest, manifest);
 
     /* The lost history may have deleted and undeleted the topic. Its objects must not be taken for orphans. */
     if (status == STATUS_NOT_FOUND) {
-        status = tier_heir_manifest(store, call, &revision->key.location, &newest, manifest);
+        status = tier_heir_manifest(store, call, &home, &newest, manifest);
     }
     if (status == STATUS_OK && manifest->end_offset >= revision->base.end_offset) {
         revision->base_name = newest;
@@ -422,7 +435,7 @@ static enum status revision_load_newest(struct revision *revision, struct store 
     }
     status = revision_load(revision, store, call);
     if (status == STATUS_NOT_FOUND && store_name_parse(string_of(revision->base_name.text), &key) &&
-        uuid_equal(key.location.cluster, revision->key.location.cluster)) {
+        uuid_equal(key.location.cluster, revision->home)) {
         /* The partition's objects were erased in the history that is lost. */
         revision_note_problem(revision, call, &revision->upload_failed);
         manifest_advance_start(manifest, revision->base.end_offset);

@@ -16,6 +16,7 @@
 struct revision {
     /* Input. */
     struct store_key key; /* of the new manifest, without `random` */
+    struct uuid home;     /* the cluster in whose folder revision_recover searches; a guest has another in `key` */
     struct prng random;
     int64_t now_ms;
     struct store_name base_name; /* of the committed manifest; empty: there is none */
@@ -76,6 +77,12 @@ MUST_USE enum status revision_run(struct revision *revision, struct store *store
 /* In the place of revision_run, after a restore of the metadata: continues from the newest manifest in the partition's
  * own folder, or else from its heir's. It uses only the input up to `deleted`. */
 MUST_USE enum status revision_recover(struct revision *revision, struct store *store, struct store_call *call);
+/* For repair.h: stores `manifest`, whose last batch has `last_epoch`, under a new name. If it is called again after a
+ * transient failure, it continues. */
+MUST_USE enum status revision_store(struct revision *revision, int32_t last_epoch, struct store *store,
+                                    struct store_call *call);
+/* Each call gives another name, so that an attempt never overwrites what an earlier one may still store. */
+struct store_name revision_name(struct revision *revision, enum store_kind kind, int64_t number);
 void revision_deinit(struct revision *revision);
 
 #endif

@@ -123,8 +123,7 @@ static enum status sweep_folder(struct sweep *sweep, struct store *store, struct
     return status;
 }
 
-/* The first is the present one. False if `index` is past the last one. *may_delete: whether its objects may go. */
-static bool sweep_location(const struct sweep *sweep, size_t index, struct store_location *location, bool *may_delete)
+bool sweep_location(const struct sweep *sweep, size_t index, struct store_location *location, bool *may_delete)
 {
     const size_t topics = sweep->topics.size / sizeof(struct uuid);
 

@@ -28,6 +28,8 @@ struct sweep {
 MUST_USE enum status sweep_partition(struct sweep *sweep, struct store *store, struct store_call *call);
 /* Deletes all objects of the topic, including its whole copies. */
 MUST_USE enum status sweep_topic(struct sweep *sweep, struct store *store, struct store_call *call);
+/* The folders, the present one first. False if `index` is past the last one. *may_delete: its objects may go. */
+bool sweep_location(const struct sweep *sweep, size_t index, struct store_location *location, bool *may_delete);
 void sweep_deinit(struct sweep *sweep);
 
 #endif

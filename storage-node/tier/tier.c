@@ -13,6 +13,7 @@
 #define TIER_ROUND_NS NS_PER_SECOND
 #define TIER_VISIT_COST 2
 #define MARKER_CHECK_NS (60 * NS_PER_SECOND)
+#define CLAIM_EXPIRY_NS (60 * NS_PER_SECOND)
 #define OVERDUE_MARGIN_MS 60000
 
 /* --- the store --- */
@@ -27,9 +28,41 @@ struct uuid tier_cluster_id(const struct shard *shard)
                : UUID_ZERO;
 }
 
-struct store *tier_store(const struct shard *shard)
+struct store *tier_readable_store(const struct shard *shard)
 {
     return shard->tier != NULL && !uuid_is_zero(shard->tier->marker.found) ? shard->service->store : NULL;
+}
+
+struct store *tier_store(const struct shard *shard)
+{
+    return shard->tier != NULL && shard->tier->owns ? tier_readable_store(shard) : NULL;
+}
+
+const char *tier_ownership_problem(const struct shard *shard)
+{
+    if (shard->tier != NULL && shard->tier->ownership.role == TIER_GUEST) {
+        return TIER_GUEST_NOTICE;
+    }
+    return shard->tier != NULL && shard->tier->claim_expired
+               ? "nothing is uploaded, because no controller has renewed the claim to the store for a minute"
+               : NULL;
+}
+
+/* A copy of the cluster has all confirmations of the original, so only one after this process has registered counts. */
+static void tier_follow_ownership(struct tier *tier)
+{
+    const struct shard *shard = tier->shard;
+    const struct broker_image *self = image_broker(shard->image, shard->node_id);
+    const struct tier_ownership ownership = tier_ownership_of(shard->image);
+    const bool claims = tier_has_claims(shard->image) && !uuid_is_zero(tier_store_id(shard->image));
+    const bool confirmed = self != NULL && !shard->replicas.unregistered && self->epoch <= ownership.confirmed_offset;
+
+    if (!claims || shard->replicas.unregistered || ownership.claim.number != tier->ownership.claim.number) {
+        tier->claimed_ns = env_now_ns(tier->env);
+    }
+    tier->ownership = ownership;
+    tier->claim_expired = env_now_ns(tier->env) - tier->claimed_ns >= CLAIM_EXPIRY_NS;
+    tier->owns = ownership.role == TIER_OWNER && (!claims || (confirmed && !tier->claim_expired));
 }
 
 const char *tier_store_problem(const struct shard *shard)
@@ -37,9 +70,20 @@ const char *tier_store_problem(const struct shard *shard)
     return shard->tier != NULL && shard->tier->marker.problem[0] != '\0' ? shard->tier->marker.problem : NULL;
 }
 
-bool tier_is_usable(const struct tier *tier)
+static bool marker_is_verified(const struct tier *tier)
 {
     return !tier->stopping && !uuid_is_zero(tier->marker.found) && tier->marker.problem[0] == '\0';
+}
+
+bool tier_is_usable(const struct tier *tier)
+{
+    return marker_is_verified(tier) && tier->owns;
+}
+
+struct store *tier_leader_store(const struct tier *tier)
+{
+    return marker_is_verified(tier) && (tier->owns || tier_is_guest(&tier->ownership)) ? tier->shard->service->store
+                                                                                       : NULL;
 }
 
 static enum status marker_work(struct store_task *task)
@@ -59,7 +103,7 @@ static void marker_done(struct store_task *task, enum status status)
         return;
     }
     if (status == STATUS_OK) {
-        if (reports && !tier_is_usable(tier)) {
+        if (reports && !marker_is_verified(tier)) {
             trace_info("store_available", T_TEXT("store", task->store->url));
         }
         marker->found = marker->id;
@@ -99,7 +143,7 @@ static void marker_check(struct tier *tier)
 
 void tier_doubt_store(struct tier *tier)
 {
-    if (tier_is_usable(tier)) {
+    if (marker_is_verified(tier)) {
         tier->marker.due_ns = 0;
         marker_check(tier);
     }
@@ -143,6 +187,7 @@ static void tier_begin_round(void *context)
     const uint64_t shortest_ns = settings->upload_ns < settings->check_ns ? settings->upload_ns : settings->check_ns;
 
     env_timer_start(tier->env, &tier->timer, shortest_ns < TIER_ROUND_NS ? shortest_ns : TIER_ROUND_NS);
+    tier_follow_ownership(tier);
     marker_check(tier);
     tier_manifests_trim(tier);
     unreadable_repeat(tier->shard);
@@ -169,7 +214,13 @@ bool tier_partition_progress(const struct shard *shard, const struct partition *
     const int64_t limit_ms = interval_ms + (interval_ms > OVERDUE_MARGIN_MS ? interval_ms : OVERDUE_MARGIN_MS);
 
     *progress = (struct tier_progress){.pending_bytes = -1, .pending_age_ms = -1};
-    progress->error = tier_store_problem(shard) != NULL ? tier_store_problem(shard) : leader->error;
+    progress->error = tier_store_problem(shard);
+    if (progress->error == NULL && tier_leader_store(shard->tier) == NULL) {
+        progress->error = tier_ownership_problem(shard);
+    }
+    if (progress->error == NULL && leader->generation == shard->tier->ownership.generation) {
+        progress->error = leader->error;
+    }
     if (partition->state == PARTITION_ONLINE && partition->role.leader) {
         progress->pending_bytes = tier_leader_pending_bytes(leader);
         progress->pending_age_ms = tier_leader_pending_age_ms(leader, true);
@@ -203,6 +254,7 @@ void tier_create(struct shard *shard)
 
     tier->shard = shard;
     tier->env = shard->env;
+    tier->claimed_ns = env_now_ns(tier->env);
     tier->settings =
         (struct tier_settings){.object_bytes = (uint64_t)config_int64(shard->service->config, "remote.upload.bytes"),
                                .upload_ns = tier_setting_ns(shard, "remote.upload.interval.ms"),
@@ -231,8 +283,16 @@ void tier_on_image(struct shard *shard)
     if (tier == NULL || tier->stopping) {
         return;
     }
+    const struct tier_ownership before = tier->ownership;
+
+    tier_follow_ownership(tier);
+    const bool changed = tier->ownership.generation != before.generation || tier->ownership.request != before.request;
+
+    if (changed) {
+        tier->marker.due_ns = 0; /* a repair may have written it */
+    }
     marker_check(tier);
-    if (!env_timer_active(&tier->timer)) {
+    if (changed || !env_timer_active(&tier->timer)) {
         env_timer_start(tier->env, &tier->timer, 0);
     }
 }

@@ -24,12 +24,16 @@ void tier_propose_start(const struct partition *partition, int64_t offset);
 
 /* --- the store --- */
 
-/* service->store, once the shard has found the cluster's marker in it; otherwise NULL. Nothing may be written to the
- * store or deleted before that. */
+/* service->store, once the shard has found the cluster's marker in it; otherwise NULL. For reading only. */
+struct store *tier_readable_store(const struct shard *shard);
+/* The same for writing and deleting: also NULL unless the controllers have recently confirmed to this process that the
+ * cluster owns its folder (common/tier/ownership.h). */
 struct store *tier_store(const struct shard *shard);
 /* Why the marker was not found, or why the last look for it failed; it is repeated every minute. NULL: there is no such
  * failure. Borrowed until the caller returns to the loop. */
 const char *tier_store_problem(const struct shard *shard);
+/* Why that confirmation is lacking for longer than a start explains; static. NULL: it is not. */
+const char *tier_ownership_problem(const struct shard *shard);
 /* Zero until the node knows its cluster. */
 struct uuid tier_cluster_id(const struct shard *shard);
 

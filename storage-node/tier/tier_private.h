@@ -1,10 +1,10 @@
 /* What the files of this folder share.
  *
- *     tier.c         the component, its timer, and the check of the store's marker
+ *     tier.c         the component, its timer, and the checks of the store's marker and owner
  *     manifests.c    the cache of manifests and pages
  *     leader.c       a partition that the shard leads: which work is due
  *     leader_log.c   what that work needs of the local log, and local retention
- *     leader_work.c  runs a revision (revision.h) or a sweep (sweep.h), and proposes the resulting pointer
+ *     leader_work.c  runs a revision, a repair or a sweep, and proposes the resulting pointer
  *     proposals.c    sends the proposals to the active controller
  *     eraser.c       erases deleted topics */
 #ifndef NODE_TIER_PRIVATE_H
@@ -12,11 +12,12 @@
 
 #include "common/rpc/client/client.h"
 #include "common/store/task.h"
+#include "common/tier/ownership.h"
 #include "storage-node/replica/partition_read.h"
 #include "storage-node/server/shard/call.h"
 #include "storage-node/server/shard/service.h"
 #include "storage-node/tier/arrivals.h"
-#include "storage-node/tier/revision.h"
+#include "storage-node/tier/repair.h"
 #include "storage-node/tier/sweep.h"
 #include "storage-node/tier/tier.h"
 #include "storage-node/tier/unreadable.h"
@@ -50,6 +51,11 @@ struct tier {
         char problem[STORE_PROBLEM_MAX]; /* empty: the last check has succeeded */
     } marker;
 
+    struct tier_ownership ownership; /* of the shard's image */
+    uint64_t claimed_ns;             /* when its claim last changed */
+    bool claim_expired;
+    bool owns; /* see tier_store */
+
     struct tier_manifests {
         struct map entries; /* by name */
         struct list loaded; /* the least recently used first */
@@ -75,7 +81,7 @@ struct tier {
     struct tier_eraser *eraser; /* NULL on all but the first shard */
 };
 
-enum tier_work_kind { WORK_NONE, WORK_REVISE, WORK_RECOVER, WORK_FENCE, WORK_SWEEP };
+enum tier_work_kind { WORK_NONE, WORK_REVISE, WORK_RECOVER, WORK_REPAIR, WORK_FENCE, WORK_SWEEP };
 
 struct tier_work {
     struct store_task task;
@@ -86,6 +92,7 @@ struct tier_work {
     int64_t gather_end; /* the slices end here at most; 0: they are complete */
     struct revision revision;
     struct sweep sweep;
+    struct repair repair;
 };
 
 /* A partition that the shard leads, in one leader epoch, and while remote.storage.enable keeps its value. It does one
@@ -97,6 +104,7 @@ struct tier_leader {
     struct list link;
     struct list waiting_link;
     int32_t epoch;
+    int32_t generation; /* of the ownership, in which its work has begun */
     bool enabled;
 
     /* leader_log.c */
@@ -136,8 +144,10 @@ struct tier_leader {
     uint64_t resend_ns; /* UINT64_MAX while it is queued or in flight */
 };
 
-/* tier.c. Whether the marker is verified and the store has responded to the last check. */
+/* tier.c. Whether tier_store has a result, and the store has responded to the last check. */
 bool tier_is_usable(const struct tier *tier);
+/* The store for a leader's work, which a guest does in its own folder. NULL: none may begin. */
+struct store *tier_leader_store(const struct tier *tier);
 /* Work has failed, so the marker is checked now. While the store is down no leader then reads its log in vain. */
 void tier_doubt_store(struct tier *tier);
 /* Sets the clusters and topic ids. */

@@ -1,5 +1,6 @@
-"""The commands for deleted tiered topics, and for a store that never worked, on one node with a folder as its store.
-tiering.py compares the records."""
+"""The commands for deleted tiered topics, and for a store that is damaged or never worked, on one node with a folder
+as its store. tiering.py compares the records."""
+import glob
 import json
 import os
 import subprocess
@@ -23,7 +24,8 @@ class Undelete(LoadedCluster):
                             '--if-not-exists')
 
     def start(self):
-        self.up(MILLRACE, '--controllers', '1', '--nodes', '1', '--tiered')
+        self.up(MILLRACE, '--controllers', '1', '--nodes', '1', '--tiered', '--set=remote.local.keep.ms=0',
+                '--set=remote.upload.interval.ms=200', '--set=remote.log.manager.task.interval.ms=200')
 
     def one_of_two_namesakes_is_chosen_by_its_id(self):
         for partitions in (1, 2):
@@ -61,6 +63,21 @@ class Undelete(LoadedCluster):
         self.run('topic', 'delete', 'events', '--yes')
         await_equal('deleted topics', [], self.deleted)
 
+    def a_repair_lists_the_missing_records_and_gives_them_up(self):
+        self.create(1)
+        self.run('topic', 'set', 'events', 'local.retention.ms=1')
+        self.run('produce', 'events', input='one\ntwo\n')
+        await_equal('the local start', 2, lambda: self.json('topic', 'describe', 'events', '--offsets')
+                    ['topics'][0]['partitions'][0]['tiering']['local_start_offset'])
+        expect('the partitions with a loss', [], self.json('store', 'claim', '--yes')['partitions'])
+        for pattern in ('*/cluster/marker/*', '*/*/0/data/*'):
+            for path in glob.glob(os.path.join(self.home, '.local', 'store', pattern)):
+                os.remove(path)
+        expect_in('a loss without consent', 'give them up', self.refusal('store', 'repair'))
+        expect_in('consent without a terminal', '--yes', self.refusal('store', 'repair', '--accept-loss'))
+        lost = {'topic': 'events', 'partition': 0, 'state': 'lost', 'offsets': 2, 'first_offset': 0, 'last_offset': 1}
+        expect('the loss', [lost], self.json('store', 'repair', '--accept-loss', '--yes')['partitions'])
+
 
 def a_store_that_never_worked_is_explained():
     """The node sees the folder once it exists; the controller has no store, so it never writes the marker."""
@@ -90,7 +107,8 @@ def run(suite):
     try:
         for step in (cluster.start, cluster.one_of_two_namesakes_is_chosen_by_its_id,
                      cluster.a_purge_erases_the_topic_and_then_its_deleted_namesakes,
-                     cluster.the_size_of_whole_copies_is_unknown, cluster.a_deleted_topic_expires):
+                     cluster.the_size_of_whole_copies_is_unknown, cluster.a_deleted_topic_expires,
+                     cluster.a_repair_lists_the_missing_records_and_gives_them_up):
             if not suite.test(step.__name__.replace('_', ' '), step):
                 break
     finally:

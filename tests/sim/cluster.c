@@ -12,6 +12,7 @@
 #include "controller/quorum/quorum.h"
 #include "storage-node/node/node.h"
 #include "tests/sim/thresholds.h"
+#include "tests/sim/world/process.h"
 #include "tests/sim/world/store.h"
 #include "tests/sim/world/world.h"
 
@@ -90,15 +91,15 @@ static void settings_add_voters(struct settings *settings, const struct member *
     for (unsigned i = 1; i <= count; i++) {
         const size_t used = strlen(voters);
 
-        snprintf(voters + used, sizeof(voters) - used, "%s%u@controller-%s%u:%d", i > 1 ? "," : "", i, options->mark,
-                 i, CLUSTER_CONTROLLER_PORT);
+        snprintf(voters + used, sizeof(voters) - used, "%s%u@%s:%d", i > 1 ? "," : "", i,
+                 process_host(member->cluster->controllers[i - 1].process), CLUSTER_CONTROLLER_PORT);
     }
     settings_add(settings, "controller.quorum.voters", voters);
 }
 
 static void settings_add_listeners(struct settings *settings, const struct member *member)
 {
-    const char *host = sim_process_name(member->process);
+    const char *host = process_host(member->process);
     char text[SETTING_SIZE / 2];
     const int size = snprintf(text, sizeof(text), "%s://%s:%d", member->controls ? "CONTROLLER" : "PLAINTEXT", host,
                               member->controls ? CLUSTER_CONTROLLER_PORT : CLUSTER_NODE_PORT);

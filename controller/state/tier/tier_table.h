@@ -32,6 +32,14 @@ void tier_table_alter(const struct decision *decision, const struct incremental_
 /* The number of partitions that this change may touch in `image`. */
 size_t tier_table_size(const struct image *image, const struct incremental_alter_configs_request *request);
 
+/* --- the owner of the cluster's folder (common/tier/ownership.h) --- */
+
+/* Records TIER_CLAIM or a later operation for controller/store/owner.h. False: `result` has the error. */
+bool tier_table_request(const struct decision *decision, enum tier_operation operation,
+                        struct tier_change_result *result);
+/* Call when the metadata is restored. */
+void tier_table_restored(const struct decision *decision);
+
 /* --- guards; each returns null, or why the change is refused --- */
 
 /* `next` has all configs that the topic, which may be new, is to have of its own as `overrides`. */

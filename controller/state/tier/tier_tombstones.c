@@ -324,6 +324,9 @@ static bool decide_step(struct tier_step *step)
     if (operation < TIER_UNDELETE || operation >= TIER_OPERATION_COUNT) {
         return refuse_step(step, ERROR_INVALID_REQUEST, STRING("Unknown operation on a deleted topic."));
     }
+    if (operation >= TIER_CLAIM) {
+        return tier_table_request(decision, (enum tier_operation)operation, step->result);
+    }
     if (denial.data != NULL) {
         return refuse_step(step, ERROR_CLUSTER_AUTHORIZATION_FAILED, denial);
     }

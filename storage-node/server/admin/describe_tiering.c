@@ -6,6 +6,7 @@
 #include "common/store/marker.h"
 #include "common/store/probe.h"
 #include "common/store/task.h"
+#include "common/tier/ownership.h"
 #include "storage-node/server/admin/admin_handlers.h"
 #include "storage-node/server/shard/replica_selector.h"
 #include "storage-node/server/shard/scatter.h"
@@ -226,13 +227,19 @@ void describe_tiering(struct rpc_request *request)
     struct shard *shard = shard_of_request(request);
     struct tier_report *report = arena_need(&request->arena, 1, sizeof(*report));
     const char *problem = tier_store_problem(shard);
+    const struct tier_ownership ownership = tier_ownership_of(shard->image);
 
     response->tier_report = report;
     response->tier_report_count = 1;
     tier_report_init(report);
     report->configured = shard->service->store != NULL;
     report->enabled = !uuid_is_zero(tier_store_id(shard->image));
-    report->verified = tier_store(shard) != NULL;
+    report->verified = tier_readable_store(shard) != NULL;
+    report->offset = image_offset(shard->image);
+    report->role = (int8_t)ownership.role;
+    report->request = ownership.request;
+    report->refused = ownership.refused;
+    report->generation = ownership.generation;
     if (report->configured && sees_cluster(request)) {
         report->store = string_of(shard->service->store->url);
         report->store_error = problem != NULL ? arena_copy_string(&request->arena, string_of(problem)) : STRING_NULL;

@@ -1,6 +1,7 @@
 /* What an object store returns. Byte 0 chooses the kind: a response of S3 or STS; a footer, a manifest or a page, whose
  * frame the fuzzer adds; a name; another document with keys, a header or a URL. */
 #include "common/runtime/store/xml.h"
+#include "common/store/claim.h"
 #include "common/store/envelope.h"
 #include "common/store/manifest.h"
 #include "common/store/s3/keys.h"
@@ -104,6 +105,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const int kind = fuzz_byte(&input) % 6;
     const struct string text = {.data = (const char *)input.data, .size = input.size};
     struct store_key key;
+    struct store_name name;
+    struct store_claim claim;
     struct s3_keys keys;
 
     if (kind >= ENVELOPE_FOOTER && kind <= ENVELOPE_PAGE) {
@@ -114,6 +117,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         try_xml(input);
     } else if (kind == 4) {
         ASSERT(!store_name_parse(text, &key) || store_name_is_valid(text));
+        ASSERT(!store_name_set(&name, text) || !store_claim_parse(name.text, &claim) || claim.nonce >= 0);
         try_manifest(input);
     } else {
         check_keys(s3_keys_from_file(&keys, input, "default"), &keys);

@@ -532,13 +532,20 @@ static struct store_keeper_status keeper_of(const struct rig *rig)
     return look.status;
 }
 
+static void replace_bucket(const struct site *site)
+{
+    assert_int_equal(
+        store_inventory_erase_folder(sim_store_of(site->store, NULL), &(struct store_call){0}, CLUSTER_ID "/"),
+        STATUS_OK);
+}
+
 static void a_missing_marker_is_replaced_only_while_no_topic_needs_the_store(void **state)
 {
     struct site *site = *state;
     struct rig *old = &site->old;
     const struct uuid first = tier_store_id(image_of(old));
 
-    remove_newest(site, CLUSTER_ID "/cluster/marker/");
+    replace_bucket(site);
     sim_run_for(site->world, SETTLE_NS);
     const struct uuid second = tier_store_id(image_of(old));
 
@@ -547,7 +554,7 @@ static void a_missing_marker_is_replaced_only_while_no_topic_needs_the_store(voi
     assert_in_range(keeper_of(old).backup_age_ms, 0, 2000);
 
     create_topic(old, "tiered", TIERED);
-    remove_newest(site, CLUSTER_ID "/cluster/marker/");
+    replace_bucket(site);
     sim_run_for(site->world, 3 * SETTLE_NS);
     assert_true(uuid_equal(second, tier_store_id(image_of(old))));
     assert_non_null(keeper_of(old).marker_error);

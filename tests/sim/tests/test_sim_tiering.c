@@ -1,7 +1,9 @@
 /* A tiered partition on three nodes: uploads, both retentions, new leaders and replicas, and the end of tiering. */
 #include "common/metadata/restore.h"
+#include "common/store/inventory.h"
 #include "common/store/marker.h"
 #include "tests/sim/tests/tiering_rig.h"
+#include "tests/sim/tier/twin.h"
 
 static void a_topic_with_records_is_tiered_from_its_start(void **state)
 {
@@ -133,16 +135,13 @@ static void a_store_without_the_marker_is_not_used(void **state)
     struct store *store = sim_store_of(site.store, NULL);
     const struct uuid id = tier_store_id(peek_image(site.cluster));
     struct store_call call = {0};
-    char marker[STORE_NAME_MAX];
-    char text[UUID_TEXT_SIZE + 1];
     struct uuid cluster;
 
     (void)state;
     configure(CONFIG_TOPIC, "local.retention.ms", "100000");
     send_records(10);
     wait_ns(SETTLE_NS);
-    (void)snprintf(marker, sizeof(marker), CLUSTER_ID "/cluster/marker/%s", uuid_format(id, text));
-    assert_int_equal(store_remove(store, &call, marker), STATUS_OK);
+    assert_int_equal(store_inventory_erase_folder(store, &call, CLUSTER_ID "/cluster/"), STATUS_OK);
     wait_ns(60 * NS_PER_SECOND);
     send_records(10);
     wait_ns(60 * NS_PER_SECOND);
@@ -387,7 +386,7 @@ static unsigned leave_one_behind(void)
 {
     configure(CONFIG_TOPIC, "unclean.leader.election.enable", "true");
     configure(CONFIG_TOPIC, "min.insync.replicas", "1");
-    const unsigned behind = leader_index() == 0 ? 1 : 0;
+    const unsigned behind = leader_index() == 1 ? 2 : 1; /* the client may know only the first node */
 
     sim_process_crash(node(behind), SIM_KILL);
     wait_ns(FAILOVER_NS);
@@ -607,6 +606,7 @@ static void a_restore_of_the_metadata_keeps_the_later_uploads(void **state)
     wait_ns(SETTLE_NS);
     assert_int_equal(objects(""), count);
     configure(CONFIG_BROKER, RESTORE_PAUSE_KEY, "false");
+    assert_true(operator_requests(site.world, site.cluster, TIER_CLAIM));
     wait_ns(SETTLE_NS);
     assert_int_equal(objects(""), 1);
     buffer_deinit(&file);

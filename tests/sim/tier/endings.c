@@ -3,6 +3,7 @@
 
 #include "common/base/integers.h"
 #include "common/metadata/restore.h"
+#include "common/store/envelope.h"
 #include "common/tier/tier.h"
 #include "tests/sim/checkers/copies.h"
 #include "tests/sim/checkers/peek.h"
@@ -25,7 +26,8 @@
 WORKLOAD_SITUATIONS("tier", "tier: undeleted with its offsets", "tier: undelete loses the tail",
                     "tier: restored from the store", "tier: compacted topic restored from a whole copy",
                     "tier: read after a restore of the metadata", "tier: undeleted from a whole copy",
-                    "tier: retry after an undelete", "tier: retry after a restore", "tier: retry on a lossy topic");
+                    "tier: retry after an undelete", "tier: retry after a restore", "tier: retry on a lossy topic",
+                    "tier: twin from a backup", "tier: twin moved", "tier: twin cloned", "tier: manifests repaired");
 
 static void process_restart(struct sim_process *process)
 {
@@ -378,5 +380,72 @@ bool ending_after_restore(struct scene *scene, struct tier_part *part)
         return false;
     }
     sim_reached(scene->world, "tier: read after a restore of the metadata");
+    /* The old controllers may still run. */
+    if (!uuid_is_zero(tier_store_id(peek_image(scene->cluster))) &&
+        !operator_requests(scene->world, scene->cluster, TIER_FORCE_CLAIM)) {
+        sim_fail(scene->world, "E3: the restored cluster cannot claim its folder");
+    }
     return restored_records_stay(scene, part, part->bucket.archive->removed_count);
+}
+
+/* --- a second cluster --- */
+
+bool ending_twin(struct scene *scene, struct tier_part *part)
+{
+    static const char *const KINDS[] = {"tier: twin from a backup", "tier: twin moved", "tier: twin cloned"};
+    struct sim_world *world = scene->world;
+    struct prng *prng = sim_prng(world);
+    struct twin *twin = &part->twin;
+
+    scene_write_again(scene);
+    sim_run_for(world, prng_below(prng, NS_PER_SECOND));
+    twin_create(twin, world, scene->cluster, scene->shape, (enum twin_kind)prng_below(prng, TWIN_KIND_COUNT));
+    sim_reached(world, KINDS[twin->kind]);
+    if (prng_below(prng, 2) == 0) {
+        sim_run_for(world, prng_below(prng, RESUMED_NS));
+    }
+    /* Only the live cluster's next claim exposes a clone, so that must not be held up. */
+    if (twin->kind != TWIN_CLONED) {
+        bucket_storm(&part->bucket, false);
+    }
+    cluster_start(twin->cluster);
+    operator_allows_deletion(world, twin->cluster);
+    sim_run_for(world, prng_below(prng, RESUMED_NS));
+    bucket_rest(&part->bucket);
+    if (!scene_wait(scene, cluster_is_guest, twin->cluster, "T2: the twin becomes a guest")) {
+        return false;
+    }
+    sim_run_for(world, RESUMED_NS);
+    if (operator_requests(world, twin->cluster, TIER_CLAIM) || cluster_is_guest(scene->cluster)) {
+        sim_fail(world, "T2: the live cluster has lost its folder");
+    }
+    return ending_lose_all_disks(scene, part);
+}
+
+/* --- repair --- */
+
+bool ending_repair(struct scene *scene, struct tier_part *part)
+{
+    const struct archive *archive = part->bucket.archive;
+    struct prng *prng = sim_prng(scene->world);
+    struct store_key key;
+
+    clients_stop(scene, part);
+    for (size_t i = 0; i < archive->log_count; i++) {
+        for (size_t k = 0; k < archive->logs[i].name_count; k++) {
+            const char *name = archive->logs[i].names[k].text;
+
+            if (store_name_parse(string_of(name), &key) && key.kind != STORE_KIND_DATA && prng_below(prng, 2) == 0) {
+                (void)sim_store_damage(part->bucket.store, name, SIM_DAMAGE_FLIPPED,
+                                       prng_below(prng, ENVELOPE_OVERHEAD));
+            }
+        }
+    }
+    process_restart(cluster_node(scene->cluster, (unsigned)prng_below(prng, scene->shape.nodes)));
+    /* The archive would notice a loss. The consent is for the gaps that unclean elections have left. */
+    if (!operator_requests(scene->world, scene->cluster, TIER_FORCE_REPAIR)) {
+        sim_fail(scene->world, "E7: the repair is refused");
+    }
+    sim_reached(scene->world, "tier: manifests repaired");
+    return historian_sweep(&part->historian) && bucket_settles(&part->bucket);
 }

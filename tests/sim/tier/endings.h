@@ -7,7 +7,8 @@
  *     E4 after either restore, no object of a partition is deleted until the administrator allows it
  *     E5 an undeleted topic with remote.backup.enable has the records of its last whole copy, and takes new ones
  *     E6 a retry of an uploaded batch gets its first offset: after an undelete, after a restore from the store, and
- *        where leaders have lost their tails */
+ *        where leaders have lost their tails
+ *     E7 a repair brings back every record after manifests and pages were damaged for good */
 #ifndef SIM_TIER_ENDINGS_H
 #define SIM_TIER_ENDINGS_H
 
@@ -16,6 +17,7 @@
 #include "tests/sim/tier/curator.h"
 #include "tests/sim/tier/historian.h"
 #include "tests/sim/tier/late_mirror.h"
+#include "tests/sim/tier/twin.h"
 
 struct tier_part {
     struct bucket bucket;
@@ -23,12 +25,16 @@ struct tier_part {
     struct historian historian;
     struct late_mirror mirror;
     struct admin admin; /* sets a short retention.ms, in some seeds */
+    struct twin twin;
 };
 
 bool ending_undelete(struct scene *scene, struct tier_part *part);
 bool ending_undelete_copied(struct scene *scene, struct tier_part *part);
 bool ending_retry_lossy(struct scene *scene, struct tier_part *part);
 bool ending_lose_all_disks(struct scene *scene, struct tier_part *part);
+/* Starts a twin beside the cluster, and continues with ending_lose_all_disks. */
+bool ending_twin(struct scene *scene, struct tier_part *part);
+bool ending_repair(struct scene *scene, struct tier_part *part);
 /* After the ending of part `restore`. */
 bool ending_after_restore(struct scene *scene, struct tier_part *part);
 

@@ -201,7 +201,7 @@ static bool tier_end(struct scene *scene, void *state)
     if (scene_is_restored(scene)) {
         return ending_after_restore(scene, state);
     }
-    switch (prng_below(sim_prng(scene->world), 5)) {
+    switch (prng_below(sim_prng(scene->world), 7)) {
     case 0:
         return ending_undelete(scene, state);
     case 1:
@@ -210,6 +210,10 @@ static bool tier_end(struct scene *scene, void *state)
         return ending_retry_lossy(scene, state) && ending_undelete_copied(scene, state);
     case 3:
         return scene->replicas == 1 || tier_read_stale(scene, state);
+    case 4:
+        return ending_twin(scene, state);
+    case 5:
+        return ending_repair(scene, state);
     default:
         return ending_retry_lossy(scene, state);
     }
@@ -218,6 +222,7 @@ static bool tier_end(struct scene *scene, void *state)
 static void tier_close(void *state)
 {
     late_mirror_deinit(&((struct tier_part *)state)->mirror);
+    twin_destroy(&((struct tier_part *)state)->twin);
     bucket_close(&((struct tier_part *)state)->bucket);
 }
 

@@ -16,7 +16,7 @@ static bool host_is_own(const struct sim_process *process, const char *host)
             return true;
         }
     }
-    return strcmp(host, process->name) == 0;
+    return strcmp(host, process_host(process)) == 0;
 }
 
 struct sim_listener *listener_find(const struct sim_process *process, uint16_t port)

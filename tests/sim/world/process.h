@@ -58,6 +58,8 @@ struct sim_process {
     unsigned index;
     char *name;
     const char *address; /* as servers see it */
+    bool isolated;       /* it reaches only other isolated processes */
+    const char *alias;   /* its host name among those, borrowed; NULL: `name` */
     const struct sim_program *program;
     enum process_state state;
     bool paused;
@@ -80,6 +82,11 @@ struct sim_process {
     unsigned loop_count;
     struct sim_loop loops[SIM_LOOPS_MAX];
 };
+
+static inline const char *process_host(const struct sim_process *process)
+{
+    return process->alias != NULL ? process->alias : process->name;
+}
 
 /* Runs code of the program; false if the process has ended in it. */
 bool process_execute(struct sim_process *process, struct sim_loop *loop, bool worker, void (*run)(void *context),

@@ -441,7 +441,15 @@ static struct sim_process *connection_target(const struct sim_connection *connec
             return connection->ends[0].host;
         }
     }
-    return sim_process_find(connection->world, connection->host);
+    for (unsigned i = 0; i < connection->world->process_count; i++) {
+        struct sim_process *process = connection->world->processes[i];
+
+        if (process->isolated == connection->ends[0].host->isolated &&
+            strcmp(process_host(process), connection->host) == 0) {
+            return process;
+        }
+    }
+    return NULL;
 }
 
 static void handshake_retry(struct sim_connection *connection)

@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
+#include "tests/sim/world/process.h"
 #include "tests/sim/world/world.h"
 
 #include <stdio.h>
@@ -46,6 +47,7 @@ struct sim_store {
     struct list late_calls;
     void (*removing)(void *context, const char *name);
     void *removing_context;
+    const char *protected_folder;
     struct store_handle handles[SIM_PROCESSES_MAX + 1];
     struct store_handle offline;
     uint32_t offline_calls;
@@ -226,6 +228,11 @@ static enum status handle_change(const struct store_handle *handle, struct store
     const bool is_late = handle_suffers(handle, faults->late_per_million,
                                         removes ? "store: removal lands late" : "store: put lands late");
 
+    if (store->protected_folder != NULL && handle->process != NULL && handle->process->isolated &&
+        string_starts_with(string_of(name), string_of(store->protected_folder)) && strstr(name, "/claim/") == NULL &&
+        strstr(name, "/marker/") == NULL) {
+        sim_fail(store->world, "T1: %s %s %s", handle->process->name, removes ? "deletes" : "writes", name);
+    }
     if (is_late) {
         struct late_call *late = sim_alloc(sizeof(*late));
 
@@ -468,6 +475,11 @@ size_t sim_store_count(const struct sim_store *store, const char *prefix)
         at++;
     }
     return at - first;
+}
+
+void sim_store_protect(struct sim_store *store, const char *folder)
+{
+    store->protected_folder = folder;
 }
 
 void sim_store_watch(struct sim_store *store, void (*removing)(void *context, const char *name), void *context)

@@ -63,5 +63,8 @@ size_t sim_store_count(const struct sim_store *store, const char *prefix);
 /* From now on `removing` is called just before an object disappears, perhaps in the middle of a process' code. It may
  * read the store and fail the world. */
 void sim_store_watch(struct sim_store *store, void (*removing)(void *context, const char *name), void *context);
+/* The world fails if an isolated process puts or removes anything but a claim or a marker below `folder`, which is
+ * static. NULL ends that. */
+void sim_store_protect(struct sim_store *store, const char *folder);
 
 #endif

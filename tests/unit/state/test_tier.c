@@ -498,6 +498,24 @@ static void another_name_needs_the_right_to_read_the_old_one(void **state)
     assert_int_equal(change_as_bob(fixture, change).error_code, ERROR_NONE);
 }
 
+static void requests_about_the_store_need_rights_and_the_feature(void **state)
+{
+    struct fixture *fixture = *state;
+
+    for (enum tier_operation operation = TIER_CLAIM; operation <= TIER_FORCE_REPAIR; operation++) {
+        assert_int_equal(change_as_bob(fixture, tier_change_of(operation, UUID_ZERO)).error_code,
+                         ERROR_CLUSTER_AUTHORIZATION_FAILED);
+    }
+    set_store_level(fixture, 0);
+    assert_int_equal(change_at(fixture, TIER_REPAIR, UUID_ZERO, 0), ERROR_POLICY_VIOLATION);
+    assert_int_equal(tier_ownership_of(fixture->image).request, 0);
+    /* A backup from before the upgrade makes a guest too. */
+    const int64_t offset = decide_change(fixture, tier_change_of(TIER_CLAIM, UUID_ZERO)).offset;
+
+    assert_int_equal(offset, image_offset(fixture->image));
+    assert_int_equal(tier_ownership_of(fixture->image).request, TIER_CLAIM);
+}
+
 static void the_feature_level_and_the_store_guard_tiering(void **state)
 {
     struct fixture *fixture = *state;
@@ -573,6 +591,7 @@ int run_tier_tests(void)
         TEST(a_purged_topic_does_not_wait_to_be_erased),
         TEST(whole_copies_are_kept_for_the_capped_time),
         TEST(another_name_needs_the_right_to_read_the_old_one),
+        TEST(requests_about_the_store_need_rights_and_the_feature),
         TEST(the_feature_level_and_the_store_guard_tiering),
         TEST(a_mirror_neither_cuts_nor_compacts_what_is_uploaded),
     };

@@ -465,7 +465,10 @@ static void overlapping_uploads_of_other_leaders_are_swept_by_epoch(void **state
 static void recover(void)
 {
     world.key.epoch += 1000;
-    assert_int_equal(revision_recover(prepare(0, 0), &world.store, &world.call), STATUS_OK);
+    struct revision *revision = prepare(0, 0);
+
+    revision->home = revision->key.location.cluster;
+    assert_int_equal(revision_recover(revision, &world.store, &world.call), STATUS_OK);
     commit();
 }
 

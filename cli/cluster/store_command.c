@@ -1,0 +1,216 @@
+/* millrace store claim and store repair (common/tier/ownership.h). The controller records the request and carries it
+ * out, then each leader repairs its partitions. The nodes' reports show both. */
+#include "cli/client/confirm.h"
+#include "cli/client/tier_status.h"
+#include "cli/cluster/cluster_commands.h"
+#include "common/tier/ownership.h"
+#include "wire/incremental_alter_configs.h"
+
+#include <inttypes.h>
+
+#define STORE_POLL_MS 250
+/* Beyond --timeout, for the controller. */
+#define STORE_REQUEST_MS 60000
+
+struct store_run {
+    struct cli *cli;
+    struct server *node;
+    enum tier_operation operation;
+    const char *what;
+    int64_t offset;     /* of the request in the metadata */
+    int32_t generation; /* after it was carried out */
+};
+
+enum outcome { OUTCOME_INTACT, OUTCOME_LOST, OUTCOME_FAILED, OUTCOME_WORKING, OUTCOME_UNKNOWN, OUTCOME_COUNT };
+
+static bool store_send(struct store_run *run)
+{
+    struct tier_change change = tier_change_of(run->operation, UUID_ZERO);
+    struct incremental_alter_configs_request request;
+    struct reply reply;
+    bool accepted = false;
+
+    tier_change_request(&request, &change);
+    const void *body = server_call_or_complain(run->node, run->what, API_INCREMENTAL_ALTER_CONFIGS, &request, &reply);
+
+    if (body != NULL) {
+        const struct tier_change_result result = tier_change_result_of(body);
+
+        accepted = server_check(run->node, run->what, result.error_code, result.error_message);
+        run->offset = result.offset;
+    }
+    reply_deinit(&reply);
+    return accepted;
+}
+
+static void store_explain_refusal(const struct store_run *run, const struct tier_report *report)
+{
+    if (run->operation == TIER_CLAIM && report->store_error.data == NULL) {
+        cli_error("cannot %s: the cluster that owns the folder still runs, or the store refuses the controller",
+                  run->what);
+        cli_hint("stop that cluster first; with --force it loses the records that it has in the store");
+    } else if (run->operation == TIER_REPAIR) {
+        cli_error("cannot %s: it has nothing of this cluster, or refuses the controller", run->what);
+        cli_hint("check the settings and the mount with millrace doctor; if the store is new, add --accept-loss");
+    } else {
+        cli_error("cannot %s: the controller cannot use it, or another cluster has claimed it", run->what);
+        cli_hint("see why: millrace status --controllers HOST:PORT");
+    }
+}
+
+/* False after an error line. */
+static bool store_await_controller(struct store_run *run)
+{
+    struct session *session = run->cli->session;
+    const uint64_t end_ns =
+        env_now_ns(session->env) + (((uint64_t)run->cli->timeout_ms + STORE_REQUEST_MS) * NS_PER_MS);
+    bool done = false;
+    bool refused = false;
+
+    while (!done && !session_is_past(session, end_ns)) {
+        struct reply reply;
+
+        session_sleep(session, STORE_POLL_MS);
+        const struct tier_report *report =
+            tier_status_ask(run->node, (struct tier_query){.probe = false}, run->cli->timeout_ms, &reply);
+
+        done = report != NULL && report->offset >= run->offset && report->request == 0;
+        refused = done && report->refused;
+        run->generation = done ? report->generation : 0;
+        if (refused) {
+            store_explain_refusal(run, report);
+        }
+        reply_deinit(&reply);
+    }
+    if (!done) {
+        cli_error("cannot %s yet: the controller has not finished, and goes on trying", run->what);
+        cli_hint("see whether it reaches the store: millrace status --controllers HOST:PORT");
+    }
+    return done && !refused;
+}
+
+static enum outcome outcome_of(const struct store_run *run, const struct tier_partition_status *row)
+{
+    if (row->leader_epoch < 0 || row->generation < run->generation) {
+        return OUTCOME_UNKNOWN;
+    }
+    if (row->unchecked) {
+        return row->error.data != NULL ? OUTCOME_FAILED : OUTCOME_WORKING;
+    }
+    return row->lost_offsets > 0 ? OUTCOME_LOST : OUTCOME_INTACT;
+}
+
+static void store_print_row(const struct store_run *run, struct table *table, struct string topic,
+                            const struct tier_partition_status *row)
+{
+    const enum outcome outcome = outcome_of(run, row);
+    const char *state = outcome == OUTCOME_LOST     ? (run->operation == TIER_FORCE_REPAIR ? "lost" : "missing")
+                        : outcome == OUTCOME_FAILED ? "failed"
+                                                    : "unknown";
+    const int64_t figures[] = {row->lost_offsets, row->lost_start, row->lost_end - 1};
+    static const char *const NAMES[] = {"offsets", "first_offset", "last_offset"};
+    struct json_writer *json = &run->cli->writer;
+
+    if (run->cli->json) {
+        json_begin_object(json);
+        json_member_string(json, "topic", topic);
+        json_member_number(json, "partition", row->partition);
+        json_member_text(json, "state", state);
+        for (size_t i = 0; i < ARRAY_COUNT(figures); i++) {
+            json_member_known(json, NAMES[i], outcome == OUTCOME_LOST ? figures[i] : -1);
+        }
+        json_end_object(json);
+    }
+    table_string(table, topic);
+    table_cell(table, "%" PRId32, row->partition);
+    table_cell(table, "%s", state);
+    for (size_t i = 0; i < ARRAY_COUNT(figures); i++) {
+        table_cell(table, outcome == OUTCOME_LOST ? "%" PRId64 : "-", figures[i]);
+    }
+    if (outcome != OUTCOME_LOST) {
+        cli_error("%.*s-%" PRId32 ": %.*s", STRING_ARGS(topic), row->partition,
+                  STRING_ARGS(outcome == OUTCOME_FAILED ? row->error : STRING("no leader has reported on it")));
+    }
+}
+
+/* Counts the partitions by their outcomes. Prints those that are not intact, unless `table` is NULL. */
+static void store_count(const struct store_run *run, const struct tier_view *view, struct table *table,
+                        size_t counts[OUTCOME_COUNT])
+{
+    memset(counts, 0, OUTCOME_COUNT * sizeof(*counts));
+    for (size_t i = 0; i < view->topic_count; i++) {
+        const struct tier_topic_status *topic = &view->topics[i].status;
+
+        for (int32_t k = 0; k < topic->partitions_count; k++) {
+            counts[outcome_of(run, &topic->partitions[k])]++;
+            if (table != NULL && outcome_of(run, &topic->partitions[k]) != OUTCOME_INTACT) {
+                store_print_row(run, table, topic->name, &topic->partitions[k]);
+            }
+        }
+    }
+}
+
+/* Waits as long as leaders work, and for --timeout for those that fail or are missing. */
+static bool store_await_leaders(const struct store_run *run)
+{
+    struct cli *cli = run->cli;
+    const uint64_t end_ns = env_now_ns(cli->session->env) + ((uint64_t)cli->timeout_ms * NS_PER_MS);
+    struct tier_status status = {0};
+    size_t counts[OUTCOME_COUNT];
+    struct table table;
+    bool complete;
+
+    do {
+        tier_status_deinit(&status);
+        status = (struct tier_status){0};
+        session_sleep(cli->session, STORE_POLL_MS);
+        tier_status_fetch(run->node, NULL, -1, &status);
+        store_count(run, &status.view, NULL, counts);
+        complete = status.first != NULL && counts[OUTCOME_FAILED] + counts[OUTCOME_UNKNOWN] == 0;
+    } while (counts[OUTCOME_WORKING] > 0 || (!complete && !session_is_past(cli->session, end_ns)));
+    if (status.first == NULL) {
+        cli_error("cannot follow the leaders: %s does not respond", run->node->name);
+    } else if (cli->json || !complete || counts[OUTCOME_LOST] > 0) {
+        cli_rows_begin(cli, "partitions", "TOPIC PARTITION> STATE OFFSETS> FIRST> LAST>", &table);
+        store_count(run, &status.view, &table, counts);
+        cli_rows_end(cli, &table, true);
+    } else {
+        cli_note("no record is missing in the tiered partitions that you may describe (%zu)", counts[OUTCOME_INTACT]);
+    }
+    tier_status_deinit(&status);
+    if (counts[OUTCOME_LOST] > 0 && run->operation != TIER_FORCE_REPAIR) {
+        cli_error("the store lacks records that no leader has");
+        cli_hint("put their objects back, or give them up: millrace store repair --accept-loss");
+        return false;
+    }
+    return complete;
+}
+
+int store_claim_command(struct cli *cli)
+{
+    struct store_run run = {.cli = cli,
+                            .node = cli_node(cli),
+                            .operation = arguments_has(&cli->arguments, "force") ? TIER_FORCE_CLAIM : TIER_CLAIM,
+                            .what = "claim the store"};
+
+    if (run.node == NULL || !confirm(cli, "claim the store, and delete there what only the former owner needs") ||
+        !store_send(&run) || !store_await_controller(&run)) {
+        return EXIT_FAILED;
+    }
+    cli_note("this cluster owns its folder in the store");
+    return store_await_leaders(&run) ? EXIT_DONE : EXIT_FAILED;
+}
+
+int store_repair_command(struct cli *cli)
+{
+    const bool forced = arguments_has(&cli->arguments, "accept-loss");
+    struct store_run run = {.cli = cli,
+                            .node = cli_node(cli),
+                            .operation = forced ? TIER_FORCE_REPAIR : TIER_REPAIR,
+                            .what = "repair the store"};
+
+    return run.node != NULL && (!forced || confirm(cli, "give up all tiered records that the store lacks")) &&
+                   store_send(&run) && store_await_controller(&run) && store_await_leaders(&run)
+               ? EXIT_DONE
+               : EXIT_FAILED;
+}

@@ -1,0 +1,93 @@
+/* See claim.h. */
+#include "common/store/claim.h"
+
+#include "common/base/assert.h"
+
+#include <stdlib.h>
+
+#define CLAIM_CONTENTS "A running Millrace cluster owns this folder.\n"
+#define CLAIM_NUMBER_MAX (INT64_MAX / 2)
+
+struct claim_listing {
+    const struct store_name *folder;
+    struct store_claim own;
+    struct store_claims found;
+    struct buffer earlier; /* of struct store_name; at most STORE_REMOVE_MAX */
+};
+
+bool store_claim_parse(const char *text, struct store_claim *claim)
+{
+    char *rest;
+
+    claim->number = strtoll(text, &rest, 10);
+    claim->nonce = *rest == '-' ? strtoll(rest + 1, NULL, 16) : -1;
+    return claim->number > 0 && claim->number <= CLAIM_NUMBER_MAX &&
+           strcmp(store_name_of_claim(&(struct store_name){""}, claim->number, claim->nonce).text, text) == 0;
+}
+
+static bool claim_visit(void *context, const struct store_entry *entry)
+{
+    struct claim_listing *listing = context;
+    struct store_claim claim;
+    struct store_name name;
+
+    if (!store_name_set(&name, string_of(entry->name)) ||
+        !string_starts_with(string_of(name.text), string_of(listing->folder->text)) ||
+        !store_claim_parse(name.text + strlen(listing->folder->text), &claim)) {
+        return true;
+    }
+    listing->found.newest = claim;
+    if (claim.number == listing->own.number && claim.nonce == listing->own.nonce) {
+        listing->found.own = true;
+    } else if (claim.number >= listing->own.number) {
+        listing->found.foreign = true;
+    } else if (listing->earlier.size / sizeof(name) < STORE_REMOVE_MAX) {
+        buffer_append(&listing->earlier, &name, sizeof(name));
+    }
+    return true;
+}
+
+/* Begins at the number `from`: earlier claims pile up where DELETE is denied, and so do their delete markers in a
+ * versioned bucket. */
+static enum status claims_list_from(struct store *store, struct store_call *call, struct claim_listing *listing,
+                                    int64_t from)
+{
+    const struct store_name after = store_name_of_claim(listing->folder, from - 1, INT64_MAX);
+
+    return store_list(store, call, listing->folder->text, from > 0 ? after.text : NULL, claim_visit, listing);
+}
+
+enum status store_claims_list(struct store *store, struct store_call *call, const struct store_name *folder,
+                              struct store_claim own, struct store_claims *found)
+{
+    struct claim_listing listing = {.folder = folder, .own = own};
+    const enum status status = claims_list_from(store, call, &listing, own.number - 1);
+
+    *found = listing.found;
+    buffer_deinit(&listing.earlier);
+    return status;
+}
+
+enum status store_claim_put(struct store *store, struct store_call *call, const struct store_name *folder,
+                            struct store_claim own, bool tidy, struct store_claims *found)
+{
+    struct claim_listing listing = {.folder = folder, .own = own};
+    enum status status = store_put_bytes(store, call, store_name_of_claim(folder, own.number, own.nonce).text,
+                                         bytes_of(CLAIM_CONTENTS, strlen(CLAIM_CONTENTS)));
+
+    ASSERT(own.number > 0 && own.nonce >= 0);
+    status = status == STATUS_OK ? claims_list_from(store, call, &listing, tidy ? 0 : own.number - 1) : status;
+    const struct store_name *earlier = (const void *)listing.earlier.data;
+    const size_t count = listing.earlier.size / sizeof(*earlier);
+    const char *names[STORE_REMOVE_MAX];
+
+    for (size_t i = 0; i < count; i++) {
+        names[i] = earlier[i].text;
+    }
+    if (status == STATUS_OK && !listing.found.foreign && count > 0) {
+        (void)!store_remove_many(store, call, names, count);
+    }
+    *found = listing.found;
+    buffer_deinit(&listing.earlier);
+    return status;
+}

@@ -1,0 +1,30 @@
+/* Claims: small objects by which the owner of a cluster's folder shows that it runs
+ * (docs/decisions/0075-one-owner.md). Only their names matter. The functions that take a store block. */
+#ifndef STORE_CLAIM_H
+#define STORE_CLAIM_H
+
+#include "common/store/name.h"
+
+struct store_claim {
+    int64_t number; /* 0: there is no claim */
+    int64_t nonce;  /* random, and not negative */
+};
+
+/* What a listing has shown, compared with the caller's own claim. */
+struct store_claims {
+    struct store_claim newest;
+    bool own;     /* the caller's claim is there */
+    bool foreign; /* so is another one with the same or a higher number */
+};
+
+/* False unless `text` is the last component of a claim's name. */
+MUST_USE bool store_claim_parse(const char *text, struct store_claim *claim);
+/* `folder` is that of store_folder_of_claims. Claims that are older than the one before `own` are not seen. */
+MUST_USE enum status store_claims_list(struct store *store, struct store_call *call, const struct store_name *folder,
+                                       struct store_claim own, struct store_claims *found);
+/* Stores the claim and then lists, so of two rivals at least one finds the other. Unless it finds one, it tries to
+ * remove the claim before its own, and with `tidy` all earlier ones. May be repeated. */
+MUST_USE enum status store_claim_put(struct store *store, struct store_call *call, const struct store_name *folder,
+                                     struct store_claim own, bool tidy, struct store_claims *found);
+
+#endif

@@ -1,0 +1,47 @@
+/* Records the operator's requests about the store; see tier_table.h. */
+#include "controller/state/tier/tier_table.h"
+
+#include "common/tier/stored.h"
+
+static const char *request_refusal(const struct image *image, bool repair)
+{
+    if (uuid_is_zero(tier_store_id(image))) {
+        return "The cluster has no store.";
+    }
+    if (repair && !tier_has_claims(image)) {
+        return "A repair needs " FEATURE_STORE " 1. Upgrade all servers, then run `millrace upgrade`.";
+    }
+    return NULL;
+}
+
+bool tier_table_request(const struct decision *decision, enum tier_operation operation,
+                        struct tier_change_result *result)
+{
+    const struct string denial = decision_denial(decision, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME);
+    struct tier_ownership ownership = tier_ownership_of(decision->image);
+    const bool repair = operation == TIER_REPAIR || operation == TIER_FORCE_REPAIR;
+    const char *refusal = request_refusal(decision->image, repair);
+
+    if (denial.data != NULL || refusal != NULL) {
+        result->error_code = denial.data != NULL ? ERROR_CLUSTER_AUTHORIZATION_FAILED : ERROR_POLICY_VIOLATION;
+        result->error_message = denial.data != NULL ? denial : string_of(refusal);
+        return false;
+    }
+    ownership.request = (int8_t)operation;
+    ownership.refused = false;
+    tier_ownership_store(decision->records, decision->image, &ownership);
+    result->offset = image_offset(decision->image) + (int64_t)decision->records->count;
+    return true;
+}
+
+void tier_table_restored(const struct decision *decision)
+{
+    struct tier_ownership ownership = tier_ownership_of(decision->image);
+
+    if (tier_is_supported(decision->image)) {
+        ownership.role = TIER_RESTORED;
+        ownership.request = 0;
+        ownership.accepts_loss = false;
+        tier_ownership_store(decision->records, decision->image, &ownership);
+    }
+}
