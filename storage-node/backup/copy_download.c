@@ -21,7 +21,6 @@
 /* While the log is being written, synced or opened. */
 #define DOWNLOAD_POLL_NS (5 * NS_PER_MS)
 #define DOWNLOAD_RETRY_NS NS_PER_SECOND
-#define DOWNLOAD_ATTEMPTS 3
 
 struct copy_download {
     struct backups *backups;
@@ -263,7 +262,7 @@ static void download_fetch(struct copy_download *download, const struct restored
         download->offset = offset;
         download->image = image_ref(shard->image);
         download->task =
-            (struct store_task){.work = download_work, .done = download_done, .attempts_max = DOWNLOAD_ATTEMPTS};
+            (struct store_task){.work = download_work, .done = download_done, .attempts_max = STORE_ATTEMPTS};
         store_task_start(&download->task, shard->env, tier_readable_store(shard), ENV_LANE_STORE_READ);
     }
 }

@@ -149,7 +149,8 @@ static enum status manifest_entry_get(struct shard *shard, const struct object_e
             return STATUS_UNREACHABLE;
         }
         entry = manifest_entry_create(tier, source, is_page);
-        entry->task = (struct store_task){.work = manifest_entry_work, .done = manifest_entry_done, .attempts_max = 2};
+        entry->task = (struct store_task){
+            .work = manifest_entry_work, .done = manifest_entry_done, .attempts_max = STORE_ATTEMPTS};
         store_task_start(&entry->task, tier->env, tier_readable_store(shard), ENV_LANE_STORE_READ);
     }
     if (entry->status != STATUS_PENDING) {
