@@ -95,6 +95,17 @@ static void reconcile_config(struct reconciler *reconciler, const struct topic_i
     }
 }
 
+/* Whether the file with which this node last registered gives the topic a class without syncs. Logs are opened before
+ * the next registration, so an edit of that file has not set the unsynced mark yet. */
+static bool reconcile_was_cached(const struct reconciler *reconciler, const struct topic_image *topic)
+{
+    const struct topic_config_sources reported = {
+        .image = reconciler->options.after, .broker_id = reconciler->options.node_id, .topic = topic_image_name(topic)};
+
+    return reported_value(reported.image, reported.broker_id, REPORTED_DURABILITY).data != NULL &&
+           topic_config_durability(&reported) != TOPIC_DURABILITY_FSYNC;
+}
+
 static bool reconcile_hosts(const struct reconciler *reconciler, const struct partition_image *row)
 {
     return ids_have(row->replicas, row->replica_count, reconciler->options.node_id);
@@ -254,7 +265,7 @@ static void reconcile_partition(struct reconciler *reconciler, const struct topi
         }
         action = reconcile_add(reconciler, REPLICA_OPEN, topic_id, partition, loop);
         action->successor = !place->exists && reconcile_had_log(reconciler, topic_id, partition, &row, place);
-        action->unsynced = reconciler->unsynced;
+        action->unsynced = reconciler->unsynced || reconcile_was_cached(reconciler, topic);
         action->topic = reconciler->topic_name;
         action->config = reconciler->config;
         action->log = reconciler->log;

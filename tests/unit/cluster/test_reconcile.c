@@ -400,6 +400,21 @@ static void an_open_knows_of_the_unsynced_mark(void **state)
     assert_true(action_of(fixture, 2, 0, REPLICA_OPEN)->unsynced);
 }
 
+static void an_open_knows_the_class_of_the_last_registration(void **state)
+{
+    struct fixture *fixture = *state;
+    char resource[REPORTED_RESOURCE_MAX];
+
+    maker_add_config(&fixture->maker, CONFIG_BROKER, reported_resource(NODE, resource).data, REPORTED_DURABILITY,
+                     "memory");
+    maker_add_topic(&fixture->maker, "a", 1, 1, NODE);
+    maker_add_topic(&fixture->maker, "b", 2, 1, NODE);
+    maker_add_config(&fixture->maker, CONFIG_TOPIC, "b", "durability", "fsync");
+    go_on(fixture);
+    assert_true(action_of(fixture, 1, 0, REPLICA_OPEN)->unsynced);
+    assert_false(action_of(fixture, 2, 0, REPLICA_OPEN)->unsynced);
+}
+
 static void a_place_that_the_controllers_have_not_chosen_is_told_to_them(void **state)
 {
     struct fixture *fixture = *state;
@@ -446,6 +461,7 @@ int main(void)
         TEST(paused_deletion_keeps_the_cleanup_policy),
         TEST(defaults_of_the_cluster_concern_every_topic),
         TEST(an_open_knows_of_the_unsynced_mark),
+        TEST(an_open_knows_the_class_of_the_last_registration),
         TEST(a_place_that_the_controllers_have_not_chosen_is_told_to_them),
         TEST(partitions_without_a_working_directory_are_not_opened),
     };
