@@ -152,6 +152,7 @@ static enum read_status read_check_divergence(const struct partition_fetch *read
         const struct partition *leader = read->partition;
         const int64_t epoch_start = leader->followers->epoch_start;
 
+        result->high_watermark = leader->high_watermark; /* no takeover may replace the records below it */
         result->required_end = leader->high_watermark > epoch_start ? leader->high_watermark : epoch_start;
         result->unconfirmed = !partition_is_confirmed(leader);
     }

@@ -600,6 +600,29 @@ static void records_that_the_leader_has_committed_since_are_kept(void **state)
     expect_whole(rig);
 }
 
+static void a_follower_does_not_wait_to_replace_committed_records(void **state)
+{
+    struct rig *rig = rig_create(NODES, MINIMUMS[1]);
+
+    (void)state;
+    cluster_stop(rig->cluster, rig->nodes[OUTSIDER]);
+    stage_run_for(rig->stage, SETTLE_NS);
+    take_snapshot(rig);
+    produce(rig, -1);
+    end_all(rig, STOP);
+    put_back(rig, "");
+    rig->end -= BATCHES;
+    start(rig, LEADER);
+    start(rig, OUTSIDER);
+    outwait(rig);
+    produce(rig, -1);
+    cluster_stop(rig->cluster, rig->nodes[OUTSIDER]);
+    start(rig, ELIGIBLE);
+    assert_int_equal(the_row(rig).isr_count, 2);
+    start(rig, OUTSIDER);
+    expect_whole(rig);
+}
+
 static void note_wal(void *found, const char *name, enum disk_kind kind)
 {
     uint64_t id;
@@ -646,6 +669,7 @@ int main(void)
         cmocka_unit_test(a_follower_that_cannot_take_over_waits_for_an_eligible_one),
         cmocka_unit_test(that_wait_ends),
         cmocka_unit_test(records_that_the_leader_has_committed_since_are_kept),
+        cmocka_unit_test(a_follower_does_not_wait_to_replace_committed_records),
         cmocka_unit_test(a_node_without_its_write_ahead_log_does_not_lead),
     };
 
