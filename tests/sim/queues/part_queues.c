@@ -238,13 +238,18 @@ static bool queue_drains(struct scene *scene, struct queues_part *part)
 /* Also waits for the records that the audit cannot tell from archived ones. */
 static bool lag_ends(struct scene *scene, struct queues_part *part)
 {
-    const uint64_t end_ns = sim_now_ns(scene->world) + sim_bound_ns(scene->world, SCENE_PATIENCE_NS);
+    uint64_t end_ns = sim_now_ns(scene->world) + sim_bound_ns(scene->world, SCENE_PATIENCE_NS);
 
     for (int i = 0; i < QUEUE_GROUPS; i++) {
+        int64_t least = INT64_MAX;
         int64_t lag;
 
         while ((lag = queue_admin_lag(&part->admin, &part->queue.groups[i])) != 0 &&
                sim_failure(scene->world) == NULL) {
+            if (lag > 0 && lag < least) { /* a slow consumer is no fault of the servers */
+                least = lag;
+                end_ns = sim_now_ns(scene->world) + sim_bound_ns(scene->world, SCENE_PATIENCE_NS);
+            }
             if (sim_now_ns(scene->world) >= end_ns) {
                 sim_fail(scene->world, "group %s keeps a lag of %lld", part->queue.groups[i].name, (long long)lag);
             }
