@@ -1,4 +1,4 @@
-/* Copies the source's ACLs, with the rights of the link's owner. agent_rules.c decides which. */
+/* Copies the source's ACLs, with the rights of the link's owner. acl_rules.c decides which. */
 #include "storage-node/mirror/agent/acl_sync.h"
 
 #include "common/rpc/server/auth/authorizer.h"

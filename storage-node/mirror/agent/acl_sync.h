@@ -2,7 +2,7 @@
 #ifndef MIRROR_ACL_SYNC_H
 #define MIRROR_ACL_SYNC_H
 
-#include "storage-node/mirror/agent/agent_rules.h"
+#include "storage-node/mirror/agent/acl_rules.h"
 #include "storage-node/mirror/agent/round.h"
 
 struct acl_sync {
