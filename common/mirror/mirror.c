@@ -41,7 +41,8 @@ const char *mirror_operation_name(int8_t operation)
 {
     static const char *const names[MIRROR_OPERATION_COUNT] = {
         NULL,      "add",    "set",  "remove",    "seal",     "pause",  "resume", "promote", "failover",
-        "reverse", "create", "grow", "configure", "complete", "cancel", "raise",  "stop",    "note"};
+        "reverse", "create", "grow", "configure", "complete", "cancel", "raise",  "stop",    "note",
+        "accept"};
 
     return name_in(names, ARRAY_COUNT(names), operation);
 }
@@ -187,6 +188,17 @@ const struct mirror_pattern *mirror_link_selects_topic(const struct mirror_link 
         return NULL;
     }
     return mirror_patterns_find(link->topics, link->topics_count, name);
+}
+
+bool mirror_link_expects_topic(const struct mirror_link *link, struct string name)
+{
+    for (int32_t i = 0; i < link->excluded_topics_count; i++) {
+        if (link->excluded_topics[i].from_ms != MIRROR_PATTERN_DELETED &&
+            mirror_pattern_matches(link->excluded_topics[i].text, name)) {
+            return false;
+        }
+    }
+    return mirror_patterns_find(link->topics, link->topics_count, name) != NULL;
 }
 
 bool mirror_link_selects_group(const struct mirror_link *link, struct string group_id)

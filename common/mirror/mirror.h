@@ -23,7 +23,10 @@ struct acl_view;
 #define MIRROR_PARTITIONS_MAX 20000 /* of one mirror, so that one metadata batch promotes it */
 #define MIRROR_DETAIL_MAX 256       /* bytes of a stop's detail; the controller truncates it */
 #define MIRROR_PROMOTE_TIMEOUT_MAX_MS (24 * 3600 * 1000)
-/* For how long after a promotion the agent looks for records that are still written at the source. */
+#define MIRROR_ACCEPTED_MAX 20000 /* acceptances of one link */
+/* The from_ms of an exclusion that no operator has asked for: the mirror of that name was deleted. */
+#define MIRROR_PATTERN_DELETED (-2)
+/* For how long after a promotion the agent follows where own records begin, which an election may change. */
 #define MIRROR_WATCH_MS (INT64_C(24) * 3600 * 1000)
 /* A mirror's leader epoch is set so far above the source's. Java consumers ignore a leader whose epoch is below one
  * that they have seen in a batch or at the source. */
@@ -58,7 +61,7 @@ enum mirror_stop {
 enum mirror_operation {
     /* An operator's, on a link. ADD, SET and REVERSE make the sender its owner. */
     MIRROR_ADD = 1, /* Creates or unseals the link, adds `topics` and drops the exclusions that they match; then SET. */
-    MIRROR_SET,     /* Adds `excluded_topics`; sets source_cluster_id unless empty, rate, acls and groups. */
+    MIRROR_SET,     /* Adds `excluded_topics`; sets source_cluster_id unless empty, rate, acls, replicas and groups. */
     MIRROR_REMOVE,  /* Drops each of `topics` from the patterns, or else excludes it. Mirrors that exist go on until
                      * they are promoted or deleted. Without `topics`, removes the link, which must have no mirror. */
     MIRROR_SEAL,    /* Goes with the promotion or failover of a whole link. */
@@ -75,7 +78,7 @@ enum mirror_operation {
 
     /* The agent's, on `topic`. The first three use the rights of the link's owner. */
     MIRROR_CREATE,    /* source_cluster_id, source_id, source_epoch, partition_count, configs. The link must select the
-                       * name. The replication factor is the cluster's default. */
+                       * name. `replicas` is the replication factor. */
     MIRROR_GROW,      /* topic_id, partition_count, source_epoch. A promotion in progress gets a new generation. */
     MIRROR_CONFIGURE, /* topic_id, configs: sets these, which must be among mirror_copied_configs. */
     MIRROR_COMPLETE,  /* topic_id, generation */
@@ -86,7 +89,10 @@ enum mirror_operation {
     MIRROR_STOP,  /* generation, leader_epoch, and the three stop fields of `partition`. The first reason stays. */
     MIRROR_NOTE,  /* generation, leader_epoch; start_offset, synced_ms, synced_end and lost_records (the total) of
                    * `partition`. Each is stored if it is above the stored value. On a promoted topic it is the agent's,
-                   * and has own_offset and own_exact instead, which mirror_own_offset_update applies. */
+                   * and has own_offset and own_exact instead, which mirror_own_offset_update applies; or, with
+                   * `force`, stranded_end. */
+
+    MIRROR_ACCEPT, /* An operator's, on a link: stores `accepted`, each in place of an earlier one of its name. */
     MIRROR_OPERATION_COUNT
 };
 
@@ -135,13 +141,15 @@ bool mirror_topic_is_internal(struct string name);
  * internal, or the link is sealed. */
 const struct mirror_pattern *mirror_link_selects_topic(const struct mirror_link *link, struct string name);
 bool mirror_link_selects_group(const struct mirror_link *link, struct string group_id);
+/* Whether an operator expects a copy of the topic: a pattern matches, and no exclusion that an operator has added. */
+bool mirror_link_expects_topic(const struct mirror_link *link, struct string name);
 
 /* --- reading an image; strings are borrowed from it --- */
 
 /* Links, ascending by name. */
 size_t mirror_link_count(const struct image *image);
 struct string mirror_link_name_at(const struct image *image, size_t index);
-/* False if there is no such link. Its four lists are allocated from `arena`; with NULL they are left empty. */
+/* False if there is no such link. Its lists are allocated from `arena`; with NULL they are left empty. */
 bool mirror_link_find(const struct image *image, struct string name, struct arena *arena, struct mirror_link *link);
 /* The name of the first link that selects the topic name; null: none. */
 struct string mirror_link_selecting(const struct image *image, struct string topic);

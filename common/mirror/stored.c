@@ -13,8 +13,10 @@
 /* Of type BROKER, which every release can replay; no request can name it. */
 #define PRODUCER_IDS_RESOURCE STRING("producer-ids")
 #define PRODUCER_IDS_KEY STRING("low.end")
+/* Of a link's key, whose value is "LOSS IDENTITY". */
+#define ACCEPTED_PREFIX "accepted:"
 
-enum field_type { FIELD_BOOL, FIELD_INT8, FIELD_INT32, FIELD_INT64, FIELD_UUID, FIELD_STRING };
+enum field_type { FIELD_BOOL, FIELD_INT8, FIELD_INT16, FIELD_INT32, FIELD_INT64, FIELD_UUID, FIELD_STRING };
 
 struct field {
     const char *key; /* NULL ends a table */
@@ -30,6 +32,7 @@ static const struct field LINK_FIELDS[] = {
     {"rate", FIELD_INT64, offsetof(struct mirror_link, rate)},
     {"acls", FIELD_BOOL, offsetof(struct mirror_link, acls)},
     {"sealed", FIELD_BOOL, offsetof(struct mirror_link, sealed)},
+    {"replicas", FIELD_INT16, offsetof(struct mirror_link, replicas)},
     {.key = NULL},
 };
 
@@ -59,6 +62,7 @@ static const struct field PARTITION_FIELDS[] = {
     {"cut.end", FIELD_INT64, offsetof(struct mirror_partition, cut_end)},
     {"own.offset", FIELD_INT64, offsetof(struct mirror_partition, own_offset)},
     {"own.exact", FIELD_BOOL, offsetof(struct mirror_partition, own_exact)},
+    {"stranded.end", FIELD_INT64, offsetof(struct mirror_partition, stranded_end)},
     {.key = NULL},
 };
 
@@ -90,6 +94,9 @@ static void field_parse(enum field_type type, struct string value, void *into)
         break;
     case FIELD_INT8:
         *(int8_t *)into = (int8_t)number_of(value);
+        break;
+    case FIELD_INT16:
+        *(int16_t *)into = (int16_t)number_of(value);
         break;
     case FIELD_INT32:
         *(int32_t *)into = (int32_t)number_of(value);
@@ -145,6 +152,27 @@ static struct mirror_pattern *list_read(const struct image *image, struct string
     return patterns;
 }
 
+static void accepted_read(const struct image *image, struct arena *arena, struct mirror_link *link)
+{
+    const struct string prefix = STRING(ACCEPTED_PREFIX);
+    const size_t keys = image_config_count(image, CONFIG_MIRROR_LINK, link->name);
+
+    link->accepted = arena_need(arena, keys, sizeof(*link->accepted));
+    for (size_t i = 0; i < keys; i++) {
+        const struct config_image entry = image_config_at(image, CONFIG_MIRROR_LINK, link->name, i);
+
+        if (string_starts_with(entry.name, prefix)) {
+            struct mirror_acceptance *row = &link->accepted[link->accepted_count++];
+            char *rest;
+
+            row->name =
+                arena_copy_string(arena, (struct string){entry.name.data + prefix.size, entry.name.size - prefix.size});
+            row->loss = strtoll(arena_format(arena, "%.*s", STRING_ARGS(entry.value)).data, &rest, 10);
+            row->identity = strtoll(rest, NULL, 10);
+        }
+    }
+}
+
 size_t mirror_link_count(const struct image *image)
 {
     return image_config_resource_count(image, CONFIG_MIRROR_LINK);
@@ -167,6 +195,7 @@ bool mirror_link_find(const struct image *image, struct string name, struct aren
         link->excluded_topics = list_read(image, name, MIRROR_EXCLUDED_TOPICS, arena, &link->excluded_topics_count);
         link->groups = list_read(image, name, MIRROR_GROUPS, arena, &link->groups_count);
         link->excluded_groups = list_read(image, name, MIRROR_EXCLUDED_GROUPS, arena, &link->excluded_groups_count);
+        accepted_read(image, arena, link);
     }
     return true;
 }
@@ -361,6 +390,8 @@ static struct string field_format(const struct field *field, const void *object,
         return number_text(*(const bool *)from, text);
     case FIELD_INT8:
         return number_text(*(const int8_t *)from, text);
+    case FIELD_INT16:
+        return number_text(*(const int16_t *)from, text);
     case FIELD_INT32:
         return number_text(*(const int32_t *)from, text);
     case FIELD_INT64:
@@ -402,10 +433,11 @@ static struct string pattern_key(struct arena *arena, enum mirror_list list, str
 void mirror_pattern_store(struct record_list *records, const struct image *image, struct string link,
                           enum mirror_list list, const struct mirror_pattern *pattern)
 {
+    const bool has_time = list == MIRROR_TOPICS || pattern->from_ms == MIRROR_PATTERN_DELETED;
     char text[NUMBER_SIZE];
 
     record_list_set_config(records, image, CONFIG_MIRROR_LINK, link, pattern_key(records->arena, list, pattern->text),
-                           number_text(list == MIRROR_TOPICS ? pattern->from_ms : -1, text));
+                           number_text(has_time ? pattern->from_ms : -1, text));
 }
 
 void mirror_pattern_erase(struct record_list *records, const struct image *image, struct string link,
@@ -413,6 +445,14 @@ void mirror_pattern_erase(struct record_list *records, const struct image *image
 {
     record_list_set_config(records, image, CONFIG_MIRROR_LINK, link, pattern_key(records->arena, list, text),
                            STRING_NULL);
+}
+
+void mirror_acceptance_store(struct record_list *records, const struct image *image, struct string link,
+                             const struct mirror_acceptance *accepted)
+{
+    record_list_set_config(records, image, CONFIG_MIRROR_LINK, link,
+                           arena_format(records->arena, ACCEPTED_PREFIX "%.*s", STRING_ARGS(accepted->name)),
+                           arena_format(records->arena, "%" PRId64 " %" PRId64, accepted->loss, accepted->identity));
 }
 
 void mirror_topic_store(struct record_list *records, const struct image *image, const struct mirror_topic *topic)

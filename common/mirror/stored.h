@@ -16,6 +16,8 @@ void mirror_pattern_store(struct record_list *records, const struct image *image
                           enum mirror_list list, const struct mirror_pattern *pattern);
 void mirror_pattern_erase(struct record_list *records, const struct image *image, struct string link,
                           enum mirror_list list, struct string text);
+void mirror_acceptance_store(struct record_list *records, const struct image *image, struct string link,
+                             const struct mirror_acceptance *accepted);
 void mirror_topic_store(struct record_list *records, const struct image *image, const struct mirror_topic *topic);
 void mirror_partition_store(struct record_list *records, const struct image *image, struct string topic,
                             const struct mirror_partition *partition);

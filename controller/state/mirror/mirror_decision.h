@@ -31,6 +31,7 @@ void mirror_enter_state(const struct decision *decision, struct mirror_topic *to
 bool mirror_decide_set(struct mirror_decision *step); /* also MIRROR_ADD */
 bool mirror_decide_remove(struct mirror_decision *step);
 bool mirror_decide_seal(struct mirror_decision *step);
+bool mirror_decide_accept(struct mirror_decision *step);
 
 bool mirror_decide_pause(struct mirror_decision *step);
 bool mirror_decide_resume(struct mirror_decision *step);

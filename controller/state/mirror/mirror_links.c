@@ -5,6 +5,7 @@
 
 #define CLUSTER_ID_MAX 255
 #define GROUP_PATTERN_MAX 255
+#define ACCEPTED_NAME_MAX 4096
 
 /* The name of one of the link's topics that is not promoted; null: there is none. */
 static struct string find_unpromoted(const struct mirror_decision *step)
@@ -222,6 +223,7 @@ bool mirror_decide_set(struct mirror_decision *step)
         return false;
     }
     step->link.rate = change->rate >= 0 ? change->rate : step->link.rate;
+    step->link.replicas = (int16_t)(change->replicas >= 0 ? change->replicas : step->link.replicas);
     step->link.acls = change->acls >= 0 ? change->acls == 1 : step->link.acls;
     mirror_store_owned_link(step);
     return true;
@@ -297,5 +299,30 @@ bool mirror_decide_seal(struct mirror_decision *step)
         step->link.sealed = true;
         store_link(step);
     }
+    return true;
+}
+
+bool mirror_decide_accept(struct mirror_decision *step)
+{
+    const struct mirror_change *change = step->change;
+    struct mirror_link old;
+
+    (void)mirror_link_find(step->decision.image, change->link, step->decision.arena, &old);
+    if (change->accepted_count > MIRROR_ACCEPTED_MAX - old.accepted_count) {
+        return mirror_fail(step, ERROR_POLICY_VIOLATION, "A link can have at most %d accepted differences.",
+                           MIRROR_ACCEPTED_MAX);
+    }
+    for (int32_t i = 0; i < change->accepted_count; i++) {
+        const struct string name = change->accepted[i].name;
+
+        if (name.size == 0 || name.size > ACCEPTED_NAME_MAX || memchr(name.data, 0, name.size) != NULL ||
+            change->accepted[i].loss < 1) {
+            return mirror_fail(step, ERROR_INVALID_REQUEST,
+                               "An accepted difference has a positive size, and a name of 1 to %d non-zero bytes.",
+                               ACCEPTED_NAME_MAX);
+        }
+        mirror_acceptance_store(step->decision.records, step->decision.image, change->link, &change->accepted[i]);
+    }
+    store_link(step);
     return true;
 }

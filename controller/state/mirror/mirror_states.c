@@ -386,7 +386,9 @@ bool mirror_decide_note(struct mirror_decision *step)
     if (!read_led_partition(step, &partition)) {
         return false;
     }
-    if (step->topic.state == MIRROR_PROMOTED) {
+    if (step->topic.state == MIRROR_PROMOTED && step->change->force) {
+        partition.stranded_end = noted->stranded_end;
+    } else if (step->topic.state == MIRROR_PROMOTED) {
         (void)mirror_own_offset_update(&partition, noted->own_offset, noted->own_exact);
     } else {
         advance(&partition.start_offset, noted->start_offset);

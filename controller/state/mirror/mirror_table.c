@@ -45,6 +45,7 @@ static const struct {
     [MIRROR_RAISE] = {mirror_decide_raise, NEEDS_OF_AGENT},
     [MIRROR_STOP] = {mirror_decide_stop, NEEDS_OF_AGENT | NEED_GENERATION},
     [MIRROR_NOTE] = {mirror_decide_note, NEEDS_OF_OPERATOR | NEED_GENERATION},
+    [MIRROR_ACCEPT] = {mirror_decide_accept, NEED_LINK},
 };
 
 bool mirror_fail(struct mirror_decision *step, enum kafka_error error, const char *format, ...)
@@ -269,7 +270,7 @@ void mirror_table_topic_deleted(const struct decision *decision, struct string t
         mirror_link_find(decision->image, stored.link, &arena, &link) &&
         mirror_link_selects_topic(&link, topic) != NULL) {
         mirror_pattern_store(decision->records, decision->image, link.name, MIRROR_EXCLUDED_TOPICS,
-                             &(struct mirror_pattern){.text = topic});
+                             &(struct mirror_pattern){.text = topic, .from_ms = MIRROR_PATTERN_DELETED});
         link.generation++;
         mirror_link_store(decision->records, decision->image, &link);
     }

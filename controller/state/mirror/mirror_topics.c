@@ -90,7 +90,7 @@ static bool create_plain_topic(struct mirror_decision *step)
     struct create_topics_request_topics topic = {
         .name = change->topic,
         .num_partitions = change->partition_count,
-        .replication_factor = -1,
+        .replication_factor = change->replicas,
         .configs_count = change->configs_count,
         .configs = arena_need(decision.arena, (size_t)change->configs_count, sizeof(*topic.configs))};
     struct create_topics_response response;

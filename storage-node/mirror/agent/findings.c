@@ -1,6 +1,8 @@
 /* See findings.h. */
 #include "storage-node/mirror/agent/findings.h"
 
+#include "common/base/assert.h"
+#include "common/base/hash.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 
@@ -22,6 +24,20 @@ void findings_deinit(struct findings *findings)
     findings_init(findings);
 }
 
+static struct mirror_finding *append_finding(struct findings *findings, enum finding_kind kind, const char *name,
+                                             struct string subject, const char *text)
+{
+    findings->items = memory_resize(findings->items, findings->count + 1, sizeof(*findings->items));
+    findings->items[findings->count] =
+        (struct finding){.row = {.name = string_of(name),
+                                 .error = kind != FINDING_NOTICE,
+                                 .subject = arena_copy_string(&findings->arena, subject),
+                                 .message = arena_copy_string(&findings->arena, string_of(text)),
+                                 .topic = STRING("")},
+                         .kind = kind};
+    return &findings->items[findings->count++].row;
+}
+
 void findings_add(struct findings *findings, enum finding_kind kind, const char *name, struct string subject,
                   const char *format, ...)
 {
@@ -29,6 +45,7 @@ void findings_add(struct findings *findings, enum finding_kind kind, const char 
     size_t namesakes = 0;
     va_list arguments;
 
+    ASSERT(kind != FINDING_LOSS);
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof(text), format, arguments);
     va_end(arguments);
@@ -50,13 +67,51 @@ void findings_add(struct findings *findings, enum finding_kind kind, const char 
         (void)snprintf(text, sizeof(text), "only the first %d findings of the kind %s are shown", FINDINGS_PER_NAME,
                        name);
     }
-    findings->items = memory_resize(findings->items, findings->count + 1, sizeof(*findings->items));
-    findings->items[findings->count++] =
-        (struct finding){.row = {.name = string_of(name),
-                                 .error = kind != FINDING_NOTICE,
-                                 .subject = arena_copy_string(&findings->arena, subject),
-                                 .message = arena_copy_string(&findings->arena, string_of(text))},
-                         .kind = kind};
+    (void)append_finding(findings, kind, name, subject, text);
+}
+
+void findings_add_loss(struct findings *findings, struct loss loss, const char *format, ...)
+{
+    const struct string subject = loss.subject.size > 0 ? loss.subject : STRING("");
+    const struct string name = string_of(loss.name);
+    struct mirror_finding *row = NULL;
+    char text[FINDING_TEXT_MAX];
+    size_t namesakes = 0;
+    bool known = false;
+    va_list arguments;
+
+    ASSERT(loss.size > 0);
+    for (size_t i = 0; i < findings->count && !known; i++) {
+        if (findings->items[i].kind == FINDING_LOSS && string_equal(findings->items[i].row.name, name)) {
+            row = &findings->items[i].row;
+            known = string_equal(row->subject, subject);
+            namesakes++;
+        }
+    }
+    if (!known && namesakes >= LOSSES_PER_NAME) {
+        if (namesakes == LOSSES_PER_NAME) {
+            row = append_finding(findings, FINDING_LOSS, loss.name, STRING(LOSS_OTHERS),
+                                 "the list is cut: this entry stands for all further differences of its kind");
+        }
+        /* Any change among them gives another identity, and so ends an acceptance. */
+        row->identity = (int64_t)((uint64_t)row->identity + hash_u64(hash_bytes(subject.data, subject.size) +
+                                                                     hash_u64(loss.identity) + (uint64_t)loss.size));
+        row->loss++;
+        return;
+    }
+    row = known ? row : append_finding(findings, FINDING_LOSS, loss.name, subject, "");
+    if (loss.size > row->loss) {
+        va_start(arguments, format);
+        (void)vsnprintf(text, sizeof(text), format, arguments);
+        va_end(arguments);
+        row->message = arena_copy_string(&findings->arena, string_of(text));
+        row->loss = loss.size;
+        row->identity = (int64_t)loss.identity;
+    }
+    /* A loss that concerns several topics must not be hidden by selecting one of them. */
+    row->topic = loss.topic.size > 0 && (!known || string_equal(row->topic, loss.topic))
+                     ? arena_copy_string(&findings->arena, loss.topic)
+                     : STRING("");
 }
 
 enum finding_kind finding_kind_of(int16_t error)
@@ -73,6 +128,7 @@ void findings_copy(const struct findings *findings, bool all, struct arena *aren
         if (all || findings->items[i].kind != FINDING_TRANSIENT) {
             row.subject = arena_copy_string(arena, row.subject);
             row.message = arena_copy_string(arena, row.message);
+            row.topic = arena_copy_string(arena, row.topic);
             rows[(*count)++] = row;
         }
     }

@@ -7,11 +7,25 @@
 
 /* So many findings of one name are kept; one more says that there are others. */
 #define FINDINGS_PER_NAME 25
+/* Likewise of losses. The others are summed up in one loss with this subject. */
+#define LOSSES_PER_NAME 1000
+#define LOSS_OTHERS "(others)"
 
 enum finding_kind {
     FINDING_NOTICE,
     FINDING_TRANSIENT, /* an error that usually passes by itself, such as an election */
-    FINDING_ERROR
+    FINDING_ERROR,
+    FINDING_LOSS /* from findings_add_loss */
+};
+
+/* Something that the source has and the copy lacks (common/mirror/differences.h). The agent and a check must report it
+ * alike. With fewer topics selected, its identity must be the same and its size no larger. */
+struct loss {
+    const char *name; /* static */
+    struct string subject;
+    struct string topic; /* null: it concerns the whole link */
+    int64_t size;        /* at least 1; an acceptance covers no larger loss */
+    uint64_t identity;   /* nor one with another identity, such as the hash of a topic id */
 };
 
 struct finding {
@@ -23,7 +37,7 @@ struct findings {
     struct arena arena;
     struct finding *items;
     size_t count;
-    size_t failures; /* those that are not notices, including the ones that were not kept */
+    size_t failures; /* errors, transient or not, including the ones that were not kept */
 };
 
 void findings_init(struct findings *findings);
@@ -31,6 +45,8 @@ void findings_deinit(struct findings *findings);
 /* `name` is static; the other texts are copied. `subject` may be null. */
 void findings_add(struct findings *findings, enum finding_kind kind, const char *name, struct string subject,
                   const char *format, ...) PRINTF_LIKE(5, 6);
+/* Copies the texts. Of two losses with the same name and subject, the larger stays. */
+void findings_add_loss(struct findings *findings, struct loss loss, const char *format, ...) PRINTF_LIKE(3, 4);
 /* The kind of a failure with this Kafka error code. */
 enum finding_kind finding_kind_of(int16_t error);
 /* Appends copies in `arena` to `rows`, which has room for them. Transient ones are omitted unless `all` is set. */

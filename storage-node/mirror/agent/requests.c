@@ -230,6 +230,7 @@ static void apply_task(struct round *round, const struct mirror_task *task)
 
     link->sealed = false;
     link->acls = link->acls || task->acls;
+    link->replicas = (int16_t)(task->replicas >= 0 ? task->replicas : link->replicas);
     if (task->topics_count > 0) {
         link->topics = task->topics;
         link->topics_count = task->topics_count;
