@@ -278,8 +278,8 @@ static const char *copy_waiting(const struct copy *copy, struct copy_time time)
     if (copy->rules.config.partition.stop != MIRROR_STOP_NONE || copy->rules.config.state == MIRROR_PAUSED) {
         return "";
     }
-    if (copy->rules.stop != MIRROR_STOP_NONE) {
-        return mirror_stop_text((int8_t)copy->rules.stop);
+    if (copy->rules.stop.reason != MIRROR_STOP_NONE) {
+        return mirror_stop_text((int8_t)copy->rules.stop.reason);
     }
     if (copy->held != NULL) {
         return copy->held;
@@ -303,8 +303,8 @@ static void copy_describe(const struct copy *copy, struct mirror_partition_statu
 
     row->waiting = string_of(copy_waiting(copy, time));
     row->throttled = copy->fetcher != NULL && fetcher_is_throttled(copy->fetcher);
-    row->source_end = rules->source_end;
-    row->source_age_ms = rules->source_end >= 0 ? (int64_t)((time.now_ns - rules->contact_ns) / NS_PER_MS) : -1;
+    row->source_end = rules->source.end.known ? rules->source.end.offset : -1;
+    row->source_age_ms = rules->source.end.known ? (int64_t)((time.now_ns - rules->source.contact_ns) / NS_PER_MS) : -1;
     row->records_per_second = byte_rate_per_second(copy->records, time.now_ns);
     row->bytes_per_second = byte_rate_per_second(partition->produced, time.now_ns);
     if (!copy_read_log(copy, &log)) {

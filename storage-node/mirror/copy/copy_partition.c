@@ -1,4 +1,5 @@
 /* Carries out copy_rules.h on one partition. */
+#include "common/base/assert.h"
 #include "common/base/backoff.h"
 #include "common/base/memory.h"
 #include "common/env/disk.h"
@@ -176,6 +177,7 @@ static void copy_release(struct copy *copy, size_t bytes)
     struct mirror_copier *copier = copy->copier;
     const bool full = copier->uncommitted > COPY_UNCOMMITTED_BYTES;
 
+    ASSERT(bytes <= copy->uncommitted && copy->uncommitted <= copier->uncommitted);
     copier->uncommitted -= bytes;
     copy->uncommitted -= bytes;
     copy->marked = 0;
@@ -299,7 +301,7 @@ static void copy_read_last(struct copy *copy, int64_t offset)
     partition_note_position(copy->partition, wanted.owner, offset + 1);
     copy_end_read(copy);
     if (status == STATUS_OK && batch_last_offset(&header) == offset) {
-        copy->rules.last = header;
+        copy_rules_last_batch(&copy->rules, &header);
         copier_wake(copy);
     } else {
         copy_pause(copy, "the last copied batch cannot be read");
@@ -391,7 +393,7 @@ void copy_review(struct copy *copy)
         copy_changes_schedule(copier);
     }
     if (!copy_rules_stopped(&copy->rules) && copy->link->source->ready) {
-        lookups_schedule(copy->link, copy->leader == NULL || copy->rules.doubt_ns > 0 ||
+        lookups_schedule(copy->link, copy->leader == NULL || copy->rules.source.doubt_ns > 0 ||
                                          copy_rules_wants_offsets(&copy->rules, &log, time));
     }
     if (copy->held != NULL) {
@@ -416,7 +418,7 @@ static enum status copy_append(struct copy *copy, struct copy_log *log, struct c
 
     while (status == STATUS_OK && copy_rules_next_batch(&copy->rules, log, time, response, &batch)) {
         status = partition_append_copy(partition, bytes_of(batch.data, batch.size));
-        records += (uint64_t)copy->rules.last.record_count;
+        records += (uint64_t)copy->rules.last.header.record_count;
         bytes += batch.size;
     }
     if (bytes == 0) {

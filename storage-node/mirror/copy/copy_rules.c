@@ -1,6 +1,8 @@
 /* See copy_rules.h. */
 #include "storage-node/mirror/copy/copy_rules.h"
 
+#include "common/base/assert.h"
+#include "common/base/integers.h"
 #include "common/wire/error.h"
 
 /* A batch can be damaged in transit by a source that truncates the file from which it is being sent. */
@@ -19,28 +21,9 @@
 #define RESPONSE_SLOW_NS (10 * NS_PER_SECOND)
 #define RESPONSE_LIMIT_RANGE 256 /* the largest limit divided by the smallest */
 
-static int64_t larger(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
 void copy_rules_init(struct copy_rules *rules)
 {
-    *rules = (struct copy_rules){.config = {.generation = -1, .from_ms = -1, .cut_epoch = -1},
-                                 .source_epoch = -1,
-                                 .source_start = -1,
-                                 .source_end = -1,
-                                 .verified_end = -1,
-                                 .fetch_epoch = -1,
-                                 .last = {.base_offset = -2, .max_timestamp = TIMESTAMP_NONE},
-                                 .gap_end = -1,
-                                 .restart_at = -1,
-                                 .mark_end = -1,
-                                 .complete_ms = -1,
-                                 .synced_ms = -1,
-                                 .synced_end = -1,
-                                 .from_offset = -1,
-                                 .drain.end = -1};
+    *rules = (struct copy_rules){.config = {.generation = -1, .from_ms = -1, .cut_epoch = -1}, .source.epoch = -1};
     mirror_partition_init(&rules->config.partition);
 }
 
@@ -55,35 +38,57 @@ void copy_rules_configure(struct copy_rules *rules, const struct copy_config *co
     const bool is_new = config->generation != rules->config.generation;
 
     if (is_new) {
-        rules->stop = MIRROR_STOP_NONE;
-        rules->doubt_ns = 0;
-        rules->bad_batches = 0;
+        rules->stop.reason = MIRROR_STOP_NONE;
+        rules->source.doubt_ns = 0;
+        rules->fetching.bad_batches = 0;
         rules->cut_checked = false;
-        rules->drain.end = -1;
+        rules->drain.begun = false;
     }
     rules->config = *config;
     rules->config.partition.stop_detail = STRING_NULL;
-    rules->lost_records = larger(rules->lost_records, config->partition.lost_records);
-    /* The consent covers all that the source has purged so far, so the copy must catch up with a new mark. */
+    rules->progress.lost_records = int64_max(rules->progress.lost_records, config->partition.lost_records);
+    /* Forget when the log was last complete. Otherwise the purge that the operator has accepted would stop it again. */
     if (is_new && risk_is_accepted(rules)) {
-        rules->synced_end = -1;
-        rules->mark_end = -1;
+        rules->progress.guard = COPY_GUARD_WAIVED;
+        rules->progress.synced.known = false;
+        rules->progress.mark.known = false;
     }
 }
 
 void copy_rules_stop(struct copy_rules *rules, enum mirror_stop stop, int64_t offset, const char *detail)
 {
+    ASSERT(stop != MIRROR_STOP_NONE && detail != NULL);
     if (!copy_rules_stopped(rules)) {
-        rules->stop = stop;
-        rules->stop_offset = offset;
-        rules->stop_detail = detail;
+        rules->stop = (struct copy_stop){.reason = stop, .offset = offset, .detail = detail};
     }
+}
+
+/* Whether the log's last batch has been compared with the source, as far as both still have it. */
+static bool phase_is_compared(enum copy_phase phase)
+{
+    return phase == COPY_EPOCH_PENDING || phase == COPY_VERIFIED;
+}
+
+static bool phase_fetches(enum copy_phase phase)
+{
+    return phase != COPY_OUT_OF_RANGE && phase != COPY_RESTARTING;
+}
+
+/* A failed write takes back batches that the rules have already counted. */
+enum copy_phase copy_rules_phase(const struct copy_rules *rules, const struct copy_log *log)
+{
+    return phase_is_compared(rules->tail.phase) && rules->tail.offset != log->end ? COPY_UNVERIFIED : rules->tail.phase;
+}
+
+static bool is_compared(const struct copy_rules *rules, const struct copy_log *log)
+{
+    return phase_is_compared(copy_rules_phase(rules, log));
 }
 
 /* Without topic ids, lower epochs are what tells a recreated topic from a truncated one. */
 static bool may_be_recreated(const struct copy_rules *rules)
 {
-    return rules->epochs_fell && !rules->ids_match;
+    return rules->source.epochs_fell && !rules->source.ids_match;
 }
 
 static void stop_diverged(struct copy_rules *rules, int64_t offset, const char *detail)
@@ -93,10 +98,15 @@ static void stop_diverged(struct copy_rules *rules, int64_t offset, const char *
 
 /* --- progress --- */
 
-static void note_synced(struct copy_rules *rules, const struct copy_log *log, int64_t time_ms)
+static struct copy_point point_of(int64_t offset, int64_t wall_ms)
 {
-    rules->synced_ms = larger(rules->synced_ms, time_ms);
-    rules->synced_end = log->high_watermark;
+    return (struct copy_point){.known = true, .offset = offset, .wall_ms = wall_ms};
+}
+
+static void note_synced(struct copy_progress *progress, const struct copy_log *log, int64_t wall_ms)
+{
+    progress->guard = COPY_GUARD_SYNCED;
+    progress->synced = point_of(log->high_watermark, int64_max(progress->synced.wall_ms, wall_ms));
 }
 
 /* Whether the log has held records at a moment when it had all of the source's. `synced_end` is from that moment. */
@@ -107,44 +117,55 @@ static bool has_caught_up(const struct copy_log *log, int64_t synced_end)
 
 static void check_mark(struct copy_rules *rules, const struct copy_log *log)
 {
-    if (rules->mark_end >= 0 && log->high_watermark >= rules->mark_end) {
-        rules->complete_ms = rules->mark_ms;
-        note_synced(rules, log, rules->mark_ms);
-        rules->mark_end = -1;
+    struct copy_progress *progress = &rules->progress;
+
+    if (!progress->mark.known || log->high_watermark < progress->mark.offset) {
+        return;
     }
+    /* A mark that took longer than the tombstones last would end the waiver with the copy already late again. */
+    if (progress->guard != COPY_GUARD_WAIVED ||
+        rules->source.end.wall_ms - progress->mark.wall_ms <= log->delete_retention_ms / 2) {
+        note_synced(progress, log, progress->mark.wall_ms);
+    }
+    progress->complete = progress->mark;
+    progress->mark.known = false;
 }
 
 /* The source's high watermark was `end` at the time `asked` or later. */
 static void note_source_end(struct copy_rules *rules, const struct copy_log *log, int64_t end, struct copy_time asked)
 {
-    if (end < 0 || asked.now_ns < rules->contact_ns) {
-        rules->source_end = larger(rules->source_end, end); /* a fetch that has waited may know more */
+    struct copy_source *source = &rules->source;
+
+    if (end < 0 || asked.now_ns < source->contact_ns) {
+        source->end.offset = int64_max(source->end.offset, end); /* a fetch that has waited may know more */
         return;
     }
-    rules->source_end = end;
-    rules->contact_ns = asked.now_ns;
+    source->end = point_of(end, asked.wall_ms);
+    source->contact_ns = asked.now_ns;
     check_mark(rules, log);
-    if (rules->mark_end < 0 && !log->doomed_tail) {
-        rules->mark_end = end;
-        rules->mark_ms = asked.wall_ms;
+    if (!rules->progress.mark.known && !log->doomed_tail) {
+        rules->progress.mark = source->end;
         check_mark(rules, log);
     }
 }
 
 void copy_rules_unchanged(struct copy_rules *rules, const struct copy_log *log, struct copy_time asked)
 {
-    note_source_end(rules, log, rules->source_end, asked);
+    if (rules->source.end.known) {
+        note_source_end(rules, log, rules->source.end.offset, asked);
+    }
 }
 
 int64_t copy_rules_lag_ms(const struct copy_rules *rules, const struct copy_log *log, struct copy_time time)
 {
     /* A leader that has never caught up can only go by the age of its newest record. */
-    const int64_t since_ms = rules->complete_ms >= 0 ? rules->complete_ms : rules->last.max_timestamp;
+    const int64_t newest_ms = rules->last.known ? rules->last.header.max_timestamp : TIMESTAMP_NONE;
+    const int64_t since_ms = rules->progress.complete.known ? rules->progress.complete.wall_ms : newest_ms;
 
-    if (rules->source_end >= 0 && log->high_watermark >= rules->source_end) {
+    if (rules->source.end.known && log->high_watermark >= rules->source.end.offset) {
         return 0;
     }
-    return rules->source_end >= 0 && since_ms >= 0 ? larger(time.wall_ms - since_ms, 1) : -1;
+    return rules->source.end.known && since_ms >= 0 ? int64_max(time.wall_ms - since_ms, 1) : -1;
 }
 
 bool copy_rules_drained(const struct copy_rules *rules, const struct copy_log *log, struct copy_time time)
@@ -152,9 +173,9 @@ bool copy_rules_drained(const struct copy_rules *rules, const struct copy_log *l
     const struct copy_drain *drain = &rules->drain;
 
     return rules->config.state == MIRROR_PROMOTING && !copy_rules_stopped(rules) && copy_rules_verified(rules, log) &&
-           drain->end == log->end && log->high_watermark == log->end && rules->source_end <= log->end &&
-           !log->unstable && drain->until_ns >= drain->since_ns + COPY_STANDSTILL_NS &&
-           time.now_ns - drain->until_ns <= DRAIN_FRESH_NS;
+           drain->begun && drain->end == log->end && log->high_watermark == log->end &&
+           rules->source.end.offset <= log->end && !log->unstable &&
+           drain->until_ns >= drain->since_ns + COPY_STANDSTILL_NS && time.now_ns - drain->until_ns <= DRAIN_FRESH_NS;
 }
 
 /* --- the plan --- */
@@ -162,7 +183,7 @@ bool copy_rules_drained(const struct copy_rules *rules, const struct copy_log *l
 /* The first offset that is to be copied, as far as it is known; it may be below the log's end. */
 static int64_t wanted_start(const struct copy_rules *rules)
 {
-    return larger(rules->source_start, rules->config.partition.start_offset);
+    return int64_max(rules->source.start, rules->config.partition.start_offset);
 }
 
 /* Whether the log has a last batch that the source should have too. */
@@ -174,12 +195,12 @@ static bool can_verify(const struct copy_rules *rules, const struct copy_log *lo
 /* Whether the next fetch must begin with the log's last batch. */
 static bool must_verify(const struct copy_rules *rules, const struct copy_log *log)
 {
-    return rules->verified_end != log->end && can_verify(rules, log);
+    return !is_compared(rules, log) && can_verify(rules, log);
 }
 
 static int64_t fetch_offset(const struct copy_rules *rules, const struct copy_log *log)
 {
-    return must_verify(rules, log) ? log->end - 1 : larger(log->end, wanted_start(rules));
+    return must_verify(rules, log) ? log->end - 1 : int64_max(log->end, wanted_start(rules));
 }
 
 static struct copy_plan plan_of(enum copy_action action, int64_t offset)
@@ -231,14 +252,13 @@ static bool awaits_metadata(const struct copy_rules *rules, const struct copy_lo
 {
     const struct mirror_partition *stored = &rules->config.partition;
 
-    return rules->source_epoch >= log->leader_epoch || rules->lost_records > stored->lost_records ||
+    return rules->source.epoch >= log->leader_epoch || rules->progress.lost_records > stored->lost_records ||
            (rules->config.from_ms >= 0 && stored->start_offset < 0 && log->end == 0) ||
            (log->compact && log->blank && stored->synced_ms < 0);
 }
 
-struct copy_plan copy_rules_plan(struct copy_rules *rules, const struct copy_log *log, struct copy_time time)
+static struct copy_plan plan_next(struct copy_rules *rules, const struct copy_log *log, struct copy_time time)
 {
-    check_mark(rules, log);
     if (copy_rules_stopped(rules) ||
         (rules->config.state != MIRROR_COPYING && rules->config.state != MIRROR_PROMOTING)) {
         return plan_of(COPY_WAIT, -1);
@@ -248,82 +268,119 @@ struct copy_plan copy_rules_plan(struct copy_rules *rules, const struct copy_log
     if (plan.action != COPY_FETCH) {
         return plan;
     }
-    if (log->blank && rules->synced_ms < 0) {
-        note_synced(rules, log, time.wall_ms);
+    if (log->blank && rules->progress.guard == COPY_GUARD_STORED) {
+        note_synced(&rules->progress, log, time.wall_ms);
     }
-    if (rules->out_of_range || awaits_metadata(rules, log)) {
+    if (awaits_metadata(rules, log)) {
         return plan_of(COPY_WAIT, -1);
     }
-    if (rules->restart_at >= 0) {
-        return plan_cut(rules, log, COPY_RESTART, rules->restart_at);
-    }
-    if (must_verify(rules, log) && batch_last_offset(&rules->last) != log->end - 1) {
-        return plan_of(COPY_READ_LAST, log->end - 1);
+    switch (copy_rules_phase(rules, log)) {
+    case COPY_OUT_OF_RANGE:
+        return plan_of(COPY_WAIT, -1);
+    case COPY_RESTARTING:
+        return plan_cut(rules, log, COPY_RESTART, rules->tail.offset);
+    case COPY_UNVERIFIED:
+        if (can_verify(rules, log) && !(rules->last.known && batch_last_offset(&rules->last.header) == log->end - 1)) {
+            return plan_of(COPY_READ_LAST, log->end - 1);
+        }
+        return plan_of(COPY_FETCH, fetch_offset(rules, log));
+    case COPY_EPOCH_PENDING:
+        break;
+    case COPY_VERIFIED:
+        plan.start = int64_min(wanted_start(rules), log->high_watermark);
+        break;
     }
     plan.offset = fetch_offset(rules, log);
-    if (rules->verified_end == log->end && plan.offset == log->end) {
-        plan.epoch = rules->fetch_epoch;
-    }
-    if (copy_rules_verified(rules, log)) {
-        plan.start = wanted_start(rules) < log->high_watermark ? wanted_start(rules) : log->high_watermark;
-    }
+    plan.epoch = plan.offset == log->end ? rules->tail.epoch : -1;
     return plan;
+}
+
+static void assert_plan(const struct copy_rules *rules, const struct copy_log *log, const struct copy_plan *plan)
+{
+    const struct mirror_partition *stored = &rules->config.partition;
+
+    ASSERT(plan->action == COPY_WAIT || !copy_rules_stopped(rules));
+    ASSERT(rules->progress.synced.known == (rules->progress.guard == COPY_GUARD_SYNCED));
+    /* M1 */
+    ASSERT(plan->start < 0 || copy_rules_verified(rules, log));
+    ASSERT(rules->tail.phase != COPY_EPOCH_PENDING || rules->tail.epoch >= 0);
+    /* M2 */
+    ASSERT(plan->action != COPY_FETCH || (rules->source.epoch < log->leader_epoch && !log->doomed_tail));
+    /* M3 */
+    ASSERT(plan->start <= wanted_start(rules));
+    ASSERT(plan->action != COPY_TRUNCATE || (plan->offset == stored->cut_offset && log->end <= stored->cut_end));
+    ASSERT(plan->action != COPY_RESTART || plan->offset > log->end || log->start == log->end);
+}
+
+struct copy_plan copy_rules_plan(struct copy_rules *rules, const struct copy_log *log, struct copy_time time)
+{
+    check_mark(rules, log);
+    const struct copy_plan plan = plan_next(rules, log, time);
+
+    assert_plan(rules, log, &plan);
+    return plan;
+}
+
+void copy_rules_last_batch(struct copy_rules *rules, const struct batch_header *header)
+{
+    rules->last = (struct copy_last){.known = true, .header = *header};
 }
 
 void copy_rules_cut(struct copy_rules *rules)
 {
-    rules->restart_at = -1;
-    rules->verified_end = -1;
-    rules->last.base_offset = -2;
-    rules->last.last_offset_delta = 0;
+    rules->tail.phase = COPY_UNVERIFIED;
+    rules->last.known = false;
 }
 
 void copy_rules_interrupt(struct copy_rules *rules, struct copy_time time)
 {
-    rules->verified_end = -1;
-    rules->epoch_unchecked = false;
-    rules->gap_end = -1;
-    rules->progress_ns = time.now_ns;
+    if (phase_is_compared(rules->tail.phase)) {
+        rules->tail.phase = COPY_UNVERIFIED;
+    }
+    rules->fetching.gap_end = 0;
+    rules->fetching.active_ns = time.now_ns;
 }
 
 static bool synced_is_due(const struct copy_rules *rules, const struct copy_log *log)
 {
     const struct mirror_partition *stored = &rules->config.partition;
-    const int64_t interval_ms = larger(log->delete_retention_ms / NOTES_PER_RETENTION, NOTE_INTERVAL_MIN_MS);
+    const struct copy_point *synced = &rules->progress.synced;
+    const int64_t interval_ms = int64_max(log->delete_retention_ms / NOTES_PER_RETENTION, NOTE_INTERVAL_MIN_MS);
 
-    return log->compact && rules->synced_ms >= 0 &&
-           (stored->synced_ms < 0 || rules->synced_ms - stored->synced_ms >= interval_ms ||
-            (has_caught_up(log, rules->synced_end) && !has_caught_up(log, stored->synced_end)));
+    return stored->synced_end < 0 || synced->wall_ms - stored->synced_ms >= interval_ms ||
+           (has_caught_up(log, synced->offset) && !has_caught_up(log, stored->synced_end));
 }
 
 bool copy_rules_change(const struct copy_rules *rules, const struct copy_log *log, struct mirror_change *change)
 {
     const struct mirror_partition *stored = &rules->config.partition;
+    const bool synced = log->compact && rules->progress.guard == COPY_GUARD_SYNCED;
 
     change->generation = rules->config.generation;
     change->leader_epoch = log->leader_epoch;
     if (stored->stop != MIRROR_STOP_NONE || !mirror_is_read_only(rules->config.state)) {
         return false;
     }
-    if (rules->stop != MIRROR_STOP_NONE) {
+    if (rules->stop.reason != MIRROR_STOP_NONE) {
         change->operation = MIRROR_STOP;
-        change->partition.stop = (int8_t)rules->stop;
-        change->partition.stop_offset = rules->stop_offset;
-        change->partition.stop_detail = string_of(rules->stop_detail);
+        change->partition.stop = (int8_t)rules->stop.reason;
+        change->partition.stop_offset = rules->stop.offset;
+        change->partition.stop_detail = string_of(rules->stop.detail);
         return true;
     }
-    if (rules->source_epoch >= 0 && mirror_epoch_is_low(log->leader_epoch, rules->source_epoch)) {
+    if (rules->source.epoch >= 0 && mirror_epoch_is_low(log->leader_epoch, rules->source.epoch)) {
         change->operation = MIRROR_RAISE;
-        change->source_epoch = rules->source_epoch;
+        change->source_epoch = rules->source.epoch;
         return true;
     }
     change->operation = MIRROR_NOTE;
-    change->partition.start_offset = stored->start_offset < 0 ? rules->from_offset : -1;
-    change->partition.synced_ms = log->compact ? rules->synced_ms : -1;
-    change->partition.synced_end = log->compact ? rules->synced_end : -1;
-    change->partition.lost_records = rules->lost_records;
-    return change->partition.start_offset >= 0 || rules->lost_records > stored->lost_records ||
-           synced_is_due(rules, log);
+    change->partition.start_offset =
+        stored->start_offset < 0 && rules->source.from.known ? rules->source.from.offset : -1;
+    change->partition.synced_ms = synced ? rules->progress.synced.wall_ms : -1;
+    change->partition.synced_end = synced ? rules->progress.synced.offset : -1;
+    change->partition.lost_records = rules->progress.lost_records;
+    return change->partition.start_offset >= 0 || rules->progress.lost_records > stored->lost_records ||
+           (synced && synced_is_due(rules, log));
 }
 
 /* --- the source's metadata and offsets --- */
@@ -331,8 +388,8 @@ bool copy_rules_change(const struct copy_rules *rules, const struct copy_log *lo
 /* Whether the source's metadata has been contradicting the mirror's for long enough. */
 static bool doubt_is_certain(struct copy_rules *rules, struct copy_time time)
 {
-    rules->doubt_ns = rules->doubt_ns > 0 ? rules->doubt_ns : time.now_ns;
-    return time.now_ns - rules->doubt_ns >= COPY_DOUBT_NS;
+    rules->source.doubt_ns = rules->source.doubt_ns > 0 ? rules->source.doubt_ns : time.now_ns;
+    return time.now_ns - rules->source.doubt_ns >= COPY_DOUBT_NS;
 }
 
 static bool note_source_epoch(struct copy_rules *rules, int32_t epoch, int64_t offset)
@@ -341,7 +398,7 @@ static bool note_source_epoch(struct copy_rules *rules, int32_t epoch, int64_t o
         copy_rules_stop(rules, MIRROR_STOP_BAD_BATCH, offset, "the source's leader epoch is too high");
         return false;
     }
-    rules->source_epoch = epoch > rules->source_epoch ? epoch : rules->source_epoch;
+    rules->source.epoch = epoch > rules->source.epoch ? epoch : rules->source.epoch;
     return true;
 }
 
@@ -352,7 +409,7 @@ enum copy_route_verdict copy_rules_route(struct copy_rules *rules, const struct 
     const bool gone = route->error == ERROR_UNKNOWN_TOPIC_OR_PARTITION;
     const bool other = has_ids && !uuid_equal(route->topic_id, rules->config.source_id);
     /* The records of a doomed tail have this cluster's epochs. */
-    const int32_t copied_epoch = rules->epochs_fell || log->doomed_tail ? -1 : log->last_epoch;
+    const int32_t copied_epoch = rules->source.epochs_fell || log->doomed_tail ? -1 : log->last_epoch;
 
     if (gone || other) {
         if (doubt_is_certain(rules, time)) {
@@ -361,25 +418,25 @@ enum copy_route_verdict copy_rules_route(struct copy_rules *rules, const struct 
         return COPY_ROUTE_NONE;
     }
     if (route->error != ERROR_NONE) {
-        rules->doubt_ns = 0;
+        rules->source.doubt_ns = 0;
         return COPY_ROUTE_NONE;
     }
     /* A deposed leader lacks records that were copied from its successor, which would look like a truncation. */
-    if (route->leader_epoch >= 0 && route->leader_epoch < larger(rules->source_epoch, copied_epoch)) {
+    if (route->leader_epoch >= 0 && route->leader_epoch < int64_max(rules->source.epoch, copied_epoch)) {
         if (!doubt_is_certain(rules, time)) {
             return COPY_ROUTE_STALE;
         }
-        rules->epochs_fell = true;
-        rules->source_epoch = -1;
+        rules->source.epochs_fell = true;
+        rules->source.epoch = -1;
     }
-    rules->doubt_ns = 0;
-    rules->ids_match = has_ids;
+    rules->source.doubt_ns = 0;
+    rules->source.ids_match = has_ids;
     return note_source_epoch(rules, route->leader_epoch, log->end) ? COPY_ROUTE_USE : COPY_ROUTE_NONE;
 }
 
 bool copy_rules_wants_from(const struct copy_rules *rules, const struct copy_log *log)
 {
-    return rules->config.from_ms >= 0 && rules->config.partition.start_offset < 0 && rules->from_offset < 0 &&
+    return rules->config.from_ms >= 0 && rules->config.partition.start_offset < 0 && !rules->source.from.known &&
            log->end == 0;
 }
 
@@ -388,30 +445,32 @@ bool copy_rules_wants_offsets(const struct copy_rules *rules, const struct copy_
     if (copy_rules_stopped(rules)) {
         return false;
     }
-    return rules->out_of_range || rules->config.state == MIRROR_PROMOTING || copy_rules_wants_from(rules, log) ||
-           (time.now_ns - rules->contact_ns > CONTACT_NS && time.now_ns - rules->progress_ns > CONTACT_NS);
+    return rules->tail.phase == COPY_OUT_OF_RANGE || rules->config.state == MIRROR_PROMOTING ||
+           copy_rules_wants_from(rules, log) ||
+           (time.now_ns - rules->source.contact_ns > CONTACT_NS &&
+            time.now_ns - rules->fetching.active_ns > CONTACT_NS);
 }
 
 void copy_rules_offsets(struct copy_rules *rules, const struct copy_log *log, struct copy_time time,
                         const struct copy_offsets *offsets)
 {
     /* A high watermark below the log's end proves nothing by itself: a new leader's may lag. */
-    if (rules->out_of_range && offsets->end < log->end && !log->doomed_tail) {
-        stop_diverged(rules, offsets->end, "the source's log is shorter than the copy");
+    if (rules->tail.phase == COPY_OUT_OF_RANGE) {
+        if (offsets->end < log->end && !log->doomed_tail) {
+            stop_diverged(rules, offsets->end, "the source's log is shorter than the copy");
+        }
+        rules->source.start = offsets->start;
+        rules->tail.phase = COPY_UNVERIFIED;
     }
-    if (rules->out_of_range) {
-        rules->source_start = offsets->start;
-    }
-    rules->out_of_range = false;
-    if (copy_rules_wants_from(rules, log)) {
-        rules->from_offset = offsets->at_time;
+    if (copy_rules_wants_from(rules, log) && offsets->at_time >= 0) {
+        rules->source.from = point_of(offsets->at_time, rules->config.from_ms);
     }
     note_source_end(rules, log, offsets->end, offsets->asked);
     if (offsets->generation != rules->config.generation) {
         return;
     }
-    if (offsets->end != rules->drain.end) {
-        rules->drain = (struct copy_drain){.end = offsets->end, .since_ns = time.now_ns};
+    if (!rules->drain.begun || offsets->end != rules->drain.end) {
+        rules->drain = (struct copy_drain){.begun = true, .end = offsets->end, .since_ns = time.now_ns};
     }
     rules->drain.until_ns = offsets->asked.now_ns;
 }
@@ -422,8 +481,10 @@ void copy_rules_epoch_end(struct copy_rules *rules, const struct copy_log *log, 
         stop_diverged(rules, end_offset, "the last copied leader epoch ends earlier at the source");
         return;
     }
-    rules->fetch_epoch = -1; /* the source may have compacted the whole epoch away, and would report it again */
-    rules->epoch_unchecked = false;
+    rules->tail.epoch = -1; /* the source may have compacted the whole epoch away, and would report it again */
+    if (rules->tail.phase == COPY_EPOCH_PENDING) {
+        rules->tail.phase = COPY_VERIFIED;
+    }
 }
 
 void copy_rules_epoch_refused(struct copy_rules *rules, const struct copy_log *log)
@@ -440,19 +501,22 @@ void copy_rules_epoch_refused(struct copy_rules *rules, const struct copy_log *l
 
 static void set_verified(struct copy_rules *rules, const struct copy_log *log, int32_t source_epoch)
 {
-    rules->verified_end = log->end;
-    rules->epoch_unchecked = false;
+    ASSERT(phase_fetches(rules->tail.phase));
+    rules->tail.phase = COPY_VERIFIED;
+    rules->tail.offset = log->end;
     /* An epoch that was rewritten means nothing to the source. */
-    rules->fetch_epoch = source_epoch == log->last_epoch ? source_epoch : -1;
+    rules->tail.epoch = source_epoch == log->last_epoch ? source_epoch : -1;
 }
 
 /* One side has no records in the place of the log's last batch, so only the epoch is left to compare. */
 static void verify_by_epoch(struct copy_rules *rules, const struct copy_log *log)
 {
-    const bool usable = rules->last.record_count > 0 && !rules->epochs_fell;
+    const bool usable = rules->last.header.record_count > 0 && !rules->source.epochs_fell;
 
-    set_verified(rules, log, usable ? rules->last.partition_leader_epoch : -1);
-    rules->epoch_unchecked = rules->fetch_epoch >= 0;
+    set_verified(rules, log, usable ? rules->last.header.partition_leader_epoch : -1);
+    if (rules->tail.epoch >= 0) {
+        rules->tail.phase = COPY_EPOCH_PENDING;
+    }
 }
 
 static bool batch_is_uncompacted(const struct batch_header *header)
@@ -470,12 +534,12 @@ static bool batches_match(const struct batch_header *copy, const struct batch_he
 
 static void verify_by_batch(struct copy_rules *rules, const struct copy_log *log, const struct batch_header *first)
 {
-    if (first->base_offset >= log->end || first->record_count == 0 || rules->last.record_count == 0) {
+    if (first->base_offset >= log->end || first->record_count == 0 || rules->last.header.record_count == 0) {
         verify_by_epoch(rules, log);
-    } else if (batches_match(&rules->last, first)) {
+    } else if (batches_match(&rules->last.header, first)) {
         set_verified(rules, log, first->partition_leader_epoch);
     } else {
-        stop_diverged(rules, rules->last.base_offset, "the source has another batch at the last copied offset");
+        stop_diverged(rules, rules->last.header.base_offset, "the source has another batch at the last copied offset");
     }
 }
 
@@ -496,9 +560,9 @@ static bool peek_batch(struct copy_rules *rules, const struct copy_log *log, con
     limits.size_max = log->batch_bytes_max;
     const enum batch_error error = batch_validate(batch, &limits, header);
 
-    if (error != BATCH_ERROR_NONE && ++rules->bad_batches >= BAD_BATCH_TRIES) {
+    if (error != BATCH_ERROR_NONE && ++rules->fetching.bad_batches >= BAD_BATCH_TRIES) {
         copy_rules_stop(rules, error == BATCH_ERROR_OLD_MAGIC ? MIRROR_STOP_OLD_FORMAT : MIRROR_STOP_BAD_BATCH,
-                        larger(log->end, response->offset), batch_error_text(error));
+                        int64_max(log->end, response->offset), batch_error_text(error));
     }
     return error == BATCH_ERROR_NONE;
 }
@@ -507,17 +571,19 @@ static bool peek_batch(struct copy_rules *rules, const struct copy_log *log, con
 static void plan_restart(struct copy_rules *rules, const struct copy_log *log, int64_t offset)
 {
     /* Offsets that the source had deleted before the copy began are no loss. */
-    const int64_t needed = larger(log->end, rules->config.partition.start_offset);
+    const int64_t needed = int64_max(log->end, rules->config.partition.start_offset);
 
     /* The log's last records may not be from this source, for example if a restore has undone a promotion. */
-    if (!log->blank && rules->epochs_fell) {
+    if (!log->blank && rules->source.epochs_fell) {
         stop_diverged(rules, log->end, "the source starts beyond the copy, and has lower leader epochs");
-    } else if (rules->restart_at < 0) {
-        rules->lost_records += log->end > 0 || rules->complete_ms >= 0 ? larger(offset - needed, 0) : 0;
-        /* An earlier leader may have counted a part of this gap, and lost its role before it could skip that. */
-        rules->lost_records = rules->lost_records < offset ? rules->lost_records : offset;
-        rules->restart_at = offset;
+        return;
     }
+    const int64_t lost = log->end > 0 || rules->progress.complete.known ? int64_max(offset - needed, 0) : 0;
+
+    ASSERT(phase_fetches(rules->tail.phase));
+    /* An earlier leader may have counted a part of this gap, and lost its role before it could skip that. */
+    rules->progress.lost_records = int64_min(rules->progress.lost_records, offset - lost) + lost;
+    rules->tail = (struct copy_tail){.phase = COPY_RESTARTING, .offset = offset};
 }
 
 static void take_empty(struct copy_rules *rules, const struct copy_log *log, struct copy_response *response)
@@ -534,8 +600,8 @@ static void take_empty(struct copy_rules *rules, const struct copy_log *log, str
     } else if (response->alone && log->compact && response->high_watermark > log->end) {
         /* Compaction can remove a log's last batch (KAFKA-17076). A broker may also send nothing for a moment, for
          * example just after its election, so only a second response counts. */
-        response->fill_end = rules->gap_end < response->high_watermark ? rules->gap_end : response->high_watermark;
-        rules->gap_end = response->high_watermark;
+        response->fill_end = int64_min(rules->fetching.gap_end, response->high_watermark);
+        rules->fetching.gap_end = response->high_watermark;
     }
 }
 
@@ -544,12 +610,12 @@ static void take_first_batch(struct copy_rules *rules, const struct copy_log *lo
 {
     const int64_t start = first->base_offset < response->offset ? first->base_offset : response->offset;
 
-    rules->gap_end = -1;
+    rules->fetching.gap_end = 0;
     if (must_verify(rules, log)) {
         verify_by_batch(rules, log, first);
     } else if (start > log->end || (start < log->end && log->start == log->end && first->record_count > 0)) {
         plan_restart(rules, log, start);
-    } else if (rules->verified_end != log->end) {
+    } else if (!is_compared(rules, log)) {
         set_verified(rules, log, -1);
     }
 }
@@ -558,23 +624,28 @@ static void take_first_batch(struct copy_rules *rules, const struct copy_log *lo
 static bool may_be_from_new_topic(const struct copy_rules *rules, const struct copy_log *log,
                                   const struct copy_response *response)
 {
-    return response->by_name && rules->verified_end == log->end && rules->source_end <= log->end &&
+    return response->by_name && is_compared(rules, log) && rules->source.end.offset <= log->end &&
            log->end < RECREATED_END_MAX && can_verify(rules, log);
 }
 
 bool copy_rules_response(struct copy_rules *rules, const struct copy_log *log, struct copy_time time,
                          struct copy_response *response)
 {
-    const int32_t bad_batches = rules->bad_batches;
+    const int32_t bad_batches = rules->fetching.bad_batches;
     struct space records = response->records;
     struct batch_header first;
 
     response->records.size = 0;
     response->fill_end = -1;
     response->began_blank = log->blank;
-    rules->progress_ns = response->alone || records.size > 0 ? time.now_ns : rules->progress_ns;
+    rules->fetching.active_ns = response->alone || records.size > 0 ? time.now_ns : rules->fetching.active_ns;
+    if (!phase_fetches(rules->tail.phase)) {
+        return true;
+    }
+    if (response->error == ERROR_OFFSET_OUT_OF_RANGE) {
+        rules->tail.phase = COPY_OUT_OF_RANGE;
+    }
     if (response->error != ERROR_NONE || response->redirected) {
-        rules->out_of_range = response->error == ERROR_OFFSET_OUT_OF_RANGE;
         return false;
     }
     if (response->offset != fetch_offset(rules, log) || copy_rules_stopped(rules)) {
@@ -585,25 +656,27 @@ bool copy_rules_response(struct copy_rules *rules, const struct copy_log *log, s
         return true;
     }
     if (records.size > 0 && may_be_from_new_topic(rules, log, response)) {
-        rules->verified_end = -1; /* the next fetch brings them again, after the last copied batch */
+        rules->tail.phase = COPY_UNVERIFIED; /* the next fetch brings them again, after the last copied batch */
         return true;
     }
-    rules->epoch_unchecked = rules->epoch_unchecked && response->epoch < 0;
+    if (rules->tail.phase == COPY_EPOCH_PENDING && response->epoch >= 0) {
+        rules->tail.phase = COPY_VERIFIED; /* the source has reported no diverging epoch */
+    }
     response->records = records;
     if (peek_batch(rules, log, response, &first)) {
         take_first_batch(rules, log, response, &first);
     } else if (records.size == 0) {
-        if (response->offset == log->end && rules->verified_end != log->end) {
+        if (response->offset == log->end && !is_compared(rules, log)) {
             set_verified(rules, log, -1);
         }
         take_empty(rules, log, response);
     }
-    rules->source_start = response->log_start >= 0 ? response->log_start : rules->source_start;
-    if (log->blank) {
-        note_synced(rules, log, response->asked.wall_ms);
+    rules->source.start = response->log_start >= 0 ? response->log_start : rules->source.start;
+    if (log->blank && rules->progress.guard != COPY_GUARD_WAIVED) {
+        note_synced(&rules->progress, log, response->asked.wall_ms);
     }
     note_source_end(rules, log, response->high_watermark, response->asked);
-    return rules->bad_batches == bad_batches;
+    return rules->fetching.bad_batches == bad_batches;
 }
 
 /* Whether the batch leaves offsets out that may have held a tombstone or marker for a record in the log.
@@ -617,14 +690,16 @@ static bool may_miss_purged(const struct copy_rules *rules, const struct copy_lo
 {
     const bool has_gap = header->base_offset > log->end || header->record_count <= header->last_offset_delta;
     const struct mirror_partition *stored = &rules->config.partition;
-    const int64_t synced_ms = larger(rules->synced_ms, log->end >= stored->synced_end ? stored->synced_ms : -1);
+    const struct copy_point *own = &rules->progress.synced;
+    const int64_t synced_ms =
+        int64_max(own->known ? own->wall_ms : -1, log->end >= stored->synced_end ? stored->synced_ms : -1);
     const bool is_late = synced_ms < 0 || time.wall_ms - synced_ms > log->delete_retention_ms;
 
-    if (!log->compact || !has_gap || response->began_blank) {
+    if (!log->compact || !has_gap || response->began_blank || rules->progress.guard == COPY_GUARD_WAIVED) {
         return false;
     }
     if (response->purged_end > log->end) {
-        return is_late || has_caught_up(log, larger(rules->synced_end, stored->synced_end));
+        return is_late || (own->known && has_caught_up(log, own->offset)) || has_caught_up(log, stored->synced_end);
     }
     return is_late && response->purged_end == 0;
 }
@@ -677,7 +752,7 @@ bool copy_rules_next_batch(struct copy_rules *rules, struct copy_log *log, struc
 {
     struct batch_header header;
 
-    if (copy_rules_stopped(rules) || rules->restart_at >= 0 || !copy_rules_verified(rules, log) ||
+    if (copy_rules_stopped(rules) || !copy_rules_verified(rules, log) ||
         !take_batch(rules, log, response, batch, &header)) {
         return false;
     }
@@ -685,9 +760,9 @@ bool copy_rules_next_batch(struct copy_rules *rules, struct copy_log *log, struc
     /* After a reversal, a lower epoch beyond the cut would mark the batch as one to discard. */
     const bool beyond_cut = rules->config.partition.cut_offset >= 0 &&
                             batch_last_offset(&header) >= rules->config.partition.cut_offset;
-    const int64_t least = larger(log->last_epoch, beyond_cut ? rules->config.cut_epoch : 0);
+    const int64_t least = int64_max(log->last_epoch, beyond_cut ? rules->config.cut_epoch : 0);
 
-    header.partition_leader_epoch = (int32_t)larger(source_epoch, least);
+    header.partition_leader_epoch = (int32_t)int64_max(source_epoch, least);
     if (may_miss_purged(rules, log, time, response, &header)) {
         copy_rules_stop(rules, MIRROR_STOP_COMPACTED, log->end, "");
         return false;
@@ -699,11 +774,12 @@ bool copy_rules_next_batch(struct copy_rules *rules, struct copy_log *log, struc
     if (header.partition_leader_epoch != source_epoch) {
         batch_assign(*batch, header.base_offset, header.partition_leader_epoch);
     }
+    ASSERT(header.base_offset >= log->end && header.partition_leader_epoch >= log->last_epoch); /* M2 */
     log->end = batch_last_offset(&header) + 1;
     log->last_epoch = header.partition_leader_epoch;
-    rules->last = header;
-    rules->bad_batches = 0;
-    rules->gap_end = -1;
+    copy_rules_last_batch(rules, &header);
+    rules->fetching.bad_batches = 0;
+    rules->fetching.gap_end = 0;
     set_verified(rules, log, source_epoch);
     return true;
 }
@@ -711,17 +787,17 @@ bool copy_rules_next_batch(struct copy_rules *rules, struct copy_log *log, struc
 bool copy_rules_wants_lone_fetch(const struct copy_rules *rules, const struct copy_log *log, uint64_t slack_ns)
 {
     /* A session does not report an empty partition again that has left it and come back between two fetches. */
-    return slack_ns > rules->progress_ns + COPY_STALL_NS &&
-           (rules->verified_end != log->end || rules->source_end > fetch_offset(rules, log));
+    return slack_ns > rules->fetching.active_ns + COPY_STALL_NS &&
+           (!is_compared(rules, log) || rules->source.end.offset > fetch_offset(rules, log));
 }
 
 int32_t copy_rules_response_limit(int32_t limit, int32_t most, size_t bytes, uint64_t took_ns, bool throttled)
 {
     if (throttled && bytes == 0) {
-        return (int32_t)larger(limit / 2, most / RESPONSE_LIMIT_RANGE);
+        return (int32_t)int64_max(limit / 2, most / RESPONSE_LIMIT_RANGE);
     }
     if (took_ns > RESPONSE_SLOW_NS) {
-        return (int32_t)larger(limit / (took_ns > 2 * RESPONSE_SLOW_NS ? 16 : 4), most / RESPONSE_LIMIT_RANGE);
+        return (int32_t)int64_max(limit / (took_ns > 2 * RESPONSE_SLOW_NS ? 16 : 4), most / RESPONSE_LIMIT_RANGE);
     }
     if (took_ns < RESPONSE_FAST_NS && bytes >= (size_t)limit / 4) {
         return limit < most / 2 ? 2 * limit : most;

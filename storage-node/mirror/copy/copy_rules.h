@@ -54,47 +54,75 @@ struct copy_log {
     size_t batch_bytes_max; /* that followers can fetch */
 };
 
-/* Offsets, epochs and wall-clock times are -1 while unknown. */
+/* How the log's end relates to the source's log. A stop or a pause suspends any phase.
+ *
+ *     UNVERIFIED --the last batch matches, or there is none-------------------> VERIFIED
+ *                --it is compacted away--> EPOCH_PENDING --its epoch reaches--> VERIFIED
+ *     these three --an interruption, or another log end--> UNVERIFIED
+ *                 --OFFSET_OUT_OF_RANGE--> OUT_OF_RANGE --the source's offsets--> UNVERIFIED
+ *                 --the source starts elsewhere--> RESTARTING --copy_rules_cut--> UNVERIFIED */
+enum copy_phase { COPY_UNVERIFIED, COPY_EPOCH_PENDING, COPY_VERIFIED, COPY_OUT_OF_RANGE, COPY_RESTARTING };
+
+/* What rules out that the source has purged a tombstone or marker which the log needs. */
+enum copy_guard {
+    COPY_GUARD_STORED, /* only what an earlier leader has stored */
+    COPY_GUARD_SYNCED, /* also `progress.synced` */
+    COPY_GUARD_WAIVED  /* nothing: an operator has accepted the risk, until the copy has caught up */
+};
+
+/* An offset at a wall-clock time. */
+struct copy_point {
+    bool known;
+    int64_t offset;
+    int64_t wall_ms;
+};
+
+/* Only copy_rules.c writes the fields, except `config.state`. */
 struct copy_rules {
     struct copy_config config;
-    /* A stop that the metadata may not have yet. */
-    enum mirror_stop stop;
-    int64_t stop_offset;
-    const char *stop_detail;
-    /* The source. */
-    int32_t source_epoch; /* the highest in its metadata or its batches */
-    bool epochs_fell;     /* its leader epoch is below those of the copied batches */
-    bool ids_match;       /* the topic id proves that it is the same topic */
-    uint64_t doubt_ns;    /* since when its metadata has contradicted the mirror's; 0: it does not */
-    int64_t source_start;
-    int64_t source_end;
-    uint64_t contact_ns; /* when `source_end` was last confirmed */
-    bool out_of_range;   /* a fetch has failed so, and the source's offsets are needed to tell why */
-    /* Verification. */
-    int64_t verified_end;     /* the log is verified if it ends here */
-    int32_t fetch_epoch;      /* of its last batch, as the source knows it */
-    bool epoch_unchecked;     /* it is verified only if the source accepts `fetch_epoch` */
-    struct batch_header last; /* the log's last batch, if it ends where the log does */
-    /* Fetching. */
-    uint64_t progress_ns; /* of the last response with records, the last lone fetch, or the last interruption */
-    int64_t gap_end;      /* a lone fetch at the log's end has found no batch below this offset */
-    int32_t bad_batches;  /* in a row */
-    int64_t restart_at;   /* the log must start again there */
-    bool cut_checked;     /* nothing is left to discard for a reversal */
-    /* Progress. */
-    int64_t mark_end; /* the source's end at `mark_ms`, until that much is committed here */
-    int64_t mark_ms;
-    int64_t complete_ms; /* everything that the source had then is committed here */
-    int64_t synced_ms;   /* the same, or the log was blank then */
-    int64_t synced_end;  /* the high watermark when that was found */
-    int64_t from_offset; /* the topic's from_ms as an offset */
-    int64_t lost_records;
-    /* Draining: the source's end was `end` from `since_ns` until at least `until_ns`. */
-    struct copy_drain {
+    struct copy_stop { /* that the metadata may not have yet */
+        enum mirror_stop reason;
+        int64_t offset;
+        const char *detail;
+    } stop;
+    struct copy_tail {
+        enum copy_phase phase; /* read it with copy_rules_phase */
+        int64_t offset;        /* EPOCH_PENDING, VERIFIED: the log's end. RESTARTING: its new start */
+        int32_t epoch;         /* EPOCH_PENDING, VERIFIED: the last fetched epoch to send, which may be -1 */
+    } tail;
+    struct copy_last { /* the log's last batch, if it ends where the log does */
+        bool known;
+        struct batch_header header;
+    } last;
+    struct copy_source {
+        int32_t epoch;          /* the highest in its metadata or its batches; -1: it has shown none */
+        bool epochs_fell;       /* its leader epoch is below those of the copied batches */
+        bool ids_match;         /* the topic id proves that it is the same topic */
+        uint64_t doubt_ns;      /* since when its metadata has contradicted the mirror's; 0: it does not */
+        int64_t start;          /* it has no record below */
+        struct copy_point from; /* the topic's from_ms */
+        struct copy_point end;  /* its high watermark, and when that was last confirmed */
+        uint64_t contact_ns;    /* the same time */
+    } source;
+    struct copy_fetching {
+        uint64_t active_ns;  /* of the last response with records, the last lone fetch, or the last interruption */
+        int64_t gap_end;     /* a lone fetch has found no batch between the log's end and this offset */
+        int32_t bad_batches; /* in a row */
+    } fetching;
+    struct copy_progress {
+        struct copy_point mark;     /* an end of the source that is not committed here yet */
+        struct copy_point complete; /* the last mark that was reached */
+        enum copy_guard guard;
+        struct copy_point synced; /* the high watermark with which the log was last complete or blank */
+        int64_t lost_records;
+    } progress;
+    struct copy_drain { /* once `begun`: the source's end was `end` from `since_ns` until at least `until_ns` */
+        bool begun;
         int64_t end;
         uint64_t since_ns;
         uint64_t until_ns;
     } drain;
+    bool cut_checked; /* nothing is left to discard for a reversal */
 };
 
 void copy_rules_init(struct copy_rules *rules);
@@ -103,11 +131,12 @@ void copy_rules_configure(struct copy_rules *rules, const struct copy_config *co
 void copy_rules_stop(struct copy_rules *rules, enum mirror_stop stop, int64_t offset, const char *detail);
 static inline bool copy_rules_stopped(const struct copy_rules *rules)
 {
-    return rules->stop != MIRROR_STOP_NONE || rules->config.partition.stop != MIRROR_STOP_NONE;
+    return rules->stop.reason != MIRROR_STOP_NONE || rules->config.partition.stop != MIRROR_STOP_NONE;
 }
+enum copy_phase copy_rules_phase(const struct copy_rules *rules, const struct copy_log *log);
 static inline bool copy_rules_verified(const struct copy_rules *rules, const struct copy_log *log)
 {
-    return rules->verified_end == log->end && !rules->epoch_unchecked;
+    return copy_rules_phase(rules, log) == COPY_VERIFIED;
 }
 
 /* --- what to do next --- */
@@ -115,7 +144,7 @@ static inline bool copy_rules_verified(const struct copy_rules *rules, const str
 enum copy_action {
     COPY_WAIT,      /* for the metadata, or for the source's offsets */
     COPY_FETCH,     /* at `offset`, with `epoch` as the last fetched epoch */
-    COPY_READ_LAST, /* the header of the batch that holds `offset` into rules->last; an empty one if there is none */
+    COPY_READ_LAST, /* the batch that holds `offset`, and then call copy_rules_last_batch */
     COPY_TRUNCATE,  /* to `offset`, and then call copy_rules_cut */
     COPY_RESTART    /* at `offset`, likewise */
 };
@@ -129,6 +158,8 @@ struct copy_plan {
 
 /* Call after every event and every change of the log. */
 struct copy_plan copy_rules_plan(struct copy_rules *rules, const struct copy_log *log, struct copy_time time);
+/* `header` has no records if compaction has removed the batch. */
+void copy_rules_last_batch(struct copy_rules *rules, const struct batch_header *header);
 void copy_rules_cut(struct copy_rules *rules);
 /* Fills in the operation and its partition's fields if the controllers have to store something. */
 bool copy_rules_change(const struct copy_rules *rules, const struct copy_log *log, struct mirror_change *change);
@@ -160,7 +191,7 @@ bool copy_rules_wants_offsets(const struct copy_rules *rules, const struct copy_
 bool copy_rules_wants_from(const struct copy_rules *rules, const struct copy_log *log);
 void copy_rules_offsets(struct copy_rules *rules, const struct copy_log *log, struct copy_time time,
                         const struct copy_offsets *offsets);
-/* The source's answer to where `fetch_epoch` ends; -1 if it has no such epoch. */
+/* The source's answer to where `tail.epoch` ends; -1 if it has no such epoch. */
 void copy_rules_epoch_end(struct copy_rules *rules, const struct copy_log *log, int64_t end_offset);
 /* The source has refused that question, as Kafka before 2.3 does for all but brokers. */
 void copy_rules_epoch_refused(struct copy_rules *rules, const struct copy_log *log);

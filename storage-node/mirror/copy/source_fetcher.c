@@ -6,6 +6,7 @@
  *
  * A lone request is about one partition, outside the session: a Fetch whose emptiness proves that there is no batch, or
  * an OffsetForLeaderEpoch for a source whose Fetch has no last fetched epoch. */
+#include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/metadata/topic_name.h"
 #include "common/wire/error.h"
@@ -271,6 +272,7 @@ static void fetcher_epoch_ended(struct rpc_call *call)
 static void fetcher_send(struct source_fetcher *fetcher, int16_t key, int16_t version, const void *request,
                          void (*done)(struct rpc_call *call))
 {
+    ASSERT(fetcher->state == FETCHER_IDLE && fetcher->count > 0);
     fetcher->state = FETCHER_ASKING;
     fetcher->asked = copier_time(fetcher->link->copier);
     fetcher->link->counters.fetches++;
@@ -374,7 +376,7 @@ static void fetcher_ask_epoch(struct source_fetcher *fetcher, const struct copy 
 {
     struct offset_for_leader_epoch_request_topics_partitions entry = {.partition = copy->partition->index,
                                                                       .current_leader_epoch = copy->leader_epoch,
-                                                                      .leader_epoch = copy->rules.fetch_epoch};
+                                                                      .leader_epoch = copy->rules.tail.epoch};
     struct offset_for_leader_epoch_request_topics topic = {
         .topic = string_of(copy->partition->topic->name), .partitions = &entry, .partitions_count = 1};
     const struct offset_for_leader_epoch_request request = {.replica_id = -1, .topics = &topic, .topics_count = 1};
@@ -400,7 +402,7 @@ static void fetcher_ask(struct source_fetcher *fetcher)
     fetcher->lone_copy = copy;
     if (copy == NULL) {
         fetcher_fetch_session(fetcher, &arena);
-    } else if (copy->rules.epoch_unchecked && fetcher->version < SOURCE_FETCH_VERSION_EPOCHS) {
+    } else if (copy->rules.tail.phase == COPY_EPOCH_PENDING && fetcher->version < SOURCE_FETCH_VERSION_EPOCHS) {
         fetcher_ask_epoch(fetcher, copy);
     } else {
         copy->sent = copy->wanted;
@@ -451,6 +453,7 @@ static void fetcher_connect(struct source_fetcher *fetcher)
 
 static void fetcher_free(struct source_fetcher *fetcher)
 {
+    ASSERT(list_empty(&fetcher->changed) && list_empty(&fetcher->listed) && list_empty(&fetcher->lone));
     fetcher->link->copier->jobs--;
     env_step_cancel(&fetcher->step);
     env_timer_stop(source_env(fetcher), &fetcher->pause);
@@ -548,7 +551,9 @@ void fetcher_want(struct copy *copy, struct copy_position position, const struct
 {
     const bool joins = copy->fetcher == NULL;
 
+    ASSERT(copy->leader != NULL && copy->held == NULL && !copy_rules_stopped(&copy->rules));
     if (joins) {
+        ASSERT(!copy->in_session && !copy_rules_verified(&copy->rules, log)); /* M1 */
         copy->fetcher = fetcher_for(copy->link, copy->leader);
         copy->fetcher->count++;
         copy_rules_interrupt(&copy->rules, copier_time(copy->copier));
@@ -565,7 +570,7 @@ void fetcher_want(struct copy *copy, struct copy_position position, const struct
         copy_rules_unchanged(&copy->rules, log, fetcher->confirmed);
     }
     /* A session leaves an unchanged partition out of its response, so it would not confirm an epoch. */
-    const bool lone = copy->in_session && (copy->rules.epoch_unchecked ||
+    const bool lone = copy->in_session && (copy->rules.tail.phase == COPY_EPOCH_PENDING ||
                                            copy_rules_wants_lone_fetch(&copy->rules, log, fetcher->confirmed.now_ns));
 
     if (!lone) {

@@ -98,7 +98,7 @@ static struct copy_plan plan(struct scene *scene)
     struct copy_plan next = copy_rules_plan(&scene->rules, &scene->log, scene->time);
 
     if (next.action == COPY_READ_LAST) {
-        scene->rules.last = scene->last;
+        copy_rules_last_batch(&scene->rules, &scene->last);
         next = copy_rules_plan(&scene->rules, &scene->log, scene->time);
     }
     return next;
@@ -535,6 +535,37 @@ static void a_reported_purge_stops_a_copy_whatever_the_clocks_say(void **state)
     }
 }
 
+/* Responds, after the tombstones' retention, with one record that follows a gap. */
+static void respond_late(struct scene *scene, int64_t offset, int64_t high_watermark)
+{
+    pass_ms(scene, RETENTION_MS + 1);
+    add_batch(scene, offset, offset + 1, 3, 1);
+    assert_true(respond(scene, high_watermark));
+}
+
+static void an_accepted_risk_lasts_until_the_copy_has_caught_up(void **state)
+{
+    struct scene *scene = *state;
+
+    scene->log.compact = true;
+    copy_ten(scene);
+    respond_late(scene, 20, 40);
+    assert_stops(scene, MIRROR_STOP_COMPACTED, 10);
+    force_resume(scene);
+    add_batch(scene, 5, 10, 3, 1);
+    respond_late(scene, 20, 40);
+    assert_int_equal(store(scene), 0);
+    elect(scene);
+    add_batch(scene, 20, 21, 3, 1);
+    respond_late(scene, 30, 40);
+    respond_late(scene, 39, 60); /* the source has grown meanwhile */
+    respond_late(scene, 59, 60);
+    assert_int_equal(scene->log.end, 60);
+    assert_int_equal(store(scene), MIRROR_NOTE);
+    respond_late(scene, 70, 80);
+    assert_stops(scene, MIRROR_STOP_COMPACTED, 60);
+}
+
 static void a_first_copy_passes_old_purges(void **state)
 {
     struct scene *scene = *state;
@@ -827,6 +858,7 @@ int main(void)
         TEST(a_late_copy_stops_at_the_first_gap),
         TEST(a_source_that_has_purged_nothing_there_lets_a_late_copy_go_on),
         TEST(a_reported_purge_stops_a_copy_whatever_the_clocks_say),
+        TEST(an_accepted_risk_lasts_until_the_copy_has_caught_up),
         TEST(a_first_copy_passes_old_purges),
         TEST(an_idle_copy_keeps_its_deadline_ahead),
         TEST(a_leader_with_a_shorter_log_does_not_inherit_the_deadline),
