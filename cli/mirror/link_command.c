@@ -182,6 +182,7 @@ static int add_link(struct mirror_run *run)
 {
     struct mirror_change change = selection_change(run, MIRROR_ADD);
 
+    change.existing_topics_count = 0;
     if (!take_rate(run, &change) || !take_start(run)) {
         return EXIT_USAGE;
     }
@@ -201,6 +202,10 @@ static int add_link(struct mirror_run *run)
         cli_note("dry run: nothing was changed");
     }
     change.source_cluster_id = result->source_cluster_id;
+    change.existing_topics = arena_need(&run->arena, (size_t)result->topics_count + 1, sizeof(struct string));
+    for (int32_t i = 0; i < result->topics_count; i++) {
+        change.existing_topics[change.existing_topics_count++] = result->topics[i].name;
+    }
     const bool added = ready && !dry_run && mirror_apply(run, "add", &change, 1);
     const bool done = added ? await_mirrors(run, result) : ready && dry_run;
 

@@ -455,6 +455,27 @@ void mirror_acceptance_store(struct record_list *records, const struct image *im
                            arena_format(records->arena, "%" PRId64 " %" PRId64, accepted->loss, accepted->identity));
 }
 
+static struct string start_key(struct arena *arena, struct string topic)
+{
+    return arena_format(arena, "from:%.*s", STRING_ARGS(topic));
+}
+
+int64_t mirror_start_find(const struct image *image, struct string link, struct string topic, struct arena *arena)
+{
+    const struct string value = image_config(image, CONFIG_MIRROR_LINK, link, start_key(arena, topic));
+
+    return value.data != NULL ? number_of(value) : -1;
+}
+
+void mirror_start_store(struct record_list *records, const struct image *image, struct string link,
+                        struct string topic, int64_t from_ms)
+{
+    char text[NUMBER_SIZE];
+
+    record_list_set_config(records, image, CONFIG_MIRROR_LINK, link, start_key(records->arena, topic),
+                           from_ms >= 0 ? number_text(from_ms, text) : STRING_NULL);
+}
+
 void mirror_topic_store(struct record_list *records, const struct image *image, const struct mirror_topic *topic)
 {
     struct mirror_topic defaults;

@@ -18,6 +18,10 @@ void mirror_pattern_erase(struct record_list *records, const struct image *image
                           enum mirror_list list, struct string text);
 void mirror_acceptance_store(struct record_list *records, const struct image *image, struct string link,
                              const struct mirror_acceptance *accepted);
+/* The time at which a mirror that the link has yet to create will begin; -1: at the source's start. */
+int64_t mirror_start_find(const struct image *image, struct string link, struct string topic, struct arena *arena);
+void mirror_start_store(struct record_list *records, const struct image *image, struct string link,
+                        struct string topic, int64_t from_ms);
 void mirror_topic_store(struct record_list *records, const struct image *image, const struct mirror_topic *topic);
 void mirror_partition_store(struct record_list *records, const struct image *image, struct string topic,
                             const struct mirror_partition *partition);

@@ -122,7 +122,8 @@ static bool add_patterns(struct mirror_decision *step, enum mirror_list list, co
         return false;
     }
     for (int32_t i = 0; i < count; i++) {
-        mirror_pattern_store(step->decision.records, step->decision.image, step->link.name, list, &patterns[i]);
+        mirror_pattern_store(step->decision.records, step->decision.image, step->link.name, list,
+                             &(struct mirror_pattern){.text = patterns[i].text, .from_ms = -1});
     }
     return true;
 }
@@ -184,6 +185,29 @@ static bool check_named_topic(struct mirror_decision *step, const struct mirror_
                        STRING_ARGS(exclusion->text));
 }
 
+/* A time is stored by topic, not with its pattern: a later topic may be filled with records that have older
+ * timestamps, as a backfill or a changelog is, and must be copied whole. */
+static bool store_starts(struct mirror_decision *step)
+{
+    const struct mirror_change *change = step->change;
+
+    for (int32_t i = 0; change->existing_topics_count < 0 && i < change->topics_count; i++) {
+        if (change->topics[i].from_ms >= 0) {
+            return mirror_fail(step, ERROR_INVALID_REQUEST, "--from needs the millrace command of this release.");
+        }
+    }
+    for (int32_t i = 0; i < change->existing_topics_count; i++) {
+        const struct string name = change->existing_topics[i];
+        const struct mirror_pattern *pattern =
+            topic_name_valid(name) ? mirror_patterns_find(change->topics, change->topics_count, name) : NULL;
+
+        if (pattern != NULL && mirror_topic_state(step->decision.image, name) == MIRROR_NONE) {
+            mirror_start_store(step->decision.records, step->decision.image, step->link.name, name, pattern->from_ms);
+        }
+    }
+    return true;
+}
+
 static bool add_topic_patterns(struct mirror_decision *step, struct mirror_link *old)
 {
     const struct mirror_change *change = step->change;
@@ -198,7 +222,7 @@ static bool add_topic_patterns(struct mirror_decision *step, struct mirror_link 
         }
     }
     step->link.sealed = false;
-    return true;
+    return store_starts(step);
 }
 
 bool mirror_decide_set(struct mirror_decision *step)

@@ -113,12 +113,27 @@ static void clear_stop(struct mirror_partition *partition)
     partition->stop_detail = STRING("");
 }
 
+static bool compaction_has_stopped(const struct mirror_decision *step)
+{
+    struct mirror_partition partition;
+
+    for (int32_t i = 0; i < step->topic.partition_count; i++) {
+        if (mirror_partition_find(step->decision.image, step->topic.name, i, &partition) &&
+            partition.stop == MIRROR_STOP_COMPACTED) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A stop for compaction rests on what the source may have done in the past, so a retry could not find it again. */
 bool mirror_decide_resume(struct mirror_decision *step)
 {
     const struct decision *decision = &step->decision;
     struct mirror_partition partition;
     bool changed = step->topic.state != MIRROR_COPYING;
+    /* For the whole topic, whose other partitions would otherwise stop one by one as they reach a gap. */
+    const bool accepts_risk = step->change->force && compaction_has_stopped(step);
     int32_t still_stopped = -1;
 
     if (step->topic.state == MIRROR_PROMOTED) {
@@ -126,14 +141,14 @@ bool mirror_decide_resume(struct mirror_decision *step)
     }
     for (int32_t i = 0; i < step->topic.partition_count; i++) {
         if (!mirror_partition_find(decision->image, step->topic.name, i, &partition) ||
-            partition.stop == MIRROR_STOP_NONE) {
+            (partition.stop == MIRROR_STOP_NONE && !accepts_risk)) {
             continue;
         }
         if (partition.stop == MIRROR_STOP_COMPACTED && !step->change->force) {
             still_stopped = i;
             continue;
         }
-        if (partition.stop == MIRROR_STOP_COMPACTED) {
+        if (accepts_risk) {
             partition.synced_ms = decision->now_ms;
             partition.synced_end = -1;
         }

@@ -67,16 +67,14 @@ static bool check_mirror_size(struct mirror_decision *step)
 /* The link's lists are needed only here, and would fill the request's arena. */
 static bool select_topic(struct mirror_decision *step, int64_t *from_ms)
 {
-    const struct mirror_pattern *pattern;
     struct mirror_link link;
     struct arena arena;
     bool selected;
 
     arena_init(&arena, SIZE_MAX / 2);
     (void)mirror_link_find(step->decision.image, step->link.name, &arena, &link);
-    pattern = mirror_link_selects_topic(&link, step->change->topic);
-    selected = pattern != NULL;
-    *from_ms = selected ? pattern->from_ms : -1;
+    selected = mirror_link_selects_topic(&link, step->change->topic) != NULL;
+    *from_ms = mirror_start_find(step->decision.image, link.name, step->change->topic, &arena);
     arena_deinit(&arena);
     return selected || mirror_fail(step, ERROR_INVALID_UPDATE_VERSION, "Link %.*s does not select topic '%.*s'.",
                                    STRING_ARGS(link.name), STRING_ARGS(step->change->topic));
@@ -127,6 +125,7 @@ bool mirror_decide_create(struct mirror_decision *step)
         step->link.generation++;
         mirror_link_store(step->decision.records, step->decision.image, &step->link);
     }
+    mirror_start_store(step->decision.records, step->decision.image, change->link, change->topic, -1);
     topic->name = change->topic;
     topic->link = change->link;
     topic->source_id = change->source_id;
@@ -149,6 +148,15 @@ bool mirror_decide_grow(struct mirror_decision *step)
         return true;
     }
     topic_table_grow(&decision, &(struct create_partitions_request){.topics_count = 1, .topics = &topic}, &response);
+    /* All records of an added partition are new, whatever their timestamps. */
+    for (int32_t i = step->topic.partition_count; step->topic.from_ms >= 0 && i < topic.count; i++) {
+        struct mirror_partition partition;
+
+        mirror_partition_init(&partition);
+        partition.index = i;
+        partition.start_offset = 0;
+        mirror_partition_store(decision.records, decision.image, step->topic.name, &partition);
+    }
     if (step->topic.state == MIRROR_PROMOTING) {
         /* A request to complete the attempt may be on its way, and knows nothing of the new partitions. */
         mirror_enter_state(&decision, &step->topic, MIRROR_PROMOTING);

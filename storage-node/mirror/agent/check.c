@@ -156,7 +156,7 @@ static void take_first_batch(struct round *round, struct round_call *call)
         findings_add(&round->findings, FINDING_NOTICE, "records_unchecked", row->name,
                      "cannot read its first record at the source: %s", round_call_text(call, error));
     } else if (partition->records.size > BATCH_MAGIC_AT && partition->records.data[BATCH_MAGIC_AT] < 2 &&
-               mirror_link_selects_topic(&round->link, row->name)->from_ms < 0) {
+               !row->mirrored && mirror_link_selects_topic(&round->link, row->name)->from_ms < 0) {
         findings_add(&round->findings, FINDING_ERROR, "old_format", row->name,
                      "it begins with records in the format of Kafka 0.10 or earlier; add it with --from and a time "
                      "after those");

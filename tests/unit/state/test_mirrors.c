@@ -173,6 +173,8 @@ static void a_mirror_is_created_with_its_state_and_epochs(void **state)
 
     changes[0].topics = &pattern;
     changes[0].topics_count = 1;
+    changes[0].existing_topics = &changes[1].topic;
+    changes[0].existing_topics_count = 1;
     changes[1].configs = &config;
     changes[1].configs_count = 1;
     decide(fixture);
@@ -187,6 +189,51 @@ static void a_mirror_is_created_with_its_state_and_epochs(void **state)
     assert_int_equal(partition_of(fixture, "b", 0).replica_count, 3);
     assert_true(string_is(image_config(fixture->image, CONFIG_TOPIC, STRING("b"), config.name), "-1"));
     assert_int_equal(image_config_count(fixture->image, CONFIG_TOPIC, STRING("b")), 1);
+}
+
+static void a_start_time_spares_later_topics_and_partitions(void **state)
+{
+    struct fixture *fixture = *state;
+    struct mirror_pattern pattern = {.text = STRING("b*"), .from_ms = 5000};
+    struct string existing = STRING("before");
+    struct mirror_change change = mirror_link_change(MIRROR_ADD, LINK);
+    struct mirror_partition partition;
+
+    change.topics = &pattern;
+    change.topics_count = 1;
+    assert_int_equal(send_change(fixture, change), ERROR_INVALID_REQUEST);
+    change.existing_topics = &existing;
+    change.existing_topics_count = 1;
+    assert_int_equal(send_change(fixture, change), ERROR_NONE);
+    assert_int_equal(send_change(fixture, creation("backfill", 1)), ERROR_NONE);
+    assert_int_equal(send_change(fixture, creation("before", 1)), ERROR_NONE);
+    assert_int_equal(stored(fixture, "backfill").from_ms, -1);
+    assert_int_equal(stored(fixture, "before").from_ms, 5000);
+    change = change_of(fixture, MIRROR_GROW, "before");
+    change.partition_count = 2;
+    assert_int_equal(send_change(fixture, change), ERROR_NONE);
+    assert_false(mirror_partition_find(fixture->image, existing, 0, &partition));
+    assert_true(mirror_partition_find(fixture->image, existing, 1, &partition));
+    assert_int_equal(partition.start_offset, 0);
+}
+
+static void an_accepted_risk_covers_partitions_that_have_not_stopped_yet(void **state)
+{
+    struct fixture *fixture = *state;
+    struct mirror_change change = change_of(fixture, MIRROR_NOTE, "a");
+    struct mirror_partition other;
+
+    change.partition.index = 1;
+    change.partition.synced_end = 9;
+    assert_int_equal(send_change(fixture, change), ERROR_NONE);
+    for (int compacted = 0; compacted <= 1; compacted++) {
+        assert_int_equal(stop_partition(fixture, compacted ? MIRROR_STOP_COMPACTED : MIRROR_STOP_DELETED), ERROR_NONE);
+        change = change_of(fixture, MIRROR_RESUME, "a");
+        change.force = true;
+        assert_int_equal(send_change(fixture, change), ERROR_NONE);
+        assert_true(mirror_partition_find(fixture->image, STRING("a"), 1, &other));
+        assert_int_equal(other.synced_end, compacted ? -1 : 9);
+    }
 }
 
 static void wrong_mirrors_are_not_created(void **state)
@@ -620,6 +667,8 @@ int run_mirror_tests(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_mirror_is_created_with_its_state_and_epochs),
+        TEST(a_start_time_spares_later_topics_and_partitions),
+        TEST(an_accepted_risk_covers_partitions_that_have_not_stopped_yet),
         TEST(wrong_mirrors_are_not_created),
         TEST(only_the_current_attempt_promotes),
         TEST(raises_and_failovers_change_only_the_epochs),
