@@ -239,6 +239,13 @@ const struct topic_image *tier_undeleting_at(const struct image *image, size_t i
                                                                        : NULL;
 }
 
+int64_t tier_undeleted_copy_end(const struct image *image, struct topic_partition partition)
+{
+    return get(image, partition_resource(partition), KEY_UNDELETE_COPY).data != NULL
+               ? tier_undelete_offset(image, partition)
+               : 0;
+}
+
 struct restored_partition tier_download(const struct image *image, struct topic_partition partition)
 {
     struct restored_partition download = image_restored_partition(image, partition);

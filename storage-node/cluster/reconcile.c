@@ -146,6 +146,11 @@ static struct mirror_role reconcile_mirror(const struct reconciler *reconciler, 
     if (topic->state == MIRROR_PROMOTED) {
         role.first_own_epoch = topic->own_epoch;
         role.producer_ids_end = mirror_low_producer_ids_end(image);
+    } else if (!role.active && mirror_low_producer_ids_end(image) > 0) {
+        /* A tombstone does not say whether its topic has ever been a mirror. */
+        role.undeleted_end =
+            tier_undeleted_copy_end(image, (struct topic_partition){topic_image_id(reconciler->topic), partition});
+        role.producer_ids_end = mirror_low_producer_ids_end(image);
     }
     if (role.active && topic->cut_epoch > 0 && mirror_partition_find(image, topic->name, partition, &stored) &&
         stored.cut_offset >= 0) {

@@ -11,6 +11,8 @@
 #include "common/config/cluster/reported_settings.h"
 #include "common/config/node_config.h"
 #include "common/env/disk.h"
+#include "common/mirror/stored.h"
+#include "common/tier/stored.h"
 #include "storage-node/cluster/reconcile.h"
 #include "tests/support/memory_disk.h"
 #include "tests/unit/fixtures/images.h"
@@ -444,6 +446,24 @@ static void partitions_without_a_working_directory_are_not_opened(void **state)
     assert_int_equal(count_all(fixture), 0);
 }
 
+static void a_role_says_where_an_undeleted_copy_ends(void **state)
+{
+    struct fixture *fixture = *state;
+    struct image_maker *maker = &fixture->maker;
+
+    maker_add_topic(maker, "mine", 1, 1, NODE);
+    mirror_low_producer_ids_store(&maker->records, maker->image, 1000);
+    tier_undeleting_store(&maker->records, maker->image, maker_topic_id(1), true);
+    go_on(fixture);
+    tier_download_store(&maker->records, maker->image, (struct topic_partition){maker_topic_id(1), 0},
+                        &(struct restored_partition){.copy = STRING("copy"), .end_offset = 42});
+    tier_undeleting_store(&maker->records, maker->image, maker_topic_id(1), false);
+    maker_lead(maker, 1, 0, NODE);
+    go_on(fixture);
+    assert_int_equal(action_of(fixture, 1, 0, REPLICA_ROLE)->role.mirror.undeleted_end, 42);
+    assert_int_equal(action_of(fixture, 1, 0, REPLICA_ROLE)->role.mirror.producer_ids_end, 1000);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -464,6 +484,7 @@ int main(void)
         TEST(an_open_knows_the_class_of_the_last_registration),
         TEST(a_place_that_the_controllers_have_not_chosen_is_told_to_them),
         TEST(partitions_without_a_working_directory_are_not_opened),
+        TEST(a_role_says_where_an_undeleted_copy_ends),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

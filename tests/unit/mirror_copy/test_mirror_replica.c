@@ -228,6 +228,19 @@ static void what_a_follower_had_beyond_a_cut_commits_nothing(void **state)
     assert_int_equal(partition->high_watermark, 4);
 }
 
+static void an_undeleted_mirror_takes_no_new_record_for_a_retry(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition = open_mirror(fixture, 1);
+    const struct mirror_role undeleted = {.undeleted_end = 2, .producer_ids_end = 1000};
+
+    copy(fixture, partition, make(LOW_ID, 0, false), 3);
+    lead(partition, OWN_EPOCH, undeleted, 1);
+    assert_int_equal(produce(fixture, partition, make(LOW_ID, 0, false)), APPEND_OK);
+    lead(partition, OWN_EPOCH + 1, undeleted, 1);
+    assert_int_equal(produce(fixture, partition, make(LOW_ID, 0, false)), APPEND_DUPLICATE);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -242,6 +255,7 @@ int main(void)
         TEST(a_retry_across_the_promotion_is_recognized_unless_its_id_may_be_ours),
         TEST(a_copied_coordinator_epoch_does_not_fence_ours),
         TEST(what_a_follower_had_beyond_a_cut_commits_nothing),
+        TEST(an_undeleted_mirror_takes_no_new_record_for_a_retry),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
