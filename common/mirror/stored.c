@@ -29,6 +29,7 @@ static const struct field LINK_FIELDS[] = {
     {"source.cluster.id", FIELD_STRING, offsetof(struct mirror_link, source_cluster_id)},
     {"owner", FIELD_STRING, offsetof(struct mirror_link, owner)},
     {"owner.address", FIELD_STRING, offsetof(struct mirror_link, owner_address)},
+    {"author", FIELD_STRING, offsetof(struct mirror_link, author)},
     {"rate", FIELD_INT64, offsetof(struct mirror_link, rate)},
     {"acls", FIELD_BOOL, offsetof(struct mirror_link, acls)},
     {"sealed", FIELD_BOOL, offsetof(struct mirror_link, sealed)},

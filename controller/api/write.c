@@ -145,6 +145,7 @@ static void begin(struct api_pending *pending)
     pending->decision.rights = rpc_acl_view(request);
     pending->decision.deny = deny;
     pending->decision.request = request;
+    pending->decision.principal = request->principal;
     pending->changes = machine->changes;
     pending->losses = machine->losses;
     if (errors_since > 0) {

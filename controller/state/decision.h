@@ -33,6 +33,7 @@ struct decision {
     const struct acl_view *rights;
     struct string (*deny)(void *request, enum acl_operation operation, enum acl_resource_type type, struct string name);
     void *request;
+    struct string principal; /* of the sender; null without a request */
     /* For decisions that add replicas: the free space of the log directories, in which they reserve; NULL: unknown. */
     struct capacity *capacity;
     /* For a reassignment request: the bytes of each of its partitions in turn, -1 if unknown; NULL: all are unknown. */

@@ -10,6 +10,7 @@ import tempfile
 
 import clients
 from cluster import MILLRACE, await_equal, wait_until
+from mirror_pair import AUTHORIZER
 from ports import cluster_port, free_port
 from suite import BUILD, HANG_SECONDS, ROOT, command, expect, expect_in
 
@@ -445,6 +446,68 @@ def mirrors_move_while_they_copy_and_are_promoted(stack):
     target.await_remark(r'orders-0 \(1 from offset 5000\)')
 
 
+def guarded_site(stack):
+    site = Site(stack)
+    return site.up(*(f'--{option}={setting}' for option in ('set', 'set-controller') for setting in AUTHORIZER),
+                   f'--set-controller=audit.log.file={site.home}/audit')
+
+
+def deletions_follow_and_rights_stay_with_the_link(stack):
+    source, target = guarded_site(stack), guarded_site(stack)
+    for site, topic, group in ((source, 'web-clicks', 'replayed'), (source, 'typo', 'kept'),
+                               (target, 'web-logins', 'security')):
+        site.run(f'topic create {topic} -p 1')
+        site.fill(topic, 0, 10)
+        site.run(f'consume {topic} --group {group} -c 4')
+    source.run('acl add guest Read topic:web-* group:*')
+    source.run('acl add leaver Read topic:web-clicks')
+    target.link('old', source.port)
+    notices = target.run('mirror add old * --acls --force').stderr
+    for name in ('web-logins', 'security'):
+        expect_in('the notices', f'would also cover {name}', notices)
+    wait_until('the confined ACL', HANG_SECONDS, lambda: 'replayed' in target.run('acl ls').stdout)
+    for resource, denied in (('topic:web-clicks', False), ('topic:web-logins', True), ('group:security', True)):
+        expect(resource, denied, 'Denied' in target.run(f'acl test guest Read {resource}', code=None).stdout)
+    record = json.loads(wait_until('the audit record', HANG_SECONDS, lambda: re.search(
+        '.*User:leaver.*\n', (target.home / 'audit').read_text(encoding='utf-8')))[0])
+    expect('its sender', ('User:ANONYMOUS', 'mirror-old'), (record['principal'], record['client_id']))
+
+    await_equal('the copied offset', [4], lambda: target.committed('kept'))
+    source.run('topic delete typo --yes')
+    source.run('acl rm guest Read topic:web-* group:* --yes')
+    source.run('acl rm leaver Read topic:web-clicks --yes')
+    source.run('group delete replayed --yes')
+    target.run('mirror promote old web-clicks')
+    expect('rights', [], re.findall('guest|leaver', target.run('acl ls').stdout))
+    expect('the deleted group', '0\n', target.run('consume web-clicks --group replayed -c 1').stdout)
+    expect('the group of the deleted topic', [4], target.committed('kept'))
+
+
+def a_reversal_brings_back_no_right_or_group_in_silence(stack):
+    first, second = guarded_site(stack), guarded_site(stack)
+    first.run('topic create orders -p 1')
+    first.fill('orders', 0, 10)
+    first.run('acl add leaver Read topic:orders group:reports')
+    second.link('old', first.port)
+    first.link('back', second.port)
+    second.run('mirror add old orders --acls')
+    second.await_copy(first, 'orders')
+    second.run('mirror failover old --yes')
+    second.run('acl rm leaver Read topic:orders group:reports --yes')
+    first.fill('orders', 10, 5)
+    first.run('consume orders --group late -c 12')
+    first.run('mirror reverse back --yes')
+    first.run('mirror set back --acls')
+    await_equal('the grant on the topic', False, lambda: 'orders' in first.run('acl ls').stdout)
+    await_equal('the offset at the cut', [10], lambda: first.committed('late'))
+    refusal = first.run('mirror check back', code=1)
+    for words in ('User:leaver/Allow/Read/Group/reports', 'offsets on orders that the source lacks'):
+        expect_in('the differences', words, refusal.stdout + refusal.stderr)
+    first.run('acl rm leaver Read group:reports --yes')
+    first.run('group delete late --yes')
+    first.run('mirror promote back')
+
+
 def a_link_has_the_rights_of_its_owner(stack):
     source, target = Site(stack).up(), Site(stack).up('--secure')
     as_owner = ' -X sasl.username=mover -X sasl.password=a-secret'
@@ -484,6 +547,7 @@ def a_link_has_the_rights_of_its_owner(stack):
 TESTS = (the_manual_works_and_faults_are_named, bad_input_changes_nothing, life_of_a_link,
          mistakes_are_named_before_the_cut_over, a_queue_follows_until_its_first_member,
          a_promotion_that_times_out_changes_nothing, a_chain_fails_over_and_returns,
+         deletions_follow_and_rights_stay_with_the_link, a_reversal_brings_back_no_right_or_group_in_silence,
          a_stopped_partition_says_what_to_do, a_changed_password_and_a_lost_source,
          offsets_in_an_open_transaction_hold_back_only_the_promotion, what_from_leaves_out_is_never_lost_in_silence,
          own_records_are_known_after_the_copied_ones_are_deleted, mirrors_move_while_they_copy_and_are_promoted,

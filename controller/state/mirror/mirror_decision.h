@@ -24,6 +24,8 @@ bool mirror_fail(struct mirror_decision *step, enum kafka_error error, const cha
 bool mirror_adopt_source(struct mirror_decision *step, bool may_replace);
 /* Stores the link with its next generation, and with the sender as its owner. */
 void mirror_store_owned_link(struct mirror_decision *step);
+/* Marks the grants that name the topic literally as the link's, so that it revokes what the source has revoked. */
+void mirror_adopt_grants(const struct mirror_decision *step);
 /* Stores the topic in this state, with its next generation. */
 void mirror_enter_state(const struct decision *decision, struct mirror_topic *topic, enum mirror_state state);
 

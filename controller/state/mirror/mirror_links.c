@@ -57,6 +57,7 @@ void mirror_store_owned_link(struct mirror_decision *step)
     const struct acl_view *rights = step->decision.rights;
 
     step->link.owner = rights != NULL ? rights->principal : STRING("");
+    step->link.author = step->decision.principal.size > 0 ? step->decision.principal : step->link.owner;
     step->link.owner_address = rights != NULL ? rights->address : STRING("");
     store_link(step);
 }

@@ -1,4 +1,5 @@
 /* Creates, grows and configures mirrors, through the decisions for ordinary topics and with the link owner's rights. */
+#include "common/mirror/link_rights.h"
 #include "controller/state/mirror/mirror_decision.h"
 
 #include "common/config/cluster/cluster_acls.h"
@@ -27,7 +28,7 @@ static struct decision owner_decision(struct mirror_decision *step, struct acl_v
 
     decision.mirroring = true;
     decision.source_epoch = step->change->source_epoch > 0 ? step->change->source_epoch : 0;
-    step->result->owner = arena_copy_string(decision.arena, step->link.owner);
+    step->result->owner = arena_copy_string(decision.arena, mirror_audited_owner(&step->link));
     /* A sender that the ACLs restrict is no node, and must not borrow the owner's rights. */
     if (decision.rights == NULL && acls.enabled && step->link.owner.size > 0) {
         *rights = acl_view_of(image_acls(step->request_image), step->link.owner, step->link.owner_address,

@@ -1,6 +1,7 @@
 /* See copied_offsets.h. */
 #include "storage-node/coordinator/group/copied_offsets.h"
 
+#include "common/base/assert.h"
 #include "common/env/env.h"
 #include "common/mirror/mirror.h"
 #include "common/wire/error.h"
@@ -42,11 +43,18 @@ bool copied_offsets_any_own(const struct image *image, const struct group_offset
     return false;
 }
 
+static const struct committed_offset *replaced_offset(const struct group_offsets *offsets, struct string topic,
+                                                      int32_t partition)
+{
+    const struct committed_topic *row = group_offsets_topic(offsets, topic);
+
+    return row != NULL ? committed_topic_find(row, partition) : NULL;
+}
+
 bool copied_offsets_may_replace(const struct image *image, const struct group_offsets *offsets, struct string topic,
                                 int32_t partition, int64_t expected)
 {
-    const struct committed_topic *row = group_offsets_topic(offsets, topic);
-    const struct committed_offset *stored = row != NULL ? committed_topic_find(row, partition) : NULL;
+    const struct committed_offset *stored = replaced_offset(offsets, topic, partition);
     const struct topic_image *present = image_topic_by_name(image, topic);
 
     if (present == NULL || !mirror_is_read_only((int8_t)mirror_topic_state(image, topic))) {
@@ -56,6 +64,20 @@ bool copied_offsets_may_replace(const struct image *image, const struct group_of
         return expected == 0;
     }
     return (uint64_t)stored->offset + 1 == (uint64_t)expected;
+}
+
+int32_t copied_offsets_copy_origin(const struct image *image, const struct group_offsets *offsets, struct string topic,
+                                   int32_t partition, int64_t offset)
+{
+    const struct committed_offset *stored = replaced_offset(offsets, topic, partition);
+    struct mirror_partition mirror;
+
+    /* The group has no own offset, or it would take no copy. */
+    ASSERT(stored == NULL || !copied_offsets_is_own(image, topic, stored));
+    return stored != NULL && stored->offset > offset && stored->origin < copied_offsets_origin(image, topic) &&
+                   mirror_partition_find(image, topic, partition, &mirror) && mirror.cut_offset == offset
+               ? stored->origin
+               : OFFSET_ORIGIN_COPY;
 }
 
 bool copied_offsets_are_kept(const struct image *image, struct string topic, const struct committed_offset *offset,

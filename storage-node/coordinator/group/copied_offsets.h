@@ -1,6 +1,6 @@
 /* The rules for group offsets that a mirror link copies from its source (docs/decisions/0062-following-a-source.md).
  * Each offset's record says whether it is a copy, so the rules hold after a change of coordinator and after compaction.
- * Pure. */
+ * A copy of a negative offset deletes the stored one, unless the group has members. Pure. */
 #ifndef COORDINATOR_COPIED_OFFSETS_H
 #define COORDINATOR_COPIED_OFFSETS_H
 
@@ -21,6 +21,10 @@ bool copied_offsets_any_own(const struct image *image, const struct group_offset
  * sender has seen. `expected` is that offset plus 1, or 0 for none. A delayed copy thus never replaces a later one. */
 bool copied_offsets_may_replace(const struct image *image, const struct group_offsets *offsets, struct string topic,
                                 int32_t partition, int64_t expected);
+/* The origin of a copy that sets the partition's offset. A commit from before a reversal that is only moved to the cut
+ * does not become a copy, or the link would delete it because the source lacks it. */
+int32_t copied_offsets_copy_origin(const struct image *image, const struct group_offsets *offsets, struct string topic,
+                                   int32_t partition, int64_t offset);
 /* Whether the offset is a copy that must not expire yet. The source refreshes only offsets that change, so their
  * retention begins when the topic is promoted. */
 bool copied_offsets_are_kept(const struct image *image, struct string topic, const struct committed_offset *offset,

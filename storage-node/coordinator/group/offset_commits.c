@@ -140,8 +140,9 @@ static bool commit_one(const struct offsets_write *commit, int64_t wall_ms, stru
     struct offset_commit_response *response = commit->wait->response;
     int16_t *error = &response->topics[commit->topic].partitions[commit->partition].error_code;
     const struct image *image = *commit->groups->service->image;
-    const struct committed_offset offset = {
-        .origin = request->copied ? OFFSET_ORIGIN_COPY : copied_offsets_origin(image, topic->name),
+    const bool deletes = request->copied && row->committed_offset < 0;
+    struct committed_offset offset = {
+        .origin = copied_offsets_origin(image, topic->name),
         .partition = row->partition_index,
         .leader_epoch = row->committed_leader_epoch,
         .offset = row->committed_offset,
@@ -153,19 +154,29 @@ static bool commit_one(const struct offsets_write *commit, int64_t wall_ms, stru
     if (*error == ERROR_NONE && row->committed_metadata.size > (size_t)commit->groups->service->offset_metadata_max) {
         *error = ERROR_OFFSET_METADATA_TOO_LARGE;
     }
-    if (*error == ERROR_NONE && request->copied &&
-        !copied_offsets_may_replace(image, &group_table_find(&commit->groups->table, request->group_id)->offsets,
-                                    topic->name, row->partition_index, row->expected)) {
-        *error = ERROR_INVALID_UPDATE_VERSION;
+    if (*error == ERROR_NONE && request->copied) {
+        const struct group *group = group_table_find(&commit->groups->table, request->group_id);
+
+        if (!copied_offsets_may_replace(image, &group->offsets, topic->name, row->partition_index, row->expected)) {
+            *error = ERROR_INVALID_UPDATE_VERSION;
+        } else if (deletes && !group_status(group).empty) {
+            *error = ERROR_NON_EMPTY_GROUP; /* it has moved here, and was then deleted at the source */
+        }
+        offset.origin =
+            copied_offsets_copy_origin(image, &group->offsets, topic->name, offset.partition, offset.offset);
     }
     if (*error != ERROR_NONE) {
         return false;
     }
     writer_init(&key);
     writer_init(&value);
-    group_record_of_offset(request->group_id, topic->name, topic->topic_id, &offset, row->committed_metadata, &key,
-                           &value);
-    coordinator_write_add(write, buffer_bytes(&key.buffer), buffer_bytes(&value.buffer));
+    if (deletes) {
+        group_record_no_offset(request->group_id, topic->name, row->partition_index, &key);
+    } else {
+        group_record_of_offset(request->group_id, topic->name, topic->topic_id, &offset, row->committed_metadata, &key,
+                               &value);
+    }
+    coordinator_write_add(write, buffer_bytes(&key.buffer), deletes ? BYTES_NULL : buffer_bytes(&value.buffer));
     writer_deinit(&key);
     writer_deinit(&value);
     return true;

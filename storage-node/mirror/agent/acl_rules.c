@@ -1,57 +1,100 @@
 /* See acl_rules.h. */
 #include "storage-node/mirror/agent/acl_rules.h"
 
+#include "common/base/assert.h"
 #include "common/base/endian.h"
-#include "common/base/hash.h"
+#include "common/mirror/link_rights.h"
 
 #include <stdlib.h>
 
-int64_t agent_acl_id_prefix(struct string link)
-{
-    return (int64_t)(hash_string(link) >> 2 | UINT64_C(1) << 62);
-}
+/* Confined grants multiply with the topics, and must not use up the cluster's ACLs. Further ones are only listed. */
+#define CONFINED_GRANTS_MAX 50000
 
-struct acl_scope {
-    const struct mirror_link *link;
-    const struct mirror_topic *topics;
-    size_t topic_count;
+struct acl_planner {
+    const struct acl_scope *scope;
+    const struct acl *source; /* ascending */
+    size_t source_count;
+    struct acl_names local_ids; /* transactional ids, or their prefixes */
+    struct buffer changes[ACL_STAGES];
+    size_t confined_grants;
+    struct arena *arena;
+    struct findings *findings;
 };
 
-/* Whether the ACL's pattern covers a topic of the link that is promoted, or one that is not. */
-static bool covers_topic(const struct acl_scope *scope, const struct acl *acl, bool promoted)
-{
-    const bool all = acl->pattern_type == ACL_LITERAL && string_equal(acl->name, ACL_WILDCARD);
-    size_t low = 0;
+/* --- patterns --- */
 
-    for (size_t high = all ? 0 : scope->topic_count; low < high;) {
+static int compare_acl_names(const void *a, const void *b)
+{
+    return string_compare(*(const struct string *)a, *(const struct string *)b);
+}
+
+void acl_names_sort(struct acl_names *names)
+{
+    qsort(names->items, names->count, sizeof(*names->items), compare_acl_names);
+}
+
+static bool covers_all(const struct acl *acl)
+{
+    return acl->pattern_type == ACL_LITERAL && string_equal(acl->name, ACL_WILDCARD);
+}
+
+static bool covers_many(const struct acl *acl)
+{
+    return acl->pattern_type != ACL_LITERAL || covers_all(acl);
+}
+
+static struct acl with_pattern(struct acl acl, int8_t pattern_type, struct string name)
+{
+    acl.pattern_type = pattern_type;
+    acl.name = name;
+    return acl;
+}
+
+/* The part of `names` that the ACL's pattern covers. */
+static struct acl_names covered(struct acl_names names, const struct acl *acl)
+{
+    size_t low = 0;
+    size_t count = 0;
+
+    if (names.count == 0 || covers_all(acl)) {
+        return names;
+    }
+    for (size_t high = names.count; low < high;) {
         const size_t middle = low + ((high - low) / 2);
 
-        if (string_compare(scope->topics[middle].name, acl->name) < 0) {
+        if (string_compare(names.items[middle], acl->name) < 0) {
             low = middle + 1;
         } else {
             high = middle;
         }
     }
-    for (; low < scope->topic_count && acl_covers_resource(acl, ACL_TOPIC, scope->topics[low].name); low++) {
-        if (mirror_is_read_only(scope->topics[low].state) != promoted) {
-            return true;
-        }
+    while (low + count < names.count &&
+           acl_covers_resource(acl, (enum acl_resource_type)acl->resource_type, names.items[low + count])) {
+        count++;
     }
-    return false;
+    return (struct acl_names){names.items + low, count};
+}
+
+static struct acl_names covered_locals(const struct acl_planner *planner, const struct acl *acl)
+{
+    if (acl->resource_type == ACL_TOPIC) {
+        return covered(planner->scope->local_topics, acl);
+    }
+    return covered(acl->resource_type == ACL_GROUP ? planner->scope->local_groups : planner->local_ids, acl);
 }
 
 static bool acl_is_wanted(const struct acl_scope *scope, const struct acl *acl)
 {
-    const bool one_name = acl->pattern_type == ACL_LITERAL && !string_equal(acl->name, ACL_WILDCARD);
-
     if (acl->resource_type == ACL_TOPIC) {
-        return covers_topic(scope, acl, false);
+        return covered(scope->mirrors, acl).count > 0;
     }
     if (acl->resource_type == ACL_GROUP) {
-        return !one_name || mirror_link_selects_group(scope->link, acl->name);
+        return covers_many(acl) || mirror_link_selects_group(scope->link, acl->name);
     }
     return acl->resource_type == ACL_TRANSACTIONAL_ID;
 }
+
+/* --- the source's ACLs --- */
 
 static int compare_acls(const void *a, const void *b)
 {
@@ -85,68 +128,209 @@ static struct acl *source_acls(const struct describe_acls_response *source, stru
     return acls;
 }
 
-static void plan_add(struct acl_plan *plan, enum acl_stage stage, const struct acl *acl)
+static bool source_has(const struct acl_planner *planner, const struct acl *acl)
 {
-    plan->changes[stage][plan->counts[stage]++] = *acl;
+    return bsearch(acl, planner->source, planner->source_count, sizeof(*acl), compare_acls) != NULL;
 }
 
-/* What a topic's ACL does here beyond what it does at the source. */
-static void report_side_effects(const struct acl *acl, struct findings *findings)
+/* Whether the source has the same rule with a wider pattern, which does not exist here. */
+static bool is_confined_copy(const struct acl_planner *planner, const struct acl *acl)
 {
-    if (acl->permission == ACL_DENY && acl->operation == ACL_WRITE) {
-        findings_add(findings, FINDING_NOTICE, "acl_denies_write", acl->name,
+    for (size_t size = 0; !covers_all(acl) && size <= acl->name.size; size++) {
+        const struct acl wider = size == 0 ? with_pattern(*acl, ACL_LITERAL, ACL_WILDCARD)
+                                           : with_pattern(*acl, ACL_PREFIXED, (struct string){acl->name.data, size});
+
+        if (source_has(planner, &wider) && !acl_set_has(planner->scope->acls, &wider)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool belongs_to_link(const struct acl_planner *planner, const struct stored_acl *stored)
+{
+    return load_i64(stored->id.data) == mirror_acl_id_prefix(planner->scope->link->name);
+}
+
+/* An idle transactional id names no topics. So it counts as local if an ACL that only this cluster has names it. */
+static void find_local_ids(struct acl_planner *planner)
+{
+    const struct acl_set *acls = planner->scope->acls;
+
+    planner->local_ids.items = arena_need(planner->arena, acl_set_count(acls) + 1, sizeof(struct string));
+    for (size_t i = 0; planner->scope->local_topics.count > 0 && i < acl_set_count(acls); i++) {
+        const struct stored_acl *stored = acl_set_at(acls, i);
+
+        if (stored->acl.resource_type == ACL_TRANSACTIONAL_ID && !belongs_to_link(planner, stored) &&
+            !source_has(planner, &stored->acl)) {
+            planner->local_ids.items[planner->local_ids.count++] = stored->acl.name;
+        }
+    }
+    acl_names_sort(&planner->local_ids);
+}
+
+/* --- the plan --- */
+
+/* One word, by which an operator accepts the difference: User:bob/Allow/Read/Topic/shop-* and @HOST if it has one. */
+static struct string acl_subject(const struct acl_planner *planner, const struct acl *acl)
+{
+    const struct string host = string_equal(acl->host, ACL_WILDCARD) ? STRING("") : acl->host;
+
+    return arena_format(planner->arena, "%.*s/%s/%s/%s/%.*s%s%s%.*s", STRING_ARGS(acl->principal),
+                        acl_permission_name(acl->permission), acl_operation_name(acl->operation),
+                        acl_resource_type_name(acl->resource_type), STRING_ARGS(acl->name),
+                        acl->pattern_type == ACL_PREFIXED ? "*" : "", host.size > 0 ? "@" : "", STRING_ARGS(host));
+}
+
+static struct loss acl_loss(const struct acl_planner *planner, const char *name, const struct acl *acl, size_t size)
+{
+    return (struct loss){.name = name,
+                         .subject = acl_subject(planner, acl),
+                         .topic = acl->resource_type == ACL_TOPIC && !covers_many(acl) ? acl->name : STRING_NULL,
+                         .size = (int64_t)size};
+}
+
+static void plan_creation(struct acl_planner *planner, struct acl acl)
+{
+    ASSERT(covered_locals(planner, &acl).count == 0);
+    if (!acl_set_has(planner->scope->acls, &acl)) {
+        buffer_append(&planner->changes[acl.permission == ACL_DENY ? ACL_ADD_DENIALS : ACL_ADD_GRANTS], &acl,
+                      sizeof(acl));
+    }
+}
+
+static void plan_confined(struct acl_planner *planner, const struct acl *acl)
+{
+    const struct acl_scope *scope = planner->scope;
+    const struct acl_names names = covered(acl->resource_type == ACL_TOPIC ? scope->mirrors : scope->link_groups, acl);
+
+    for (size_t i = 0; acl->resource_type != ACL_TRANSACTIONAL_ID && i < names.count; i++) {
+        const struct acl one = with_pattern(*acl, ACL_LITERAL, names.items[i]);
+
+        /* A group may be named "*", or have a name that no ACL can have. */
+        if (!covers_all(&one) && acl_problem(&one) == NULL &&
+            (acl->permission == ACL_DENY || planner->confined_grants++ < CONFINED_GRANTS_MAX)) {
+            plan_creation(planner, one);
+        }
+    }
+    /* A grant that is copied whole also covers names that do not exist yet, and the denial must hold for those. */
+    for (size_t i = 0; acl->permission == ACL_DENY && i < planner->source_count; i++) {
+        const struct acl *grant = &planner->source[i];
+
+        if (grant->permission == ACL_ALLOW && acl_problem(grant) == NULL &&
+            acl_covers_resource(acl, (enum acl_resource_type)grant->resource_type, grant->name) &&
+            acl_is_wanted(scope, grant) && covered_locals(planner, grant).count == 0) {
+            plan_creation(planner, with_pattern(*acl, grant->pattern_type, grant->name));
+        }
+    }
+}
+
+static void plan_wanted_acl(struct acl_planner *planner, const struct acl *acl)
+{
+    const struct acl_names locals = covered_locals(planner, acl);
+
+    if (acl->resource_type == ACL_TOPIC && acl->permission == ACL_DENY && acl->operation == ACL_WRITE) {
+        findings_add(planner->findings, FINDING_NOTICE, "acl_denies_write", acl->name,
                      "the source's denial of Write to %.*s is copied; if it only fences the source for the "
                      "cut-over, delete it here after the promotion", STRING_ARGS(acl->principal));
     }
-    if (acl->pattern_type == ACL_LITERAL && string_equal(acl->name, ACL_WILDCARD)) {
-        findings_add(findings, FINDING_NOTICE, "acl_covers_all", acl->principal,
-                     "its ACL for all topics is copied, and also applies to the topics here that are not mirrors");
+    if (acl_set_has(planner->scope->acls, acl) || (acl->resource_type == ACL_GROUP && planner->scope->groups_unknown)) {
+        return;
+    }
+    if (locals.count > 0) {
+        findings_add_loss(planner->findings, acl_loss(planner, "acl_confined", acl, 1),
+                          "the ACL would also cover %.*s, which does not belong to the link, so it is copied at most "
+                          "for the link's topics and groups; to have all of it, add it here",
+                          STRING_ARGS(locals.items[0]));
+        plan_confined(planner, acl);
+        return;
+    }
+    if (covers_many(acl)) {
+        findings_add(planner->findings, FINDING_NOTICE, "acl_covers_all", acl_subject(planner, acl),
+                     "the ACL is copied, and will also apply to matching names that the link does not copy");
+    }
+    plan_creation(planner, *acl);
+}
+
+/* An ACL of this cluster for which the source has no original. */
+static void plan_leftover(struct acl_planner *planner, const struct stored_acl *stored)
+{
+    const struct acl_scope *scope = planner->scope;
+    const struct acl *acl = &stored->acl;
+    const bool of_topic = acl->resource_type == ACL_TOPIC;
+    const bool linked = belongs_to_link(planner, stored);
+
+    /* Cleaning up at the source after a promotion must not lock clients out here. */
+    if (linked && (!of_topic || covered(scope->promoted, acl).count == 0)) {
+        if (acl->permission != ACL_DENY || acl->resource_type != ACL_GROUP || !scope->groups_unknown) {
+            buffer_append(&planner->changes[acl->permission == ACL_DENY ? ACL_DROP_DENIALS : ACL_DROP_GRANTS], acl,
+                          sizeof(*acl));
+            findings_add(planner->findings, FINDING_NOTICE, "acl_deleted", acl_subject(planner, acl),
+                         "the source does not have this ACL, so the link deletes it here");
+        }
+        return;
+    }
+    const bool reversed = (of_topic ? covered(scope->reversed, acl) : scope->reversed).count > 0;
+    const bool of_local_group =
+        acl->resource_type == ACL_GROUP && !covers_many(acl) && covered_locals(planner, acl).count > 0;
+
+    if ((linked || reversed) && !of_local_group && acl_is_wanted(scope, acl)) {
+        findings_add_loss(planner->findings, acl_loss(planner, "acl_only_here", acl, 1),
+                          "the source does not have this ACL; if it was deleted there, delete it here too");
     }
 }
 
-struct acl_plan agent_plan_acls(const struct describe_acls_response *source, const struct acl_set *local,
-                                const struct mirror_link *link, const struct mirror_topic *topics, size_t topic_count,
+static void review_local_acl(struct acl_planner *planner, const struct stored_acl *stored)
+{
+    if (!source_has(planner, &stored->acl) && !is_confined_copy(planner, &stored->acl)) {
+        plan_leftover(planner, stored);
+    } else if (belongs_to_link(planner, stored)) {
+        /* It stays, because an application that has moved here may have created the resource with it. */
+        const struct acl_names locals = covered_locals(planner, &stored->acl);
+
+        if (locals.count > 0) {
+            findings_add_loss(planner->findings, acl_loss(planner, "acl_reaches_local", &stored->acl, locals.count),
+                              "the copied ACL also covers %.*s, which does not belong to the link; delete the ACL "
+                              "here to have it confined", STRING_ARGS(locals.items[0]));
+        }
+    }
+}
+
+struct acl_plan agent_plan_acls(const struct describe_acls_response *source, const struct acl_scope *scope,
                                 struct arena *arena, struct findings *findings)
 {
-    const struct acl_scope scope = {.link = link, .topics = topics, .topic_count = topic_count};
-    const int64_t prefix = agent_acl_id_prefix(link->name);
+    struct acl_planner planner = {.scope = scope, .arena = arena, .findings = findings};
     struct acl_plan plan = {.wanted = 0};
-    size_t count;
-    const struct acl *acls = source_acls(source, arena, &count);
 
+    planner.source = source_acls(source, arena, &planner.source_count);
+    find_local_ids(&planner);
+    for (const struct acl *acl = planner.source; acl < planner.source + planner.source_count; acl++) {
+        if (!acl_is_wanted(scope, acl)) {
+            if (acl->resource_type != ACL_TOPIC && acl->resource_type != ACL_GROUP && !acl_set_has(scope->acls, acl)) {
+                findings_add(findings, FINDING_NOTICE, "acl_not_copied", acl->principal,
+                             "its ACLs of the type %s are never copied; add them here if it needs them",
+                             acl_resource_type_name(acl->resource_type));
+            }
+        } else if (acl_problem(acl) != NULL) {
+            findings_add_loss(findings, acl_loss(&planner, "acl_refused", acl, 1), "the ACL is not copied: %s",
+                              acl_problem(acl));
+        } else {
+            plan.wanted++;
+            plan_wanted_acl(&planner, acl);
+        }
+    }
+    for (size_t i = 0; i < acl_set_count(scope->acls); i++) {
+        review_local_acl(&planner, acl_set_at(scope->acls, i));
+    }
     for (int stage = 0; stage < ACL_STAGES; stage++) {
-        const bool adds = stage == ACL_ADD_DENIALS || stage == ACL_ADD_GRANTS;
+        struct buffer *changes = &planner.changes[stage];
 
-        plan.changes[stage] = arena_need(arena, (adds ? count : acl_set_count(local)) + 1, sizeof(struct acl));
-    }
-    for (size_t i = 0; i < count; i++) {
-        const struct acl *acl = &acls[i];
-
-        if (!acl_is_wanted(&scope, acl)) {
-            continue;
+        plan.counts[stage] = changes->size / sizeof(struct acl);
+        if (plan.counts[stage] > 0) {
+            plan.changes[stage] =
+                memcpy(arena_need(arena, plan.counts[stage], sizeof(struct acl)), changes->data, changes->size);
         }
-        if (acl_problem(acl) != NULL) {
-            findings_add(findings, FINDING_NOTICE, "acl_refused", acl->name, "an ACL of %.*s is not copied: %s",
-                         STRING_ARGS(acl->principal), acl_problem(acl));
-            continue;
-        }
-        plan.wanted++;
-        if (link->acls && acl->resource_type == ACL_TOPIC) {
-            report_side_effects(acl, findings);
-        }
-        if (!acl_set_has(local, acl)) {
-            plan_add(&plan, acl->permission == ACL_DENY ? ACL_ADD_DENIALS : ACL_ADD_GRANTS, acl);
-        }
-    }
-    for (size_t i = 0; i < acl_set_count(local); i++) {
-        const struct stored_acl *stored = acl_set_at(local, i);
-        const struct acl *acl = &stored->acl;
-
-        /* Cleaning up at the source after a promotion must not lock clients out here. */
-        if (load_i64(stored->id.data) == prefix && bsearch(acl, acls, count, sizeof(*acls), compare_acls) == NULL &&
-            (acl->resource_type != ACL_TOPIC || !covers_topic(&scope, acl, true))) {
-            plan_add(&plan, acl->permission == ACL_DENY ? ACL_DROP_DENIALS : ACL_DROP_GRANTS, acl);
-        }
+        buffer_deinit(changes);
     }
     return plan;
 }

@@ -1,4 +1,4 @@
-/* Which ACLs a link creates and deletes. Pure. */
+/* Which ACLs a link creates and deletes, and which it lists as differences. Pure. */
 #ifndef MIRROR_ACL_RULES_H
 #define MIRROR_ACL_RULES_H
 
@@ -11,16 +11,34 @@
 enum acl_stage { ACL_ADD_DENIALS, ACL_DROP_GRANTS, ACL_ADD_GRANTS, ACL_DROP_DENIALS, ACL_STAGES };
 
 struct acl_plan {
-    struct acl *changes[ACL_STAGES]; /* they borrow the strings of the source's response and of the image */
+    struct acl *changes[ACL_STAGES]; /* they borrow the strings of the source's response and of the scope */
     size_t counts[ACL_STAGES];
     int32_t wanted; /* the source's ACLs that the link copies */
 };
 
-/* The first half of the ids of the ACLs that the link creates. It deletes only those. Never 0. */
-int64_t agent_acl_id_prefix(struct string link);
-/* `topics` are the link's, ascending by name. */
-struct acl_plan agent_plan_acls(const struct describe_acls_response *source, const struct acl_set *local,
-                                const struct mirror_link *link, const struct mirror_topic *topics, size_t topic_count,
+/* Names of resources of one type, ascending. */
+struct acl_names {
+    struct string *items;
+    size_t count;
+};
+
+/* What exists in this cluster, or is about to. */
+struct acl_scope {
+    const struct mirror_link *link;
+    const struct acl_set *acls;
+    struct acl_names mirrors;  /* the link's unpromoted topics */
+    struct acl_names reversed; /* those of them that have been reversed */
+    struct acl_names promoted;
+    struct acl_names local_topics; /* all others, except internal ones */
+    struct acl_names local_groups; /* with offsets on those */
+    struct acl_names link_groups;  /* with offsets on the link's topics only */
+    bool groups_unknown;           /* no right on a group may be added */
+};
+
+void acl_names_sort(struct acl_names *names);
+/* No ACL that the plan creates covers a local topic or group, and it deletes only the link's ACLs. An ACL that would
+ * cover one is confined: it is copied for each name of the link that it covers. */
+struct acl_plan agent_plan_acls(const struct describe_acls_response *source, const struct acl_scope *scope,
                                 struct arena *arena, struct findings *findings);
 
 #endif

@@ -1,8 +1,11 @@
 /* Copies the source's ACLs, with the rights of the link's owner. acl_rules.c decides which. */
 #include "storage-node/mirror/agent/acl_sync.h"
 
+#include "common/base/assert.h"
+#include "common/mirror/link_rights.h"
 #include "common/rpc/server/auth/authorizer.h"
 #include "common/wire/error.h"
+#include "storage-node/mirror/agent/group_reader.h"
 
 #include "wire/create_acls.h"
 #include "wire/delete_acls.h"
@@ -30,7 +33,7 @@ static void take_source_acls(struct round *round, struct round_call *call)
     }
 }
 
-void acl_sync_read(struct round *round)
+static void ask_for_acls(struct round *round)
 {
     static const struct describe_acls_request ALL = {.resource_type_filter = ACL_RESOURCE_ANY,
                                                      .pattern_type_filter = ACL_PATTERN_ANY,
@@ -42,17 +45,119 @@ void acl_sync_read(struct round *round)
                           .call = {.key = API_DESCRIBE_ACLS, .request = &ALL}, .take = take_source_acls, .keep = true});
 }
 
+/* round->topics may be a selection, so they contribute only the mirrors that do not exist yet. */
+static void survey_topics(struct round *round, struct acl_scope *scope)
+{
+    struct acl_names *lists[] = {&scope->mirrors, &scope->reversed, &scope->promoted, &scope->local_topics};
+
+    for (size_t i = 0; i < ARRAY_COUNT(lists); i++) {
+        lists[i]->items =
+            round_alloc(round, image_topic_count(round->image) + round->topic_count, sizeof(struct string));
+    }
+    for (size_t i = 0; i < image_topic_count(round->image); i++) {
+        const struct string name = topic_image_name(image_topic_at(round->image, i));
+        struct acl_names *names = &scope->local_topics;
+        struct mirror_topic topic;
+
+        if (mirror_topic_find(round->image, name, &topic) && string_equal(topic.link, round->link.name)) {
+            names = mirror_is_read_only(topic.state) ? &scope->mirrors : &scope->promoted;
+        }
+        if (!mirror_topic_is_internal(name)) {
+            names->items[names->count++] = name;
+        }
+        if (names == &scope->mirrors && topic.cut_epoch >= 0) {
+            scope->reversed.items[scope->reversed.count++] = name;
+        }
+    }
+    for (size_t i = 0; i < round->topic_count; i++) {
+        if (image_topic_by_name(round->image, round->topics[i].name) == NULL) {
+            scope->mirrors.items[scope->mirrors.count++] = round->topics[i].name;
+        }
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(lists); i++) {
+        acl_names_sort(lists[i]);
+    }
+}
+
+static bool copies_acls(const struct mirror_link *link)
+{
+    return link->acls && !link->sealed;
+}
+
+/* Without local topics there are no local groups, so a plain standby lists none. */
+static void begin_survey(struct round *round)
+{
+    struct acl_sync *sync = round->acl_sync;
+
+    if (sync->source == NULL) {
+        round_return(round);
+        return;
+    }
+    sync->scope = (struct acl_scope){.link = &round->link, .acls = image_acls(round->image)};
+    survey_topics(round, &sync->scope);
+    sync->failures = round->findings.failures;
+    sync->other_groups = round->group_sync;
+    round->group_sync = round_alloc(round, 0, sizeof(*round->group_sync));
+    round->group_sync->survey = copies_acls(&round->link) && sync->scope.local_topics.count > 0;
+    if (round->group_sync->survey) {
+        group_reader_list(round, SIDE_LOCAL);
+    }
+}
+
+static void survey_groups(struct round *round)
+{
+    if (round->group_sync->survey) {
+        group_reader_read(round, SIDE_LOCAL);
+    }
+}
+
+static void plan_acls(struct round *round)
+{
+    const struct group_sync *groups = round->group_sync;
+    struct acl_sync *sync = round->acl_sync;
+    struct acl_scope *scope = &sync->scope;
+    struct findings ignored;
+
+    round->group_sync = sync->other_groups;
+    scope->groups_unknown = round->findings.failures > sync->failures;
+    scope->local_groups.items = round_alloc(round, groups->count, sizeof(struct string));
+    scope->link_groups.items = round_alloc(round, groups->count, sizeof(struct string));
+    for (size_t i = 0; i < groups->count; i++) {
+        const struct followed_group *group = &groups->groups[i];
+
+        if (group->reads_others) {
+            scope->local_groups.items[scope->local_groups.count++] = group->id;
+        } else if (group->reads_link && mirror_link_selects_group(&round->link, group->id)) {
+            scope->link_groups.items[scope->link_groups.count++] = group->id;
+        }
+    }
+    findings_init(&ignored);
+    sync->plan =
+        agent_plan_acls(sync->source, scope, &round->arena, copies_acls(&round->link) ? &round->findings : &ignored);
+    findings_deinit(&ignored);
+}
+
+void acl_sync_read(struct round *round)
+{
+    static const round_step STEPS[] = {ask_for_acls, begin_survey, survey_groups, plan_acls, NULL};
+
+    round_push(round, STEPS);
+}
+
 /* The controller authorizes and audits a request in an Envelope as one of the principal that it names. */
 static const struct rpc_request *owner_as_sender(struct round *round)
 {
     struct rpc_request *sender = round_alloc(round, 0, sizeof(*sender));
 
-    sender->principal = round->link.owner;
+    sender->principal = mirror_audited_owner(&round->link);
     sender->address = round->link.owner_address;
-    sender->client_id = STRING("mirror");
-    sender->role = CALLER_CLIENT;
-    sender->rights = round_alloc(round, 0, sizeof(*sender->rights));
-    return round->link.owner.size > 0 ? sender : NULL;
+    sender->client_id = arena_format(&round->arena, "mirror-%.*s", STRING_ARGS(round->link.name));
+    sender->role = CALLER_MEMBER; /* holds only if the controller knows the principal as one */
+    if (round->link.owner.size > 0) {
+        sender->role = CALLER_CLIENT;
+        sender->rights = round_alloc(round, 0, sizeof(*sender->rights));
+    }
+    return sender->principal.size > 0 ? sender : NULL;
 }
 
 static void note_acl_error(struct round *round, const struct round_call *call, int16_t error)
@@ -83,7 +188,7 @@ static struct kafka_call creation_of(struct round *round, const struct acl *acls
 {
     struct create_acls_request *request = round_alloc(round, 0, sizeof(*request));
 
-    request->id_prefix = agent_acl_id_prefix(round->link.name);
+    request->id_prefix = mirror_acl_id_prefix(round->link.name);
     request->creations = round_alloc(round, count, sizeof(*request->creations));
     for (const struct acl *acl = acls; acl < acls + count; acl++) {
         request->creations[request->creations_count++] =
@@ -118,17 +223,13 @@ static struct kafka_call deletion_of(struct round *round, const struct acl *acls
 }
 
 /* The link may have changed while the source was read. */
-static void plan_acls(struct round *round)
+static void confirm_link(struct round *round)
 {
     struct mirror_link link;
 
-    if (round->acl_sync->source == NULL ||
-        !mirror_link_find(round->agents->shard->image, round->link.name, NULL, &link) || !link.acls || link.sealed) {
+    if (!mirror_link_find(round->agents->shard->image, round->link.name, NULL, &link) || !copies_acls(&link)) {
         round_return(round);
-        return;
     }
-    round->acl_sync->plan = agent_plan_acls(round->acl_sync->source, image_acls(round->image), &round->link,
-                                            round->topics, round->topic_count, &round->arena, &round->findings);
 }
 
 /* A stage begins only if the earlier ones have succeeded. */
@@ -138,6 +239,7 @@ static void run_acl_stage(struct round *round)
     const int stage = sync->stage++;
     const size_t most = (size_t)ACLS_PER_REQUEST;
 
+    ASSERT(stage < ACL_STAGES && round->task == NULL);
     for (size_t first = 0; !sync->failed && first < sync->plan.counts[stage]; first += most) {
         const struct acl *acls = sync->plan.changes[stage] + first;
         const size_t count = sync->plan.counts[stage] - first < most ? sync->plan.counts[stage] - first : most;
@@ -157,5 +259,5 @@ static void count_acls(struct round *round)
 }
 
 /* The source's cluster id has been checked in this round. */
-const round_step ACL_SYNC_STEPS[] = {acl_sync_read, plan_acls,     run_acl_stage, run_acl_stage,
-                                     run_acl_stage, run_acl_stage, count_acls,    NULL};
+const round_step ACL_SYNC_STEPS[] = {ask_for_acls,  begin_survey,  survey_groups, plan_acls,  confirm_link,
+                                     run_acl_stage, run_acl_stage, run_acl_stage, run_acl_stage, count_acls, NULL};

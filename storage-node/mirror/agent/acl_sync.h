@@ -7,12 +7,15 @@
 
 struct acl_sync {
     const struct describe_acls_response *source; /* NULL: the source has not told them */
+    struct acl_scope scope;
+    struct group_sync *other_groups; /* the round's, during the survey of this cluster's groups */
+    size_t failures;                 /* the round's, before the survey */
     struct acl_plan plan;
     int stage; /* the next one */
     bool failed;
 };
 
-/* Creates round->acl_sync and reads all ACLs of the source. A failure is a finding if the link copies ACLs. */
+/* Creates round->acl_sync with its plan, and changes nothing. There are findings only if the link copies ACLs. */
 void acl_sync_read(struct round *round);
 
 #endif

@@ -136,7 +136,7 @@ bool agent_offset_differs(const struct group_offset *source, const struct group_
 {
     return local == NULL || local->offset != source->offset || string_compare(local->metadata, source->metadata) != 0 ||
            local->schedule_floor != source->schedule_floor || local->due_ms != source->due_ms ||
-           local->due_offset != source->due_offset;
+           local->due_offset != source->due_offset || local->outdated;
 }
 
 bool agent_offset_to_copy(const struct group_offset *source, const struct group_offset *local, struct copy_end end,

@@ -59,7 +59,7 @@ struct copy_end {
     int64_t from;  /* where --from has begun the copy; not positive: at the source's start */
 };
 
-/* Whether the group's offset `local`, which may be NULL, differs from the source's. */
+/* Whether the group's offset `local`, which may be NULL, differs from the source's or has yet to become a copy. */
 bool agent_offset_differs(const struct group_offset *source, const struct group_offset *local);
 /* Sets `*copy` to what is committed here for the source's offset. False: nothing is to be written. */
 bool agent_offset_to_copy(const struct group_offset *source, const struct group_offset *local, struct copy_end end,

@@ -5,7 +5,7 @@
 #include "common/metadata/records.h"
 #include "common/wire/error.h"
 #include "storage-node/mirror/agent/acl_sync.h"
-#include "storage-node/mirror/agent/group_reader.h"
+#include "storage-node/mirror/agent/group_differences.h"
 #include "storage-node/mirror/agent/notices.h"
 #include "storage-node/server/shard/service.h"
 
@@ -460,19 +460,12 @@ static void compare_sizes(struct round *round)
 
 /* --- groups, ACLs and users --- */
 
-static void list_checked_groups(struct round *round)
+static void compare_checked_groups(struct round *round)
 {
-    group_reader_list(round, SIDE_SOURCE);
-}
+    static const round_step STEPS[] = {group_differences_list, group_differences_read_local,
+                                       group_differences_read_source, group_differences_report, NULL};
 
-static void read_checked_groups(struct round *round)
-{
-    group_reader_read(round, SIDE_SOURCE);
-}
-
-static void read_groups_here(struct round *round)
-{
-    group_reader_read(round, SIDE_LOCAL);
+    round_push(round, STEPS);
 }
 
 static void report_groups(struct round *round)
@@ -490,7 +483,7 @@ static void report_groups(struct round *round)
         if (group->own) {
             row->refusal = STRING("it has committed offsets here");
         }
-        group_reader_report_behind(round, group);
+        group_differences_report_behind(round, group);
         result->groups_count += row->partition_count > 0;
     }
     notice_groups(round);
@@ -531,8 +524,7 @@ static void report_access(struct round *round)
     const struct describe_acls_response *source = round->acl_sync->source;
 
     if (source != NULL) {
-        const struct acl_plan plan = agent_plan_acls(source, image_acls(round->image), &round->link, round->topics,
-                                                     round->topic_count, &round->arena, &round->findings);
+        const struct acl_plan plan = round->acl_sync->plan;
 
         round->result->acl_count = round->link.acls ? plan.wanted : -1;
         if (!round->link.acls && plan.counts[ACL_ADD_GRANTS] + plan.counts[ACL_ADD_DENIALS] > 0) {
@@ -554,5 +546,5 @@ static void report_access(struct round *round)
 
 const round_step CHECK_STEPS[] = {round_open_source, ask_for_all_topics, list_topics, measure_topics,
                                   probe_topics, ask_to_check_settings, ask_for_sizes, ask_for_disks,
-                                  compare_sizes, list_checked_groups, read_checked_groups, read_groups_here,
+                                  compare_sizes, compare_checked_groups,
                                   report_groups, acl_sync_read, report_access, NULL};

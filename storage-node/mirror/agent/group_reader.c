@@ -1,6 +1,7 @@
 /* See group_reader.h. */
 #include "storage-node/mirror/agent/group_reader.h"
 
+#include "common/base/assert.h"
 #include "common/wire/error.h"
 #include "storage-node/server/shard/coordinator_route.h"
 
@@ -50,13 +51,16 @@ static void take_groups(struct round *round, struct round_call *call)
     const int32_t node = (int32_t)call->count;
 
     if (error != ERROR_NONE) {
+        round->group_sync->incomplete = true;
         findings_add(&round->findings, finding_kind_of(error), "groups_unknown", STRING_NULL,
                      "cannot list the groups of broker %d %s: %s", node, side_text(call->local),
                      round_call_text(call, error));
     }
     for (int32_t i = 0; response != NULL && i < response->groups_count; i++) {
-        if (mirror_link_selects_group(&round->link, response->groups[i].group_id)) {
+        if (round->group_sync->survey || mirror_link_selects_group(&round->link, response->groups[i].group_id)) {
             add_group(round, &response->groups[i], call->local ? SIDE_LOCAL : SIDE_SOURCE, node);
+        } else {
+            round->group_sync->excluded += !call->local;
         }
     }
 }
@@ -92,7 +96,7 @@ static int compare_groups(const void *a, const void *b)
     return string_compare(((const struct followed_group *)a)->id, ((const struct followed_group *)b)->id);
 }
 
-/* Both sides may list a group, and so may two brokers while its coordinator moves. */
+/* Both sides may list a group, and so may two brokers while its coordinator moves. The source's kind counts. */
 static void merge_groups(struct group_sync *sync)
 {
     size_t count = 0;
@@ -103,6 +107,9 @@ static void merge_groups(struct group_sync *sync)
     for (size_t i = 0; i < sync->count; i++) {
         if (count == 0 || !string_equal(sync->groups[count - 1].id, sync->groups[i].id)) {
             sync->groups[count++] = sync->groups[i];
+        }
+        if (sync->groups[i].sides[SIDE_SOURCE].node >= 0) {
+            sync->groups[count - 1].share = sync->groups[i].share;
         }
         for (int side = 0; side < SIDE_COUNT; side++) {
             if (sync->groups[i].sides[side].node > sync->groups[count - 1].sides[side].node) {
@@ -142,6 +149,15 @@ static void reading_add(struct reading *reading, struct group_offset offset, int
 {
     const struct mirror_topic *topic = round_topic(reading->round, offset.topic);
 
+    if (reading->round->group_sync->survey) {
+        struct mirror_topic mirror;
+        const bool linked = mirror_topic_find(reading->round->image, offset.topic, &mirror) &&
+                            string_equal(mirror.link, reading->round->link.name);
+
+        reading->group->reads_link |= linked;
+        reading->group->reads_others |= !linked;
+        return;
+    }
     reading->group->own = reading->group->own || offset.own;
     if (topic == NULL || offset.partition < 0 || offset.partition >= topic->partition_count) {
         return;
@@ -251,6 +267,7 @@ static void take_offsets(struct round *round, struct round_call *call)
         buffer_init(&reading.offsets);
         read_response(&reading, &call->call);
         presence->error = (int16_t)(reading.error == ERROR_GROUP_ID_NOT_FOUND ? ERROR_NONE : reading.error);
+        presence->read = presence->error == ERROR_NONE;
         presence->count = presence->error == ERROR_NONE ? reading.offsets.size / sizeof(struct group_offset) : 0;
         if (presence->count > 0) {
             presence->offsets = round_alloc(round, presence->count, sizeof(struct group_offset));
@@ -316,14 +333,24 @@ static int16_t offset_fetch_version(const struct kafka_server *server, bool loca
     return (int16_t)(offered < OFFSET_FETCH_ALL_TOPICS ? OFFSET_FETCH_ALL_TOPICS : offered);
 }
 
+struct kafka_route group_reader_route(struct round *round, const struct followed_group *group, enum group_side side)
+{
+    ASSERT(side == SIDE_SOURCE || group->sides[side].node >= 0);
+    return group->sides[side].node >= 0 ? round_to_node(round, group->sides[side].node, side == SIDE_LOCAL)
+                                        : (struct kafka_route){.kind = KAFKA_TO_GROUP, .name = group->id};
+}
+
 /* Returns the number of groups, from the first on, that the request names. */
 static size_t ask_coordinator(struct round *round, struct followed_group **groups, size_t left, enum group_side side)
 {
     const int32_t node = groups[0]->sides[side].node;
     const bool local = side == SIDE_LOCAL;
-    struct round_call call = {
-        .call.route = round_to_node(round, node, local), .take = take_offsets, .item = (void *)groups, .local = local};
-    const int16_t version = offset_fetch_version(call.call.route.server, local);
+    struct round_call call = {.call.route = group_reader_route(round, groups[0], side),
+                              .take = take_offsets,
+                              .item = (void *)groups,
+                              .local = local};
+    const int32_t sample = node >= 0 ? node : round->metadata->brokers[0].node_id;
+    const int16_t version = offset_fetch_version(round_to_node(round, sample, local).server, local);
     const size_t most = version < OFFSET_FETCH_MANY_GROUPS ? 1 : (size_t)GROUPS_PER_REQUEST;
 
     while (call.count < left && call.count < most && groups[call.count]->sides[side].node == node &&
@@ -377,6 +404,24 @@ static void locate_group(struct round *round, struct followed_group *group)
     }
 }
 
+/* Nobody lists the groups of a partition that has no leader, and perhaps not those of one that moves meanwhile. */
+static void confirm_local_listing(struct round *round)
+{
+    const struct topic_image *before = image_topic_by_name(round->image, STRING(GROUP_TOPIC));
+    const struct topic_image *after = image_topic_by_name(round->agents->shard->image, STRING(GROUP_TOPIC));
+    struct partition_image then;
+    struct partition_image now;
+
+    for (int32_t i = 0; before != NULL && after != NULL && topic_image_partition(before, i, &then); i++) {
+        if (!topic_image_partition(after, i, &now) || now.leader < 0 || now.leader_epoch != then.leader_epoch) {
+            round->group_sync->incomplete = true;
+            findings_add(&round->findings, FINDING_TRANSIENT, "groups_unknown", STRING_NULL,
+                         "group coordinators are missing or have moved in this cluster");
+            return;
+        }
+    }
+}
+
 void group_reader_read(struct round *round, enum group_side side)
 {
     struct group_sync *sync = round->group_sync;
@@ -385,9 +430,13 @@ void group_reader_read(struct round *round, enum group_side side)
     size_t count = 0;
 
     merge_groups(sync);
+    if (side == SIDE_LOCAL) {
+        confirm_local_listing(round);
+    }
     for (size_t i = 0; i < sync->count; i++) {
         struct followed_group *group = &sync->groups[i];
 
+        ASSERT(i == 0 || compare_groups(group - 1, group) < 0);
         if (side == SIDE_LOCAL) {
             locate_group(round, group);
         }
@@ -402,20 +451,11 @@ void group_reader_read(struct round *round, enum group_side side)
     }
 }
 
-void group_reader_report_behind(struct round *round, const struct followed_group *group)
+void group_reader_look_up(struct round *round, struct followed_group *group)
 {
-    const struct group_presence *source = &group->sides[SIDE_SOURCE];
-    const struct group_presence *local = &group->sides[SIDE_LOCAL];
+    struct followed_group **asked = (struct followed_group **)round_alloc(round, 1, sizeof(struct followed_group *));
 
-    for (size_t i = 0; group->own && local->error == ERROR_NONE && i < source->count; i++) {
-        const struct group_offset *here = group_reader_find(local, &source->offsets[i]);
-
-        if (source->offsets[i].offset > (here != NULL ? here->offset : 0)) {
-            findings_add(&round->findings, FINDING_NOTICE, FINDING_GROUP_BEHIND, group->id,
-                         "the group is in use here, so its offsets are no longer copied; it is further in %.*s at the "
-                         "source, and will repeat those records unless you reset its offsets or delete it here",
-                         STRING_ARGS(source->offsets[i].topic));
-            return;
-        }
-    }
+    ASSERT(!group->share && group->sides[SIDE_SOURCE].node < 0);
+    *asked = group;
+    (void)ask_coordinator(round, asked, 1, SIDE_SOURCE);
 }

@@ -14,6 +14,7 @@ enum group_side { SIDE_SOURCE, SIDE_LOCAL, SIDE_COUNT };
 struct group_presence {
     int32_t node;                 /* its coordinator; -1: it is not known there */
     int16_t error;                /* its offsets are unknown, and there is a finding */
+    bool read;                    /* its coordinator has told the offsets */
     bool has_members;             /* as far as the listing tells, which it does since Kafka 2.6 */
     struct group_offset *offsets; /* ascending by topic and partition */
     size_t count;
@@ -23,6 +24,9 @@ struct followed_group {
     struct string id;
     bool share;
     bool own; /* a client has committed in this cluster */
+    /* In a survey: it has offsets on topics of the link; on other topics. */
+    bool reads_link;
+    bool reads_others;
     struct group_presence sides[SIDE_COUNT];
     struct mirror_task_result_groups *row; /* for a task's use */
 };
@@ -31,6 +35,9 @@ struct group_sync {
     struct followed_group *groups; /* those that the link selects; sorted by id when group_reader_read begins */
     size_t count;
     size_t capacity;
+    size_t excluded;       /* the source's groups that the link does not select */
+    bool incomplete;       /* a listing has failed, and there is a finding */
+    bool survey;           /* set by the caller: takes all groups, and notes only which topics they read */
     uint64_t coordinators; /* for group_sync.c */
 };
 
@@ -38,8 +45,11 @@ struct group_sync {
 void group_reader_list(struct round *round, enum group_side side);
 /* Reads the side's offsets of all listed groups. */
 void group_reader_read(struct round *round, enum group_side side);
-/* After both sides were read: adds a notice if the group is not copied any more, but is further at the source. */
-void group_reader_report_behind(struct round *round, const struct followed_group *group);
+/* Reads the source's offsets of a consumer group that it has not listed. A listing proves no absence: it omits a group
+ * whose coordinator moves, or that the link's user may not describe. */
+void group_reader_look_up(struct round *round, struct followed_group *group);
+/* The route to the group's coordinator. In this cluster it must be known. */
+struct kafka_route group_reader_route(struct round *round, const struct followed_group *group, enum group_side side);
 /* The offset for the same partition as `other`, or NULL. */
 const struct group_offset *group_reader_find(const struct group_presence *presence, const struct group_offset *other);
 int group_offset_compare(const void *a, const void *b);

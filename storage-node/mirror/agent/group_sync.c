@@ -1,10 +1,11 @@
-/* Copies group offsets from the source, and on request back to it.
+/* Copies group offsets and their deletion from the source, and on request offsets back to it.
  *
  * A copy reads this cluster's offsets before the source's, and names the offset that it replaces. If that is still in
  * place, the copy is the newer value, whatever other agents or delayed requests have done. */
+#include "common/base/assert.h"
 #include "common/rpc/server/auth/on_behalf.h"
 #include "common/wire/error.h"
-#include "storage-node/mirror/agent/group_reader.h"
+#include "storage-node/mirror/agent/group_differences.h"
 #include "storage-node/server/shard/auto_topic_creation.h"
 
 #include <stdlib.h>
@@ -28,6 +29,8 @@ static const void *commit_request(struct round *round, const struct followed_gro
     for (size_t i = 0; i < count; i++) {
         const struct group_offset *old = local ? group_reader_find(&group->sides[SIDE_LOCAL], &offsets[i]) : NULL;
 
+        ASSERT(!local || (group->sides[SIDE_LOCAL].read && !group->own));
+        ASSERT(offsets[i].offset >= 0 || (old != NULL && !old->outdated)); /* only copies are deleted */
         if (i == 0 || !string_equal(offsets[i].topic, offsets[i - 1].topic)) {
             request->topics[request->topics_count++] =
                 (struct offset_commit_request_topics){.name = offsets[i].topic, .partitions = &rows[i]};
@@ -194,26 +197,10 @@ static void confirm_coordinators(struct round *round)
     }
 }
 
-static void list_source_groups(struct round *round)
+static void list_both_sides(struct round *round)
 {
-    group_reader_list(round, SIDE_SOURCE);
+    group_differences_list(round);
     round->group_sync->coordinators = source_coordinators(round, round->metadata);
-    for (size_t i = 0; i < round->topic_count; i++) {
-        if (round->topics[i].cut_epoch >= 0) {
-            group_reader_list(round, SIDE_LOCAL); /* for add_cut_offsets */
-            return;
-        }
-    }
-}
-
-static void read_local_offsets(struct round *round)
-{
-    group_reader_read(round, SIDE_LOCAL);
-}
-
-static void read_source_offsets(struct round *round)
-{
-    group_reader_read(round, SIDE_SOURCE);
 }
 
 /* A reversal replaces the records after its cut. An offset that a group committed beyond the cut would skip the new
@@ -371,22 +358,11 @@ static void take_copy_result(struct round *round, struct round_call *call)
     }
 }
 
-static void copy_group(struct round *round, struct followed_group *group)
+static void write_copies(struct round *round, struct followed_group *group, const struct group_offset *copies,
+                         size_t count)
 {
-    const struct group_presence *source = &group->sides[SIDE_SOURCE];
     struct group_presence *local = &group->sides[SIDE_LOCAL];
-    struct group_offset *copies = round_alloc(round, source->count, sizeof(*copies));
-    size_t count = 0;
 
-    for (size_t i = 0; i < source->count; i++) {
-        const struct group_offset *offset = &source->offsets[i];
-        const struct group_offset *old = group_reader_find(local, offset);
-        struct copy_end end;
-
-        count += agent_offset_differs(offset, old) && find_copy_end(round, group, offset, &end) &&
-                 agent_offset_to_copy(offset, old, end, &copies[count]) &&
-                 owner_may_read(round, ACL_TOPIC, offset->topic);
-    }
     if (count == 0) {
         return;
     }
@@ -401,6 +377,25 @@ static void copy_group(struct round *round, struct followed_group *group)
         call.take = take_copy_result;
         round_send(round, &call);
     }
+}
+
+static void copy_group(struct round *round, struct followed_group *group)
+{
+    const struct group_presence *source = &group->sides[SIDE_SOURCE];
+    const struct group_presence *local = &group->sides[SIDE_LOCAL];
+    struct group_offset *copies = round_alloc(round, source->count, sizeof(*copies));
+    size_t count = 0;
+
+    for (size_t i = 0; i < source->count; i++) {
+        const struct group_offset *offset = &source->offsets[i];
+        const struct group_offset *old = group_reader_find(local, offset);
+        struct copy_end end;
+
+        count += agent_offset_differs(offset, old) && find_copy_end(round, group, offset, &end) &&
+                 agent_offset_to_copy(offset, old, end, &copies[count]) &&
+                 owner_may_read(round, ACL_TOPIC, offset->topic);
+    }
+    write_copies(round, group, copies, count);
 }
 
 static void copy_groups(struct round *round)
@@ -425,6 +420,72 @@ static void copy_groups(struct round *round)
     }
 }
 
+/* Whether the response shows the topic that the mirror has copied. */
+static bool shows_source_topic(const struct metadata_response *response, const struct mirror_topic *topic)
+{
+    for (int32_t i = 0; response != NULL && i < response->topics_count; i++) {
+        if (uuid_equal(response->topics[i].topic_id, topic->source_id)) {
+            return response->topics[i].error_code == ERROR_NONE;
+        }
+    }
+    return false;
+}
+
+static void delete_copies(struct round *round, struct round_call *call)
+{
+    struct followed_group *group = call->item;
+    const struct group_presence *local = &group->sides[SIDE_LOCAL];
+    struct group_offset *deletions = round_alloc(round, local->count, sizeof(*deletions));
+    size_t count = 0;
+
+    ASSERT(group->sides[SIDE_SOURCE].read && !group->share);
+    for (const struct group_offset *old = local->offsets; old < local->offsets + local->count; old++) {
+        if (group_offset_fate(round->image, group, old) != OFFSET_DELETED) {
+            continue;
+        }
+        if (!shows_source_topic(call->call.response, round_topic(round, old->topic))) {
+            findings_add(&round->findings, FINDING_TRANSIENT, "offsets_unknown", old->topic,
+                         "a coordinator at the source shows neither the topic nor its offsets, so the copies stay");
+        } else if (owner_may_read(round, ACL_TOPIC, old->topic)) {
+            deletions[count++] = (struct group_offset){
+                .topic = old->topic, .partition = old->partition, .epoch = -1, .offset = -1, .metadata = STRING("")};
+        }
+    }
+    write_copies(round, group, deletions, count);
+}
+
+/* Offsets also vanish with their topic, or with the right to describe it, and a failover then needs the copies. Another
+ * broker may not know that yet, so the group's coordinator must still show the topics. */
+static void confirm_deletions(struct round *round)
+{
+    for (size_t i = 0; i < round->group_sync->count; i++) {
+        struct followed_group *group = &round->group_sync->groups[i];
+        const struct group_presence *local = &group->sides[SIDE_LOCAL];
+        struct metadata_request *request = NULL;
+
+        for (size_t k = 0; group->sides[SIDE_SOURCE].read && k < local->count; k++) {
+            if (group_offset_fate(round->image, group, &local->offsets[k]) != OFFSET_DELETED) {
+                continue;
+            }
+            if (request == NULL) {
+                request = round_alloc(round, 0, sizeof(*request));
+                request->topics = round_alloc(round, local->count, sizeof(*request->topics));
+            } else if (string_equal(request->topics[request->topics_count - 1].name, local->offsets[k].topic)) {
+                continue;
+            }
+            request->topics[request->topics_count++].name = local->offsets[k].topic;
+        }
+        if (request != NULL) {
+            round_send(round, &(struct round_call){.call = {.route = group_reader_route(round, group, SIDE_SOURCE),
+                                                            .key = API_METADATA,
+                                                            .version_min = METADATA_REQUEST_VERSION_MIN,
+                                                            .request = request},
+                                                   .take = delete_copies,
+                                                   .item = group});
+        }
+    }
+}
+
 static void count_groups(struct round *round)
 {
     round->groups_copied = 0;
@@ -434,14 +495,14 @@ static void count_groups(struct round *round)
 
         round->groups_copied += is_to_be_copied(group);
         round->groups_local += group->own && group->sides[SIDE_SOURCE].count + group->sides[SIDE_LOCAL].count > 0;
-        group_reader_report_behind(round, group);
+        group_differences_report_behind(round, group);
     }
 }
 
-const round_step GROUP_SYNC_STEPS[] = {keep_followed_topics, round_open_source,    ask_for_brokers,
-                                       confirm_coordinators, list_source_groups,   confirm_coordinators,
-                                       read_local_offsets,   read_source_offsets,  ask_for_ends,
-                                       copy_groups,          count_groups,         NULL};
+const round_step GROUP_SYNC_STEPS[] = {
+    keep_followed_topics, round_open_source, ask_for_brokers, confirm_coordinators, list_both_sides,
+    confirm_coordinators, group_differences_read_local, group_differences_read_source, group_differences_report,
+    ask_for_ends, copy_groups, confirm_deletions, count_groups, NULL};
 
 /* --- back to the source --- */
 
@@ -482,8 +543,12 @@ static void keep_intact_mirrors(struct round *round)
         }
     }
     round->topic_count = count;
-    group_reader_list(round, SIDE_LOCAL);
-    group_reader_list(round, SIDE_SOURCE);
+    group_differences_list(round);
+}
+
+static void read_source_offsets(struct round *round)
+{
+    group_reader_read(round, SIDE_SOURCE);
 }
 
 static void take_return_result(struct round *round, struct round_call *call)
@@ -543,6 +608,5 @@ static void return_groups(struct round *round)
     }
 }
 
-const round_step OFFSETS_TO_SOURCE_STEPS[] = {round_open_source,  ask_for_mirrored_topics, keep_intact_mirrors,
-                                              read_local_offsets, read_source_offsets,     return_groups,
-                                              NULL};
+const round_step OFFSETS_TO_SOURCE_STEPS[] = {round_open_source, ask_for_mirrored_topics, keep_intact_mirrors,
+                                              group_differences_read_local, read_source_offsets, return_groups, NULL};

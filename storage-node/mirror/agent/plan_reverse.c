@@ -1,5 +1,6 @@
 /* The task that plans a reversal. It runs in the former source, whose link leads to the Millrace cluster that has
  * promoted its topics. Each log is cut where that cluster's own records begin. */
+#include "common/base/assert.h"
 #include "common/wire/error.h"
 #include "storage-node/mirror/agent/agent_rules.h"
 #include "storage-node/mirror/agent/round.h"
@@ -138,6 +139,7 @@ static void measure_cuts(struct round *round)
             struct mirror_partition *cut = &row->cuts[k];
             struct mirror_partition stored;
 
+            ASSERT(end->partition == k && string_equal(end->topic, row->name));
             (void)mirror_partition_find(round->image, row->name, k, &stored);
             cut->cut_end = end->end;
             cut->cut_offset = end->end < cut->cut_offset ? end->end : cut->cut_offset;

@@ -110,7 +110,7 @@ static void copy_acls_first(struct round *round)
 {
     const struct topic_sync *sync = round->topic_sync;
 
-    if (round->closing || !round->link.acls || round->link.sealed) {
+    if (!round->link.acls || round->link.sealed) {
         return;
     }
     struct mirror_topic *topics = round_alloc(round, round->topic_count + sync->count, sizeof(*topics));

@@ -7,126 +7,138 @@
 #include <cmocka.h>
 
 #include "common/base/endian.h"
-#include "common/base/memory.h"
-#include "common/mirror/stored.h"
-#include "common/wire/error.h"
+#include "common/mirror/link_rights.h"
 #include "storage-node/mirror/agent/acl_rules.h"
 #include "tests/unit/fixtures/images.h"
 
-struct fixture {
+#define ACLS_MOST 16
+#define NAMES(...) \
+    ((struct acl_names){(struct string[]){__VA_ARGS__}, sizeof((struct string[]){__VA_ARGS__}) / sizeof(struct string)})
+
+static const struct mirror_link LINK = {.name = {"old", 3}, .acls = true};
+
+/* Takes one of bob's rights to read from a text such as "+t:shop-* -g:billing". + allows and - denies; t, g and x are
+ * topics, groups and transactional ids. A capital type marks an ACL that is not the link's. */
+static struct stored_acl take_acl(const char **text)
+{
+    const char *word = *text;
+    const size_t size = strcspn(word, " ");
+    const bool prefixed = size > 4 && word[size - 1] == '*';
+    const int other_type = strchr("gG", word[1]) != NULL ? ACL_GROUP : ACL_TRANSACTIONAL_ID;
+    struct stored_acl stored = {
+        .acl = {.name = {word + 3, size - 3 - prefixed},
+                .principal = STRING("User:bob"),
+                .host = ACL_WILDCARD,
+                .resource_type = (int8_t)(strchr("tT", word[1]) != NULL ? ACL_TOPIC : other_type),
+                .pattern_type = prefixed ? ACL_PREFIXED : ACL_LITERAL,
+                .operation = ACL_READ,
+                .permission = word[0] == '+' ? ACL_ALLOW : ACL_DENY}};
+
+    store_i64(stored.id.data, word[1] >= 'a' ? mirror_acl_id_prefix(LINK.name) : 1);
+    stored.id.data[15] = (uint8_t)strlen(word);
+    *text += size + (word[size] == ' ');
+    return stored;
+}
+
+/* `expected` has the names that each stage changes, and then the losses. */
+static void assert_plan(struct acl_scope scope, const char *there, const char *here, const char *expected)
+{
+    struct describe_acls_response_resources_acls entries[ACLS_MOST];
+    struct describe_acls_response_resources resources[ACLS_MOST];
+    struct describe_acls_response source = {.resources = resources};
+    struct string text = STRING("");
     struct image_maker maker;
-    struct arena arena;
     struct findings findings;
-    uint8_t acl_count;
-};
 
-static int setup(void **state)
-{
-    struct fixture *fixture = memory_alloc_zero(1, sizeof(*fixture));
+    image_maker_init(&maker);
+    findings_init(&findings);
+    for (int i = 0; *there != '\0'; i++) {
+        const struct acl acl = take_acl(&there).acl;
 
-    image_maker_init(&fixture->maker);
-    arena_init(&fixture->arena, SIZE_MAX / 2);
-    findings_init(&fixture->findings);
-    *state = fixture;
-    return 0;
-}
+        entries[i] = (struct describe_acls_response_resources_acls){
+            .principal = acl.principal, .host = acl.host, .operation = ACL_READ, .permission_type = acl.permission};
+        resources[source.resources_count++] = (struct describe_acls_response_resources){
+            .resource_type = acl.resource_type, .resource_name = acl.name, .pattern_type = acl.pattern_type,
+            .acls = &entries[i], .acls_count = 1};
+    }
+    while (*here != '\0') {
+        const struct stored_acl stored = take_acl(&here);
 
-static int teardown(void **state)
-{
-    struct fixture *fixture = *state;
+        acl_record_add(&maker.records, &stored);
+        maker_apply(&maker);
+    }
+    scope.link = &LINK;
+    scope.acls = image_acls(maker.image);
+    const struct acl_plan plan = agent_plan_acls(&source, &scope, &findings.arena, &findings);
 
-    findings_deinit(&fixture->findings);
-    arena_deinit(&fixture->arena);
-    image_maker_deinit(&fixture->maker);
-    memory_free(fixture);
-    return 0;
-}
+    for (int stage = 0; stage < ACL_STAGES; stage++) {
+        static const char *const VERBS[] = {"deny", "revoke", "grant", "lift"};
 
-static void store_acl(struct fixture *fixture, const char *topic, enum acl_permission permission, const char *link)
-{
-    struct stored_acl stored = {.acl = {.name = string_of(topic),
-                                        .principal = STRING("User:bob"),
-                                        .host = ACL_WILDCARD,
-                                        .resource_type = ACL_TOPIC,
-                                        .pattern_type = ACL_LITERAL,
-                                        .operation = ACL_READ,
-                                        .permission = (int8_t)permission}};
+        for (size_t i = 0; i < plan.counts[stage]; i++) {
+            const struct acl *acl = &plan.changes[stage][i];
 
-    store_i64(stored.id.data, agent_acl_id_prefix(string_of(link)));
-    stored.id.data[15] = ++fixture->acl_count;
-    acl_record_add(&fixture->maker.records, &stored);
-    maker_apply(&fixture->maker);
+            text = arena_format(&findings.arena, "%s%s %.*s%s;", text.data, VERBS[stage], STRING_ARGS(acl->name),
+                                acl->pattern_type == ACL_PREFIXED ? "*" : "");
+        }
+    }
+    for (size_t i = 0; i < findings.count; i++) {
+        if (findings.items[i].kind == FINDING_LOSS) {
+            text = arena_format(&findings.arena, "%s%s %s;", text.data, findings.items[i].row.name.data,
+                                strrchr(findings.items[i].row.subject.data, '/') + 1);
+        }
+    }
+    assert_string_equal(text.data, expected);
+    findings_deinit(&findings);
+    image_maker_deinit(&maker);
 }
 
 static void a_link_copies_the_acls_of_its_topics_and_deletes_only_its_own(void **state)
 {
-    struct fixture *fixture = *state;
-    struct describe_acls_response_resources_acls entries[] = {
-        {.principal = STRING("User:bob"), .host = ACL_WILDCARD, .operation = ACL_READ, .permission_type = ACL_ALLOW},
-        {.principal = STRING("User:eve"), .host = ACL_WILDCARD, .operation = ACL_READ, .permission_type = ACL_DENY}};
-    struct describe_acls_response_resources resources[] = {
-        {.resource_type = ACL_TOPIC, .resource_name = STRING("orders"), .pattern_type = ACL_LITERAL},
-        {.resource_type = ACL_TOPIC, .resource_name = STRING("ord"), .pattern_type = ACL_PREFIXED},
-        {.resource_type = ACL_GROUP, .resource_name = STRING("billing"), .pattern_type = ACL_LITERAL},
-        {.resource_type = ACL_TOPIC, .resource_name = STRING("ord"), .pattern_type = ACL_LITERAL},
-        {.resource_type = ACL_TOPIC, .resource_name = STRING("moved"), .pattern_type = ACL_LITERAL},
-        {.resource_type = ACL_CLUSTER, .resource_name = ACL_CLUSTER_NAME, .pattern_type = ACL_LITERAL}};
-    const struct describe_acls_response source = {.resources = resources, .resources_count = ARRAY_COUNT(resources)};
-    const struct mirror_link link = {.name = STRING("old")};
-    const struct mirror_topic topics[] = {{.name = STRING("moved"), .state = MIRROR_PROMOTED},
-                                          {.name = STRING("orders"), .state = MIRROR_COPYING},
-                                          {.name = STRING("stock"), .state = MIRROR_COPYING}};
+    const struct acl_scope scope = {.mirrors = NAMES(STRING("orders")), .promoted = NAMES(STRING("moved"))};
 
-    for (size_t i = 0; i < ARRAY_COUNT(resources); i++) {
-        resources[i].acls = entries;
-        resources[i].acls_count = ARRAY_COUNT(entries);
-    }
-    store_acl(fixture, "orders", ACL_ALLOW, "old");
-    store_acl(fixture, "orders", ACL_DENY, "old");
-    store_acl(fixture, "stock", ACL_ALLOW, "old");
-    store_acl(fixture, "stock", ACL_DENY, "another");
-    store_acl(fixture, "moved", ACL_DENY, "old");
-    const struct acl_plan plan = agent_plan_acls(&source, image_acls(fixture->maker.image), &link, topics,
-                                                 ARRAY_COUNT(topics), &fixture->arena, &fixture->findings);
-
-    assert_int_equal(plan.wanted, 6);
-    assert_int_equal(plan.counts[ACL_ADD_DENIALS], 3);
-    assert_int_equal(plan.counts[ACL_ADD_GRANTS], 2);
-    assert_int_equal(plan.counts[ACL_DROP_GRANTS], 1);
-    assert_true(string_is(plan.changes[ACL_DROP_GRANTS][0].name, "stock"));
-    assert_int_equal(plan.counts[ACL_DROP_DENIALS], 1);
-    assert_true(string_is(plan.changes[ACL_DROP_DENIALS][0].name, "orders"));
+    (void)state;
+    assert_plan(scope, "+t:orders -t:ord* +t:ord +t:moved +g:* +x:id", "", "deny ord*;grant orders;grant *;grant id;");
+    assert_plan(scope, "+t:o*", "+t:o* +t:orders -t:orders -T:or* +t:moved", "revoke orders;lift orders;");
+    assert_plan(scope, "", "+t:*", "acl_only_here *;");
 }
 
-static void a_copied_acl_for_all_topics_is_named(void **state)
+static void an_acl_that_covers_a_local_resource_is_confined(void **state)
 {
-    struct fixture *fixture = *state;
-    struct describe_acls_response_resources_acls entry = {
-        .principal = STRING("User:bob"), .host = ACL_WILDCARD, .operation = ACL_READ, .permission_type = ACL_ALLOW};
-    struct describe_acls_response_resources all = {.resource_type = ACL_TOPIC,
-                                                   .resource_name = ACL_WILDCARD,
-                                                   .pattern_type = ACL_LITERAL,
-                                                   .acls = &entry,
-                                                   .acls_count = 1};
-    const struct describe_acls_response source = {.resources = &all, .resources_count = 1};
-    const struct mirror_topic topic = {.name = STRING("orders"), .state = MIRROR_COPYING};
+    struct acl_scope scope = {.mirrors = NAMES(STRING("a1"), STRING("b1")),
+                              .local_topics = NAMES(STRING("a2")),
+                              .local_groups = NAMES(STRING("ours")),
+                              .link_groups = NAMES(STRING("*"), STRING("theirs"))};
 
-    for (size_t copied = 0; copied < 2; copied++) {
-        const struct mirror_link link = {.name = STRING("old"), .acls = copied > 0};
+    (void)state;
+    assert_plan(scope, "+t:a* +t:b*", "", "grant a1;grant b*;acl_confined a*;");
+    assert_plan(scope, "+t:a*", "+t:a1", "acl_confined a*;");
+    assert_plan(scope, "+t:a*", "+t:a1 +T:a*", "revoke a1;");
+    assert_plan(scope, "+t:a*", "+t:a*", "acl_reaches_local a*;");
+    assert_plan(scope, "+g:ours", "", "acl_confined ours;");
+    assert_plan(scope, "+x:*", "+X:pay*", "acl_confined *;");
+    assert_plan(scope, "-g:* +g:new* +t:b1", "+t:b1", "deny theirs;deny new*;grant new*;acl_confined *;");
+    assert_plan(scope, "-g:* +g:new*", "-g:theirs -g:new* +g:new*", "acl_confined *;");
+    scope.groups_unknown = true;
+    assert_plan(scope, "+g:new", "+g:gone -g:gone", "revoke gone;");
+}
 
-        (void)agent_plan_acls(&source, image_acls(fixture->maker.image), &link, &topic, 1, &fixture->arena,
-                              &fixture->findings);
-        assert_int_equal(fixture->findings.count, copied);
-    }
-    assert_string_equal(fixture->findings.items[0].row.name.data, "acl_covers_all");
+static void after_a_reversal_the_acls_that_the_source_lacks_are_listed(void **state)
+{
+    const struct acl_scope scope = {.mirrors = NAMES(STRING("a1"), STRING("b1")),
+                                    .reversed = NAMES(STRING("a1")),
+                                    .local_groups = NAMES(STRING("ours"))};
+
+    (void)state;
+    assert_plan(scope, "+t:a1", "+T:a1 -T:a1 +T:a* +T:b1 +G:ours +G:theirs",
+                "acl_only_here a1;acl_only_here a*;acl_only_here theirs;");
 }
 
 int main(void)
 {
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
-        TEST(a_link_copies_the_acls_of_its_topics_and_deletes_only_its_own),
-        TEST(a_copied_acl_for_all_topics_is_named),
+        cmocka_unit_test(a_link_copies_the_acls_of_its_topics_and_deletes_only_its_own),
+        cmocka_unit_test(an_acl_that_covers_a_local_resource_is_confined),
+        cmocka_unit_test(after_a_reversal_the_acls_that_the_source_lacks_are_listed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -808,6 +808,21 @@ static void a_member_from_the_source_is_told_to_join_again(void **state)
     assert_int_equal(running_member_error(fixture), ERROR_UNKNOWN_MEMBER_ID);
 }
 
+static void a_copy_is_deleted_only_as_it_was_seen_and_without_members(void **state)
+{
+    struct fixture *fixture = *state;
+
+    set_mirror(fixture, MIRROR_COPYING, -1);
+    assert_int_equal(copy(fixture, 0, -1, 10), ERROR_NONE);
+    assert_int_equal(copy(fixture, 1, -1, 10), ERROR_NONE);
+    assert_int_equal(copy(fixture, 0, 9, -1), ERROR_INVALID_UPDATE_VERSION);
+    assert_int_equal(copy(fixture, 0, 10, -1), ERROR_NONE);
+    assert_committed(fixture, 0, -1);
+    consumer_heartbeat(fixture, MEMBER_EPOCH_JOIN);
+    assert_int_equal(copy(fixture, 1, 10, -1), ERROR_NON_EMPTY_GROUP);
+    assert_committed(fixture, 1, 10);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -839,6 +854,7 @@ int main(void)
         TEST(commits_from_before_a_reversal_do_not_count),
         TEST(the_retention_of_a_copy_begins_with_the_promotion),
         TEST(a_member_from_the_source_is_told_to_join_again),
+        TEST(a_copy_is_deleted_only_as_it_was_seen_and_without_members),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
