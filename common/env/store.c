@@ -12,6 +12,7 @@
 
 #define BACKOFF_MIN_MS 100
 #define BACKOFF_MAX_MS 10000
+#define PERSISTENT_RETRIES 3
 #define OFFLINE_RETRIES 18
 /* A store that cannot be reached from the start is probably misconfigured, which the operator should learn soon. */
 #define OFFLINE_FIRST_RETRIES 6
@@ -83,6 +84,12 @@ static enum status store_admit(struct store_call *call, const char *name, bool v
 /* Whether a request that has ended with `status` is to be sent again. If so, the back-off has passed. */
 static bool store_repeats(const struct store *store, struct store_call *call, enum status status)
 {
+    if (call->persists && store_status_is_transient(status) && call->failures < PERSISTENT_RETRIES &&
+        !store_call_is_cancelled(call)) {
+        call->failures++;
+        call->problem[0] = '\0';
+        return true;
+    }
     if (store->offline.back_off == NULL || !store_status_is_transient(status)) {
         call->failures = 0;
         return false;

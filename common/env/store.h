@@ -31,7 +31,10 @@ struct store;
 struct store_call {
     bool cancelled; /* any thread may set it atomically; a request to S3 then ends within about a second */
     char problem[STORE_PROBLEM_MAX]; /* after a failure: a sentence that names the object, without secrets */
-    uint32_t failures;               /* private: offline, the transient ones since the last progress */
+    /* For work of so many requests that it might never end if each transient failure made it begin again: such a
+     * request is first repeated a few times, at once. */
+    bool persists;
+    uint32_t failures; /* private: the transient ones since the last progress */
 };
 
 /* A piece of an object: `size` bytes at `data`, or, if `file` is not NULL, of that file from `offset`. */

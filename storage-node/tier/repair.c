@@ -27,7 +27,7 @@ struct salvage {
     struct buffer objects;     /* of struct object_entry: those that exist */
     struct buffer epochs;      /* of struct manifest_epoch, in any order */
     bool incomplete;           /* the committed manifest leads to something that is missing or damaged */
-    bool unreadable;           /* a data object is damaged */
+    int64_t expired_end;       /* the start of the store's newest manifest, if that was read */
     int64_t end;               /* of the new manifest */
 };
 
@@ -131,6 +131,7 @@ static enum status salvage_take_described(struct salvage *salvage)
     salvage->incomplete = true;
     status = tier_newest_manifest(salvage->store, salvage->call, &key.location, &name, &other);
     status = status == STATUS_OK ? salvage_take_manifest(salvage, &other) : status;
+    salvage->expired_end = other.start_offset;
     manifest_deinit(&other);
     return repair_may_help(status) ? STATUS_OK : status;
 }
@@ -201,7 +202,6 @@ static enum status salvage_download(struct salvage *salvage, const struct invent
     } else {
         salvage->epochs.size = epochs_size;
     }
-    salvage->unreadable |= !intact;
     salvage->repair->downloaded_bytes += object.size;
     buffer_deinit(&object);
     return repair_may_help(status) ? STATUS_OK : status;
@@ -303,7 +303,9 @@ static enum status salvage_judge(const struct salvage *salvage)
     if (repair->accepts_loss) {
         return STATUS_OK;
     }
-    if (repair->lost_offsets > 0 && !(later_start && repair->accepts_later_start && !salvage->unreadable)) {
+    /* Absence alone proves nothing: the objects may still be on their way into a new bucket. */
+    if (repair->lost_offsets > 0 &&
+        !(later_start && repair->accepts_later_start && repair->lost_end <= salvage->expired_end)) {
         return store_fail(salvage->call, STATUS_CORRUPT,
                           "the store lacks the manifest and %" PRId64 " offsets from %" PRId64 " to %" PRId64
                           "; millrace store repair --accept-loss gives them up",
@@ -427,6 +429,8 @@ enum status repair_run(struct repair *repair, struct store *store, struct store_
     struct revision *revision = repair->revision;
     struct manifest *manifest = &revision->manifest;
     struct salvage salvage = {.repair = repair, .revision = revision, .store = store, .call = call};
+
+    call->persists = true;
     enum status status = revision->phase == REVISION_SAVE ? STATUS_OK : salvage_run(&salvage);
 
     if (status == STATUS_OK) {

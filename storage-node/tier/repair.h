@@ -15,7 +15,7 @@ struct repair {
     struct revision *revision;
     const struct sweep *folders; /* `clusters`, `topics` and `partition` */
     bool accepts_loss;
-    bool accepts_later_start; /* the oldest records may go without that: the folder's owner applies its retention */
+    bool accepts_later_start; /* the oldest records may go without that, if the owner's manifest has dropped them */
     bool stale;               /* the pointer is from before a restore, so objects after its end count too */
 
     /* Output, beside the revision's. */
