@@ -2,6 +2,7 @@
 #include "common/base/backoff.h"
 #include "common/base/memory.h"
 #include "common/tier/copies.h"
+#include "common/tier/ownership.h"
 #include "common/trace/trace.h"
 #include "storage-node/backup/backups_private.h"
 #include "storage-node/server/shard/service.h"
@@ -22,6 +23,7 @@ struct copy_extent {
 struct copy_target {
     struct topic_partition key;
     int32_t leader_epoch;
+    int32_t generation; /* of the store: after a repair or a takeover, its copy may be gone */
     bool erase;    /* its topic is no longer copied */
     bool finished; /* its last copy, or the erasing, has succeeded */
     bool failing;
@@ -58,6 +60,7 @@ static struct copy_target *target_of(struct copy_schedule *schedule, const struc
 {
     const struct topic_partition key = {partition->topic->id, partition->index};
     const uint64_t hash = topic_partition_hash(key.topic_id, key.index);
+    const int32_t generation = tier_ownership_of(schedule->image).generation;
     struct copy_target *target = map_find(&schedule->targets, hash, target_has_key, &key);
 
     if (target == NULL) {
@@ -65,10 +68,12 @@ static struct copy_target *target_of(struct copy_schedule *schedule, const struc
         *target = (struct copy_target){.key = key, .leader_epoch = -1};
         map_insert(&schedule->targets, hash, target);
     }
-    if (target->leader_epoch != partition->role.leader_epoch || target->erase != erase) {
+    if (target->leader_epoch != partition->role.leader_epoch || target->erase != erase ||
+        target->generation != generation) {
         target_set_failing(schedule, target, false);
         *target = (struct copy_target){.key = key,
                                        .leader_epoch = partition->role.leader_epoch,
+                                       .generation = generation,
                                        .erase = erase,
                                        .whole_ns = env_now_ns(schedule->backups->shard->env)};
     }
