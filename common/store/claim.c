@@ -7,6 +7,8 @@
 
 #define CLAIM_CONTENTS "A running Millrace cluster owns this folder.\n"
 #define CLAIM_NUMBER_MAX (INT64_MAX / 2)
+/* Every so many claims, those that failed removals and late puts have left are removed too. */
+#define CLAIMS_TIDY_EVERY INT64_C(256)
 
 struct claim_listing {
     const struct store_name *folder;
@@ -69,14 +71,16 @@ enum status store_claims_list(struct store *store, struct store_call *call, cons
 }
 
 enum status store_claim_put(struct store *store, struct store_call *call, const struct store_name *folder,
-                            struct store_claim own, bool tidy, struct store_claims *found)
+                            struct store_claim own, struct store_claims *found)
 {
     struct claim_listing listing = {.folder = folder, .own = own};
     enum status status = store_put_bytes(store, call, store_name_of_claim(folder, own.number, own.nonce).text,
                                          bytes_of(CLAIM_CONTENTS, strlen(CLAIM_CONTENTS)));
 
     ASSERT(own.number > 0 && own.nonce >= 0);
-    status = status == STATUS_OK ? claims_list_from(store, call, &listing, tidy ? 0 : own.number - 1) : status;
+    const int64_t back = own.number % CLAIMS_TIDY_EVERY == 0 ? 2 * CLAIMS_TIDY_EVERY : 1;
+
+    status = status == STATUS_OK ? claims_list_from(store, call, &listing, own.number - back) : status;
     const struct store_name *earlier = (const void *)listing.earlier.data;
     const size_t count = listing.earlier.size / sizeof(*earlier);
     const char *names[STORE_REMOVE_MAX];

@@ -23,8 +23,8 @@ MUST_USE bool store_claim_parse(const char *text, struct store_claim *claim);
 MUST_USE enum status store_claims_list(struct store *store, struct store_call *call, const struct store_name *folder,
                                        struct store_claim own, struct store_claims *found);
 /* Stores the claim and then lists, so of two rivals at least one finds the other. Unless it finds one, it tries to
- * remove the claim before its own, and with `tidy` all earlier ones. May be repeated. */
+ * remove the claim before its own, and now and then those that were left recently. May be repeated. */
 MUST_USE enum status store_claim_put(struct store *store, struct store_call *call, const struct store_name *folder,
-                                     struct store_claim own, bool tidy, struct store_claims *found);
+                                     struct store_claim own, struct store_claims *found);
 
 #endif

@@ -24,7 +24,7 @@
 #define OWNER_SLACK_NS NS_PER_SECOND
 /* A takeover continues at a multiple of this number, which the former owner cannot reach before it notices. */
 #define TAKEOVER_JUMP (INT64_C(1) << 20)
-#define ADDRESS_SIZE (NET_HOST_MAX + 16)
+#define ADDRESS_SIZE (NET_HOST_MAX + 32)
 
 struct store_owner {
     struct machine *machine;
@@ -50,6 +50,7 @@ struct store_owner {
         struct store_claim drawn;    /* the last claim that it has proposed */
         struct store_claim verified; /* the last that had no rival */
         bool confirmed;
+        bool proven; /* it was confirmed at some time */
         struct store_claim watched; /* a guest's: the newest claim in the store, ... */
         uint64_t watched_ns;        /* ... and since when; 0: it has not looked */
         bool watched_on_request;    /* the last look began after the operator's request */
@@ -91,16 +92,18 @@ static void owner_rest(struct store_owner *owner, uint64_t pause_ns)
 
 static struct string member_address(const struct quorum_member *member, char text[ADDRESS_SIZE])
 {
-    (void)snprintf(text, ADDRESS_SIZE, " %s:%u ", member->host, member->port);
+    (void)snprintf(text, ADDRESS_SIZE, " %d@%s:%u ", member->id, member->host, member->port);
     return string_of(text);
 }
 
-/* No claim can expose a copy that starts while the original is stopped. Its addresses usually do. */
+/* No claim can expose a copy that starts while the original is stopped. Its addresses usually do. Controllers with
+ * new ids have joined the running quorum, so theirs show nothing. */
 static bool owner_has_moved(const struct store_owner *owner)
 {
     const struct quorum_members *members = machine_members(owner->machine);
     const struct string recorded = tier_owner_addresses(owner->machine->image);
     char text[ADDRESS_SIZE];
+    bool known = false;
 
     for (int i = 0; i < members->count && recorded.data != NULL; i++) {
         const struct string address = member_address(&members->list[i], text);
@@ -108,8 +111,9 @@ static bool owner_has_moved(const struct store_owner *owner)
         if (memmem(recorded.data, recorded.size, address.data, address.size) != NULL) {
             return false;
         }
+        known |= memmem(recorded.data, recorded.size, text, strcspn(text, "@") + 1) != NULL;
     }
-    return recorded.data != NULL;
+    return known;
 }
 
 static bool nodes_await_confirmation(const struct image *image, const struct tier_ownership *ownership)
@@ -161,7 +165,7 @@ static void step_become_guest(struct owner_step *step)
     struct tier_ownership *next = &step->next;
     const char *why = next->role == TIER_RESTORED ? "the metadata was restored"
                       : owner->check.suspect      ? "all controllers have new addresses"
-                                                  : "another cluster has made a claim";
+                                                  : "another cluster has made a claim or a backup";
 
     if (uuid_is_zero(next->guest_folder)) {
         next->guest_folder = uuid_random(owner_random, owner->machine->env);
@@ -186,7 +190,8 @@ static void step_become_owner(struct owner_step *step)
 
     if (!uuid_is_zero(next->guest_folder)) {
         decision_set_config(decision, CONFIG_BROKER, STRING(RESTORE_FORMER_RESOURCE),
-                            string_of(uuid_format(next->guest_folder, folder)), STRING("true"));
+                            arena_format(decision->arena, "%s", uuid_format(next->guest_folder, folder)),
+                            STRING("true"));
         if (uuid_is_zero(image_former_cluster_at(decision->image, 0))) {
             decision_set_config(decision, CONFIG_BROKER, STRING(""), STRING(RESTORE_GONE_KEY), STRING("true"));
         }
@@ -261,17 +266,19 @@ static void step_without_rival(struct owner_step *step)
     struct tier_ownership *next = &step->next;
 
     ASSERT(!check->claims.foreign && !check->suspect);
-    if (!check->fresh && (next->role == TIER_TAKING || tier_has_claims(check->image))) {
+    if (!check->fresh && !check->full && (next->role == TIER_TAKING || tier_has_claims(check->image))) {
         if (term->check_ns >= term->trusted_ns) {
             step_claim(step);
         }
         return;
     }
-    term->verified = next->claim;
+    if (!check->full) {
+        term->verified = next->claim; /* else no new claim may follow, because this number would be skipped */
+    }
     if (next->role == TIER_OWNER) {
-        term->confirmed = true;
+        term->confirmed = term->proven = true;
         next->request = 0;
-        if (nodes_await_confirmation(check->image, next)) {
+        if (check->full || nodes_await_confirmation(check->image, next)) {
             next->confirmed_offset = image_offset(check->image);
         }
     } else if (check->takes_over) {
@@ -407,6 +414,7 @@ static void owner_start_check(struct store_owner *owner, const struct tier_owner
         .ownership = *ownership,
         .suspect = ownership->role == TIER_RESTORED || moved,
         .fresh = fresh,
+        .proven = term->proven,
         .takes_over = ownership->role == TIER_TAKING && term->takeover_ns > 0 && term->check_ns >= term->takeover_ns};
     owner->task = (struct store_task){.work = owner_work, .done = owner_checked, .attempts_max = 1};
     store_task_start(&owner->task, owner->machine->env, owner->store, ENV_LANE_STORE_READ);

@@ -9,8 +9,6 @@
 
 #include <stdlib.h>
 
-/* Every so many claims, those that failed removals and late puts have left are removed too. */
-#define CLAIMS_TIDY_EVERY 1024
 /* Higher numbers in a name leave no room above them, and no cluster has written them. */
 #define USED_EPOCH_MAX (INT32_MAX - 1000000)
 #define BACKUP_NUMBER_MAX (INT64_MAX / 2)
@@ -92,6 +90,8 @@ static enum status check_objects(struct owner_check *check, struct store *store,
         check->takes_over
             ? store_folder_of_cluster(check->cluster_id)
             : store_folder_of_kind(&(struct store_location){.cluster = check->cluster_id}, STORE_KIND_METADATA);
+
+    call->persists = check->takes_over;
     const enum status status = store_list(store, call, folder.text, NULL, check_visit, check);
     struct buffer listed = check->epochs;
     struct used_epoch *used = (void *)listed.data;
@@ -108,11 +108,30 @@ static enum status check_objects(struct owner_check *check, struct store *store,
     return status;
 }
 
+/* Only deletions make room in a full store, and they need a confirmed owner. A rival must store a claim to become one,
+ * so the controller that has stored the last claim need only look for another. */
+static enum status check_put(struct owner_check *check, struct store *store, struct store_call *call,
+                             const struct store_name *folder)
+{
+    const struct tier_ownership *ownership = &check->ownership;
+    const enum status status = store_claim_put(store, call, folder, ownership->claim, &check->claims);
+
+    if (status != STATUS_NO_SPACE || ownership->role != TIER_OWNER) {
+        return status;
+    }
+    check->full = check->proven || ownership->request == TIER_FORCE_CLAIM;
+    return check->full ? store_claims_list(store, call, folder, ownership->claim, &check->claims)
+                       : store_fail(call, status, "the store is full; to let this cluster delete there, run "
+                                                  "millrace store claim --force: %s", call->problem);
+}
+
 enum status owner_check_run(struct owner_check *check, struct store *store, struct store_call *call)
 {
     const struct store_name folder = store_folder_of_claims(check->cluster_id, check_history(check));
     const struct store_claim claim = check->ownership.claim;
     const bool stores = !check->suspect && check->ownership.role != TIER_GUEST && claim.number > 0;
+    const bool unclaimed = check->ownership.role == TIER_OWNER && !check->proven &&
+                           (claim.number == 0 || !tier_has_claims(check->image));
     enum status status = check_marker(check, store, call, &folder);
 
     if (status == STATUS_OK && !(stores && check->fresh)) {
@@ -120,7 +139,12 @@ enum status owner_check_run(struct owner_check *check, struct store *store, stru
     }
     /* Also an inherited claim: if its number were skipped, a rival with that number would go unnoticed. */
     if (status == STATUS_OK && stores && !check->claims.own && !check->claims.foreign) {
-        status = store_claim_put(store, call, &folder, claim, claim.number % CLAIMS_TIDY_EVERY == 0, &check->claims);
+        status = check_put(check, store, call, &folder);
     }
-    return status == STATUS_OK && (check->suspect || check->takes_over) ? check_objects(check, store, call) : status;
+    if (status == STATUS_OK && (check->suspect || check->takes_over || unclaimed)) {
+        status = check_objects(check, store, call);
+    }
+    check->claims.foreign |=
+        unclaimed && check->newest_backup > image_offset(check->image) + check->ownership.backup_base;
+    return status;
 }

@@ -20,10 +20,12 @@ struct owner_check {
     bool suspect;    /* the cluster is restored or has moved: it stores no claim, and looks for backups too */
     bool fresh;      /* this process has drawn the claim; another is stored only if no rival is found first */
     bool takes_over; /* list the whole folder */
+    bool proven;     /* an earlier check of this term has confirmed the owner */
 
     /* Output. */
     bool marker_restored; /* after it was lost */
-    struct store_claims claims;
+    bool full;            /* the store has no room for the claim, so the others were only listed */
+    struct store_claims claims; /* where none are made, a backup that is ahead of the image counts as a foreign one */
     int64_t newest_backup; /* the number in its name; 0: there is none */
     struct buffer epochs;  /* of struct used_epoch, one for each partition */
 };

@@ -57,7 +57,8 @@ static void tier_follow_ownership(struct tier *tier)
     const bool claims = tier_has_claims(shard->image) && !uuid_is_zero(tier_store_id(shard->image));
     const bool confirmed = self != NULL && !shard->replicas.unregistered && self->epoch <= ownership.confirmed_offset;
 
-    if (!claims || shard->replicas.unregistered || ownership.claim.number != tier->ownership.claim.number) {
+    if (!claims || shard->replicas.unregistered || ownership.claim.number != tier->ownership.claim.number ||
+        ownership.confirmed_offset != tier->ownership.confirmed_offset) { /* all that changes while the store is full */
         tier->claimed_ns = env_now_ns(tier->env);
     }
     tier->ownership = ownership;

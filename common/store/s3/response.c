@@ -25,6 +25,8 @@ static const struct {
     {"ExpiredToken", STATUS_DENIED},            /* 400 */
     {"InvalidToken", STATUS_DENIED},            /* 400 */
     {"TokenRefreshRequired", STATUS_DENIED},    /* 400 */
+    {"QuotaExceeded", STATUS_NO_SPACE},         /* 403, from Ceph */
+    {"XMinioAdminBucketQuotaExceeded", STATUS_NO_SPACE}, /* 400 */
     {"InvalidObjectState", STATUS_INVALID},     /* 403: a lifecycle rule has archived the object */
 };
 

@@ -1,4 +1,5 @@
 /* Second clusters beside the owner of a folder in the store, takeovers, and repairs. */
+#include "common/metadata/restore.h"
 #include "common/store/inventory.h"
 #include "common/tier/newest.h"
 #include "controller/store/backups.h"
@@ -7,9 +8,16 @@
 #include "tests/sim/world/disk.h"
 #include "tests/sim/world/names.h"
 #include "tests/sim/world/process.h"
+#include "wire/add_raft_voter.h"
+#include "wire/remove_raft_voter.h"
+#include "wire/update_features.h"
 
 /* Longer than a clone waits for the original's claim. */
 #define EXPOSED_NS (40 * NS_PER_SECOND)
+
+ERROR_OF(add_raft_voter, error_code)
+ERROR_OF(remove_raft_voter, error_code)
+ERROR_OF(update_features, error_code)
 
 static struct twin twin;
 
@@ -23,7 +31,6 @@ static void offload(int records)
 /* Three objects with four records each, which have left the disks. */
 static int set_up_offloaded(void **state)
 {
-    twin = (struct twin){0};
     (void)set_up(state);
     for (int i = 0; i < 3; i++) {
         offload(4);
@@ -37,6 +44,7 @@ static int tear_down_both(void **state)
 {
     (void)tear_down(state);
     twin_destroy(&twin);
+    twin = (struct twin){0};
     return 0;
 }
 
@@ -65,6 +73,16 @@ static void start_all(void)
 {
     cluster_start(site.cluster);
     wait_ns(EXPOSED_NS);
+}
+
+/* Stops all servers, and gives them the twin's disks. */
+static void put_back(void)
+{
+    kill_all();
+    for (unsigned i = 0; i <= NODES; i++) {
+        disk_put_back(server(site.cluster, i)->disk, "/data",
+                      names_resolve(disk_root(server(twin.cluster, i)->disk), "/data"));
+    }
 }
 
 static bool request(enum tier_operation operation)
@@ -214,11 +232,7 @@ static void a_copy_that_is_put_back_serves_and_takes_over(void **state)
         start_all();
         offload(4);
     }
-    kill_all();
-    for (unsigned i = 0; i <= NODES; i++) {
-        disk_put_back(server(site.cluster, i)->disk, "/data",
-                      names_resolve(disk_root(server(twin.cluster, i)->disk), "/data"));
-    }
+    put_back();
     start_all();
     offload(3);
     (void)expect_records(0, 15);
@@ -226,8 +240,10 @@ static void a_copy_that_is_put_back_serves_and_takes_over(void **state)
     assert_int_equal(objects("data"), 6);
     expect_starts(0, 12);
     assert_non_null(strstr(tier_ownership_problem(leader_shard()), "millrace store claim"));
+    const struct uuid guest_folder = ownership_of(site.cluster).guest_folder;
 
     assert_true(request(TIER_CLAIM));
+    assert_true(uuid_equal(image_former_cluster_at(peek_image(site.cluster), 0), guest_folder));
     expect_starts(0, 15);
     (void)expect_records(0, 15);
     expect_restorable();
@@ -313,6 +329,137 @@ static void missing_records_are_given_up_only_with_consent(void **state)
     expect_starts(0, 12);
 }
 
+static void a_guest_skips_only_what_the_owner_has_deleted(void **state)
+{
+    (void)state;
+    make_twin(TWIN_CLONED);
+    delete_before(4);
+    wait_ns(EXPOSED_NS);
+    put_back();
+    start_all();
+    expect_starts(4, 12);
+
+    put_back();
+    lose_object(STORE_KIND_DATA, 0);
+    start_all();
+    expect_starts(0, 12);
+    assert_non_null(strstr(progress().error, "--accept-loss"));
+}
+
+static void a_full_store_can_be_emptied(void **state)
+{
+    struct delete_topics_request_topics topic = {.topic_id = site.id};
+
+    (void)state;
+    configure(CONFIG_TOPIC, "remote.undelete.ms", "0");
+    sim_store_faults_set(site.store, &(struct sim_store_faults){.full = true});
+    wait_ns(2 * EXPOSED_NS);
+    assert_non_null(tier_store(leader_shard()));
+
+    kill_all(); /* it might be a clone now */
+    start_all();
+    ask(&site.rig, to_any_node(), API_DELETE_TOPICS, 6,
+        &(struct delete_topics_request){.topics = &topic, .topics_count = 1, .timeout_ms = PATIENCE_MS},
+        delete_topics_error);
+    assert_false(request(TIER_CLAIM));
+    assert_int_equal(objects("data"), 3);
+    assert_true(request(TIER_FORCE_CLAIM));
+    assert_int_equal(objects(""), 0);
+}
+
+static void a_long_repair_outlasts_refused_requests(void **state)
+{
+    (void)state;
+    offload(600);
+    kill_all();
+    lose_object(STORE_KIND_MANIFEST, 0);
+    start_all();
+    sim_store_faults_set(site.store, &(struct sim_store_faults){.refuse_per_million = 100000});
+    assert_true(request(TIER_REPAIR));
+    wait_ns(EXPOSED_NS);
+    expect_loss(0, 0, 0);
+}
+
+/* Where DELETE is denied, a listing of all claims would take longer every day. */
+static void tidying_looks_only_at_recent_claims(void **state)
+{
+    static const int64_t NUMBERS[] = {1, 4000, 4096};
+    const struct store_name folder = {"claims/"};
+    struct store_claims found;
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(NUMBERS); i++) {
+        assert_int_equal(store_claim_put(sim_store_of(site.store, NULL), &(struct store_call){0}, &folder,
+                                         (struct store_claim){.number = NUMBERS[i]}, &found),
+                         STATUS_OK);
+    }
+    assert_int_equal(sim_store_count(site.store, folder.text), 2);
+}
+
+static void a_new_bucket_gets_the_whole_copies_at_once(void **state)
+{
+    (void)set_up_local(state);
+    send_records(4);
+    configure(CONFIG_TOPIC, "remote.backup.enable", "true");
+    wait_ns(EXPOSED_NS);
+    const size_t before = sim_store_count(site.store, CLUSTER_ID "/cluster/copy/");
+
+    assert_true(before > 0);
+    lose_folder(CLUSTER_ID "/");
+    assert_true(request(TIER_FORCE_REPAIR));
+    assert_int_equal(sim_store_count(site.store, CLUSTER_ID "/cluster/copy/"), before);
+}
+
+static void without_claims_a_newer_backup_exposes_a_copy(void **state)
+{
+    struct update_features_request_feature_updates update = {.feature = STRING(FEATURE_STORE), .upgrade_type = 2};
+
+    (void)set_up_local(state);
+    ask(&site.rig, to_any_node(), API_UPDATE_FEATURES, 1,
+        &(struct update_features_request){
+            .timeout_ms = PATIENCE_MS, .feature_updates = &update, .feature_updates_count = 1},
+        update_features_error);
+    assert_false(tier_has_claims(peek_image(site.cluster)));
+    configure(CONFIG_TOPIC, "remote.storage.enable", "true");
+    offload(4);
+    make_twin(TWIN_MOVED);
+    for (int i = 0; i < 3; i++) {
+        offload(4);
+        kill_all();
+        start_all();
+    }
+    cluster_start(twin.cluster);
+    wait_ns(EXPOSED_NS);
+    assert_true(cluster_is_guest(twin.cluster));
+    assert_int_equal(ownership_of(site.cluster).role, TIER_OWNER);
+    (void)expect_records(0, 16);
+}
+
+static void replacing_the_controller_during_an_outage_keeps_the_owner(void **state)
+{
+    (void)state;
+    set_up_site(2);
+    configure(CONFIG_TOPIC, "remote.storage.enable", "true");
+    sim_process_crash(cluster_controller(site.cluster, 1), SIM_KILL);
+    wait_ns(2 * EXPOSED_NS); /* a silent observer is dropped */
+    set_store_down(true);
+    wait_ns(SETTLE_NS);
+    sim_process_start(cluster_controller(site.cluster, 1));
+    wait_ns(SETTLE_NS);
+    ask(&site.rig, to_any_node(), API_ADD_RAFT_VOTER, 1,
+        &(struct add_raft_voter_request){.timeout_ms = PATIENCE_MS, .voter_id = 2, .ack_when_committed = true},
+        add_raft_voter_error);
+    ask(&site.rig, to_any_node(), API_REMOVE_RAFT_VOTER, 0, &(struct remove_raft_voter_request){.voter_id = 1},
+        remove_raft_voter_error);
+    wait_ns(SETTLE_NS);
+    sim_process_crash(cluster_controller(site.cluster, 0), SIM_KILL);
+    wait_ns(2 * EXPOSED_NS);
+    set_store_down(false);
+    wait_ns(EXPOSED_NS);
+    offload(4);
+    expect_starts(0, 4);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up_offloaded, tear_down_both)
 
 int main(void)
@@ -329,6 +476,13 @@ int main(void)
         TEST(a_new_bucket_gets_the_local_records_again),
         TEST(a_lost_manifest_is_rebuilt_from_the_data_objects),
         TEST(missing_records_are_given_up_only_with_consent),
+        TEST(a_guest_skips_only_what_the_owner_has_deleted),
+        TEST(a_full_store_can_be_emptied),
+        TEST(a_long_repair_outlasts_refused_requests),
+        TEST(tidying_looks_only_at_recent_claims),
+        cmocka_unit_test_teardown(a_new_bucket_gets_the_whole_copies_at_once, tear_down_both),
+        cmocka_unit_test_teardown(without_claims_a_newer_backup_exposes_a_copy, tear_down_both),
+        cmocka_unit_test_teardown(replacing_the_controller_during_an_outage_keeps_the_owner, tear_down_both),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

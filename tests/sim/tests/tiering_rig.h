@@ -89,19 +89,19 @@ static inline bool is_serving(void *context)
     return cluster_is_ready(site.cluster) && !uuid_is_zero(tier_store_id(peek_image(site.cluster)));
 }
 
-/* The topic is not tiered yet. */
-static inline int set_up_local(void **state)
+/* The topic is not tiered yet. Only the first controller votes. */
+static inline void set_up_site(unsigned controllers)
 {
     struct create_topics_request_topics topic = {.name = STRING(TOPIC), .num_partitions = 1, .replication_factor = 3};
     const struct create_topics_request request = {.topics = &topic, .topics_count = 1, .timeout_ms = PATIENCE_MS};
 
-    (void)state;
     memset(&site, 0, sizeof(site));
     site.world = sim_world_create(
         &(struct sim_options){.seed = 1, .ring = &site.ring, .narrate = getenv("SIM_NARRATE") != NULL});
     site.store = sim_store_create(site.world);
     site.cluster = cluster_create(site.world, &(struct cluster_options){
-        .controllers = 1, .nodes = NODES, .loops = 2, .store = site.store, .node_settings = NODE_SETTINGS});
+        .controllers = controllers, .first_voters = controllers > 1 ? 1 : 0, .nodes = NODES, .loops = 2,
+        .store = site.store, .node_settings = NODE_SETTINGS});
     site.rig.scene.world = site.world;
     site.rig.scene.hosts[0] = sim_process_name(cluster_node(site.cluster, 0));
     site.rig.program = (struct sim_program){.start = rig_start, .context = &site.rig};
@@ -111,6 +111,12 @@ static inline int set_up_local(void **state)
     site.rig.process = test_process(site.world, "client", 1, &site.rig.program);
     ask(&site.rig, to_any_node(), API_CREATE_TOPICS, 7, &request, create_topics_error);
     site.id = topic_image_id(image_topic_by_name(peek_image(site.cluster), STRING(TOPIC)));
+}
+
+static inline int set_up_local(void **state)
+{
+    (void)state;
+    set_up_site(1);
     return 0;
 }
 

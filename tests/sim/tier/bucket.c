@@ -96,6 +96,7 @@ static struct sim_store_faults bucket_draw_faults(const struct bucket *bucket)
     struct sim_store_faults faults = {.down = kind == 0, .denied = kind == 1, .slow_ns = SLOW_NS, .late_ns = LATE_NS};
 
     faults.removals_denied = kind == 11;
+    faults.full = kind == 12;
     if (kind == 2) {
         faults.cut_off = cluster_node(scene->cluster, (unsigned)prng_below(sim_prng(scene->world), scene->shape.nodes));
     } else if (kind < 11) {

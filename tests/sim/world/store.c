@@ -264,6 +264,9 @@ static enum status handle_put(struct store *base, struct store_call *call, const
     if (status != STATUS_OK) {
         return status;
     }
+    if (handle->process != NULL && handle->store->faults.full) {
+        return store_fail(call, STATUS_NO_SPACE, "there is no room for %s", name);
+    }
     if (store_body_read(body, 0, buffer_reserve(&bytes, size), size) == STATUS_OK &&
         crc32c(bytes.data, size) == body->crc) {
         object = object_create(name, size);

@@ -19,6 +19,7 @@ struct sim_store_faults {
     bool down;                         /* every call fails with STATUS_UNREACHABLE */
     bool denied;                       /* every call fails with STATUS_DENIED */
     bool removals_denied;              /* only removals do */
+    bool full;                         /* puts fail with STATUS_NO_SPACE */
     const struct sim_process *cut_off; /* the calls of this process time out; may be NULL */
     uint32_t slow_per_million;         /* of calls: take up to `slow_ns` more */
     uint64_t slow_ns;

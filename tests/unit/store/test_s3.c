@@ -224,6 +224,7 @@ static void errors_are_told_apart(void **state)
         {"NoSuchKey", 404, STATUS_NOT_FOUND},     {"NoSuchBucket", 404, STATUS_INVALID},
         {"", 404, STATUS_INVALID},                {"AccessDenied", 403, STATUS_DENIED},
         {"ExpiredToken", 400, STATUS_DENIED},     {"InvalidObjectState", 403, STATUS_INVALID},
+        {"QuotaExceeded", 403, STATUS_NO_SPACE},  {"XMinioAdminBucketQuotaExceeded", 400, STATUS_NO_SPACE},
         {"RequestTimeout", 400, STATUS_TIMEOUT},  {"BadDigest", 400, STATUS_IO},
         {"InvalidRequest", 400, STATUS_INVALID},  {"OperationAborted", 409, STATUS_BUSY},
         {"InvalidRange", 416, STATUS_TRUNCATED},  {"", 429, STATUS_BUSY},
