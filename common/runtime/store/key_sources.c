@@ -54,10 +54,12 @@ static enum status fetch_from_file(const struct s3_key_source *source, struct st
     struct buffer text = {0};
     enum status status = source_read_file(source, call, &text);
 
-    if (status == STATUS_OK && !s3_keys_from_file(keys, buffer_bytes(&text), profile)) {
+    /* AWS_PROFILE may be meant for other programs, and earlier releases ignore it. */
+    if (status == STATUS_OK && !s3_keys_from_file(keys, buffer_bytes(&text), profile) &&
+        !s3_keys_from_file(keys, buffer_bytes(&text), "default")) {
         status = store_fail(call, STATUS_DENIED, "%s: expected the lines aws_access_key_id=ID and "
                             "aws_secret_access_key=SECRET, in [%s]%s", source->path, profile,
-                            named != NULL ? ", which AWS_PROFILE names" : " or before any section");
+                            named != NULL ? ", which AWS_PROFILE names, or in [default]" : " or before any section");
     }
     buffer_deinit(&text);
     return status;

@@ -635,11 +635,14 @@ static void credentials_are_read_as_people_write_them(void **state)
     }
     write_file("[default]\naws_access_key_id=a\naws_secret_access_key=b\n"
                "[backup]\naws_access_key_id=c\naws_secret_access_key=d\naws_security_token=e\n");
-    expect_refusal(open_bucket(join(S3 "credentials.file=", world.file), TEXTS("AWS_PROFILE=none")), "in [none]");
     assert_int_equal(open_bucket(join(S3 "credentials.file=", world.file), TEXTS("AWS_PROFILE=backup")), STATUS_OK);
     script(204, NULL, NULL);
     assert_int_equal(remove_object(), STATUS_OK);
     expect_signed(0, "d", "x-amz-security-token: e\r\n");
+    write_file("[other]\naws_access_key_id=a\naws_secret_access_key=b\n");
+    expect_refusal(open_bucket(join(S3 "credentials.file=", world.file), TEXTS("AWS_PROFILE=none")), "in [none]");
+    write_file("[default]\naws_access_key_id=a\naws_secret_access_key=b\n");
+    assert_int_equal(open_bucket(join(S3 "credentials.file=", world.file), TEXTS("AWS_PROFILE=none")), STATUS_OK);
 }
 
 static void a_container_gets_its_keys_from_its_agent(void **state)
