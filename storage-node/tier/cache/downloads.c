@@ -492,6 +492,28 @@ static void download_inherit_buffer(struct download *download)
     }
 }
 
+/* Spends the last of the reader's chunks that follow `wanted` in its partition. The reader has gone back, as a queue
+ * does for every redelivery, and would otherwise wait for itself. False: it holds none. */
+static bool download_supersede_later(const struct download *wanted)
+{
+    struct download *last = NULL;
+
+    LIST_EACH(link, &wanted->claim.holder->held)
+    {
+        struct download *held = LIST_ENTRY(link, struct download, claim.link);
+
+        if (held->state == DOWNLOAD_READY && held->key.partition.index == wanted->key.partition.index &&
+            uuid_equal(held->key.partition.topic_id, wanted->key.partition.topic_id) &&
+            held->key.end_offset > (last != NULL ? last : wanted)->key.end_offset) {
+            last = held;
+        }
+    }
+    if (last != NULL) {
+        download_spend(last);
+    }
+    return last != NULL;
+}
+
 /* Starts the download if there is room, after evictions. */
 static bool download_admit(struct download *download)
 {
@@ -501,11 +523,13 @@ static bool download_admit(struct download *download)
     if (download->key.chunk) {
         downloads_reclaim(downloads, download->claim.holder);
     }
+    while (!download_is_essential(download) && !download_fits_part(download)) {
+        if (download->state != DOWNLOAD_QUEUED || download->search || !download_supersede_later(download)) {
+            return false;
+        }
+    }
     const bool essential = download_is_essential(download);
 
-    if (!essential && !download_fits_part(download)) {
-        return false;
-    }
     while (!download_fits(download)) {
         if (!downloads_evict(downloads, &pool->spent, 0) && !(essential && downloads_displace(download))) {
             return false;

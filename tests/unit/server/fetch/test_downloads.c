@@ -194,14 +194,15 @@ static void a_reader_loses_the_chunks_that_it_leaves_and_gets_more_time_if_it_re
     }
 }
 
-static void reading_ahead_does_not_take_back_what_a_stalled_reader_has_given_up(void **state)
+static void a_reader_that_goes_back_does_not_wait_for_its_own_chunks(void **state)
 {
     bucket.files_max = 2;
     struct fixture *fixture = tier(state, (struct oddities){0});
 
     expect_batch(fixture, 0);
     expect_batch(fixture, 60);
-    expect_fetch_to_take(fixture, 30, 2);
+    expect_batch(fixture, 30);
+    expect_batch(fixture, 0);
 }
 
 static void the_chunks_of_readers_that_have_gone_do_not_prevent_reading_ahead(void **state)
@@ -248,7 +249,7 @@ int main(void)
         TEST(a_slow_subscription_downloads_each_chunk_once),
         TEST(chunks_that_were_read_ahead_wait_for_a_reader_that_pauses_for_minutes),
         TEST(a_reader_loses_the_chunks_that_it_leaves_and_gets_more_time_if_it_returns),
-        TEST(reading_ahead_does_not_take_back_what_a_stalled_reader_has_given_up),
+        TEST(a_reader_that_goes_back_does_not_wait_for_its_own_chunks),
         TEST(the_chunks_of_readers_that_have_gone_do_not_prevent_reading_ahead),
         TEST(downloads_keep_to_the_rate_limit),
     };
