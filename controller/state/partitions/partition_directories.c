@@ -4,6 +4,7 @@
 #include "common/base/ids.h"
 #include "common/metadata/removals.h"
 #include "common/metadata/restore.h"
+#include "common/tier/tier.h"
 #include "controller/state/nodes/broker_table.h"
 #include "controller/state/partitions/election.h"
 #include "controller/state/partitions/log_ends.h"
@@ -33,12 +34,14 @@ static bool stays_ineligible(const struct partition_image *partition, struct uui
 }
 
 /* After a restore the longest log leads, so an empty replica harms nobody. Its disk may have been replaced in the
- * history that is lost. A sole replica must have brought its records to the new disk. */
-static bool logs_decide(const struct decision *decision, struct uuid topic_id, int32_t index,
+ * history that is lost. A sole replica must have brought its records to the new disk, unless the store has them. */
+static bool logs_decide(const struct decision *decision, const struct topic_image *topic, int32_t index,
                         const struct partition_image *partition)
 {
+    const struct uuid topic_id = topic_image_id(topic);
+
     return image_partition_awaits_restore(decision->image, partition) &&
-           (partition->replica_count > 1 ||
+           (partition->replica_count > 1 || tier_is_enabled(decision->image, topic_image_name(topic)) ||
             (decision->log_ends != NULL &&
              log_ends_has_records(decision->log_ends, topic_id, index, partition, partition->replicas[0])));
 }
@@ -73,7 +76,7 @@ static enum kafka_error assign_one(const struct decision *decision, const struct
     /* If the replica's previous directory is no longer registered, its disk was replaced and it starts empty. */
     lost = reported_lost || (!uuid_is_zero(next.directories[at]) && !has_directory(broker, next.directories[at]));
     if (lost && !reported_lost && !others_have_it(&partition, broker_id) &&
-        !logs_decide(decision, topic_image_id(topic), index, &partition) &&
+        !logs_decide(decision, topic, index, &partition) &&
         !stays_ineligible(&partition, next.directories[at], broker_id)) {
         return ERROR_KAFKA_STORAGE_ERROR; /* an empty replica must not lead: the old disk may return */
     }

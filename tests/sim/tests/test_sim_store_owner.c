@@ -250,6 +250,27 @@ static void a_copy_that_is_put_back_serves_and_takes_over(void **state)
     assert_int_equal(objects("data"), 3);
 }
 
+static void a_drill_serves_a_tiered_partition_whose_only_replica_is_empty(void **state)
+{
+    struct create_topics_request_topics_configs config = {.name = STRING("remote.storage.enable"),
+                                                          .value = STRING("true")};
+    struct create_topics_request_topics topic = {
+        .name = STRING("single"), .num_partitions = 1, .replication_factor = 1, .configs = &config, .configs_count = 1};
+    const struct create_topics_request creation = {.topics = &topic, .topics_count = 1, .timeout_ms = PATIENCE_MS};
+
+    (void)state;
+    ask(&site.rig, to_any_node(), API_CREATE_TOPICS, 7, &creation, create_topics_error);
+    site.rig.topic = topic.name;
+    produce(&site.rig, 0, 5, 0);
+    wait_ns(SETTLE_NS);
+    make_twin(TWIN_RESTORED);
+    cluster_start(twin.cluster);
+    wait_ns(EXPOSED_NS);
+    const struct uuid id = topic_image_id(image_topic_by_name(peek_image(site.cluster), topic.name));
+
+    assert_int_equal(peek_high_watermark(twin.cluster, id, 0), 5);
+}
+
 static void a_lost_marker_returns_by_itself(void **state)
 {
     (void)state;
@@ -471,6 +492,7 @@ int main(void)
         TEST(a_forced_claim_makes_the_running_owner_a_guest),
         TEST(nodes_stop_uploading_when_the_claim_is_not_renewed),
         TEST(a_copy_that_is_put_back_serves_and_takes_over),
+        TEST(a_drill_serves_a_tiered_partition_whose_only_replica_is_empty),
         TEST(a_lost_marker_returns_by_itself),
         TEST(a_repair_writes_the_marker_into_a_store_that_has_only_records),
         TEST(a_new_bucket_gets_the_local_records_again),

@@ -133,11 +133,11 @@ static int16_t change_at(struct fixture *fixture, enum tier_operation operation,
     return decide_change(fixture, tier_change_of(operation, id)).error_code;
 }
 
-static int16_t set_level(struct fixture *fixture, int16_t level)
+static int16_t set_feature(struct fixture *fixture, struct string feature, int16_t level)
 {
-    const bool down = level < image_feature(fixture->image, STRING(FEATURE_METADATA_VERSION));
+    const bool down = level < image_feature(fixture->image, feature);
     struct update_features_request_feature_updates row = {
-        .feature = STRING(FEATURE_METADATA_VERSION), .max_version_level = level, .upgrade_type = down ? 2 : 1};
+        .feature = feature, .max_version_level = level, .upgrade_type = down ? 2 : 1};
     struct update_features_response response;
 
     feature_table_update(decide(fixture), 2,
@@ -145,6 +145,11 @@ static int16_t set_level(struct fixture *fixture, int16_t level)
                          &response);
     commit(fixture);
     return response.error_code;
+}
+
+static int16_t set_level(struct fixture *fixture, int16_t level)
+{
+    return set_feature(fixture, STRING(FEATURE_METADATA_VERSION), level);
 }
 
 static size_t tier_resource_count(const struct image *image)
@@ -403,6 +408,19 @@ static struct uuid create_copied(struct fixture *fixture, const char *name)
     return id_of(fixture, name);
 }
 
+static void the_store_version_is_lowered_only_when_nothing_uses_the_store(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct uuid id = id_of(fixture, "a");
+
+    set_store_level(fixture, 1);
+    assert_int_equal(set_feature(fixture, STRING(FEATURE_STORE), 0), ERROR_INVALID_UPDATE_VERSION);
+    (void)delete_topic(fixture, "a", true);
+    assert_int_equal(set_feature(fixture, STRING(FEATURE_STORE), 0), ERROR_INVALID_UPDATE_VERSION);
+    assert_int_equal(change_at(fixture, TIER_ERASED, id, 0), ERROR_NONE);
+    assert_int_equal(set_feature(fixture, STRING(FEATURE_STORE), 0), ERROR_NONE);
+}
+
 static void whole_copies_are_kept_for_the_capped_time(void **state)
 {
     struct fixture *fixture = *state;
@@ -589,6 +607,7 @@ int run_tier_tests(void)
         TEST(an_undeleted_topic_has_a_new_id_and_all_that_the_old_one_had),
         TEST(erasing_begins_on_expiry_or_purge_and_is_final),
         TEST(a_purged_topic_does_not_wait_to_be_erased),
+        TEST(the_store_version_is_lowered_only_when_nothing_uses_the_store),
         TEST(whole_copies_are_kept_for_the_capped_time),
         TEST(another_name_needs_the_right_to_read_the_old_one),
         TEST(requests_about_the_store_need_rights_and_the_feature),
