@@ -148,9 +148,19 @@ struct uuid image_former_cluster_at(const struct image *image, size_t index)
                : UUID_ZERO;
 }
 
-bool image_old_cluster_is_gone(const struct image *image)
+bool image_old_cluster_is_declared_gone(const struct image *image)
 {
     return string_is(image_config(image, CONFIG_BROKER, STRING(""), STRING(RESTORE_GONE_KEY)), "true");
+}
+
+bool image_old_cluster_was_found(const struct image *image, const char *found)
+{
+    return string_is(image_config(image, CONFIG_BROKER, STRING(RESTORE_RESOURCE), STRING(RESTORE_FOUND)), found);
+}
+
+bool image_old_cluster_is_gone(const struct image *image)
+{
+    return image_old_cluster_is_declared_gone(image) && image_old_cluster_was_found(image, RESTORE_FOUND_STOPPED);
 }
 
 int32_t image_restore_nodes(const struct image *image)

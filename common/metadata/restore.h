@@ -17,6 +17,9 @@
 #define RESTORE_RESOURCE "restore"
 #define RESTORE_OFFSET "offset"   /* at which the history after the newest restore begins */
 #define RESTORE_PENDING "pending" /* set until the restored partitions have leaders */
+#define RESTORE_FOUND "former"    /* what the check of RESTORE_GONE_KEY has found: one of the next two */
+#define RESTORE_FOUND_STOPPED "stopped"
+#define RESTORE_FOUND_RUNNING "running"
 #define HISTORY_RESOURCE "history"
 #define HISTORY_ID "id" /* in decimal; a restore keeps it */
 /* The nodes' setting that a restore turns on for the whole cluster. */
@@ -66,7 +69,10 @@ void image_begin_history(struct image **image, int64_t offset);
 /* The clusters that this one was restored from through the store, directly or not; zero past the last one. Its pointers
  * and manifests may name their objects. */
 struct uuid image_former_cluster_at(const struct image *image, size_t index);
-/* Whether the operator has declared that no former cluster runs, so that their objects may be deleted. */
+/* Whether RESTORE_GONE_KEY is set, and whether RESTORE_FOUND has this value (controller/store/former_watch.h). */
+bool image_old_cluster_is_declared_gone(const struct image *image);
+bool image_old_cluster_was_found(const struct image *image, const char *found);
+/* Whether both say that no former cluster runs, so that their objects may be deleted. */
 bool image_old_cluster_is_gone(const struct image *image);
 /* How many nodes must be active before the replicas of a cluster that was restored from the store are placed. */
 int32_t image_restore_nodes(const struct image *image);

@@ -166,6 +166,7 @@ enum status restore_detach(struct image **image, const struct restore_origin *or
     decision_set_config(&decision, CONFIG_BROKER, STRING(RESTORE_FORMER_RESOURCE),
                         string_of(uuid_format(origin->cluster_id, former)), STRING("true"));
     decision_set_config(&decision, CONFIG_BROKER, STRING(""), STRING(RESTORE_GONE_KEY), STRING_NULL);
+    decision_set_config(&decision, CONFIG_BROKER, STRING(RESTORE_RESOURCE), STRING(RESTORE_FOUND), STRING_NULL);
     decision_set_config(&decision, CONFIG_BROKER, STRING(""), STRING(RESTORE_NODES_KEY),
                         arena_format(&arena, "%" PRId32, origin->nodes));
     enum status status = replay(image, &decision);

@@ -7,6 +7,7 @@
 #include "common/trace/trace.h"
 
 #define LOOKUPS_AT_ONCE THRESHOLD("store.lookups_at_once", (size_t)64, 1, 2)
+#define FENCE_CONTENTS STRING("This topic was undeleted under another id.\n")
 
 struct found_copy {
     struct topic_partition partition;
@@ -41,6 +42,26 @@ bool copy_lookup_is_due(const struct image *image)
     return lookup_next(image, &(struct lookup_position){0}, &partition);
 }
 
+/* A leader that has not learnt of the deletion goes on making copies, and would prune the chosen one. It stops when it
+ * lists an object of a later epoch. If it has listed before, it keeps its newest copy, and no older one is chosen. */
+static enum status lookup_fence(const struct copy_lookup *lookup, const struct store_location *own, struct store *store,
+                                struct store_call *call)
+{
+    struct partition_image row = {0};
+    enum status status = STATUS_OK;
+
+    (void)topic_image_partition(image_topic_by_id(lookup->image, own->topic), own->partition, &row);
+    struct store_key key = {.kind = STORE_KIND_PAGE, .epoch = row.leader_epoch};
+
+    for (size_t i = 1; status == STATUS_OK && whole_copy_location(lookup->image, own, i, &key.location); i++) {
+        if (lookup->fences && uuid_equal(key.location.cluster, own->cluster)) {
+            status = store_put_bytes(store, call, store_name_format(&key).text, bytes_of_string(FENCE_CONTENTS));
+        }
+    }
+    /* A store that refuses writes gets no new copies either. */
+    return store_status_is_transient(status) ? status : STATUS_OK;
+}
+
 enum status copy_lookup_run(struct copy_lookup *lookup, struct store *store, struct store_call *call)
 {
     struct lookup_position at = {0};
@@ -53,8 +74,12 @@ enum status copy_lookup_run(struct copy_lookup *lookup, struct store *store, str
                                                 .topic = found.partition.topic_id,
                                                 .partition = found.partition.index,
                                                 .copy = true};
-        const enum status status = whole_copy_find(store, call, lookup->image, &location, true, &found.copy);
+        enum status status = lookup_fence(lookup, &location, store, call);
 
+        if (status != STATUS_OK) {
+            return status;
+        }
+        status = whole_copy_find(store, call, lookup->image, &location, true, &found.copy);
         if (status == STATUS_OK) {
             buffer_append(&lookup->found, &found, sizeof(found));
         } else {

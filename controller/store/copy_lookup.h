@@ -10,6 +10,7 @@
 struct copy_lookup {
     struct image *image; /* an owned reference */
     struct uuid cluster_id;
+    bool fences; /* the cluster may write to its folder */
     struct buffer found;
 };
 

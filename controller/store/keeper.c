@@ -1,7 +1,6 @@
 /* See keeper.h. A timer compares the metadata with what has been done, and starts one job at a time. */
 #include "controller/store/keeper.h"
 
-#include "common/base/backoff.h"
 #include "common/base/memory.h"
 #include "common/metadata/acls.h"
 #include "common/store/marker.h"
@@ -11,10 +10,11 @@
 #include "controller/machine/machine.h"
 #include "controller/store/backups.h"
 #include "controller/store/copy_lookup.h"
+#include "controller/store/former_watch.h"
 #include "controller/store/owner.h"
 
 #define KEEPER_TICK_NS (100 * NS_PER_MS)
-#define KEEPER_BACKOFF_MAX_NS (5 * NS_PER_SECOND)
+#define KEEPER_WATCH_NS (2 * NS_PER_SECOND)
 /* A change by an administrator is backed up after this part of the interval. */
 #define KEEPER_EARLY_DIVISOR 10
 
@@ -25,7 +25,7 @@ struct store_keeper {
     uint64_t interval_ns;
     struct store_owner *owner;
     struct env_timer timer;
-    uint64_t backoff_ns;
+    uint32_t failures; /* in a row */
 
     /* The job in flight, and what its worker uses. */
     struct store_task task;
@@ -36,6 +36,7 @@ struct store_keeper {
     bool erasing; /* the backup job also erases the former clusters */
     enum status cleanup; /* of the deletions that follow a backup */
     struct copy_lookup lookup;
+    struct image *watched;
     struct machine_write write;
     bool writing;
 
@@ -53,7 +54,11 @@ struct store_keeper {
     char backup_error[STORE_PROBLEM_MAX];
     char cleanup_error[STORE_PROBLEM_MAX];
 
+    struct former_watch watch;
+    uint64_t watch_due_ns;
+
     uint64_t lookup_due_ns;
+    uint32_t lookup_failures;
     char lookup_error[STORE_PROBLEM_MAX];
 
     void (*stopped)(void *context);
@@ -75,6 +80,11 @@ static void keeper_part_stopped(void *context)
     }
 }
 
+static uint64_t keeper_back_off(const struct store_keeper *keeper, uint32_t *failures)
+{
+    return store_backoff_ns(++*failures, env_random(keeper->machine->env));
+}
+
 /* Ends a job: plans the next tick, or completes the stop. */
 static void keeper_rest(struct store_keeper *keeper, enum status status)
 {
@@ -82,12 +92,11 @@ static void keeper_rest(struct store_keeper *keeper, enum status status)
         keeper_part_stopped(keeper);
         return;
     }
-    if (status != STATUS_OK) {
-        keeper->backoff_ns = backoff_next(keeper->backoff_ns, KEEPER_TICK_NS, KEEPER_BACKOFF_MAX_NS);
-    } else if (keeper->backup_error[0] == '\0') {
-        keeper->backoff_ns = 0;
+    if (status == STATUS_OK && keeper->backup_error[0] == '\0') {
+        keeper->failures = 0;
     }
-    env_timer_start(keeper->machine->env, &keeper->timer, status == STATUS_OK ? KEEPER_TICK_NS : keeper->backoff_ns);
+    env_timer_start(keeper->machine->env, &keeper->timer,
+                    status == STATUS_OK ? KEEPER_TICK_NS : keeper_back_off(keeper, &keeper->failures));
 }
 
 /* Keeps the job's problem in `error`, or empties that. Returns true for the first failure after a success. */
@@ -110,6 +119,37 @@ static void keeper_start(struct store_keeper *keeper, enum status (*work)(struct
     keeper->task = (struct store_task){.work = work, .done = done, .attempts_max = 1};
     keeper->started_ns = keeper_now(keeper);
     store_task_start(&keeper->task, keeper->machine->env, keeper->store, ENV_LANE_STORE_WRITE);
+}
+
+static void keeper_recorded(struct machine_write *write, enum status status)
+{
+    struct store_keeper *keeper = write->context;
+
+    keeper->writing = false;
+    keeper_rest(keeper, status);
+}
+
+/* Ends a job by committing the records that `decide` adds, if the controller is still active. */
+static void keeper_decide(struct store_keeper *keeper,
+                          void (*decide)(struct store_keeper *keeper, const struct decision *decision))
+{
+    struct record_list records = {0};
+    struct decision decision;
+    struct arena arena;
+
+    arena_init(&arena, SIZE_MAX / 2);
+    if (machine_is_active(keeper->machine)) {
+        machine_begin(keeper->machine, &arena, &records, &decision);
+        decide(keeper, &decision);
+    }
+    if (records.count > 0) {
+        keeper->writing = true;
+        keeper->write = (struct machine_write){.done = keeper_recorded, .context = keeper};
+        machine_propose(keeper->machine, &decision, &keeper->write);
+    } else {
+        keeper_rest(keeper, STATUS_OK);
+    }
+    arena_deinit(&arena);
 }
 
 /* --- the marker --- */
@@ -239,6 +279,7 @@ static bool administration_differs(const struct image *before, const struct imag
                                                  .broker_changed = ignore_broker};
     bool changed = image_partition_count(before) != image_partition_count(after) ||
                    image_broker_count(before) != image_broker_count(after) ||
+                   image_old_cluster_is_gone(before) != image_old_cluster_is_gone(after) ||
                    image_credential_count(before) != image_credential_count(after) ||
                    image_acls(before) != image_acls(after) || !uuid_equal(tier_store_id(before), tier_store_id(after));
 
@@ -337,40 +378,64 @@ static enum status lookup_work(struct store_task *task)
     return copy_lookup_run(&CONTAINER_OF(task, struct store_keeper, task)->lookup, task->store, &task->call);
 }
 
-static void lookup_recorded(struct machine_write *write, enum status status)
+static void lookup_decide(struct store_keeper *keeper, const struct decision *decision)
 {
-    struct store_keeper *keeper = write->context;
-
-    keeper->writing = false;
-    keeper_rest(keeper, status);
+    copy_lookup_decide(&keeper->lookup, decision);
 }
 
 static void lookup_done(struct store_task *task, enum status status)
 {
     struct store_keeper *keeper = CONTAINER_OF(task, struct store_keeper, task);
-    struct record_list records = {0};
-    struct decision decision;
-    struct arena arena;
+    struct copy_lookup lookup = keeper->lookup; /* the end of a job may complete a stop */
 
     if (keeper_note(keeper, keeper->lookup_error, status)) {
         trace_error("copy_lookup_failed", T_TEXT("why", keeper->lookup_error));
     }
-    /* Backups go on between the attempts. */
-    keeper->lookup_due_ns = status == STATUS_OK ? 0 : keeper_now(keeper) + KEEPER_BACKOFF_MAX_NS;
-    arena_init(&arena, SIZE_MAX / 2);
-    if (machine_is_active(keeper->machine)) {
-        machine_begin(keeper->machine, &arena, &records, &decision);
-        copy_lookup_decide(&keeper->lookup, &decision);
+    if (status == STATUS_OK) {
+        keeper->lookup_failures = 0;
+    } else { /* backups go on between the attempts */
+        keeper->lookup_due_ns = keeper_now(keeper) + keeper_back_off(keeper, &keeper->lookup_failures);
     }
-    copy_lookup_deinit(&keeper->lookup);
-    if (records.count > 0) {
-        keeper->writing = true;
-        keeper->write = (struct machine_write){.done = lookup_recorded, .context = keeper};
-        machine_propose(keeper->machine, &decision, &keeper->write);
+    keeper_decide(keeper, lookup_decide);
+    copy_lookup_deinit(&lookup);
+}
+
+/* Until an owner is confirmed it may be a clone, which must not fence the original's leaders. */
+static bool lookup_is_due(const struct store_keeper *keeper)
+{
+    const struct tier_ownership ownership = tier_ownership_of(keeper->machine->image);
+
+    return keeper->machine->active && keeper_now(keeper) >= keeper->lookup_due_ns &&
+           (store_owner_is_confirmed(keeper->owner) || tier_is_guest(&ownership)) &&
+           copy_lookup_is_due(keeper->machine->image);
+}
+
+/* --- the claims of former clusters --- */
+
+static enum status watch_work(struct store_task *task)
+{
+    struct store_keeper *keeper = CONTAINER_OF(task, struct store_keeper, task);
+
+    return former_watch_list(&keeper->watch, keeper->watched, task->store, &task->call);
+}
+
+static void watch_decide(struct store_keeper *keeper, const struct decision *decision)
+{
+    former_watch_decide(&keeper->watch, decision, keeper->started_ns, keeper_now(keeper));
+}
+
+static void watch_done(struct store_task *task, enum status status)
+{
+    struct store_keeper *keeper = CONTAINER_OF(task, struct store_keeper, task);
+
+    image_unref(keeper->watched);
+    keeper->watch_due_ns = keeper_now(keeper) + KEEPER_WATCH_NS;
+    if (status == STATUS_OK) {
+        keeper_decide(keeper, watch_decide);
     } else {
-        keeper_rest(keeper, STATUS_OK);
+        keeper->watch = (struct former_watch){0};
+        keeper_rest(keeper, STATUS_OK); /* backups go on */
     }
-    arena_deinit(&arena);
 }
 
 /* --- life cycle --- */
@@ -389,12 +454,22 @@ static void keeper_tick(void *context)
         keeper->backup_error[0] = '\0';
     }
     const bool verified = !uuid_is_zero(id) && uuid_equal(id, keeper->verified);
+    const bool watches = verified && store_owner_is_confirmed(keeper->owner) && former_watch_is_due(machine->image);
 
+    /* While this cluster cannot make claims, the silence of a former one proves nothing. */
+    if (!watches) {
+        keeper->watch = (struct former_watch){0};
+    }
     if (marker_is_wanted(keeper, machine_newest(machine))) {
         marker_write(keeper);
-    } else if (verified && machine->active && now_ns >= keeper->lookup_due_ns && copy_lookup_is_due(machine->image)) {
-        keeper->lookup = (struct copy_lookup){.image = image_ref(machine->image), .cluster_id = keeper->cluster_id};
+    } else if (verified && lookup_is_due(keeper)) {
+        keeper->lookup = (struct copy_lookup){.image = image_ref(machine->image),
+                                              .cluster_id = keeper->cluster_id,
+                                              .fences = store_owner_is_confirmed(keeper->owner)};
         keeper_start(keeper, lookup_work, lookup_done);
+    } else if (watches && now_ns >= keeper->watch_due_ns) {
+        keeper->watched = image_ref(machine->image);
+        keeper_start(keeper, watch_work, watch_done);
     } else if (verified && backup_is_due(keeper)) {
         backup_start(keeper);
     } else if (!uuid_is_zero(id) && (!verified || now_ns - keeper->verified_ns >= keeper->interval_ns)) {

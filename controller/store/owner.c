@@ -5,7 +5,6 @@
 #include "controller/store/owner.h"
 
 #include "common/base/assert.h"
-#include "common/base/backoff.h"
 #include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/metadata/restore.h"
@@ -18,10 +17,6 @@
 #include <stdio.h>
 
 #define OWNER_TICK_NS (100 * NS_PER_MS)
-#define OWNER_BACKOFF_MAX_NS (5 * NS_PER_SECOND)
-#define OWNER_PERIOD_MAX_NS (10 * NS_PER_SECOND)
-/* A cluster that runs makes a claim within two periods and this time. */
-#define OWNER_SLACK_NS NS_PER_SECOND
 /* A takeover continues at a multiple of this number, which the former owner cannot reach before it notices. */
 #define TAKEOVER_JUMP (INT64_C(1) << 20)
 #define ADDRESS_SIZE (NET_HOST_MAX + 32)
@@ -34,7 +29,7 @@ struct store_owner {
     uint64_t silence_ns; /* without a claim for so long, a cluster counts as stopped */
     uint64_t created_ns;
     struct env_timer timer;
-    uint64_t backoff_ns;
+    uint32_t failures; /* in a row */
 
     struct store_task task;
     struct owner_check check;
@@ -295,7 +290,7 @@ static void step_after_check(struct owner_step *step)
 
     /* A renewal follows the last one by a period, however many checks lie between them. After a failure the nodes may
      * be waiting for it. */
-    if (step->owner->term.due_ns <= step->owner->term.check_ns && step->owner->backoff_ns == 0) {
+    if (step->owner->term.due_ns <= step->owner->term.check_ns && step->owner->failures == 0) {
         step->owner->term.due_ns = step->owner->term.check_ns + step->owner->period_ns;
     }
     if (next->request == TIER_REPAIR || next->request == TIER_FORCE_REPAIR) {
@@ -391,12 +386,14 @@ static void owner_checked(struct store_task *task, enum status status)
     }
     if (current && status == STATUS_OK) {
         owner_decide(owner, step_after_check);
-        owner->backoff_ns = 0;
+        owner->failures = 0;
     } else if (current && check->ownership.request != 0 && !store_status_is_transient(status)) {
         owner_decide(owner, step_refuse);
     } else {
-        owner->backoff_ns = backoff_next(owner->backoff_ns, OWNER_TICK_NS, OWNER_BACKOFF_MAX_NS);
-        owner_rest(owner, owner->backoff_ns);
+        const uint64_t pause_ns = store_backoff_ns(++owner->failures, env_random(owner->machine->env));
+
+        /* A rival would take a longer pause for silence. */
+        owner_rest(owner, pause_ns < owner->period_ns ? pause_ns : owner->period_ns);
     }
 }
 
@@ -454,7 +451,7 @@ struct store_owner *store_owner_create(struct machine *machine, struct store *st
     owner->store = store;
     owner->cluster_id = cluster_id;
     owner->period_ns = backup_interval_ns / 2 < OWNER_PERIOD_MAX_NS ? backup_interval_ns / 2 : OWNER_PERIOD_MAX_NS;
-    owner->silence_ns = (2 * owner->period_ns) + OWNER_SLACK_NS;
+    owner->silence_ns = OWNER_SILENCE_NS(owner->period_ns);
     owner->created_ns = owner_now(owner);
     env_timer_init(&owner->timer, owner_tick, owner);
     store_owner_activate(owner);

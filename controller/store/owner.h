@@ -6,6 +6,10 @@
 
 #include "common/base/uuid.h"
 
+#define OWNER_PERIOD_MAX_NS (10 * NS_PER_SECOND)
+/* A cluster that runs makes a claim within this time. */
+#define OWNER_SILENCE_NS(period_ns) ((2 * (period_ns)) + NS_PER_SECOND)
+
 struct machine;
 struct store;
 struct store_owner;

@@ -22,6 +22,8 @@
 #define OLD_NODES 3
 /* Long enough for an upload, a whole copy and a backup. */
 #define SETTLE_NS (4 * NS_PER_SECOND)
+/* Long enough to find that the old cluster makes no claims. */
+#define SILENCE_NS (30 * NS_PER_SECOND)
 #define TIERED "remote.storage.enable"
 #define COPIED "remote.backup.enable"
 
@@ -339,7 +341,7 @@ static void a_cluster_returns_on_fewer_nodes_with_capped_offsets(void **state)
     assert_int_equal(committed(restored, "tiered"), -1);
     assert_int_equal(sim_store_count(site->store, CLUSTER_ID "/"), old_objects);
     configure(restored, CONFIG_BROKER, "", RESTORE_GONE_KEY, "true");
-    sim_run_for(site->world, SETTLE_NS);
+    sim_run_for(site->world, SILENCE_NS);
     assert_int_equal(sim_store_count(site->store, CLUSTER_ID "/cluster/"), 0);
     assert_true(sim_store_count(site->store, CLUSTER_ID "/") > 0);
 }
@@ -692,11 +694,74 @@ static void a_restored_cluster_knows_deleted_records_and_undeletes_old_copies(vo
     add_client(restored, "client-b");
     configure(restored, CONFIG_BROKER, "", RESTORE_PAUSE_KEY, "false");
     configure(restored, CONFIG_BROKER, "", RESTORE_GONE_KEY, "true");
-    sim_run_for(site->world, SETTLE_NS);
+    sim_run_for(site->world, SILENCE_NS);
     assert_int_equal(sim_store_count(site->store, CLUSTER_ID "/cluster/metadata/"), 0);
     undelete(restored, id, "copied");
     sim_run_for(site->world, SETTLE_NS);
     expect_log(restored, "copied", OLD_NODES, 0, 5);
+}
+
+static void a_drill_cannot_declare_the_live_cluster_gone(void **state)
+{
+    struct site *site = *state;
+    struct rig *drill = &site->restored;
+
+    create_topic(&site->old, "tiered", TIERED);
+    produce(&site->old, 0, 7, 0);
+    sim_run_for(site->world, SETTLE_NS);
+    assert_int_equal(restore_as(site, NEW_ID, (struct store_restore){.confirmed = true}), STATUS_OK);
+    cluster_start(drill->scene.cluster);
+    await_service(drill);
+    add_client(drill, "client-b");
+    configure(drill, CONFIG_BROKER, "", RESTORE_PAUSE_KEY, "false");
+    configure(drill, CONFIG_TOPIC, "tiered", "remote.undelete.ms", "0");
+    configure(drill, CONFIG_BROKER, "", RESTORE_GONE_KEY, "true");
+    const struct store_name folder = store_folder_of_topic(&(struct store_location){
+        .cluster = image_former_cluster_at(image_of(drill), 0), .topic = delete_topic(drill, "tiered")});
+
+    sim_run_for(site->world, SILENCE_NS);
+    assert_int_equal(sim_store_count(site->store, folder.text), 2);
+    assert_true(image_old_cluster_was_found(image_of(drill), RESTORE_FOUND_RUNNING));
+
+    lose_cluster(&site->old); /* which may be a mere outage */
+    sim_run_for(site->world, 2 * SILENCE_NS);
+    assert_int_equal(sim_store_count(site->store, folder.text), 2);
+    configure(drill, CONFIG_BROKER, "", RESTORE_GONE_KEY, "true");
+    sim_run_for(site->world, 2 * SILENCE_NS);
+    assert_int_equal(sim_store_count(site->store, CLUSTER_ID "/"), 0);
+}
+
+static bool has_chosen_copy(void *context)
+{
+    const struct topic_image *topic = tier_undeleting_at(image_of(context), 0);
+
+    return topic != NULL &&
+           tier_download(image_of(context), (struct topic_partition){topic_image_id(topic), 0}).copy.size > 0;
+}
+
+static void a_cut_off_leader_keeps_the_undeleted_copy(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = &site->old;
+    struct cluster *cluster = rig->scene.cluster;
+    struct partition_image row;
+    struct store_name chosen;
+
+    create_topic(rig, "copied", COPIED);
+    produce(rig, 0, 7, 0);
+    sim_run_for(site->world, SETTLE_NS);
+    assert_true(peek_row(cluster, id_of(rig, "copied"), 0, &row));
+    sim_isolate(cluster_node(cluster, (unsigned)(row.leader - CLUSTER_NODE_ID_FIRST)), true);
+    const struct uuid id = delete_topic(rig, "copied");
+
+    sim_store_faults_set(site->store, &(struct sim_store_faults){.cut_off = cluster_controller(cluster, 0)});
+    undelete(rig, id, "copied");
+    sim_store_faults_set(site->store, &(struct sim_store_faults){0});
+    assert_true(sim_run_until(site->world, has_chosen_copy, rig, PATIENCE_MS * NS_PER_MS));
+    assert_true(
+        store_name_set(&chosen, tier_download(image_of(rig), (struct topic_partition){id_of(rig, "copied"), 0}).copy));
+    sim_run_for(site->world, SILENCE_NS);
+    assert_non_null(sim_store_object(site->store, chosen.text).data);
 }
 
 static void backups_keep_their_interval_while_deletions_are_denied(void **state)
@@ -738,6 +803,8 @@ int main(void)
         TEST(a_topic_is_undeleted_from_its_whole_copy),
         TEST(an_undelete_waits_for_a_damaged_manifest_but_not_for_a_lost_node),
         TEST(a_restored_cluster_knows_deleted_records_and_undeletes_old_copies),
+        TEST(a_drill_cannot_declare_the_live_cluster_gone),
+        TEST(a_cut_off_leader_keeps_the_undeleted_copy),
         TEST(backups_keep_their_interval_while_deletions_are_denied),
     };
 
