@@ -42,6 +42,7 @@ struct replica_job {
     struct env_timer retry;
     int tries;
     int64_t known_end; /* of an open: the log once had all below */
+    bool ownerless;    /* the directory that has its name does not say whose it is */
     bool crashed;      /* the log exists, and was not shut down cleanly */
     bool unpowered;    /* a power failure has taken what was not synced */
     bool syncs;        /* the durability class is fsync */
@@ -207,10 +208,14 @@ static void replica_open_work(struct env_job *base)
         return;
     }
     job->status = partition_log_open(job->disk, &job->options, &job->log);
-    if (job->status == STATUS_EXISTS && job->tries == 0 && job->known_end == 0) {
-        struct uuid topic_id;
-        const enum partition_owner owner = replica_job_owner(job, &topic_id);
+    if (job->status != STATUS_EXISTS || job->tries > 0) {
+        return;
+    }
+    struct uuid topic_id;
+    const enum partition_owner owner = replica_job_owner(job, &topic_id);
 
+    job->ownerless = owner == OWNER_NOBODY || owner == OWNER_UNKNOWN;
+    if (job->known_end == 0) {
         /* Nobody can say that it was not ours. It will be set aside. But where power was lost, what does not say so at
          * all was never synced: nothing in there was promised. */
         job->excused = owner == OWNER_NOBODY && job->unpowered;
@@ -252,8 +257,9 @@ static bool replica_open_waits(enum status status)
 
 static bool replica_open_may_succeed(const struct replica_job *job)
 {
-    return !job->set->stopping &&
-           (replica_open_waits(job->status) || (job->status == STATUS_EXISTS && job->tries < OPEN_TRIES_MAX));
+    /* A directory without an owner gives up its name only after a checkpoint, which waits while the disk is full. */
+    return !job->set->stopping && (replica_open_waits(job->status) ||
+                                   (job->status == STATUS_EXISTS && (job->ownerless || job->tries < OPEN_TRIES_MAX)));
 }
 
 static void replica_open_later(struct replica_job *job)

@@ -3,10 +3,12 @@
  * During the storm that happens at random, under the ledger's promises. In the calm spell it is staged once so that the
  * node returns first and leads everything, and promise 6 is checked:
  *
- *     F1 all replicas of the node open, unless its space reserve is used up
+ *     F1 all replicas of the node open, unless its space reserve is used up, or they have to begin again empty
  *     F2 a partition has a leader that serves it, if another replica may lead
  *     F3 the reserve is complete again once there is space */
 #include "common/base/ids.h"
+#include "storage-node/log/directory/log_directory.h"
+#include "storage-node/log/directory/partition_metadata.h"
 #include "storage-node/log/directory/space_reserve.h"
 #include "tests/sim/checkers/copies.h"
 #include "tests/sim/checkers/peek.h"
@@ -111,10 +113,33 @@ static bool others_may_lead(const struct partition_image *row, int32_t id)
            (ids_have(row->isr, row->isr_count, id) || ids_have(row->elr, row->elr_count, id) ? 1 : 0);
 }
 
+/* The power cut has taken the file that names the directory's topic. The replica has nothing to serve, and its new log
+ * waits for space like a producer. */
+static bool begins_again(const struct full_disk *part, const struct topic_image *topic, int32_t index)
+{
+    static const char *const ROOTS[] = {"/data", "/data2"};
+    struct disk *disk = sim_disk(full_node(part));
+    struct partition_identity identity;
+    char path[DISK_PATH_MAX];
+    bool is_partition;
+
+    for (size_t i = 0; i < ARRAY_COUNT(ROOTS); i++) {
+        const size_t size =
+            (size_t)snprintf(path, sizeof(path), "%s/%.*s-%d", ROOTS[i], STRING_ARGS(topic_image_name(topic)), index);
+
+        if (log_directory_check_partition(disk, path, &is_partition) == STATUS_OK) {
+            snprintf(path + size, sizeof(path) - size, "/" PARTITION_METADATA_NAME);
+            return partition_metadata_read(disk, path, UUID_ZERO, &identity) == STATUS_OK &&
+                   identity.owner == OWNER_NOBODY;
+        }
+    }
+    return false;
+}
+
 /* Counts over all partitions. */
 struct survey {
-    unsigned closed;    /* replicas of the full node that are not online */
-    unsigned led;       /* those of them that lead */
+    unsigned closed;    /* replicas of the full node that are not online, and that F1 covers */
+    unsigned led;       /* those that are not online and lead */
     unsigned unserved;  /* partitions that break F2 */
     unsigned other_isr; /* partitions that have another node in their ISR */
 };
@@ -134,7 +159,7 @@ static struct survey survey_take(const struct full_disk *part, const struct imag
             const bool closed =
                 ids_have(row.replicas, row.replica_count, id) && peek_replica(cluster, id, topic_id, index) == NULL;
 
-            survey.closed += closed;
+            survey.closed += closed && !begins_again(part, topic, index);
             survey.led += closed && row.leader == id;
             survey.unserved += others_may_lead(&row, id) && peek_high_watermark(cluster, topic_id, index) < 0;
             survey.other_isr += row.isr_count > (ids_have(row.isr, row.isr_count, id) ? 1 : 0);
