@@ -11,6 +11,7 @@
 #include "storage-node/fetcher/replica_fetcher_private.h"
 #include "storage-node/log/compacted_end.h"
 #include "storage-node/log/earlier_producers.h"
+#include "storage-node/replica/partition_read.h"
 #include "wire/fetch.h"
 
 #define FETCH_STATE_PAUSE_MIN_MS 10
@@ -175,7 +176,7 @@ static void fetch_state_diverged(struct fetch_state *follow, const struct fetch_
     }
     /* The leader does not know where an epoch ended below its local start, so the logs may differ below `cut` too.
      * Those offsets are still valid in a tiered partition. */
-    if (partition_is_tiered(follow->partition) && cut <= leader_start) {
+    if (partition_may_be_tiered(follow->partition) && cut <= leader_start) {
         fetch_state_truncate(follow, leader_start, true);
         return;
     }
@@ -483,7 +484,7 @@ bool fetch_state_wants_producers(const struct fetch_state *follow)
 {
     const struct partition_log *log = follow->partition->log;
 
-    return partition_is_tiered(follow->partition) && partition_log_lacks_producers(log) &&
+    return partition_may_be_tiered(follow->partition) && partition_log_lacks_producers(log) &&
            !partition_log_head_is_doubtful(log);
 }
 

@@ -183,12 +183,16 @@ void partition_note_position(const struct partition *partition, struct read_owne
     }
 }
 
+bool partition_may_be_tiered(const struct partition *partition)
+{
+    return partition_is_tiered(partition) || partition->host->remote != NULL;
+}
+
 bool partition_lags_store(const struct partition *partition, int64_t offset)
 {
     const struct remote_log *remote = partition_remote(partition);
 
-    /* The metadata may not even show yet that the topic is tiered. */
-    return !partition->role.leader && (partition_is_tiered(partition) || partition->host->remote != NULL) &&
+    return !partition->role.leader && partition_may_be_tiered(partition) &&
            offset < partition_log_start_offset(partition->log) &&
            offset >= (remote != NULL ? remote->pointer.end_offset : 0);
 }

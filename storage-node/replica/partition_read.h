@@ -79,6 +79,8 @@ void partition_note_position(const struct partition *partition, struct read_owne
 /* Whether this follower's log begins above `offset` and its metadata does not have that offset in the store. The upload
  * may be newer than the metadata, so only the leader can tell whether the offset is out of range. */
 bool partition_lags_store(const struct partition *partition, int64_t offset);
+/* For a follower, whose metadata may be older than remote.storage.enable: true on every node that has a store. */
+bool partition_may_be_tiered(const struct partition *partition);
 /* For an offset that is only in the store: its timestamp, interpolated between the first and the greatest one of its
  * object. Downloads no records. -1: unknown, or not yet known. */
 int64_t partition_estimate_time(const struct partition *partition, int64_t offset);
