@@ -17,6 +17,9 @@
 
 #define ERASER_PAUSE_NS (30 * NS_PER_SECOND)
 #define ERASER_SWEEPS 2
+/* The pauses after a request to the controller. */
+#define ERASER_ACCEPTED_NS (100 * NS_PER_MS)
+#define ERASER_REFUSED_NS (5 * NS_PER_SECOND)
 
 /* What this process has done for one tombstone. */
 struct erasure {
@@ -25,6 +28,7 @@ struct erasure {
     struct uuid topic_id;
     uint64_t due_ns;
     uint32_t sweeps; /* that have left nothing */
+    uint32_t failures;
     bool failed;
     bool busy; /* the task or the call is in flight */
     struct store_task task;
@@ -83,7 +87,7 @@ static void eraser_swept(struct store_task *task, enum status status)
     if (status != STATUS_OK && status != STATUS_CLOSED) {
         eraser->tier->counters.delete_failures++;
         eraser_note_failure(erasure, task->call.problem);
-        pause_ns = TIER_BACKOFF_MAX_NS;
+        pause_ns = store_backoff_ns(++erasure->failures, env_random(eraser->tier->env));
     } else if (erasure->sweep.former_left) {
         eraser_note_failure(erasure, "a former cluster has objects of the topic: set " RESTORE_GONE_KEY
                                      " when that cluster no longer runs");
@@ -101,7 +105,7 @@ static void eraser_answered(struct rpc_call *call)
     const bool accepted = call->status == STATUS_OK && tier_change_error(call->response) == ERROR_NONE;
 
     rpc_call_deinit(call);
-    eraser_end_step(erasure, accepted ? TIER_BACKOFF_MIN_NS : TIER_BACKOFF_MAX_NS);
+    eraser_end_step(erasure, accepted ? ERASER_ACCEPTED_NS : ERASER_REFUSED_NS);
 }
 
 static void eraser_send(struct tier_eraser *eraser, struct erasure *erasure, enum tier_operation operation)

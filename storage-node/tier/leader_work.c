@@ -4,7 +4,6 @@
  *
  * A proposal is repeated unchanged until it is committed or refused, because a lost one may still be committed. */
 #include "common/base/assert.h"
-#include "common/base/backoff.h"
 #include "common/base/memory.h"
 #include "common/metadata/restore.h"
 #include "common/trace/trace.h"
@@ -41,8 +40,9 @@ static void work_note_result(struct tier_leader *leader, const char *problem)
 
 static void work_back_off(struct tier_leader *leader)
 {
-    leader->backoff_ns = backoff_next(leader->backoff_ns, TIER_BACKOFF_MIN_NS, TIER_BACKOFF_MAX_NS);
-    leader->retry_ns = env_now_ns(leader->tier->env) + leader->backoff_ns;
+    struct env *env = leader->tier->env;
+
+    leader->retry_ns = env_now_ns(env) + store_backoff_ns(++leader->failures, env_random(env));
 }
 
 static void work_free(struct tier_leader *leader)
@@ -128,7 +128,7 @@ static void work_take_revision(struct tier_leader *leader)
     if (revision->upload_failed) {
         work_back_off(leader);
     } else {
-        leader->backoff_ns = 0;
+        leader->failures = 0;
     }
     leader->check_due |= revision->unfinished;
     if (revision->first.object_count > 0) {
@@ -160,7 +160,7 @@ static void work_take_sweep(struct tier_leader *leader, enum status status)
 
     if (status == STATUS_OK) {
         work_note_result(leader, NULL);
-        leader->backoff_ns = 0;
+        leader->failures = 0;
     }
     if (status == STATUS_OK && erasing) {
         tier_pointer_init(&none);
@@ -262,6 +262,11 @@ static void work_prepare_repair(struct tier_leader *leader)
     work->revision.local_start = remote_log_contradicts(partition->role.remote, partition->log)
                                      ? INT64_MAX
                                      : partition_log_start_offset(partition->log);
+    if (!work->repair.stale && work->revision.local_start != INT64_MAX) {
+        remote_producers_capture(tier->shard, partition, &work->revision.producers);
+    } else if (work->repair.stale || work->revision.base.has_producers) {
+        work->repair.finds_producers = remote_producers_are_kept(tier->shard, partition);
+    }
 }
 
 static void work_prepare_revision(struct tier_leader *leader)

@@ -10,5 +10,7 @@ void remote_producers_capture(const struct shard *shard, const struct partition 
 /* Appends the batches below the remote end, for partition_log_adopt_producers. False: the committed manifest is not in
  * memory, and is being loaded or cannot be. */
 bool remote_producers_load(struct shard *shard, const struct partition *partition, struct buffer *out);
+/* Whether the partition's manifests have its producers. */
+bool remote_producers_are_kept(const struct shard *shard, const struct partition *partition);
 
 #endif

@@ -10,6 +10,7 @@
 #include "common/batch/record_batch.h"
 #include "common/store/envelope.h"
 #include "common/tier/copies.h"
+#include "storage-node/tier/end_state.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -369,16 +370,32 @@ static void salvage_add_epochs(const struct salvage *salvage, struct manifest *m
     }
 }
 
+static enum status salvage_find_end_state(const struct salvage *salvage, struct manifest *manifest)
+{
+    const struct revision *revision = salvage->revision;
+    const bool counted = salvage->end == revision->base.end_offset && salvage->repair->lost_offsets == 0;
+    struct end_state_search search = {.objects = salvage_objects(salvage),
+                                      .open_count = counted ? revision->base.open_count : -1,
+                                      .producers = salvage->repair->finds_producers};
+
+    manifest_set_producers(manifest, buffer_bytes(&revision->producers));
+    const enum status status = end_state_find(&search, salvage->store, salvage->call, manifest);
+
+    salvage->repair->downloaded_bytes += search.downloaded_bytes;
+    return status;
+}
+
 /* Replaces the revision's manifest. Its garbage and its old pages are left to a sweep. */
 static enum status salvage_rebuild(const struct salvage *salvage)
 {
     struct revision *revision = salvage->revision;
     const struct object_list objects = salvage_objects(salvage);
+    const bool same_end = revision->loaded && salvage->end == revision->manifest.end_offset;
     struct manifest manifest = {0};
     struct buffer page = {0};
     enum status status = STATUS_OK;
 
-    if (revision->loaded && salvage->end == revision->manifest.end_offset) {
+    if (same_end) {
         manifest_copy(&manifest, &revision->manifest); /* for the state at its end */
         object_list_deinit(&manifest.pages);
         object_list_deinit(&manifest.objects);
@@ -397,6 +414,7 @@ static enum status salvage_rebuild(const struct salvage *salvage)
         }
     }
     status = status == STATUS_OK ? salvage_skip_to(salvage, &manifest, salvage->end) : status;
+    status = status == STATUS_OK && !same_end ? salvage_find_end_state(salvage, &manifest) : status;
     if (status == STATUS_OK) {
         ASSERT(manifest.start_offset >= revision->base.start_offset && manifest.end_offset == salvage->end);
         manifest_deinit(&revision->manifest);

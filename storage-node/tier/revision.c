@@ -6,7 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* Uploads wait while garbage is deleted, one request for each name. */
+/* Uploads wait while garbage is deleted, and some servers need a request for each name. */
 #define REVISION_REMOVALS_MAX THRESHOLD("tier.removals_at_once", 256U, 1, 8)
 /* Keeps the manifest small when very much is deleted at once. The rest becomes garbage when this has gone. */
 #define REVISION_GARBAGE_MAX THRESHOLD("tier.garbage_max", 20000U, 30, 100)
@@ -55,33 +55,34 @@ static void revision_collect(struct revision *revision, struct store *store, str
 {
     const struct manifest *manifest = &revision->manifest;
     const uint32_t removed = (uint32_t)revision->base.garbage_removed;
+    const char *names[STORE_REMOVE_MAX];
+    uint32_t count = 0;
+    uint32_t end;
 
     revision->removed = removed < manifest->garbage_count ? removed : manifest->garbage_count;
-    for (; revision->removed < manifest->garbage_count; revision->removed++) {
-        const struct manifest_garbage *garbage = &manifest->garbage[revision->removed];
+    for (end = revision->removed; end < manifest->garbage_count && count < REVISION_REMOVALS_MAX; end++) {
+        const struct manifest_garbage *garbage = &manifest->garbage[end];
         struct store_key key;
 
         if (!garbage_is_due(garbage->since_ms, revision->delete_delay_ms, revision->now_ms)) {
-            return;
+            break;
         }
-        if (revision->deleted_objects == REVISION_REMOVALS_MAX) {
-            revision->unfinished = true;
-            return;
+        if (store_name_parse(string_of(garbage->name.text), &key) &&
+            (revision->former_gone || uuid_equal(key.location.cluster, revision->key.location.cluster))) {
+            names[count++] = garbage->name.text;
         }
-        if (!store_name_parse(string_of(garbage->name.text), &key) ||
-            !(revision->former_gone || uuid_equal(key.location.cluster, revision->key.location.cluster))) {
-            continue;
-        }
-        const enum status status = store_remove(store, call, garbage->name.text);
+    }
+    const enum status status = count > 0 ? store_remove_many(store, call, names, count) : STATUS_OK;
 
-        if (status != STATUS_OK) {
-            revision_note_problem(revision, call, &revision->delete_failed);
-            if (!store_status_is_transient(status)) {
-                revision_abandon_garbage(revision);
-            }
-            return;
-        }
-        revision->deleted_objects++;
+    if (status == STATUS_OK) {
+        revision->removed = end;
+        revision->deleted_objects = count;
+        revision->unfinished = count == REVISION_REMOVALS_MAX && end < manifest->garbage_count;
+        return;
+    }
+    revision_note_problem(revision, call, &revision->delete_failed);
+    if (!store_status_is_transient(status)) {
+        revision_abandon_garbage(revision);
     }
 }
 
@@ -116,13 +117,12 @@ static enum status revision_fill(const struct revision *revision, struct object_
     return STATUS_OK;
 }
 
-static void revision_add_aborted(const struct revision *revision, struct object_builder *builder,
-                                 const struct object_entry *entry)
+void revision_add_aborted(struct object_builder *builder, const struct object_aborted *aborted, size_t count,
+                          const struct object_entry *entry)
 {
-    const struct object_aborted *aborted = (const void *)revision->aborted.data;
     struct open_transaction *open = (void *)builder->open.data;
 
-    for (size_t i = 0; i < revision->aborted.size / sizeof(*aborted); i++) {
+    for (size_t i = 0; i < count; i++) {
         if (aborted[i].first_offset < entry->end_offset && aborted[i].last_offset >= entry->base_offset) {
             object_builder_add_aborted(builder, aborted[i]);
         }
@@ -179,7 +179,8 @@ static enum status revision_upload_one(struct revision *revision, struct store *
                             revision->damaged_offset);
     } else {
         entry.name = revision_name(revision, STORE_KIND_DATA, entry.base_offset);
-        revision_add_aborted(revision, &builder, &entry);
+        revision_add_aborted(&builder, (const void *)revision->aborted.data,
+                             revision->aborted.size / sizeof(struct object_aborted), &entry);
         status = object_builder_finish(&builder, &entry, &body);
         status = status == STATUS_OK ? store_put(store, call, entry.name.text, &body)
                                      : store_fail(call, status, "the footer of %s is too large", entry.name.text);

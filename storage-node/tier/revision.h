@@ -31,7 +31,7 @@ struct revision {
     int64_t local_start;   /* if it is above the remote end and there is no slice, an empty object covers the gap */
     struct buffer aborted; /* of struct object_aborted: the transactions that overlap the slices */
     struct buffer epochs;  /* of struct manifest_epoch: those of the slices */
-    struct buffer producers; /* for the manifest, if its end advances */
+    struct buffer producers; /* for the manifest, if its end advances or it is rebuilt */
     uint64_t object_bytes;
     bool flush; /* the last object may be small */
     /* Retention; -1: no limit. */
@@ -48,7 +48,7 @@ struct revision {
     uint64_t uploaded_bytes;
     uint32_t uploaded_objects;
     uint32_t deleted_objects;
-    bool unfinished;           /* more garbage is due */
+    bool unfinished;           /* more garbage may be due */
     bool upload_failed;        /* this and the next do not fail the revision, which then does the rest */
     bool delete_failed;
     bool log_damaged; /* the upload has met bad bytes or a read error, at or after `damaged_offset` */
@@ -81,6 +81,9 @@ MUST_USE enum status revision_recover(struct revision *revision, struct store *s
  * transient failure, it continues. */
 MUST_USE enum status revision_store(struct revision *revision, int32_t last_epoch, struct store *store,
                                     struct store_call *call);
+/* Adds those of `aborted` that overlap `entry` to the builder, and marks its open transactions that are among them. */
+void revision_add_aborted(struct object_builder *builder, const struct object_aborted *aborted, size_t count,
+                          const struct object_entry *entry);
 /* Each call gives another name, so that an attempt never overwrites what an earlier one may still store. */
 struct store_name revision_name(struct revision *revision, enum store_kind kind, int64_t number);
 void revision_deinit(struct revision *revision);

@@ -1,7 +1,6 @@
 /* The component: one timer drives the check of the marker, a round over the leaders, and the eraser. An append costs it
  * nothing. */
 #include "common/base/assert.h"
-#include "common/base/backoff.h"
 #include "common/base/memory.h"
 #include "common/metadata/restore.h"
 #include "common/store/marker.h"
@@ -109,7 +108,7 @@ static void marker_done(struct store_task *task, enum status status)
         }
         marker->found = marker->id;
         marker->problem[0] = '\0';
-        marker->backoff_ns = 0;
+        marker->failures = 0;
         marker->due_ns = env_now_ns(tier->env) + MARKER_CHECK_NS;
         env_timer_start(tier->env, &tier->timer, 0);
         return;
@@ -121,8 +120,7 @@ static void marker_done(struct store_task *task, enum status status)
         marker->found = UUID_ZERO;
     }
     (void)snprintf(marker->problem, sizeof(marker->problem), "%s", task->call.problem);
-    marker->backoff_ns = backoff_next(marker->backoff_ns, TIER_BACKOFF_MIN_NS, TIER_BACKOFF_MAX_NS);
-    marker->due_ns = env_now_ns(tier->env) + marker->backoff_ns;
+    marker->due_ns = env_now_ns(tier->env) + store_backoff_ns(++marker->failures, env_random(tier->env));
 }
 
 static void marker_check(struct tier *tier)

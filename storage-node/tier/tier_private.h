@@ -22,8 +22,6 @@
 #include "storage-node/tier/tier.h"
 #include "storage-node/tier/unreadable.h"
 
-#define TIER_BACKOFF_MIN_NS (100 * NS_PER_MS)
-#define TIER_BACKOFF_MAX_NS (5 * NS_PER_SECOND)
 #define TIER_CALL_TIMEOUT_MS 5000
 
 struct tier {
@@ -47,7 +45,7 @@ struct tier {
         struct uuid id;    /* that the task looks for */
         struct uuid found; /* zero: none */
         uint64_t due_ns;
-        uint64_t backoff_ns;
+        uint32_t failures; /* in a row */
         char problem[STORE_PROBLEM_MAX]; /* empty: the last check has succeeded */
     } marker;
 
@@ -129,7 +127,7 @@ struct tier_leader {
     /* leader_work.c */
     struct tier_work *work; /* NULL: none */
     uint64_t retry_ns;
-    uint64_t backoff_ns;
+    uint32_t failures; /* in a row */
     char *error;        /* NULL: the last work has succeeded */
     int64_t number;     /* of the last manifest that it has tried to store */
     bool fenced;        /* the committed pointer is its own last proposal */

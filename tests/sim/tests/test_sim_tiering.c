@@ -331,6 +331,49 @@ static void an_upload_reports_a_damaged_batch_and_an_intact_replica_takes_over(v
     (void)expect_records(0, 5);
 }
 
+static void a_follower_with_metadata_from_before_tiering_restarts_with_the_producers(void **state)
+{
+    (void)state;
+    assert_int_equal(send_record(7, 0), 0);
+    const unsigned stale = leader_index() == 1 ? 2 : 1; /* the client may know only the first node */
+
+    sim_isolate(node(stale), true);
+    wait_ns(FAILOVER_NS);
+    restart(leader_index(), SIM_KILL); /* the new leader will not know the epoch of the follower's record */
+    wait_ns(FAILOVER_NS);
+    sim_partition(node(stale), cluster_controller(site.cluster, 0), false);
+    wait_ns(FAILOVER_NS);
+    sim_isolate(node(stale), true);
+    configure(CONFIG_TOPIC, "remote.storage.enable", "true");
+    wait_ns(SETTLE_NS);
+    configure(CONFIG_TOPIC, "local.retention.ms", "-2");
+    send_records(1);
+    sim_partition(node(stale), node(leader_index()), false);
+    wait_ns(3 * FAILOVER_NS);
+    assert_false(partition_is_tiered(replica(stale)));
+    assert_int_equal(partition_log_start_offset(replica(stale)->log), 1);
+    assert_int_equal(partition_log_end_offset(replica(stale)->log), 2);
+    assert_int_equal(partition_log_producer_count(replica(stale)->log), 1);
+    sim_heal(site.world);
+}
+
+static void a_replica_whose_directory_has_no_owner_outlasts_a_full_disk(void **state)
+{
+    (void)state;
+    send_records(1);
+    struct sim_process *follower = node(leader_index() + 1);
+
+    sim_process_crash(follower, SIM_POWER_CUT);
+    assert_int_equal(disk_remove(sim_disk(follower), "/data/" TOPIC "-0/partition.metadata"), STATUS_OK);
+    sim_disk_faults_set(follower, &(struct sim_disk_faults){.capacity = 1});
+    sim_process_start(follower);
+    wait_ns(700 * NS_PER_SECOND);
+    assert_int_equal(row().isr_count, NODES - 1);
+    sim_disk_faults_set(follower, &(struct sim_disk_faults){0});
+    wait_ns(2 * FAILOVER_NS);
+    assert_int_equal(row().isr_count, NODES);
+}
+
 static void a_backup_reports_a_damaged_batch(void **state)
 {
     (void)state;
@@ -612,6 +655,54 @@ static void a_restore_of_the_metadata_keeps_the_later_uploads(void **state)
     buffer_deinit(&file);
 }
 
+/* The first object ends inside a transaction, and the manifest is lost with the caches. */
+static void rebuild_manifest_inside_transaction(bool with_log)
+{
+    const int64_t producer_id = begin_transaction(&site.rig);
+    const unsigned behind = leave_one_behind();
+    struct store *store = sim_store_of(site.store, NULL);
+    struct store_name name;
+
+    assert_int_equal(send_record(producer_id + 1, 0), 0);
+    upload_without_marker(producer_id, with_log);
+    const int64_t remote_end = pointer().end_offset;
+
+    configure(CONFIG_TOPIC, "local.retention.ms", "-2");
+    configure(CONFIG_TOPIC, "remote.log.copy.disable", "true");
+    assert_true(store_name_set(&name, pointer().manifest));
+    assert_int_equal(store_remove(store, &(struct store_call){0}, name.text), STATUS_OK);
+    if (with_log) {
+        restart(leader_index(), SIM_KILL);
+    } else {
+        elect_without_store(behind);
+    }
+    set_store_down(false);
+    assert_true(operator_requests(site.world, site.cluster, TIER_REPAIR));
+    wait_ns(FAILOVER_NS);
+    assert_int_equal(pointer().generation, 1);
+    if (with_log) {
+        elect_without_store(behind);
+        set_store_down(false);
+        wait_ns(FAILOVER_NS);
+    }
+    assert_int_equal(send_record(producer_id + 1, 0), 0);
+    (void)expect_records(0, remote_end + 1);
+    assert_int_equal(site.marker.producer_id, producer_id);
+    assert_int_equal(site.marker.commit, with_log);
+}
+
+static void a_rebuilt_manifest_has_the_producers_and_open_transactions(void **state)
+{
+    (void)state;
+    rebuild_manifest_inside_transaction(true);
+}
+
+static void a_leader_without_the_records_rebuilds_them_from_the_objects(void **state)
+{
+    (void)state;
+    rebuild_manifest_inside_transaction(false);
+}
+
 static void uploads_can_lag_and_stop(void **state)
 {
     (void)state;
@@ -683,6 +774,8 @@ int main(int count, char **arguments)
         LOCAL_TEST(a_follower_that_restarts_inside_a_batch_raises_no_alarm),
         LOCAL_TEST(a_follower_that_crashes_at_any_step_of_its_restart_raises_no_alarm),
         LOCAL_TEST(an_upload_reports_a_damaged_batch_and_an_intact_replica_takes_over),
+        LOCAL_TEST(a_follower_with_metadata_from_before_tiering_restarts_with_the_producers),
+        LOCAL_TEST(a_replica_whose_directory_has_no_owner_outlasts_a_full_disk),
         LOCAL_TEST(a_backup_reports_a_damaged_batch),
         TEST(a_new_replica_knows_open_transactions_and_recent_batches),
         TEST(the_store_wins_an_unclean_election),
@@ -693,6 +786,8 @@ int main(int count, char **arguments)
         TEST(a_lost_commit_marker_is_written_before_any_record),
         TEST(a_lost_abort_marker_is_written_before_any_record),
         TEST(a_restore_of_the_metadata_keeps_the_later_uploads),
+        TEST(a_rebuilt_manifest_has_the_producers_and_open_transactions),
+        TEST(a_leader_without_the_records_rebuilds_them_from_the_objects),
         TEST(uploads_can_lag_and_stop),
         TEST(turning_tiering_off_and_deleting_the_topic_leave_nothing),
     };

@@ -80,10 +80,17 @@ static enum status faulty_remove(struct store *store, struct store_call *call, c
     return world.removals_denied ? store_fail(call, STATUS_DENIED, "denied") : store_remove(world.inner, call, name);
 }
 
+static enum status faulty_remove_many(struct store *store, struct store_call *call, const char *const *names,
+                                      size_t count)
+{
+    return world.removals_denied ? faulty_remove(store, call, names[0])
+                                 : store_remove_many(world.inner, call, names, count);
+}
+
 static int set_up(void **state)
 {
-    static const struct store_ops ops = {
-        .put = faulty_put, .get = plain_get, .list = plain_list, .remove = faulty_remove};
+    static const struct store_ops ops = {.put = faulty_put, .get = plain_get, .list = plain_list,
+                                         .remove = faulty_remove, .remove_many = faulty_remove_many};
 
     (void)state;
     memset(&world, 0, sizeof(world));
@@ -217,6 +224,17 @@ static uint64_t sweep_with(const struct uuid *former, bool gone)
     assert_int_equal(sweep_partition(&sweep, &world.store, &world.call), STATUS_OK);
     sweep_deinit(&sweep);
     return sweep.deleted_objects;
+}
+
+static void expired_objects_are_removed_in_one_request(void **state)
+{
+    (void)state;
+    upload(0, 20);
+    (void)retain(0, -1);
+    run_and_commit();
+    collect(NOW_MS + DELAY_MS);
+    assert_int_equal(count(STORE_KIND_DATA), 0);
+    assert_int_equal(store_read_counters(&world.store).calls[STORE_REMOVE], 1);
 }
 
 static void a_small_remainder_waits_unless_it_is_flushed(void **state)
@@ -568,6 +586,7 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
+        TEST(expired_objects_are_removed_in_one_request),
         TEST(a_small_remainder_waits_unless_it_is_flushed),
         TEST(a_footer_has_the_aborted_transactions_that_overlap_it),
         TEST(a_revision_survives_the_loss_of_any_response),
