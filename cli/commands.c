@@ -723,6 +723,10 @@ const struct command command_table[] = {
      "LAG counts records and BEHIND time. OWN-FROM is where the own records of a promoted topic begin. An\n"
      "unknown value is shown as \"-\", never as 0. The exit code is 1 if there is a problem.",
      mirror_status_options, mirror_status_examples, mirror_status_command},
+    {"mirror accept", "LINK KIND:SUBJECT...", 2, ARGUMENTS_ANY, "Accept that the copy lacks something of its source",
+     "Name differences as mirror status lists them, or by patterns such as 'stranded:orders-*'. They stay\n"
+     "listed, but no longer fail check, status and promote, unless the loss grows.",
+     change_options, NULL, mirror_accept_command},
     {"mirror pause", "LINK [PATTERN...]", 1, ARGUMENTS_ANY, "Stop copying records for a while",
      "The source's retention and compaction go on, so a long pause can lose records or stop a mirror.", NULL, NULL,
      mirror_pause_command},

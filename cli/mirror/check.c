@@ -92,11 +92,13 @@ static void print_check(const struct mirror_run *run, const struct mirror_task_r
 
 int32_t mirror_show_check(struct mirror_run *run, const struct mirror_task_result *result)
 {
+    const struct mirror_differences differences = mirror_checked_differences(run);
     int32_t refused = 0;
     int32_t promoted = 0;
 
     if (run->cli->json) {
         json_check(&run->cli->writer, result);
+        mirror_differences_json(&differences, &run->cli->writer);
     } else {
         print_check(run, result);
     }
@@ -118,5 +120,6 @@ int32_t mirror_show_check(struct mirror_run *run, const struct mirror_task_resul
         cli_note("notice: the link does not copy into its %d promoted topic%s; if the source has taken over again: "
                  "millrace mirror reverse %s", promoted, plural_s(promoted), run->link.data);
     }
+    mirror_note_differences(run, &differences);
     return errors + refused;
 }

@@ -90,6 +90,8 @@ static const struct mirror_task_result *check_source(struct mirror_run *run, con
     task.excluded_groups = change->excluded_groups;
     task.excluded_groups_count = change->excluded_groups_count;
     task.acls = change->acls == 1;
+    task.as_stored = change->topics_count + change->excluded_topics_count == 0 && run->status.view.link_count > 0 &&
+                     run->status.view.links[0].stored->topics_count > 0;
     return mirror_run_task(run, "check link", &task, true);
 }
 
@@ -117,12 +119,13 @@ static int check_link(struct mirror_run *run)
     if (!take_start(run)) {
         return EXIT_USAGE;
     }
-    const struct mirror_task_result *result = mirror_load(run, false) ? check_source(run, &change) : NULL;
+    const struct mirror_task_result *result = mirror_load(run, true) ? check_source(run, &change) : NULL;
 
     if (result == NULL) {
         return EXIT_FAILED;
     }
-    const bool ready = begin_check_report(run, result) == 0;
+    const struct mirror_differences differences = mirror_checked_differences(run);
+    const bool ready = begin_check_report(run, result) == 0 && mirror_differences_pass(&differences);
 
     end_check_report(run, "ready", ready);
     return ready ? EXIT_DONE : EXIT_FAILED;

@@ -10,6 +10,7 @@ int mirror_set_command(struct cli *cli);
 int mirror_rm_command(struct cli *cli);
 int mirror_ls_command(struct cli *cli);
 int mirror_status_command(struct cli *cli);
+int mirror_accept_command(struct cli *cli);
 int mirror_pause_command(struct cli *cli);
 int mirror_resume_command(struct cli *cli);
 int mirror_promote_command(struct cli *cli);

@@ -145,6 +145,9 @@ bool mirror_load_topics(struct mirror_run *run, bool live)
         }
     }
     view->topic_count = kept;
+    for (size_t i = 0; i < view->link_count; i++) {
+        mirror_differences_narrow(&view->links[i].differences, run->patterns, run->pattern_count);
+    }
     return true;
 }
 
@@ -328,8 +331,10 @@ int32_t mirror_note_findings(const struct mirror_task_result *result)
     int32_t errors = 0;
 
     for (int32_t i = 0; i < result->findings_count; i++) {
-        mirror_note_finding(&result->findings[i]);
-        errors += result->findings[i].error;
+        if (result->findings[i].loss <= 0) {
+            mirror_note_finding(&result->findings[i]);
+            errors += result->findings[i].error;
+        }
     }
     return errors;
 }
@@ -398,5 +403,8 @@ void mirror_note_remarks(struct mirror_run *run)
         if (remarks.items[i].remedy != NULL) {
             cli_hint("%s", remarks.items[i].remedy);
         }
+    }
+    if (remarks.omitted > 0) {
+        cli_note("%zu more are not shown", remarks.omitted);
     }
 }

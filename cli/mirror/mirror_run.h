@@ -46,7 +46,7 @@ const struct mirror_task_result *mirror_run_task(struct mirror_run *run, const c
                                                  bool dry_run);
 /* Prints it to standard error. */
 void mirror_note_finding(const struct mirror_finding *finding);
-/* Prints all of a task's findings, and returns the number of errors. */
+/* Prints a task's findings except the losses, and returns the number of errors. */
 int32_t mirror_note_findings(const struct mirror_task_result *result);
 /* Writes them as the member "findings". */
 void mirror_json_findings(struct json_writer *json, const struct mirror_task_result *result);
@@ -57,8 +57,15 @@ void mirror_json_groups(struct json_writer *json, const struct mirror_task_resul
 /* Prints the remarks on run->status.view, which must be live, to standard error. */
 void mirror_note_remarks(struct mirror_run *run);
 
+/* accept.c: the differences of the selected topics by run->result, which is that of a check. They borrow from it and
+ * from the view. */
+struct mirror_differences mirror_checked_differences(struct mirror_run *run);
+/* Appends the list for a terminal; nothing if it is current and empty. */
+void mirror_append_differences(struct buffer *text, struct string link, const struct mirror_differences *list);
+/* Prints that to standard error. */
+void mirror_note_differences(const struct mirror_run *run, const struct mirror_differences *list);
 /* check.c: prints the result of MIRROR_TASK_CHECK, or with JSON adds its members to the open object. Returns the number
- * of obstacles: errors, and topics that cannot be mirrored. */
+ * of obstacles: errors, and topics that cannot be mirrored. A difference is no obstacle to copying. */
 int32_t mirror_show_check(struct mirror_run *run, const struct mirror_task_result *result);
 /* mirror_status.c: writes the member "topics" for run->status.view; `live` adds figures and partitions. */
 void mirror_json_topics(const struct mirror_run *run, bool live);

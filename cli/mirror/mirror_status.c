@@ -95,6 +95,7 @@ static void json_status(const struct mirror_run *run, const struct mirror_remark
         json_member_known(json, "groups_copied", link->agent.groups_copied);
         json_member_known(json, "groups_local", link->agent.groups_local);
         json_member_known(json, "acls_copied", link->agent.acls_copied);
+        mirror_differences_json(&link->differences, json);
         json_end_object(json);
     }
     json_end_array(json);
@@ -236,6 +237,9 @@ static void print_mirror_status(const struct mirror_run *run, const struct mirro
     for (size_t i = 0; i < remarks->count; i++) {
         const struct mirror_remark *remark = &remarks->items[i];
 
+        if (remark->listed) {
+            continue;
+        }
         buffer_append_format(text, "%s%-9s", i == 0 ? "\n" : "", remark->problem ? "Problem" : "Notice");
         text_append_shown(text, remark->link);
         buffer_append_format(text, "%s", remark->link.size > 0 ? ": " : "");
@@ -248,6 +252,9 @@ static void print_mirror_status(const struct mirror_run *run, const struct mirro
     }
     if (remarks->omitted > 0) {
         buffer_append_format(text, "%zu more are not shown: name a link or topics\n", remarks->omitted);
+    }
+    for (size_t i = 0; i < view->link_count; i++) {
+        mirror_append_differences(text, view->links[i].stored->name, &view->links[i].differences);
     }
     (void)cli_print(buffer_bytes(text));
     buffer_clear(text);
@@ -267,6 +274,19 @@ static bool all_caught_up(const struct mirror_view *view, bool *hopeless)
     return all;
 }
 
+/* Whether a current comparison has found a loss, which waiting will not mend. */
+static bool has_losses(const struct mirror_view *view)
+{
+    for (size_t i = 0; i < view->link_count; i++) {
+        const struct mirror_differences *list = &view->links[i].differences;
+
+        if (list->unaccepted > 0 && list->state == MIRROR_COMPARISON_CURRENT) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static int show_mirror_status(struct mirror_run *run)
 {
     const bool wait = mirror_has_option(run, "wait");
@@ -284,8 +304,10 @@ static int show_mirror_status(struct mirror_run *run)
         bool hopeless = false;
 
         mirror_remarks_collect(&run->status.view, &run->arena, &remarks);
-        const bool good = (!wait || all_caught_up(&run->status.view, &hopeless)) && !remarks.any_problem;
-        const bool last = wait ? good || hopeless || session_is_past(session, deadline) : !watch;
+        const bool caught_up = wait && all_caught_up(&run->status.view, &hopeless);
+        const bool good = (!wait || caught_up) && !remarks.any_problem;
+        const bool differs = caught_up && has_losses(&run->status.view);
+        const bool last = wait ? good || hopeless || differs || session_is_past(session, deadline) : !watch;
 
         if (watch && !run->cli->json && isatty(STDOUT_FILENO)) {
             (void)cli_print(bytes_of("\033[H\033[2J", 7));
@@ -293,7 +315,9 @@ static int show_mirror_status(struct mirror_run *run)
         if (last || watch) {
             (run->cli->json ? json_status : print_mirror_status)(run, &remarks);
         }
-        if (last && wait && !good) {
+        if (differs) {
+            cli_error("the mirrors have caught up, but differ from their source");
+        } else if (last && wait && !good) {
             cli_error("the mirrors %s", hopeless ? "are paused, stopped or stranded, so waiting will not help"
                                                  : "have not caught up within --timeout");
         }

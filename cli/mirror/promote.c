@@ -16,24 +16,25 @@
 #define PROMOTE_GRACE_MS 10000
 /* Longer than a promotion takes if nothing holds it back. */
 #define PROMOTE_NOTE_MS 8000
+#define COMPARE_AGAIN_MS 1000
 
 static bool needs_seal(const struct mirror_run *run)
 {
     return mirror_needs_seal(&run->status.view, run->pattern_count == 0);
 }
 
-/* Prints the state of each selected topic now. */
-static int report_states(struct mirror_run *run, bool done)
+/* `differences` may be NULL. */
+static void print_states(const struct mirror_run *run, const struct mirror_differences *differences)
 {
     const struct mirror_view *view = &run->status.view;
     struct table table;
 
-    if (!mirror_load_topics(run, false)) {
-        return EXIT_FAILED;
-    }
     if (run->cli->json) {
         json_member_string(cli_json_begin(run->cli), "link", run->link);
         mirror_json_topics(run, false);
+        if (differences != NULL) {
+            mirror_differences_json(differences, &run->cli->writer);
+        }
         cli_json_end(run->cli);
     } else {
         table_init(&table, "TOPIC STATE STOPPED>");
@@ -44,6 +45,15 @@ static int report_states(struct mirror_run *run, bool done)
         }
         cli_table_end(run->cli, &table);
     }
+}
+
+/* Prints the state of each selected topic now. */
+static int report_states(struct mirror_run *run, bool done)
+{
+    if (!mirror_load_topics(run, false)) {
+        return EXIT_FAILED;
+    }
+    print_states(run, NULL);
     return done ? EXIT_DONE : EXIT_FAILED;
 }
 
@@ -115,7 +125,7 @@ static void note_before_cut_over(const struct mirror_link_view *link, const stru
     for (int32_t i = 0; i < check->findings_count; i++) {
         const struct mirror_finding *finding = &check->findings[i];
 
-        if (matters_at_cut_over(finding)) {
+        if (finding->loss <= 0 && matters_at_cut_over(finding)) {
             mirror_note_finding(finding);
         }
         for (size_t k = 0; string_is(finding->name, "share_group") && k < link->finding_count; k++) {
@@ -127,35 +137,37 @@ static void note_before_cut_over(const struct mirror_link_view *link, const stru
     }
 }
 
-/* Whether the source responds, and has no selected topic whose mirror is still to be created. The promotion would leave
- * that topic's records behind. */
-static bool source_is_covered(struct mirror_run *run)
+/* Leaves a new check in run->result. One that has failed in part, as during an election, is repeated for a while. */
+static bool compare_with_source(struct mirror_run *run, const char *action)
 {
+    struct session *session = run->cli->session;
+    const uint64_t deadline = env_now_ns(session->env) + run->cli->timeout_ms * NS_PER_MS;
     struct mirror_task task = mirror_task_for(run, MIRROR_TASK_CHECK);
-    bool covered = true;
 
+    task.as_stored = true;
     task.topics = run->patterns;
     task.topics_count = run->pattern_count;
-    const struct mirror_task_result *result = mirror_run_task(run, "promote link", &task, true);
-
-    if (result == NULL) {
-        cli_note("if the source is gone for good: millrace mirror failover %s", run->link.data);
-        return false;
-    }
-    for (int32_t i = 0; i < result->topics_count; i++) {
-        const struct mirror_task_result_topics *topic = &result->topics[i];
-
-        if (mirror_topic_is_left_out(&run->status.view, topic->name)) {
-            cli_error("cannot promote link %s: the source's topic %.*s has no mirror%s%.*s", run->link.data,
-                      STRING_ARGS(topic->name), topic->refusal.size > 0 ? ": " : " yet", STRING_ARGS(topic->refusal));
-            covered = false;
+    while (mirror_run_task(run, action, &task, true) != NULL && mirror_load_topics(run, true)) {
+        if (mirror_checked_differences(run).state != MIRROR_COMPARISON_STALE || session_is_past(session, deadline)) {
+            return true;
         }
+        session_sleep(session, COMPARE_AGAIN_MS);
     }
-    if (!covered) {
-        cli_hint("try again in half a minute, or leave it out: millrace mirror set %s --exclude TOPIC", run->link.data);
+    return false;
+}
+
+/* Prints the states and the differences after compare_with_source. */
+static int report_comparison(struct mirror_run *run, const char *failure)
+{
+    const struct mirror_differences list = mirror_checked_differences(run);
+
+    print_states(run, &list);
+    mirror_note_differences(run, &list);
+    if (!mirror_differences_pass(&list)) {
+        cli_error("%s: link %s %s its source", failure, run->link.data,
+                  list.unaccepted > 0 ? "differs from" : "could not be compared completely with");
     }
-    note_before_cut_over(&run->status.view.links[0], result);
-    return covered;
+    return mirror_differences_pass(&list) ? EXIT_DONE : EXIT_FAILED;
 }
 
 static bool node_has_promotions(const void *context, struct server *node)
@@ -243,13 +255,29 @@ static int promote_mirrors(struct mirror_run *run)
     for (int32_t i = 0; i < changes.count; i++) {
         changes.items[i].timeout_ms = (int32_t)timeout_ms;
     }
-    if (!mirror_validate(run, "promote", changes.items, changes.count) ||
-        ((changes.count > 0 || needs_seal(run)) && !source_is_covered(run))) {
+    if (changes.count == 0 && !needs_seal(run)) { /* the command is repeated, and the source may be gone */
+        const struct mirror_differences *known = &run->status.view.links[0].differences;
+
+        print_states(run, known);
+        mirror_note_differences(run, known);
+        return known->unaccepted == 0 ? EXIT_DONE : EXIT_FAILED;
+    }
+    if (!mirror_validate(run, "promote", changes.items, changes.count)) {
         return EXIT_FAILED;
     }
-    if (mirror_has_option(run, "dry-run")) {
-        cli_note("dry run: %d topic%s can be promoted; nothing was changed", changes.count, plural_s(changes.count));
-        return report_states(run, true);
+    if (!compare_with_source(run, "promote link")) {
+        cli_note("if the source is gone for good: millrace mirror failover %s", run->link.data);
+        return EXIT_FAILED;
+    }
+    const struct mirror_differences before = mirror_checked_differences(run);
+
+    note_before_cut_over(&run->status.view.links[0], &run->result);
+    if (!mirror_differences_pass(&before) || mirror_has_option(run, "dry-run")) {
+        if (mirror_differences_pass(&before)) {
+            cli_note("dry run: %d topic%s can be promoted; nothing was changed", changes.count,
+                     plural_s(changes.count));
+        }
+        return report_comparison(run, "nothing was promoted");
     }
     if (changes.count > 0) {
         if (!confirm_if_asked(run->cli, "end the mirroring of %d topic%s from %s, whose producers must have stopped",
@@ -259,7 +287,10 @@ static int promote_mirrors(struct mirror_run *run)
         }
         cli_note("waiting until the source's last records and group offsets are copied");
     }
-    return report_states(run, await_promotions(run, timeout_ms) && seal_link(run));
+    if (!await_promotions(run, timeout_ms) || !seal_link(run) || !compare_with_source(run, "check the promoted link")) {
+        return report_states(run, false);
+    }
+    return report_comparison(run, "the topics are promoted, but something may be left behind");
 }
 
 int mirror_promote_command(struct cli *cli)
@@ -346,12 +377,14 @@ static int fail_over(struct mirror_run *run)
     if (cli->json) {
         json_member_string(cli_json_begin(cli), "link", run->link);
         mirror_json_topics(run, true);
+        mirror_differences_json(&run->status.view.links[0].differences, &cli->writer);
     } else if (topics > 0) {
         print_risks(run);
     }
     if (topics > 0) {
         note_risks(run);
     }
+    mirror_note_differences(run, &run->status.view.links[0].differences);
     const bool done =
         mirror_validate(run, "fail over", changes.items, changes.count) &&
         (dry_run || changes.count == 0 ||

@@ -60,6 +60,7 @@ static const struct need {
     {"Alter", "mirror rm", CLUSTER, NO_ARGUMENT},
     {"Alter", "mirror pause", CLUSTER, NO_ARGUMENT},
     {"Alter", "mirror resume", CLUSTER, NO_ARGUMENT},
+    {"Alter", "mirror accept", CLUSTER, NO_ARGUMENT},
     {"Alter", "mirror promote", CLUSTER, NO_ARGUMENT},
     {"Alter", "mirror failover", CLUSTER, NO_ARGUMENT},
     {"Alter", "mirror reverse", CLUSTER, NO_ARGUMENT},

@@ -1,9 +1,12 @@
 /* See cutover.h. */
 #include "common/mirror/cutover.h"
 
+#include "common/base/assert.h"
+
 struct mirror_change_list mirror_state_changes(const struct mirror_view *view, enum mirror_operation operation,
                                                struct arena *arena)
 {
+    ASSERT(view->link_count > 0);
     struct mirror_change_list changes = {.items = arena_need(arena, view->topic_count + 1, sizeof(*changes.items))};
     const struct string link = arena_copy_string(arena, view->links[0].stored->name);
 
@@ -22,12 +25,6 @@ struct mirror_change_list mirror_state_changes(const struct mirror_view *view, e
 bool mirror_needs_seal(const struct mirror_view *view, bool whole_link)
 {
     return whole_link && !view->links[0].stored->sealed;
-}
-
-bool mirror_topic_is_left_out(const struct mirror_view *view, struct string source_topic)
-{
-    return mirror_link_selects_topic(view->links[0].stored, source_topic) != NULL &&
-           mirror_view_find(view, source_topic) == NULL;
 }
 
 size_t mirror_count_in_state(const struct mirror_view *view, enum mirror_state state)

@@ -2,9 +2,11 @@
  * has one link, and those of its topics that the operator has selected.
  *
  *     pause, resume   validate mirror_state_changes, then apply them
- *     failover        the same, after showing mirror_failover_risks; a seal goes with the changes
- *     promote         validate; run MIRROR_TASK_CHECK, and refuse if mirror_topic_is_left_out; apply; wait for
- *                     mirror_promotion_of. The seal comes last, so that a timeout leaves the link as it was. */
+ *     failover        the same, after showing mirror_failover_risks and the differences; a seal goes with the changes
+ *     promote         validate; compare; apply; wait for mirror_promotion_of; seal; compare again, because the source
+ *                     may have changed meanwhile. The seal comes late, so that a timeout leaves the link as it was.
+ *
+ * To compare is to run MIRROR_TASK_CHECK with `as_stored`, and to fail unless mirror_differences_pass. */
 #ifndef MIRROR_CUTOVER_H
 #define MIRROR_CUTOVER_H
 
@@ -20,8 +22,6 @@ struct mirror_change_list mirror_state_changes(const struct mirror_view *view, e
                                                struct arena *arena);
 /* Whether a promotion or failover must be followed by MIRROR_SEAL. `whole_link`: the operator has named no topics. */
 bool mirror_needs_seal(const struct mirror_view *view, bool whole_link);
-/* Whether the link selects a topic of the source that has no mirror. A promotion would leave its records behind. */
-bool mirror_topic_is_left_out(const struct mirror_view *view, struct string source_topic);
 size_t mirror_count_in_state(const struct mirror_view *view, enum mirror_state state);
 
 enum mirror_promotion {

@@ -87,12 +87,6 @@ static bool explain_verdict(const struct mirror_partition_view *partition, struc
         remark->cause = arena_format(arena, "stopped, because %s%s%.*s", mirror_stop_text(stored->stop),
                                      stored->stop_detail.size > 0 ? ": " : "", STRING_ARGS(stored->stop_detail));
         remark->remedy = mirror_stop_remedy(stored->stop);
-    } else if (partition->figures.verdict == MIRROR_VERDICT_STRANDED) {
-        (void)snprintf(subject, size, " (%" PRId64 " from offset %" PRId64 ")", partition->figures.stranded_records,
-                       partition->live.own_offset);
-        remark->cause = STRING("the source has records that the promoted topic lacks");
-        remark->remedy = "stop the producers that still write to the source, and copy these records with millrace "
-                         "consume --json and produce --json";
     } else if (partition->figures.verdict == MIRROR_VERDICT_STALLED) {
         remark->cause = arena_format(arena, "not copying: %.*s", STRING_ARGS(partition->live.waiting));
     } else if (partition->leader < 0) {
@@ -124,14 +118,35 @@ static void remark_on_partition(const struct remark_collector *collector, const 
                        detail);
         add_remark(collector, remark, subject);
     }
-    if (partition->figures.lost_records > 0) {
-        (void)snprintf(subject, sizeof(subject), "%.*s-%d (%" PRId64 ")", STRING_ARGS(topic->name),
-                       partition->stored.index, partition->figures.lost_records);
+}
+
+static void remark_on_differences(const struct remark_collector *collector, const struct mirror_link_view *link)
+{
+    const struct mirror_differences *list = &link->differences;
+    char subject[SUBJECT_SIZE];
+
+    if (list->state != MIRROR_COMPARISON_CURRENT) {
         add_remark(collector,
-                   (struct mirror_remark){.link = topic->link,
-                                          .name = STRING("records_lost"),
-                                          .cause = STRING("the source deleted records before they were copied"),
-                                          .remedy = "raise the source's retention, or the link's rate"},
+                   (struct mirror_remark){.link = link->stored->name,
+                                          .name = STRING("differences_unknown"),
+                                          .problem = list->state == MIRROR_COMPARISON_UNKNOWN &&
+                                                     mirror_verdict_is_problem(link->figures.verdict),
+                                          .listed = true,
+                                          .cause = string_of(mirror_differences_doubt(list))},
+                   "");
+    }
+    for (size_t i = 0; i < list->unaccepted; i++) {
+        const struct mirror_difference *item = &list->items[i];
+
+        (void)snprintf(subject, sizeof(subject), "%.*s%.*s", STRING_ARGS(item->finding.subject),
+                       STRING_ARGS(item->detail));
+        add_remark(collector,
+                   (struct mirror_remark){.link = link->stored->name,
+                                          .name = item->finding.name,
+                                          .problem = true,
+                                          .listed = true,
+                                          .cause = item->finding.message,
+                                          .remedy = item->remedy},
                    subject);
     }
 }
@@ -148,6 +163,9 @@ void mirror_remarks_collect(const struct mirror_view *view, struct arena *arena,
         for (int32_t j = 0; j < view->topics[i].stored->partition_count; j++) {
             remark_on_partition(&collector, view->topics[i].stored, &view->topics[i].partitions[j]);
         }
+    }
+    for (size_t i = 0; i < view->link_count; i++) {
+        remark_on_differences(&collector, &view->links[i]);
     }
     for (size_t i = 0; i < remarks->count; i++) {
         struct mirror_remark *remark = &remarks->items[i];
@@ -172,6 +190,7 @@ void mirror_remarks_json(const struct mirror_remarks *remarks, struct json_write
         json_member_text(json, "severity", remarks->items[i].problem ? "problem" : "notice");
         json_member_string(json, "message", remarks->items[i].message);
         json_member_text(json, "advice", remarks->items[i].remedy);
+        json_member_bool(json, "listed", remarks->items[i].listed);
         json_end_object(json);
     }
     json_end_array(json);

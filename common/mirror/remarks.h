@@ -13,6 +13,7 @@ struct mirror_remark {
     struct string link;
     struct string name; /* stable and in snake_case */
     bool problem;       /* false: a notice */
+    bool listed;        /* it repeats the link's list of differences, for those who do not show that */
     struct string message;
     const char *remedy; /* a literal; NULL: the message has it, or there is none */
     /* Private. */

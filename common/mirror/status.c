@@ -107,9 +107,12 @@ static void merge_link_status(const struct merge *merge, int32_t node, const str
         return;
     }
     for (int32_t i = 0; i < status->findings_count; i++) {
-        merge_finding(link, node, &status->findings[i]);
+        if (status->findings[i].loss <= 0) {
+            merge_finding(link, node, &status->findings[i]);
+        }
     }
-    if (status->agent) {
+    /* Of two agents that overlap, the new one may not have compared anything yet. */
+    if (status->agent && (status->topics_age_ms >= 0 || link->agent.topics_age_ms < 0)) {
         link->agent_node = node;
         link->agent = *status;
     }
@@ -181,8 +184,9 @@ static enum mirror_verdict copy_verdict(const struct mirror_topic *topic, const 
                                                                      : MIRROR_VERDICT_CATCHING_UP;
 }
 
-/* Once all copied records are deleted, the leader can report only its log's start. */
-static void recall_own_offset(struct mirror_partition_view *partition)
+/* Once all copied records are deleted, the leader can report only its log's start. A new agent knows nothing of a
+ * source that is gone. */
+static void recall_offsets(const struct mirror_topic *topic, struct mirror_partition_view *partition)
 {
     struct mirror_partition_status *live = &partition->live;
     struct mirror_partition known = partition->stored;
@@ -191,20 +195,21 @@ static void recall_own_offset(struct mirror_partition_view *partition)
         (void)mirror_own_offset_update(&known, live->own_offset, live->own_offset > live->start_offset);
         live->own_offset = known.own_offset;
     }
+    if (partition->watched_end < 0 && topic->link.size > 0) {
+        partition->watched_end = known.stranded_end;
+    }
 }
 
 static void derive_partition(const struct mirror_topic *topic, struct mirror_partition_view *partition)
 {
     const struct mirror_partition_status *live = &partition->live;
     const bool fresh = live->source_age_ms >= 0 && live->source_age_ms <= MIRROR_SOURCE_FRESH_MS;
-    const int64_t stranded = distance(live->own_offset, partition->watched_end);
     struct mirror_figures *figures = &partition->figures;
 
     *figures = (struct mirror_figures){
         .partitions = 1, .unreported = partition->leader == UNKNOWN, .lost_records = partition->stored.lost_records};
     if (topic->state == MIRROR_PROMOTED) {
-        figures->stranded_records = stranded > 0 ? stranded : 0;
-        figures->verdict = stranded > 0 ? MIRROR_VERDICT_STRANDED : MIRROR_VERDICT_PROMOTED;
+        figures->verdict = MIRROR_VERDICT_PROMOTED;
         return;
     }
     figures->stopped = partition->stored.stop != MIRROR_STOP_NONE;
@@ -251,6 +256,29 @@ void mirror_figures_add(struct mirror_figures *total, const struct mirror_figure
     add_figure(&total->stranded_records, part->stranded_records);
 }
 
+static void derive_differences(const struct mirror_view *view, struct arena *arena)
+{
+    for (size_t i = 0; i < view->topic_count; i++) {
+        for (int32_t j = 0; j < view->topics[i].stored->partition_count; j++) {
+            recall_offsets(view->topics[i].stored, &view->topics[i].partitions[j]);
+            derive_partition(view->topics[i].stored, &view->topics[i].partitions[j]);
+        }
+    }
+    for (size_t i = 0; i < view->link_count; i++) {
+        const struct mirror_differences list = mirror_differences_of(view, &view->links[i], NULL, arena);
+
+        for (size_t j = 0; j < list.count; j++) {
+            if (list.items[j].stranded != NULL) {
+                struct mirror_figures *figures = &list.items[j].stranded->figures;
+
+                figures->stranded_records = list.items[j].finding.loss;
+                escalate(figures, list.items[j].accepted ? MIRROR_VERDICT_PROMOTED : MIRROR_VERDICT_STRANDED);
+            }
+        }
+        view->links[i].differences = list;
+    }
+}
+
 static void derive(const struct mirror_view *view)
 {
     for (size_t i = 0; i < view->topic_count; i++) {
@@ -258,8 +286,6 @@ static void derive(const struct mirror_view *view)
         struct mirror_link_view *link = find_link(view, topic->stored->link);
 
         for (int32_t j = 0; j < topic->stored->partition_count; j++) {
-            recall_own_offset(&topic->partitions[j]);
-            derive_partition(topic->stored, &topic->partitions[j]);
             mirror_figures_add(&topic->figures, &topic->partitions[j].figures);
         }
         if (link != NULL) {
@@ -268,15 +294,18 @@ static void derive(const struct mirror_view *view)
     }
     for (size_t i = 0; i < view->link_count; i++) {
         struct mirror_link_view *link = &view->links[i];
+        const bool cut_over = link->stored->sealed && link->figures.verdict == MIRROR_VERDICT_PROMOTED;
 
-        /* After a cut-over the source may be gone, so only what the topics show is a problem. */
-        if (link->stored->sealed && link->figures.verdict == MIRROR_VERDICT_PROMOTED) {
-            continue;
+        if (link->differences.unaccepted > 0) {
+            escalate(&link->figures, MIRROR_VERDICT_DIFFERS);
+        }
+        if (cut_over) {
+            continue; /* the source may be gone, so only what is known to be missing is a problem */
         }
         if (link->figures.partitions == 0) {
             escalate(&link->figures, MIRROR_VERDICT_CAUGHT_UP);
         }
-        if (link->agent_node == UNKNOWN) {
+        if (link->differences.state == MIRROR_COMPARISON_UNKNOWN) {
             escalate(&link->figures, MIRROR_VERDICT_UNKNOWN);
         }
         for (size_t j = 0; j < link->finding_count; j++) {
@@ -316,6 +345,7 @@ bool mirror_view_build(const struct mirror_report *stored, const struct mirror_n
             merge_node(&merge, nodes[i].node, nodes[i].report);
         }
     }
+    derive_differences(view, arena);
     derive(view);
     return true;
 }
@@ -340,7 +370,7 @@ int64_t mirror_source_end(const struct mirror_topic *topic, const struct mirror_
 const char *mirror_verdict_name(enum mirror_verdict verdict)
 {
     static const char *const names[] = {"promoted", "caught_up", "catching_up", "promoting", "paused",
-                                        "unknown",  "stalled",   "stranded",    "stopped"};
+                                        "unknown",  "differs",   "stalled",     "stranded",  "stopped"};
 
     return names[verdict];
 }

@@ -3,7 +3,7 @@
 #ifndef MIRROR_STATUS_H
 #define MIRROR_STATUS_H
 
-#include "common/mirror/mirror.h"
+#include "common/mirror/differences.h"
 
 /* A leader's knowledge of the source's end counts as current for so long. */
 #define MIRROR_SOURCE_FRESH_MS 30000
@@ -18,8 +18,9 @@ enum mirror_verdict {
     MIRROR_VERDICT_PROMOTING,
     MIRROR_VERDICT_PAUSED,
     MIRROR_VERDICT_UNKNOWN,  /* a leader or the agent has not reported, or has not reached the source yet */
+    MIRROR_VERDICT_DIFFERS,  /* of a link only: it has a difference that is not accepted */
     MIRROR_VERDICT_STALLED,  /* a leader cannot copy, or a node has a finding that is an error */
-    MIRROR_VERDICT_STRANDED, /* the source has records that a promoted topic lacks */
+    MIRROR_VERDICT_STRANDED, /* the source has records that a promoted topic lacks, and that is not accepted */
     MIRROR_VERDICT_STOPPED
 };
 
@@ -65,8 +66,9 @@ struct mirror_link_view {
     const struct mirror_link *stored;
     int32_t agent_node;              /* -1: no agent has reported */
     struct mirror_link_status agent; /* the defaults then */
-    struct mirror_finding_view *findings;
+    struct mirror_finding_view *findings; /* without the losses */
     size_t finding_count;
+    struct mirror_differences differences;
     struct mirror_figures figures; /* of the topics whose `link` is its name */
 };
 

@@ -5,22 +5,25 @@
     tests/bench/mirror.py copy     the first copy from Kafka, beside MirrorMaker 2
     tests/bench/mirror.py lag      from a producer on Kafka to a consumer of the mirror, at 2,000 records/s
     tests/bench/mirror.py idle     the CPU time of 10,000 mirrored partitions without traffic
+    tests/bench/mirror.py compare  the CPU time and the requests of comparing 1,000 topics and 1,000 groups at rest
 
 copy and lag have one Kafka broker as the source, and three nodes with default settings and three replicas as the
 target. A mirror and MirrorMaker copy the same topic to them in turn. Each is measured from 10 % to 90 % of the records,
 so that its start does not count. CPU time is that of the target's servers, plus MirrorMaker's in its turn; the source's
-is shown beside it. idle has one node on each side.
+is shown beside it. idle and compare have one node on each side.
 """
 import argparse
 import contextlib
 import importlib
 import os
+import re
 import shutil
 import signal
 import statistics
 import subprocess
 import sys
 import time
+import urllib.request
 
 import end_to_end
 import kafka_fleet
@@ -34,13 +37,14 @@ from versus_kafka import RATE, cpu_seconds
 apps, clients, kafka_broker, mirror_pair, wire = map(importlib.import_module,
                                                      ("apps", "clients", "kafka_broker", "mirror_pair", "wire"))
 
-PARTS = ("copy", "lag", "idle")
+PARTS = ("copy", "lag", "idle", "compare")
 LINK = "source"
 WINDOW = (0.1, 0.9)
 SAMPLE_S = 0.02
 TIMEOUT_S = 180
 JVM_OPTIONS = [*kafka_fleet.JVM_OPTIONS, "-Xms1g", "-Xmx1g"]
 IDLE_TOPICS, IDLE_PARTITIONS = 10, 1000
+COMPARED, COMPARED_PARTITIONS = 1000, (1, 4)
 IDLE_S = 30  # one period of the link's slowest work
 # MirrorMaker copies records only, with a task for each core and large batches. Its session outlasts the other turns.
 MIRRORMAKER = {
@@ -203,6 +207,14 @@ def start_single_node(stack, bench, name, *settings):
     return cluster, f"127.0.0.1:{cluster.port}"
 
 
+def percent_at_rest(*clusters):
+    """The share of a core that each takes during IDLE_S."""
+    groups = [(cluster.node, cluster.controller) for cluster in clusters]
+    before = [cpu_seconds(group) for group in groups]
+    time.sleep(IDLE_S)
+    return [100 * (cpu_seconds(group) - one) / IDLE_S for group, one in zip(groups, before, strict=True)]
+
+
 def idle_partitions(bench):
     with contextlib.ExitStack() as stack:
         source, source_address = start_single_node(stack, bench, "source")
@@ -215,13 +227,58 @@ def idle_partitions(bench):
                                         for number in range(IDLE_TOPICS)))
         millrace(bench, address, "mirror", "status", "--wait")
         time.sleep(bench.options.seconds / 2)
-        groups = [(cluster.node, cluster.controller) for cluster in (target, source)]
-        before = [cpu_seconds(group) for group in groups]
-        time.sleep(IDLE_S)
-        ours, theirs = (100 * (cpu_seconds(group) - one) / IDLE_S for group, one in zip(groups, before, strict=True))
+        ours, theirs = percent_at_rest(target, source)
         millrace(bench, address, "mirror", "status")  # fails unless the copying has gone on
     return [(f"{IDLE_TOPICS * IDLE_PARTITIONS} idle partitions: {ours:.1f} % of a core, {theirs:.1f} % at the source",
              "below 5 %", ours < 5)]
+
+
+def requests_but_fetches(http_port):
+    with urllib.request.urlopen(f"http://127.0.0.1:{http_port}/metrics", timeout=TIMEOUT_S) as page:
+        rows = re.findall(r'requestmetrics_requests_total{request="(\w+)"} (\d+)', page.read().decode())
+    return sum(int(count) for name, count in rows if not name.startswith("Fetch"))
+
+
+def commit_groups(address, names, partitions):
+    """Gives each topic a group of its name."""
+    wait_for("coordinator", lambda: mirror_pair.Side(address).committed(names[0], names[0]) is not None)
+    offsets = [{"partition_index": index, "committed_offset": 0} for index in range(partitions)]
+    with wire.Connection(address) as connection:
+        for name in names:
+            wait_for(f"commit of {name}", lambda name=name: not any(row["error_code"] for row in connection.ask(
+                "OffsetCommit", 5, group_id=name, generation_id_or_member_epoch=-1, member_id="",
+                topics=[{"name": name, "partitions": offsets}])["topics"][0]["partitions"]))
+
+
+def compare_at_rest(bench, partitions):
+    """Returns the target's share of a core, idle fetching included, and the source's requests in IDLE_S. A tenth of the
+    topics is promoted, because those are compared in another way."""
+    names, http_port = [f"compared-{number}" for number in range(COMPARED)], run.free_port()
+    with contextlib.ExitStack() as stack:
+        _, source = start_single_node(stack, bench, "source", f"http.port={http_port}")
+        target, address = start_single_node(stack, bench, "target",
+                                            write_link(os.path.join(bench.scratch, f"links-{partitions}"), source))
+        millrace(bench, source, "topic", "create", *names, "--partitions", str(partitions))
+        commit_groups(source, names, partitions)
+        millrace(bench, address, "mirror", "add", LINK, "compared-*")
+        for name in names:
+            wait_for(f"offsets of {name}", lambda name=name: mirror_pair.Side(address).committed(name, name))
+        millrace(bench, address, "mirror", "promote", LINK, "compared-*0")
+        time.sleep(bench.options.seconds)
+        before = requests_but_fetches(http_port)
+        percent, = percent_at_rest(target)
+        requests = requests_but_fetches(http_port) - before
+        millrace(bench, address, "mirror", "status")
+    return percent, requests
+
+
+def comparison(bench):
+    percents, requests = zip(*(compare_at_rest(bench, count) for count in COMPARED_PARTITIONS), strict=True)
+    sizes = f"{COMPARED} groups and topics of {COMPARED_PARTITIONS[0]} and {COMPARED_PARTITIONS[1]} partitions"
+    # The window may cut one of the six rounds of group offsets.
+    return [(f"{sizes}: {percents[0]:.1f} and {percents[1]:.1f} % of a core", "at most 5 %", max(percents) <= 5),
+            (f"{sizes}: {requests[0]} and {requests[1]} requests to the source in {IDLE_S} s", "no growth",
+             0 < requests[1] <= 1.2 * requests[0])]
 
 
 def parse():
@@ -249,8 +306,9 @@ def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))  # so that the servers are stopped
     os.makedirs(clients.BUILD, exist_ok=True)
     bench = run.Bench(options)
-    results = [*(from_kafka(bench, parts) if parts - {"idle"} else ()),
-               *(idle_partitions(bench) if "idle" in parts else ())]
+    results = [*(from_kafka(bench, parts) if parts & {"copy", "lag"} else ()),
+               *(idle_partitions(bench) if "idle" in parts else ()),
+               *(comparison(bench) if "compare" in parts else ())]
     shutil.rmtree(bench.scratch)  # after a failure the logs stay
     for figure, goal, met in results:
         print(f"{figure}; goal: {goal}, {'met' if met else 'MISSED'}")

@@ -229,6 +229,8 @@ def life_of_a_link(stack):
 
     target.refuses('topic delete orders-us --yes', 'is a mirror', code=0)
     target.refuses('mirror rm old --yes', 'orders-eu')
+    target.refuses('mirror promote old', 'topic_left_behind:orders-us')
+    target.run('mirror set old --exclude orders-u*')
     source.fill('orders-eu', 10, 5)
     expect('the promotion', ['promoted'], [topic['state'] for topic in target.result('mirror promote old')['topics']])
     expect('all records', source.records('orders-eu'), target.records('orders-eu'))
@@ -238,6 +240,50 @@ def life_of_a_link(stack):
     expect('own records', 15, target.result('mirror status', code=1)['topics'][0]['partitions'][0]['own_offset'])
     target.run('mirror rm old --yes')
     expect('links', [], target.result('mirror ls')['links'])
+
+
+def differences_fail_until_they_are_accepted(stack):
+    source, target = linked_pair(stack, 'orders', 'bills')
+    bills, stranded = 'topic_left_behind:bills', 'stranded:orders-0'
+
+    def listed(result=None):
+        return {item['name']: item['accepted']
+                for item in (result or target.status()['links'][0])['differences']['items']}
+
+    target.run('mirror add old *')
+    for site in (source, target):
+        site.run('topic delete bills --yes')
+    source.run('topic create bills -p 1')
+    await_equal('the status', {bills: False}, listed)
+    for line, code in (('check old', 1), ('promote old', 1), ('failover old --dry-run', 0)):
+        expect(line, {bills: False}, listed(target.result('mirror ' + line, code=code)))
+    target.run('mirror promote old orders --dry-run')
+    target.refuses(f'mirror accept old {bills} stranded:*', 'nothing was accepted')
+    target.run(f'mirror accept old {bills}')
+    expect('the accepted loss', {bills: True}, listed(target.result('mirror check old')))
+    source.fill('bills', 0, 1)
+    target.refuses('mirror promote old', bills)
+    target.run(f'mirror accept old {bills}')
+
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        promotion = pool.submit(target.result, 'mirror promote old', code=1)
+        await_equal('states', {'orders': 'promoting'}, target.states)
+        source.fill('bills', 1, 1)
+        expect('a loss during the promotion', {bills: False}, listed(promotion.result()))
+    source.fill('orders', 10, 2)
+    source.run('topic grow orders --partitions 2')
+    expected = {bills: False, stranded: False, 'partitions_left_behind:orders': False}
+    await_equal('what is left at the source', expected, listed)
+    logs = target.home / '.local' / 'data' / 'controller-101'
+    wait_until('the stored end', HANG_SECONDS,
+               lambda: any(b'stranded.end' in path.read_bytes() for path in logs.rglob('*.log')))
+    source.run('dev down')
+    target.await_remark('cannot read the source')
+    expect('without the source', expected, listed())
+    target.run('dev restart node 1')
+    expect_in('after a restart', stranded, target.run('mirror status', code=1).stdout)
+    target.run(f'mirror accept old {stranded}')
+    expect('the comparison', 'unknown', target.result('mirror status')['links'][0]['differences']['state'])
 
 
 def own_records_are_known_after_the_copied_ones_are_deleted(stack):
@@ -545,6 +591,7 @@ def a_link_has_the_rights_of_its_owner(stack):
 
 
 TESTS = (the_manual_works_and_faults_are_named, bad_input_changes_nothing, life_of_a_link,
+         differences_fail_until_they_are_accepted,
          mistakes_are_named_before_the_cut_over, a_queue_follows_until_its_first_member,
          a_promotion_that_times_out_changes_nothing, a_chain_fails_over_and_returns,
          deletions_follow_and_rights_stay_with_the_link, a_reversal_brings_back_no_right_or_group_in_silence,

@@ -47,6 +47,11 @@ async function cutOver(tab, cluster) {
         await tab.see(state, tab.row("orders"));
     }
     await promoteOneTopic(tab, cluster);
+    await cluster.source.run("produce payments -p 0", "forgotten\n");
+    await cluster.run("mirror set old --rate none"); // a change of the link starts a comparison
+    await tab.go("mirrors/old");
+    await tab.see("stranded:payments-0");
+    await tab.inspect("mirror-differences");
     await cluster.source.run("dev down");
     await tab.go("mirrors/old/partitions");
     await tab.see(/not copying/);
@@ -54,6 +59,7 @@ async function cutOver(tab, cluster) {
     assert.ok(!(await tab.main.textContent()).includes(cluster.source.bootstrap.split(":")[1]), "the source's port");
     await tab.press("Fail over");
     await tab.see("0 known records", tab.dialog);
+    await tab.see("stranded:payments-0", tab.dialog);
     await tab.inspect("mirror-failover");
     await tab.submit("Fail over", { "Type the name to confirm": "old" });
     await cluster.run("produce orders", "written here\n");

@@ -5,7 +5,7 @@
 #include "controller/console/api/mirrors.h"
 #include "controller/console/sample/clock.h"
 
-/* With the check of the source and the grace time, a promotion ends within the 45 s for which the console waits. */
+/* With the checks of the source and the grace time, a promotion ends within the 45 s for which the console waits. */
 #define PROMOTION_TIMEOUT_MAX_MS 25000
 #define PROMOTION_GRACE_MS 3000
 #define PROMOTION_POLL_MS 200
@@ -113,8 +113,8 @@ void resume_mirrors(struct request *request)
     respond_done(request);
 }
 
-/* Whether the source responds, and every topic that the link selects there has a mirror. */
-static bool source_has_no_other_topic(struct request *request, const struct mirror_selection *selection)
+/* Whether the source responds, and all differences are accepted. A failure begins with the sentence `outcome`. */
+static bool matches_source(struct request *request, struct mirror_selection *selection, const char *outcome)
 {
     struct mirror_pattern only = {.text = selection->topic, .from_ms = -1};
     struct incremental_alter_configs_request body;
@@ -127,6 +127,7 @@ static bool source_has_no_other_topic(struct request *request, const struct mirr
     }
     mirror_task_init(&task);
     task.kind = MIRROR_TASK_CHECK;
+    task.as_stored = true;
     task.link = request->name;
     task.topics = &only;
     task.topics_count = selection->topic.size > 0;
@@ -142,21 +143,26 @@ static bool source_has_no_other_topic(struct request *request, const struct mirr
     if (result.error_code != ERROR_NONE) {
         return request_check(request, result.error_code,
                              arena_format(request->arena,
-                                          "The source cannot be checked: %.*s. If it is gone for good, fail over.",
-                                          STRING_ARGS(result.error_message)));
+                                          "%s The source cannot be checked: %.*s. If it is gone for good, fail over.",
+                                          outcome, STRING_ARGS(result.error_message)));
     }
-    for (int32_t i = 0; i < result.topics_count; i++) {
-        const struct mirror_task_result_topics *topic = &result.topics[i];
+    if (!request_mirrors(request, true, selection)) {
+        return false;
+    }
+    struct mirror_differences list =
+        mirror_differences_of(&selection->view, selection->view.links, &result, request->arena);
 
-        if (mirror_topic_is_left_out(&selection->view, topic->name)) {
-            return request_fail(request, 409, "TOPIC_NOT_MIRRORED",
-                                "The source's topic %.*s has no mirror%s%.*s. Try again in half a minute, or leave it "
-                                "out with millrace mirror set --exclude.",
-                                STRING_ARGS(topic->name), topic->refusal.size > 0 ? ": " : " yet",
-                                STRING_ARGS(topic->refusal));
-        }
+    mirror_differences_narrow(&list, task.topics, task.topics_count);
+    if (list.unaccepted > 0) {
+        const struct mirror_difference *first = list.items;
+
+        return request_fail(request, 409, mirror_loss_is_topic(&first->finding) ? "TOPIC_NOT_MIRRORED" : "DIFFERS",
+                            "%s The copy differs from its source: mend each loss, or use millrace mirror accept. Loss "
+                            "1 of %zu is %.*s: %.*s.",
+                            outcome, list.unaccepted, STRING_ARGS(first->name), STRING_ARGS(first->finding.message));
     }
-    return true;
+    return mirror_differences_pass(&list) ||
+           request_fail(request, 503, "UNAVAILABLE", "%s Note that %s.", outcome, mirror_differences_doubt(&list));
 }
 
 /* Goes on if the client disconnects, because the link has to be sealed afterwards. */
@@ -214,9 +220,14 @@ void promote_mirrors(struct request *request)
         changes.items[i].timeout_ms = (int32_t)timeout_ms;
     }
     if ((changes.count > 0 || seals) && submit_changes(request, changes, true) &&
-        source_has_no_other_topic(request, &selection) && submit_changes(request, changes, false) &&
-        await_promotion(request, &selection, timeout_ms) && seals) {
-        seal_promoted_link(request, &selection);
+        matches_source(request, &selection, "Nothing was promoted.") && submit_changes(request, changes, false) &&
+        await_promotion(request, &selection, timeout_ms)) {
+        if (seals) {
+            seal_promoted_link(request, &selection);
+        }
+        if (!request->failed) {
+            (void)matches_source(request, &selection, "The topics are promoted.");
+        }
     }
     request_release(request, hold);
     respond_done(request);
@@ -250,5 +261,6 @@ void fail_over_mirrors(struct request *request)
     json_member_known(json, "open_transactions", link->figures.open_transactions);
     json_member_known(json, "groups_age_ms", risks.groups_age_ms);
     json_member_bool(json, "source_alive", risks.source_alive);
+    mirror_differences_json(&link->differences, json);
     json_end_object(json);
 }

@@ -55,6 +55,9 @@ bool request_mirrors(struct request *request, bool live, struct mirror_selection
     if (!mirror_view_build(&stored, nodes, nodes != NULL ? image_broker_count(request->loop.image) : 0, request->arena,
                            &selection->view)) {
         (void)request_fail(request, 503, "UNAVAILABLE", "The status of the mirrors is too large.");
+    } else if (query.topic.size > 0 && stored.links_count > 0) {
+        mirror_differences_narrow(&selection->view.links[0].differences, &(struct mirror_pattern){.text = query.topic},
+                                  1);
     }
     return !request->failed;
 }
@@ -138,6 +141,7 @@ void get_mirror_link(struct request *request)
     json_member_known(json, "groups_age_ms", view->links[0].agent.groups_age_ms);
     json_member_known(json, "groups_copied", view->links[0].agent.groups_copied);
     json_member_known(json, "groups_local", view->links[0].agent.groups_local);
+    mirror_differences_json(&view->links[0].differences, json);
     mirror_remarks_json(&remarks, json);
     json_end_object(json);
 }

@@ -1,6 +1,7 @@
 /* See agent.h. An agent has four jobs, each of which runs one round at a time. */
 #include "storage-node/mirror/agent/agent.h"
 
+#include "common/base/assert.h"
 #include "common/base/backoff.h"
 #include "common/base/memory.h"
 #include "common/rpc/client_ids.h"
@@ -33,7 +34,10 @@ struct job {
     struct env_timer timer;
     struct round *round;      /* NULL: none is running */
     bool again;               /* the metadata has changed during the round */
+    bool outdated;            /* or since the last complete round began */
     struct findings findings; /* of the last round */
+    bool partial;             /* that could not compare everything, and has kept the earlier losses */
+    uint64_t started_ns;      /* of the running round */
     uint64_t succeeded_ns;    /* when a round last got to its end; 0: never */
     uint64_t failing_ns;      /* since when all rounds have had failures; 0: the last had none */
     uint64_t retry_ns;
@@ -63,9 +67,20 @@ static void sync_topics(struct round *round)
     round_push(round, TOPIC_SYNC_STEPS);
 }
 
+static bool has_promoted_topics(const struct round *round)
+{
+    for (size_t i = 0; i < round->topic_count; i++) {
+        if (round->topics[i].state == MIRROR_PROMOTED) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* This precedes the requests to the source, which may be gone. */
 static void ask_for_stranded(struct round *round)
 {
-    if (round->watched_count > 0) {
+    if (has_promoted_topics(round)) {
         round_ask_status(round, true);
     }
 }
@@ -73,12 +88,22 @@ static void ask_for_stranded(struct round *round)
 static int64_t stranded_of(const struct round *round)
 {
     const struct mirror_view *view = &round->status.view;
+    int64_t total = 0;
 
-    if (round->watched_count <= 0) {
+    if (!has_promoted_topics(round)) {
         return 0;
     }
-    return view->link_count > 0 && view->links[0].figures.unreported == 0 ? view->links[0].figures.stranded_records
-                                                                          : -1;
+    if (view->link_count == 0 || view->links[0].figures.unreported > 0) {
+        return -1;
+    }
+    for (size_t i = 0; i < view->links[0].differences.unaccepted; i++) {
+        const struct mirror_difference *item = &view->links[0].differences.items[i];
+
+        if (item->stranded != NULL && __builtin_add_overflow(total, item->finding.loss, &total)) {
+            return -1;
+        }
+    }
+    return total;
 }
 
 static bool has_changed_lately(const struct round *round, const struct mirror_topic *topic)
@@ -106,10 +131,10 @@ static bool topic_has_work(const struct round *round, const struct mirror_topic 
     if (kind == JOB_PROMOTION) {
         return topic->state == MIRROR_PROMOTING;
     }
-    return mirror_is_read_only(topic->state) || (kind == JOB_TOPICS && has_changed_lately(round, topic));
+    return mirror_is_read_only(topic->state);
 }
 
-/* A sealed link is done when its topics are promoted and no longer watched. */
+/* Topics are compared for as long as the link exists. */
 static bool has_work(const struct round *round, enum job_kind kind)
 {
     for (size_t i = 0; i < round->topic_count; i++) {
@@ -117,7 +142,7 @@ static bool has_work(const struct round *round, enum job_kind kind)
             return true;
         }
     }
-    return kind == JOB_TOPICS && !round->link.sealed;
+    return kind == JOB_TOPICS;
 }
 
 static uint64_t job_interval_ns(const struct job *job)
@@ -178,6 +203,11 @@ static void keep_results(struct job *job, struct round *round)
     struct mirror_link_status *status = &job->agent->status;
     const struct findings before = job->findings;
 
+    job->partial = round->aborted || findings_are_partial(&round->findings);
+    if (job->partial) {
+        findings_keep_losses(&round->findings, &before);
+    }
+    (void)findings_apply_acceptances(&round->findings, &round->link);
     for (size_t i = 0; i < round->findings.count; i++) {
         const struct mirror_finding *row = &round->findings.items[i].row;
         const bool behind = string_is(row->name, FINDING_GROUP_BEHIND);
@@ -187,7 +217,8 @@ static void keep_results(struct job *job, struct round *round)
                          STRING_ARGS(row->message));
             job->agent->outcome_ns = env_now_ns(round->env);
         }
-        if ((behind || round->findings.items[i].kind == FINDING_ERROR) && !has_finding(&before, row)) {
+        if ((behind || (row->error && round->findings.items[i].kind != FINDING_TRANSIENT)) &&
+            !has_finding(&before, row)) {
             trace_warn("mirror_link_problem", T_STRING("link", round->link.name), T_STRING("subject", row->subject),
                        T_STRING("why", row->message));
         }
@@ -201,6 +232,8 @@ static void keep_results(struct job *job, struct round *round)
     if (job == &job->agent->jobs[JOB_TOPICS] && !round->aborted) {
         status->acls_copied = round->acls_copied;
         keep_watched(status, round);
+    }
+    if (job == &job->agent->jobs[JOB_TOPICS]) {
         job->agent->stranded_records = stranded_of(round);
     }
 }
@@ -222,6 +255,7 @@ static void job_round_ended(struct round *round)
     uint64_t delay_ns = job_interval_ns(job);
 
     keep_results(job, round);
+    job->outdated = job->again;
     if (round->aborted || has_transient(&job->findings)) {
         job->failing_ns = job->failing_ns != 0 ? job->failing_ns : now_ns;
         job->retry_ns = backoff_next(job->retry_ns, RETRY_MIN_NS, delay_ns > RETRY_MIN_NS ? delay_ns : RETRY_MIN_NS);
@@ -241,26 +275,29 @@ static void job_round_ended(struct round *round)
 /* A job without work has no timer; a change of the link or its topics starts it again. */
 static void job_run(void *context)
 {
-    static const round_step TOPIC_JOB_STEPS[] = {sync_topics, ask_for_stranded, NULL};
+    static const round_step TOPIC_JOB_STEPS[] = {ask_for_stranded, sync_topics, round_find_leftovers, NULL};
     static const round_step *const STEPS[JOB_COUNT] = {TOPIC_JOB_STEPS, GROUP_SYNC_STEPS, PROMOTION_STEPS,
                                                        OWN_OFFSET_STEPS};
     struct job *job = context;
     struct agent *agent = job->agent;
     const enum job_kind kind = (enum job_kind)(job - agent->jobs);
 
+    ASSERT(agent->active && job->round == NULL);
     job->again = false;
     job->round = round_start(agent->agents, agent->source->name, STEPS[kind], job_round_ended, job);
+    job->started_ns = env_now_ns(job->round->env);
     job->round->expired_ms = env_timer_active(&agent->deadline) ? -1 : agent->deadline_ms;
     if (!has_work(job->round, kind)) {
         round_destroy(job->round);
         job->round = NULL;
+        job->partial = job->outdated = false;
         findings_deinit(&job->findings);
     }
 }
 
 static void job_hurry(struct job *job)
 {
-    job->again = true;
+    job->again = job->outdated = true;
     if (job->round == NULL) {
         env_timer_start(job->agent->agents->shard->env, &job->timer, 0);
     }
@@ -286,10 +323,13 @@ static void promotion_timed_out(void *context)
     for (size_t i = 0; i < job->findings.count; i++) {
         const struct mirror_finding *row = &job->findings.items[i].row;
 
+        if (row->loss > 0 && !row->error) {
+            continue;
+        }
         findings_add(&agent->outcome, FINDING_NOTICE, "promotion_timed_out", row->subject,
                      "the promotion has timed out: %.*s", STRING_ARGS(row->message));
     }
-    if (job->findings.count == 0) {
+    if (agent->outcome.count == 0) {
         findings_add(&agent->outcome, FINDING_NOTICE, "promotion_timed_out", STRING_NULL,
                      "the promotion has timed out before the group offsets were copied; allow it more time");
     }
@@ -342,6 +382,7 @@ static void agent_reset(struct agent *agent)
 
         job_cancel(job);
         findings_deinit(&job->findings);
+        job->partial = job->outdated = false;
         job->succeeded_ns = job->failing_ns = job->retry_ns = 0;
     }
     env_step_cancel(&agent->review);
@@ -445,6 +486,11 @@ static int64_t job_age_ms(const struct job *job, uint64_t now_ns)
     return job->succeeded_ns != 0 ? (int64_t)((now_ns - job->succeeded_ns) / NS_PER_MS) : -1;
 }
 
+static bool job_is_stale(const struct job *job, uint64_t now_ns)
+{
+    return job->partial || job->outdated || (job->round != NULL && now_ns - job->started_ns > PATIENCE_NS);
+}
+
 /* Omits the timeouts of topics that have been failed over since. */
 static void report_outcome(const struct agent *agent, struct arena *arena, struct mirror_link_status *status)
 {
@@ -472,6 +518,7 @@ static void agent_report(const struct agent *agent, struct arena *arena, struct 
     status->agent = agent->active;
     status->topics_age_ms = job_age_ms(&agent->jobs[JOB_TOPICS], now_ns);
     status->groups_age_ms = job_age_ms(&agent->jobs[JOB_GROUPS], now_ns);
+    status->stale = job_is_stale(&agent->jobs[JOB_TOPICS], now_ns) || job_is_stale(&agent->jobs[JOB_GROUPS], now_ns);
     if (watched_size > 0) {
         status->watched = memcpy(arena_need(arena, 1, watched_size), agent->status.watched, watched_size);
     }
@@ -486,7 +533,7 @@ static void agent_report(const struct agent *agent, struct arena *arena, struct 
                                     .subject = STRING(""),
                                     .message = arena_copy_string(arena, string_of(agent->source->problem.text))};
     }
-    for (int i = 0; agent->source->ready && i < JOB_COUNT; i++) {
+    for (int i = 0; i < JOB_COUNT; i++) {
         const struct job *job = &agent->jobs[i];
 
         findings_copy(&job->findings, now_ns - job->failing_ns >= PATIENCE_NS, arena, status->findings,
@@ -497,7 +544,7 @@ static void agent_report(const struct agent *agent, struct arena *arena, struct 
     }
 }
 
-/* Several jobs may have met the same obstacle. */
+/* Several jobs may have met the same obstacle. Losses can be many, so they are left to their list, which sorts. */
 static void drop_repeated_findings(struct mirror_link_status *status)
 {
     int32_t count = 0;
@@ -505,7 +552,7 @@ static void drop_repeated_findings(struct mirror_link_status *status)
     for (int32_t i = 0; i < status->findings_count; i++) {
         bool repeated = false;
 
-        for (int32_t k = 0; k < count && !repeated; k++) {
+        for (int32_t k = 0; status->findings[i].loss == 0 && k < count && !repeated; k++) {
             repeated = string_equal(status->findings[k].subject, status->findings[i].subject) &&
                        string_equal(status->findings[k].message, status->findings[i].message);
         }

@@ -8,7 +8,8 @@
  *     agent.c                       which node works, and when; the link's status
  *     round.c                       runs a list of steps, each of which waits for its requests
  *     agent_rules.c                 the decisions: pure
- *     topic_sync.c                  topics, partitions, settings and epochs; forgotten writers
+ *     topic_sync.c                  topics, partitions, settings and epochs
+ *     leftovers.c                   topics and records that exist only at the source
  *     group_reader.c, group_sync.c  group offsets, in both directions
  *     acl_sync.c                    ACLs
  *     promotion.c                   completes or cancels promotions
@@ -29,8 +30,8 @@ void mirror_agents_on_image(struct shard *shard);
 /* These two run on the first shard. The first fills the report's `link_status`; an empty `link` selects all. */
 void mirror_agents_report(const struct mirror_agents *agents, struct string link, struct arena *arena,
                           struct mirror_report *report);
-/* The link's stranded records in the status of all nodes, which its agent asks for in each round, because only the
- * leaders know where the copies end. -1: unknown, or another node works for the link. */
+/* The link's unaccepted stranded records in the status of all nodes, which its agent asks for in each round, because
+ * only the leaders know where the copies end. -1: unknown, or another node works for the link. */
 int64_t mirror_agents_stranded(const struct mirror_agents *agents, struct string link);
 
 #endif

@@ -95,6 +95,11 @@ static void list_topics(struct round *round)
             mirror_link_selects_topic(&round->link, source->name) == NULL) {
             continue;
         }
+        if (round->task->as_stored && round_topic(round, source->name) == NULL &&
+            (mirror_link_selects_topic(&round->stored_link, source->name) == NULL ||
+             agent_topic_refusal(round->image, source) != NULL)) {
+            continue; /* it will not be copied; if that is a loss, round_find_leftovers says so */
+        }
         mirror_task_result_topics_init(row);
         row->name = source->name;
         row->source_id = source->topic_id;
@@ -108,6 +113,7 @@ static void list_topics(struct round *round)
     }
     qsort(result->topics, (size_t)result->topics_count, sizeof(*result->topics), compare_rows);
     notice_unmatched_topics(round);
+    round_find_leftovers(round);
 }
 
 /* From here on, round->topics are the mirrors as they would be. */

@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/hash.h"
 #include "common/base/memory.h"
+#include "common/mirror/differences.h"
 #include "common/wire/error.h"
 
 #include <stdarg.h>
@@ -117,6 +118,48 @@ void findings_add_loss(struct findings *findings, struct loss loss, const char *
 enum finding_kind finding_kind_of(int16_t error)
 {
     return kafka_error_retriable(error) || error == ERROR_INVALID_UPDATE_VERSION ? FINDING_TRANSIENT : FINDING_ERROR;
+}
+
+bool findings_are_partial(const struct findings *findings)
+{
+    for (size_t i = 0; i < findings->count; i++) {
+        const struct finding *item = &findings->items[i];
+
+        if (item->kind == FINDING_TRANSIENT ||
+            (item->kind == FINDING_ERROR && (mirror_pattern_matches(STRING("*_unknown"), item->row.name) ||
+                                             mirror_pattern_matches(STRING("*_failed"), item->row.name)))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void findings_keep_losses(struct findings *findings, const struct findings *earlier)
+{
+    for (size_t i = 0; i < earlier->count; i++) {
+        const struct mirror_finding *row = &earlier->items[i].row;
+
+        if (row->loss > 0) {
+            const struct loss loss = {row->name.data, row->subject, row->topic, row->loss, (uint64_t)row->identity};
+
+            findings_add_loss(findings, loss, "%.*s", STRING_ARGS(row->message));
+        }
+    }
+}
+
+size_t findings_apply_acceptances(struct findings *findings, const struct mirror_link *link)
+{
+    size_t unaccepted = 0;
+
+    for (size_t i = 0; i < findings->count; i++) {
+        struct mirror_finding *row = &findings->items[i].row;
+
+        if (row->loss > 0) {
+            row->error = !mirror_loss_is_accepted(link, row);
+            unaccepted += row->error;
+        }
+    }
+    return unaccepted;
 }
 
 void findings_copy(const struct findings *findings, bool all, struct arena *arena, struct mirror_finding *rows,

@@ -49,6 +49,13 @@ void findings_add(struct findings *findings, enum finding_kind kind, const char 
 void findings_add_loss(struct findings *findings, struct loss loss, const char *format, ...) PRINTF_LIKE(3, 4);
 /* The kind of a failure with this Kafka error code. */
 enum finding_kind finding_kind_of(int16_t error);
+/* Whether something could not be read, so that losses may be missing: there is a transient error, or one whose name
+ * ends in _unknown or _failed. */
+bool findings_are_partial(const struct findings *findings);
+/* Adds the losses of an earlier round, in place of those that this round could not look for. */
+void findings_keep_losses(struct findings *findings, const struct findings *earlier);
+/* Clears `error` in the losses that the link has accepted, and returns the number of the others. */
+size_t findings_apply_acceptances(struct findings *findings, const struct mirror_link *link);
 /* Appends copies in `arena` to `rows`, which has room for them. Transient ones are omitted unless `all` is set. */
 void findings_copy(const struct findings *findings, bool all, struct arena *arena, struct mirror_finding *rows,
                    int32_t *count);

@@ -2,8 +2,9 @@
  *
  *     all drained -> partitions and settings -> group offsets -> all still drained -> complete
  *
- * Any failure ends the round, and the next one begins again. An attempt is cancelled at its deadline.
+ * Any failure or unaccepted loss ends the round, and the next begins again. An attempt is cancelled at its deadline.
  * After a promotion or failover, has the controller store where each partition's own records begin. */
+#include "common/base/assert.h"
 #include "common/wire/error.h"
 #include "storage-node/mirror/agent/agent_rules.h"
 #include "storage-node/mirror/agent/round.h"
@@ -83,6 +84,10 @@ static void close_groups(struct round *round)
 
 static void complete_promotions(struct round *round)
 {
+    ASSERT(round->closing);
+    if (findings_apply_acceptances(&round->findings, &round->link) > 0) {
+        return;
+    }
     keep_drained_topics(round);
     for (size_t i = 0; round->findings.failures == 0 && i < round->topic_count; i++) {
         const struct mirror_change complete = mirror_topic_change(MIRROR_COMPLETE, &round->topics[i]);

@@ -142,6 +142,10 @@ static void keep_result(struct round *round, struct arena *arena)
     for (int32_t i = 0; i < result->topics_count; i++) {
         result->topics[i].name = arena_copy_string(arena, result->topics[i].name);
     }
+    result->watched = round->watched;
+    result->watched_count = round->watched != NULL ? round->watched_count : 0;
+    result->compared = findings_are_partial(&round->findings) ? MIRROR_COMPARISON_STALE : MIRROR_COMPARISON_CURRENT;
+    (void)findings_apply_acceptances(&round->findings, &round->stored_link);
     result->findings = arena_need(arena, round->findings.count + 1, sizeof(*result->findings));
     findings_copy(&round->findings, true, arena, result->findings, &result->findings_count);
     if (round->aborted && result->findings_count > 0) {

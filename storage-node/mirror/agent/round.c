@@ -20,6 +20,7 @@ static void run_next_step(void *context)
 {
     struct round *round = context;
 
+    ASSERT(round->pending == 0 && round->running_count == 0);
     if (round->uses_source && round->source_generation != round->source->generation && !round->aborted) {
         findings_add(&round->findings, FINDING_TRANSIENT, "link_file_changed", STRING_NULL,
                      "the link's file has changed meanwhile; try again");
@@ -44,6 +45,7 @@ static void work_ended(void *context)
 {
     struct round *round = context;
 
+    ASSERT(round->pending > 0);
     if (--round->pending == 0) {
         env_timer_start(round->env, &round->timer, 0);
     }
@@ -57,11 +59,13 @@ void round_push(struct round *round, const round_step *steps)
 
 void round_return(struct round *round)
 {
+    ASSERT(round->depth > 0);
     round->depth--;
 }
 
 void round_abort(struct round *round)
 {
+    ASSERT(round->findings.count > 0);
     round->aborted = true;
 }
 
@@ -81,6 +85,7 @@ void round_refresh(struct round *round)
         mirror_link_init(&round->link);
     }
     round->link.name = name;
+    round->stored_link = round->link;
     round->topics = round_alloc(round, mirror_topic_count(round->image), sizeof(*round->topics));
     round->topic_count = 0;
     for (size_t i = 0; i < mirror_topic_count(round->image); i++) {
@@ -159,6 +164,7 @@ void round_destroy(struct round *round)
 
 static struct kafka_client *client_of(struct round *round, bool local)
 {
+    ASSERT(local || round->uses_source);
     return local ? &round->agents->local : &round->source->client;
 }
 
@@ -263,6 +269,7 @@ void round_ask_status(struct round *round, bool local)
 
 void round_change(struct round *round, const struct mirror_change *change)
 {
+    ASSERT(round->task == NULL); /* tasks do not change the metadata */
     buffer_append(&round->change_list, change, sizeof(*change));
 }
 

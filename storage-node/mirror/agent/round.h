@@ -50,6 +50,7 @@ struct round {
     struct findings findings;
     struct image *image; /* from the round's start, or from round_refresh */
     struct mirror_link link;
+    struct mirror_link stored_link; /* the same without what a task adds or replaces */
     struct mirror_topic *topics; /* the link's, ascending by name; a step may narrow or replace them */
     size_t topic_count;
     int64_t expired_ms; /* promotions with this deadline have timed out; -1: none */
@@ -64,6 +65,8 @@ struct round {
     struct topic_sync *topic_sync;
     struct group_sync *group_sync;
     struct acl_sync *acl_sync;
+    struct leftover *leftovers;
+    size_t leftover_count;
     void *own; /* of the file with the outermost steps */
     /* Results; -1: the round has not got that far. */
     int32_t groups_copied;
@@ -134,6 +137,8 @@ void round_send_changes(struct round *round);
 
 /* A step that must precede all requests to the source: waits for the link's file, and aborts if it is unusable. */
 void round_open_source(struct round *round);
+/* leftovers.c: a step that reports what exists only at the source. round->metadata must list all of its topics. */
+void round_find_leftovers(struct round *round);
 /* Asks the source for the metadata of the named topics, or of all if `count` is negative. Aborts the round if there is
  * no response, or if the source is not the link's cluster. */
 void round_ask_metadata(struct round *round, struct metadata_request_topics *topics, int32_t count);

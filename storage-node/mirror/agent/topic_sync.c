@@ -1,5 +1,5 @@
 /* Compares a link's topics with the source's: creates the mirrors that it selects, adds partitions, copies settings,
- * raises epochs, and looks for records that are written at the source after a promotion. */
+ * and raises epochs. leftovers.c reports the topics that get no mirror. */
 #include "common/wire/error.h"
 #include "storage-node/mirror/agent/acl_sync.h"
 #include "storage-node/mirror/agent/notices.h"
@@ -14,15 +14,7 @@ struct followed_topic {
 struct topic_sync {
     struct followed_topic *topics;
     size_t count;
-    struct followed_topic *promoted; /* those to watch */
-    size_t promoted_count;
 };
-
-static bool is_watched(const struct round *round, const struct mirror_topic *topic)
-{
-    return topic->state == MIRROR_PROMOTED &&
-           env_wall_ms(round->env) < time_ms_after(topic->changed_ms, MIRROR_WATCH_MS);
-}
 
 static void ask_for_topics(struct round *round)
 {
@@ -37,21 +29,9 @@ static void ask_for_topics(struct round *round)
 static void consider_new_topic(struct round *round, const struct metadata_response_topics *source)
 {
     struct topic_sync *sync = round->topic_sync;
-    struct mirror_link unsealed = round->link;
 
-    unsealed.sealed = false;
-    if (round->closing || source->is_internal || mirror_link_selects_topic(&unsealed, source->name) == NULL) {
-        return;
-    }
-    const char *refusal = agent_topic_refusal(round->image, source);
-
-    if (round->link.sealed) {
-        findings_add(&round->findings, FINDING_NOTICE, "topic_left_behind", source->name,
-                     "the topic matches the link, but was not copied before the cut-over; add it again to copy it");
-    } else if (refusal != NULL) {
-        findings_add(&round->findings, FINDING_ERROR, "topic_refused", source->name, "the topic is not copied: %s",
-                     refusal);
-    } else {
+    if (!round->closing && !source->is_internal && mirror_link_selects_topic(&round->link, source->name) != NULL &&
+        agent_topic_refusal(round->image, source) == NULL) {
         sync->topics[sync->count++] = (struct followed_topic){.source = source};
     }
 }
@@ -70,7 +50,6 @@ static void select_topics(struct round *round)
 
     round->topic_sync = sync;
     sync->topics = round_alloc(round, (size_t)metadata->topics_count, sizeof(*sync->topics));
-    sync->promoted = round_alloc(round, (size_t)metadata->topics_count, sizeof(*sync->promoted));
     for (int32_t i = 0; i < metadata->topics_count; i++) {
         const struct metadata_response_topics *source = &metadata->topics[i];
         const struct followed_topic topic = {.source = source, .mirror = round_topic(round, source->name)};
@@ -80,15 +59,12 @@ static void select_topics(struct round *round)
         }
         if (topic.mirror == NULL) {
             consider_new_topic(round, source);
-        } else if (agent_is_same_topic(topic.mirror, source) && is_watched(round, topic.mirror)) {
-            sync->promoted[sync->promoted_count++] = topic;
         } else if (mirror_is_read_only(topic.mirror->state) &&
                    agent_follows_topic(round->image, topic.mirror, source)) {
             sync->topics[sync->count++] = topic;
         }
     }
     qsort(sync->topics, sync->count, sizeof(*sync->topics), compare_followed);
-    qsort(sync->promoted, sync->promoted_count, sizeof(*sync->promoted), compare_followed);
     if (!round->closing && !round->link.sealed) {
         notice_unmatched_topics(round);
     }
@@ -242,48 +218,5 @@ static void change_topics(struct round *round)
     round_send_changes(round);
 }
 
-/* --- forgotten writers --- */
-
-static void ask_for_source_ends(struct round *round)
-{
-    const struct topic_sync *sync = round->topic_sync;
-    size_t total = 0;
-
-    for (size_t i = 0; i < sync->promoted_count; i++) {
-        total += (size_t)sync->promoted[i].mirror->partition_count;
-    }
-    round->query = (struct offsets_query){.options.end = true,
-                                          .partitions = round_alloc(round, total, sizeof(struct partition_offsets))};
-    for (size_t i = 0; i < sync->promoted_count; i++) {
-        const struct followed_topic *topic = &sync->promoted[i];
-        /* The source has such an epoch only if it has been reversed, and now copies this cluster's records. */
-        const bool reversed = agent_highest_epoch(topic->source) >= topic->mirror->own_epoch;
-
-        if (!reversed && topic->source->partitions_count > topic->mirror->partition_count) {
-            findings_add(&round->findings, FINDING_NOTICE, "partitions_left_behind", topic->mirror->name,
-                         "the source has %d partitions, and only %d were promoted", topic->source->partitions_count,
-                         topic->mirror->partition_count);
-        }
-        for (int32_t k = 0; !reversed && k < topic->mirror->partition_count; k++) {
-            round->query.partitions[round->query.count++] =
-                (struct partition_offsets){.topic = topic->mirror->name, .partition = k};
-        }
-    }
-    round_query(round, false);
-}
-
-static void take_source_ends(struct round *round)
-{
-    round->watched = round_alloc(round, round->query.count, sizeof(*round->watched));
-    round->watched_count = (int32_t)round->query.count;
-    for (size_t i = 0; i < round->query.count; i++) {
-        const struct partition_offsets *partition = &round->query.partitions[i];
-
-        round->watched[i] = (struct mirror_link_status_watched){.topic_id = round_topic(round, partition->topic)->id,
-                                                                .index = partition->partition,
-                                                                .source_end = partition->end};
-    }
-}
-
 const round_step TOPIC_SYNC_STEPS[] = {round_open_source, ask_for_topics, select_topics, copy_acls_first,
-                                       ask_for_settings, change_topics, ask_for_source_ends, take_source_ends, NULL};
+                                       ask_for_settings, change_topics, NULL};

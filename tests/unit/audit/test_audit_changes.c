@@ -232,6 +232,11 @@ static void a_change_of_a_mirror_names_its_operation_and_owner(void **state)
     assert_non_null(strstr(text, "'MirrorLink','name':'old','operation':'create','topic':'a','owner':'User:alice'}"));
     assert_non_null(strstr(text, "'name':'none','error':'RESOURCE_NOT_FOUND','operation':'seal'}"));
     assert_non_null(strstr(text, "'outcome':'partial'"));
+    changes[0] = mirror_link_change(MIRROR_ACCEPT, STRING("old"));
+    changes[0].accepted = &(struct mirror_acceptance){.name = STRING("stranded:a-0")};
+    changes[0].accepted_count = 1;
+    assert_int_equal(describe(API_INCREMENTAL_ALTER_CONFIGS, &body, &response, text), CHANGE_POSSIBLE);
+    assert_non_null(strstr(text, "'accepted':[{'name':'stranded:a-0'}]"));
 }
 
 static void an_undeletion_names_both_ids(void **state)

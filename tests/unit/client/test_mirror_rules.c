@@ -32,6 +32,7 @@ static void scene_init(struct scene *scene)
     mirror_link_status_init(&scene->agent);
     scene->link.name = scene->topic.link = scene->agent.name = STRING("old");
     scene->agent.agent = true;
+    scene->agent.topics_age_ms = 0;
     scene->topic.id = TOPIC_ID;
     scene->topic.state = MIRROR_COPYING;
     scene->topic.generation = 3;
@@ -175,9 +176,90 @@ static void a_forgotten_writer_is_reported(void **state)
     arena_deinit(&scene.arena);
 }
 
+static void accept_all(struct scene *scene)
+{
+    const struct mirror_differences *list = &scene->view.links[0].differences;
+    const struct mirror_change change = mirror_accept_change(scene->link.name, list->items, list->count, &scene->arena);
+
+    scene->link.accepted = change.accepted;
+    scene->link.accepted_count = change.accepted_count;
+}
+
+static void an_acceptance_covers_no_larger_or_other_loss(void **state)
+{
+    const struct mirror_finding loss = {
+        .name = STRING("kind"), .error = true, .subject = STRING("a"), .topic = STRING("a"), .loss = 5, .identity = 1};
+    struct mirror_finding findings[] = {loss, loss};
+    struct scene scene;
+
+    (void)state;
+    scene_init(&scene);
+    scene.agent.findings = findings;
+    scene.agent.findings_count = 2;
+    assert_int_equal(link_figures(&scene).verdict, MIRROR_VERDICT_DIFFERS);
+    assert_int_equal(scene.view.links[0].differences.count, 1);
+    accept_all(&scene);
+    findings[1].loss = 4;
+    assert_int_equal(link_figures(&scene).verdict, MIRROR_VERDICT_CAUGHT_UP);
+    assert_true(scene.view.links[0].differences.items[0].accepted);
+    findings[1].identity = 2;
+    assert_int_equal(link_figures(&scene).verdict, MIRROR_VERDICT_DIFFERS);
+    findings[1] = loss;
+    findings[1].loss = 6;
+    assert_int_equal(link_figures(&scene).verdict, MIRROR_VERDICT_DIFFERS);
+    assert_false(mirror_differences_pass(&scene.view.links[0].differences));
+    mirror_differences_narrow(&scene.view.links[0].differences, &(struct mirror_pattern){.text = STRING("b*")}, 1);
+    assert_true(mirror_differences_pass(&scene.view.links[0].differences));
+    arena_deinit(&scene.arena);
+}
+
+static void stranded_records_outlast_the_agent_and_the_source(void **state)
+{
+    struct mirror_link_status_watched end = {.topic_id = TOPIC_ID, .source_end = 104};
+    const struct mirror_task_result check = {
+        .watched = &end, .watched_count = 1, .compared = MIRROR_COMPARISON_CURRENT};
+    struct mirror_partition stored = {.own_offset = 100, .stranded_end = 103};
+    struct scene scene;
+
+    (void)state;
+    scene_init(&scene);
+    scene.link.sealed = true;
+    scene.topic.state = MIRROR_PROMOTED;
+    scene.topic.partitions = &stored;
+    scene.topic.partitions_count = 1;
+    scene.nodes[0].report = NULL;
+    assert_int_equal(link_figures(&scene).verdict, MIRROR_VERDICT_STRANDED);
+    accept_all(&scene);
+    assert_int_equal(link_figures(&scene).verdict, MIRROR_VERDICT_PROMOTED);
+    assert_int_equal(link_figures(&scene).stranded_records, 3);
+    assert_int_equal(mirror_differences_of(&scene.view, scene.view.links, &check, &scene.arena).unaccepted, 1);
+    scene.topic.own_epoch = 300000;
+    assert_int_equal(link_figures(&scene).verdict, MIRROR_VERDICT_STRANDED);
+    arena_deinit(&scene.arena);
+}
+
+static void a_list_says_how_far_it_can_be_trusted(void **state)
+{
+    struct scene scene;
+
+    (void)state;
+    scene_init(&scene);
+    (void)link_figures(&scene);
+    assert_null(mirror_differences_doubt(&scene.view.links[0].differences));
+    scene.agent.stale = true;
+    (void)link_figures(&scene);
+    assert_non_null(mirror_differences_doubt(&scene.view.links[0].differences));
+    assert_false(mirror_differences_pass(&scene.view.links[0].differences));
+    scene.agent.topics_age_ms = -1;
+    assert_int_equal(link_figures(&scene).verdict, MIRROR_VERDICT_UNKNOWN);
+    arena_deinit(&scene.arena);
+}
+
 static void a_cutover_covers_the_whole_link(void **state)
 {
     struct mirror_pattern pattern = {.text = STRING("order*")};
+    struct mirror_task_result_topics rows[] = {
+        {.name = STRING("orders")}, {.name = STRING("orders-eu")}, {.name = STRING("payments")}};
     struct scene scene;
 
     (void)state;
@@ -186,9 +268,13 @@ static void a_cutover_covers_the_whole_link(void **state)
     scene.link.topics = &pattern;
     scene.link.topics_count = 1;
     (void)link_figures(&scene);
-    assert_true(mirror_topic_is_left_out(&scene.view, STRING("orders-eu")));
-    assert_false(mirror_topic_is_left_out(&scene.view, STRING("orders")));
-    assert_false(mirror_topic_is_left_out(&scene.view, STRING("payments")));
+    /* The check of an earlier release has only rows. */
+    const struct mirror_differences list = mirror_differences_of(
+        &scene.view, scene.view.links, &(struct mirror_task_result){.topics = rows, .topics_count = 3}, &scene.arena);
+
+    assert_int_equal(list.count, 1);
+    assert_string_equal(list.items[0].name.data, "topic_left_behind:orders-eu");
+    assert_int_equal(list.state, MIRROR_COMPARISON_UNKNOWN);
     assert_true(mirror_needs_seal(&scene.view, true));
     assert_false(mirror_needs_seal(&scene.view, false));
     assert_int_equal(mirror_state_changes(&scene.view, MIRROR_PROMOTE, &scene.arena).count, 1);
@@ -227,6 +313,9 @@ int main(void)
         cmocka_unit_test(what_nobody_has_seen_is_unknown),
         cmocka_unit_test(a_promotion_waits_for_the_newest_leaders),
         cmocka_unit_test(a_forgotten_writer_is_reported),
+        cmocka_unit_test(an_acceptance_covers_no_larger_or_other_loss),
+        cmocka_unit_test(stranded_records_outlast_the_agent_and_the_source),
+        cmocka_unit_test(a_list_says_how_far_it_can_be_trusted),
         cmocka_unit_test(a_cutover_covers_the_whole_link),
         cmocka_unit_test(a_failover_counts_what_it_cannot_know),
     };

@@ -188,6 +188,24 @@ static void findings_of_one_kind_are_limited_and_all_are_counted(void **state)
     assert_int_equal(findings->failures, 1000);
 }
 
+static void losses_beyond_the_limit_are_one_loss_that_changes_with_them(void **state)
+{
+    struct findings *findings = &((struct fixture *)*state)->findings;
+    int64_t identity = 0;
+
+    for (int i = 0; i < LOSSES_PER_NAME + 3; i++) {
+        const struct loss loss = {.name = "many", .subject = arena_format(&findings->arena, "%d", i), .size = 1};
+
+        identity = i > LOSSES_PER_NAME ? findings->items[LOSSES_PER_NAME].row.identity : 0;
+        findings_add_loss(findings, loss, "lost");
+    }
+    assert_int_equal(findings->count, LOSSES_PER_NAME + 1);
+    assert_string_equal(findings->items[LOSSES_PER_NAME].row.subject.data, LOSS_OTHERS);
+    assert_int_equal(findings->items[LOSSES_PER_NAME].row.loss, 3);
+    assert_int_not_equal(findings->items[LOSSES_PER_NAME].row.identity, identity);
+    assert_false(findings_are_partial(findings));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -199,6 +217,7 @@ int main(void)
         TEST(topics_of_one_promotion_complete_together),
         TEST(a_reversal_knows_which_old_records_may_never_have_been_copied),
         TEST(findings_of_one_kind_are_limited_and_all_are_counted),
+        TEST(losses_beyond_the_limit_are_one_loss_that_changes_with_them),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

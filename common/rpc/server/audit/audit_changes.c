@@ -302,19 +302,19 @@ static void alter_configs(struct change *change)
     }
 }
 
-static void pattern_list(const struct change *change, const char *name, const struct mirror_pattern *patterns,
-                         int32_t patterns_count)
-{
-    if (patterns_count > 0) {
-        begin_list(change, name);
-        EACH_DETAIL(change, pattern, patterns) {
-            json_begin_object(change->json);
-            audit_record_string(change->record, "name", pattern->text);
-            json_end_object(change->json);
-        }
-        json_end_array(change->json);
-    }
-}
+/* Lists one string `field` of each element of a message's array, unless that is empty. */
+#define NAME_LIST(change, name, array, field)                              \
+    do {                                                                   \
+        if (array##_count > 0) {                                           \
+            begin_list(change, name);                                      \
+            EACH_DETAIL(change, row, array) {                              \
+                json_begin_object((change)->json);                         \
+                audit_record_string((change)->record, "name", row->field); \
+                json_end_object((change)->json);                           \
+            }                                                              \
+            json_end_array((change)->json);                                \
+        }                                                                  \
+    } while (0)
 
 static void mirror_change_details(const struct change *change, const struct mirror_change *item, struct string owner)
 {
@@ -337,10 +337,11 @@ static void mirror_change_details(const struct change *change, const struct mirr
     if (item->operation == MIRROR_REVERSE) {
         json_member_number(change->json, "discarded_offsets", mirror_cuts_loss(item->cuts, item->cuts_count));
     }
-    pattern_list(change, "topics", item->topics, item->topics_count);
-    pattern_list(change, "excluded_topics", item->excluded_topics, item->excluded_topics_count);
-    pattern_list(change, "groups", item->groups, item->groups_count);
-    pattern_list(change, "excluded_groups", item->excluded_groups, item->excluded_groups_count);
+    NAME_LIST(change, "accepted", item->accepted, name);
+    NAME_LIST(change, "topics", item->topics, text);
+    NAME_LIST(change, "excluded_topics", item->excluded_topics, text);
+    NAME_LIST(change, "groups", item->groups, text);
+    NAME_LIST(change, "excluded_groups", item->excluded_groups, text);
 }
 
 static void mirror_requests(struct change *change)
@@ -360,7 +361,7 @@ static void mirror_requests(struct change *change)
         resource(change, "MirrorLink", body->mirror_task->link,
                  response->mirror_task_result_count > 0 ? response->mirror_task_result->error_code : (int16_t)0)) {
         json_member_text(change->json, "operation", mirror_task_name(body->mirror_task->kind));
-        pattern_list(change, "groups", body->mirror_task->groups, body->mirror_task->groups_count);
+        NAME_LIST(change, "groups", body->mirror_task->groups, text);
     }
 }
 

@@ -42,6 +42,7 @@ static int setup(void **state)
     mirror_link_status_init(&fixture.agent);
     fixture.link.name = fixture.topic.link = fixture.agent.name = STRING("old");
     fixture.agent.agent = true;
+    fixture.agent.topics_age_ms = 0;
     fixture.topic.name = STRING("orders");
     fixture.topic.state = MIRROR_COPYING;
     fixture.topic.partition_count = 5;

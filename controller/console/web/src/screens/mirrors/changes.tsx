@@ -9,6 +9,7 @@ import { type Closable, FormDialog } from "../../ui/dialog";
 import { Check, Field } from "../../ui/form";
 import { known } from "../../ui/page";
 import { ErrorText, Loading, Notice } from "../../ui/states";
+import { Differences } from "./differences";
 
 interface Scope {
     detail: Schema<"MirrorDetail">;
@@ -69,6 +70,7 @@ function Promote({ onClose, ...scope }: Scope & Closable) {
                 copied. It takes up to half a minute; a topic that is not ready by then stays a mirror. {sealing(scope)}
             </p>
             <Notice tone="warn">Stop the producers at the source first. Later records are not copied.</Notice>
+            <Differences of={scope.detail.differences} />
         </FormDialog>
     );
 }
@@ -96,6 +98,7 @@ function Risks({ risks }: { risks: Schema<"MirrorFailover"> }) {
                     repeat what they have consumed since.
                 </dd>
             </dl>
+            <Differences of={risks.differences} />
             {risks.source_alive && (
                 <Notice tone="warn">
                     The source has responded recently. If it still does, a promotion loses nothing.

@@ -14,6 +14,7 @@ const VERDICTS: Record<Figures["verdict"], [Tone, string]> = {
     promoting: ["busy", "Promoting"],
     paused: ["idle", "Paused"],
     unknown: ["warn", "Unknown"],
+    differs: ["bad", "Differs"],
     stalled: ["bad", "Stalled"],
     stranded: ["bad", "Stranded"],
     stopped: ["bad", "Stopped"],

@@ -12,6 +12,7 @@ import { Tag } from "../../ui/status";
 import { numeric } from "../../ui/table";
 import { Name, Text } from "../../ui/text";
 import { MirrorActions } from "./changes";
+import { Differences } from "./differences";
 import { copies, LAG, PROGRESS, STATE, Verdict } from "./figures";
 
 type Detail = Schema<"MirrorDetail">;
@@ -59,17 +60,19 @@ const PARTITIONS: Columns<"/mirrors/{link}/partitions"> = [
 function Remarks({ detail: { remarks, remarks_omitted } }: { detail: Detail }) {
     return (
         <>
-            {remarks.map(({ severity, message, advice }) => (
-                <Notice key={message} tone={severity === "problem" ? "bad" : "info"}>
-                    <Text value={message} />
-                    {advice && (
-                        <>
-                            <br />
-                            <strong>What to do:</strong> <Text value={capitalize(advice)} />
-                        </>
-                    )}
-                </Notice>
-            ))}
+            {remarks
+                .filter(({ listed }) => !listed)
+                .map(({ severity, message, advice }) => (
+                    <Notice key={message} tone={severity === "problem" ? "bad" : "info"}>
+                        <Text value={message} />
+                        {advice && (
+                            <>
+                                <br />
+                                <strong>What to do:</strong> <Text value={capitalize(advice)} />
+                            </>
+                        )}
+                    </Notice>
+                ))}
             {remarks_omitted > 0 && <p class="muted">{count(remarks_omitted)} more are not shown: open a topic.</p>}
         </>
     );
@@ -166,6 +169,7 @@ export function MirrorScreen({ link, topic, tab }: { link: string; topic?: strin
                 {(detail) => (
                     <>
                         <Remarks detail={detail} />
+                        <Differences of={detail.differences} />
                         <Numbers detail={detail} />
                         {!topic && <Tabs tabs={TABS} current={current} href={(to) => href(["mirrors", link, to])} />}
                         <Content detail={detail} topic={topic} tab={current} />

@@ -1,0 +1,189 @@
+/* Finds the topics, partitions and records that exist only at the source, for the agent and for a check. It needs the
+ * metadata of all the source's topics, and sends at most one ListOffsets to each broker. */
+#include "common/base/assert.h"
+#include "common/base/hash.h"
+#include "common/base/integers.h"
+#include "common/metadata/topic_name.h"
+#include "common/wire/error.h"
+#include "storage-node/mirror/agent/agent_rules.h"
+#include "storage-node/mirror/agent/round.h"
+
+#include <stdlib.h>
+
+/* A topic of the source whose ends are needed. */
+struct leftover {
+    const struct metadata_response_topics *source;
+    struct mirror_topic mirror; /* if `kind` is NULL: the promoted topic */
+    const char *kind;           /* of the loss, if nothing of the topic is copied */
+    const char *why;
+};
+
+/* The stored end outlasts the agent and the source. `end` is -1 if nothing can be stranded any more. */
+static void store_stranded_end(struct round *round, const struct mirror_topic *mirror, int32_t index, int64_t end)
+{
+    struct mirror_change note = mirror_topic_change(MIRROR_NOTE, mirror);
+    struct partition_image row;
+
+    ASSERT(mirror->state == MIRROR_PROMOTED);
+    (void)mirror_partition_find(round->image, mirror->name, index, &note.partition);
+    end = note.partition.own_offset >= 0 && end > note.partition.own_offset ? end : -1;
+    if (round->task == NULL && end != note.partition.stranded_end &&
+        topic_image_partition(image_topic_by_id(round->image, mirror->id), index, &row)) {
+        note.force = true;
+        note.leader_epoch = row.leader_epoch;
+        note.partition.stranded_end = end;
+        round_change(round, &note);
+    }
+}
+
+/* For a topic without a mirror. Sets `kind` and `why`; false: none is expected, or it is about to be created. */
+static bool is_left_out(const struct round *round, const struct mirror_link *link, struct leftover *topic)
+{
+    const struct metadata_response_topics *source = topic->source;
+
+    if (source->is_internal || topic_name_internal(source->name) || !mirror_link_expects_topic(link, source->name)) {
+        return false;
+    }
+    const char *refusal = agent_topic_refusal(round->image, source);
+
+    topic->kind = MIRROR_TOPIC_LEFT_BEHIND;
+    if (mirror_topic_is_internal(source->name)) {
+        topic->why = "names that begin with two underscores are never copied; exclude it from the link";
+    } else if (mirror_patterns_find(link->excluded_topics, link->excluded_topics_count, source->name) != NULL) {
+        topic->why = "one of this name was deleted here; add it again, or exclude it from the link";
+    } else if (source->error_code != ERROR_NONE || source->partitions_count == 0) {
+        topic->why = "the source does not describe its partitions; repair it there, or exclude it from the link";
+    } else if (round->task != NULL && !round->task->as_stored) {
+        return false; /* the result's row says whether it can be added */
+    } else if (refusal != NULL) {
+        topic->kind = MIRROR_TOPIC_REFUSED;
+        topic->why = refusal;
+    } else if (link->sealed) {
+        topic->why = "the link was sealed at the cut-over; add it again, or exclude it from the link";
+    } else if (round->task != NULL || round->findings.failures > 0) {
+        topic->why = "the link has not created it yet; try again in half a minute, or exclude it from the link";
+    }
+    return topic->why != NULL;
+}
+
+/* For a topic that is or was a mirror. False: the source can have nothing that will not be copied. */
+static bool may_have_leftovers(struct round *round, struct leftover *topic)
+{
+    const bool promoted = topic->mirror.state == MIRROR_PROMOTED;
+
+    /* The source has such an epoch only if it has been reversed, and now copies this cluster's records. */
+    if (promoted && agent_highest_epoch(topic->source) >= topic->mirror.own_epoch) {
+        for (int32_t i = 0; i < topic->mirror.partition_count; i++) {
+            store_stranded_end(round, &topic->mirror, i, -1);
+        }
+        return false;
+    }
+    if (!agent_is_same_topic(&topic->mirror, topic->source)) {
+        topic->kind = "topic_recreated";
+        topic->why = "the topic here is the copy of an earlier one of this name; copy the records that you need with "
+                     "millrace consume --json and produce --json";
+    }
+    return promoted || topic->kind != NULL;
+}
+
+static int compare_leftovers(const void *a, const void *b)
+{
+    return string_compare(((const struct leftover *)a)->source->name, ((const struct leftover *)b)->source->name);
+}
+
+static void select_leftovers(struct round *round)
+{
+    const struct mirror_task *task = round->task;
+    const struct mirror_link *link = task != NULL && task->as_stored ? &round->stored_link : &round->link;
+
+    ASSERT(round->metadata != NULL && !round->closing);
+    round->leftovers = round_alloc(round, (size_t)round->metadata->topics_count, sizeof(*round->leftovers));
+    for (int32_t i = 0; i < round->metadata->topics_count; i++) {
+        struct leftover topic = {.source = &round->metadata->topics[i]};
+        const struct string name = topic.source->name;
+
+        if (task != NULL && task->topics_count > 0 &&
+            mirror_patterns_find(task->topics, task->topics_count, name) == NULL) {
+            continue;
+        }
+        if (mirror_topic_find(round->image, name, &topic.mirror) && string_equal(topic.mirror.link, link->name)
+                ? may_have_leftovers(round, &topic)
+                : is_left_out(round, link, &topic)) {
+            round->leftovers[round->leftover_count++] = topic;
+        }
+    }
+    qsort(round->leftovers, round->leftover_count, sizeof(*round->leftovers), compare_leftovers);
+}
+
+static void ask_for_source_ends(struct round *round)
+{
+    size_t total = 0;
+
+    for (size_t i = 0; i < round->leftover_count; i++) {
+        total += (size_t)round->leftovers[i].source->partitions_count;
+    }
+    round->query = (struct offsets_query){.options.end = true,
+                                          .partitions = round_alloc(round, total, sizeof(struct partition_offsets))};
+    for (size_t i = 0; i < round->leftover_count; i++) {
+        for (int32_t k = 0; k < round->leftovers[i].source->partitions_count; k++) {
+            round->query.partitions[round->query.count++] =
+                (struct partition_offsets){.topic = round->leftovers[i].source->name, .partition = k};
+        }
+    }
+    round_query(round, false);
+}
+
+/* The size of a loss counts offsets, not records, so that retention cannot make room for new ones in an acceptance. */
+static void report_leftover(struct round *round, const struct leftover *topic, const struct partition_offsets *ends)
+{
+    const struct metadata_response_topics *source = topic->source;
+    const int32_t copied = topic->kind == NULL ? topic->mirror.partition_count : 0;
+    struct loss loss = {.name = topic->kind != NULL ? topic->kind : "partitions_left_behind",
+                        .subject = source->name,
+                        .topic = source->name,
+                        .size = 1,
+                        .identity = hash_bytes(&source->topic_id, sizeof(source->topic_id))};
+
+    for (int32_t i = 0; i < source->partitions_count; i++) {
+        if (ends[i].end < 0) {
+            findings_add(&round->findings, FINDING_TRANSIENT, "ends_unknown", source->name,
+                         "cannot read its end offsets at the source: %s", kafka_error_name(ends[i].error));
+        } else if (i < copied) {
+            store_stranded_end(round, &topic->mirror, i, ends[i].end);
+        } else {
+            loss.size += int64_min(ends[i].end, INT64_MAX - loss.size);
+        }
+        if (i < copied) {
+            round->watched[round->watched_count++] = (struct mirror_link_status_watched){
+                .topic_id = topic->mirror.id, .index = i, .source_end = ends[i].end};
+        }
+    }
+    if (topic->kind != NULL) {
+        findings_add_loss(&round->findings, loss, "the source's topic %.*s has no mirror: %s",
+                          STRING_ARGS(source->name), topic->why);
+    } else if (source->partitions_count > copied) {
+        findings_add_loss(&round->findings, loss, "the source has %d partitions, and only %d were promoted",
+                          source->partitions_count, copied);
+    }
+}
+
+static void report_leftovers(struct round *round)
+{
+    const struct partition_offsets *ends = round->query.partitions;
+
+    round->watched = round_alloc(round, round->query.count, sizeof(*round->watched));
+    round->watched_count = 0;
+    for (size_t i = 0; i < round->leftover_count; i++) {
+        report_leftover(round, &round->leftovers[i], ends);
+        ends += round->leftovers[i].source->partitions_count;
+    }
+    ASSERT(ends == round->query.partitions + round->query.count);
+    round_send_changes(round);
+}
+
+void round_find_leftovers(struct round *round)
+{
+    static const round_step STEPS[] = {select_leftovers, ask_for_source_ends, report_leftovers, NULL};
+
+    round_push(round, STEPS);
+}
