@@ -508,7 +508,7 @@ def deletions_follow_and_rights_stay_with_the_link(stack):
     source.run('acl add guest Read topic:web-* group:*')
     source.run('acl add leaver Read topic:web-clicks')
     target.link('old', source.port)
-    notices = target.run('mirror add old * --acls --force').stderr
+    notices = target.run('mirror add old * --acls').stderr
     for name in ('web-logins', 'security'):
         expect_in('the notices', f'would also cover {name}', notices)
     wait_until('the confined ACL', HANG_SECONDS, lambda: 'replayed' in target.run('acl ls').stdout)
