@@ -292,6 +292,24 @@ static void describe_members(struct quorum *quorum)
     }
 }
 
+bool quorum_locate(const struct quorum *quorum, struct quorum_member *member)
+{
+    const struct quorum_peer *peer = quorum_peer_of(quorum, member->id);
+    const bool own = member->id == quorum->options.id;
+
+    if (quorum->members.lineage == 0) {
+        return describe_static(quorum, member);
+    }
+    if (!own && (peer == NULL || peer->said.id != member->id)) {
+        return false;
+    }
+    const struct quorum_member said = own ? quorum_self(quorum) : peer->said;
+
+    memcpy(member->host, said.host, sizeof(member->host));
+    member->port = said.port;
+    return true;
+}
+
 void peers_follow_members(struct quorum *quorum)
 {
     if (quorum->members_version != quorum->core.members_version || quorum->lineage != quorum->core.lineage) {

@@ -198,6 +198,9 @@ void quorum_resign(struct quorum *quorum);
 /* The newest members that this controller knows of, committed or not; none while it waits to join. Borrowed for the
  * turn. Everything outside this folder learns ids and addresses of controllers here. */
 const struct quorum_members *quorum_current_members(const struct quorum *quorum);
+/* Gives one of those members the address at which it runs, which the log learns only some time after a move. False:
+ * it has not been heard of since this controller started, and is left as it is. */
+bool quorum_locate(const struct quorum *quorum, struct quorum_member *member);
 /* How this controller connects to another one now; NULL: it does not. Borrowed for the turn. */
 const struct quorum_voter *quorum_reach(const struct quorum *quorum, int32_t id);
 /* Whether all controllers are known to be of a release that can change the members. Until then this one writes and

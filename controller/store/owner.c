@@ -101,7 +101,12 @@ static bool owner_has_moved(const struct store_owner *owner)
     bool known = false;
 
     for (int i = 0; i < members->count && recorded.data != NULL; i++) {
-        const struct string address = member_address(&members->list[i], text);
+        struct quorum_member member = members->list[i];
+
+        if (!quorum_locate(owner->machine->quorum, &member)) {
+            continue;
+        }
+        const struct string address = member_address(&member, text);
 
         if (memmem(recorded.data, recorded.size, address.data, address.size) != NULL) {
             return false;
@@ -135,8 +140,10 @@ static void step_claim(struct owner_step *step)
     owner->term.drawn = step->next.claim;
     owner->term.due_ns = 0;
     for (int i = 0; i < members->count; i++) {
-        addresses = arena_format(step->decision.arena, "%s%s", addresses.data,
-                                 member_address(&members->list[i], text).data);
+        struct quorum_member member = members->list[i];
+
+        (void)quorum_locate(owner->machine->quorum, &member);
+        addresses = arena_format(step->decision.arena, "%s%s", addresses.data, member_address(&member, text).data);
     }
     /* Without renewals the addresses would become outdated. */
     tier_owner_addresses_store(step->decision.records, step->decision.image,

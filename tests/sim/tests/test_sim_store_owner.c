@@ -481,6 +481,16 @@ static void replacing_the_controller_during_an_outage_keeps_the_owner(void **sta
     expect_starts(0, 4);
 }
 
+/* The log of such a quorum has the addresses of the original. */
+static void a_copy_of_a_changed_quorum_is_a_guest_too(void **state)
+{
+    set_up_site(2);
+    configure(CONFIG_TOPIC, "remote.storage.enable", "true");
+    offload(12);
+    sim_process_crash(cluster_controller(site.cluster, 1), SIM_KILL);
+    a_copy_elsewhere_is_a_guest_while_the_original_is_stopped(state);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up_offloaded, tear_down_both)
 
 int main(void)
@@ -505,6 +515,7 @@ int main(void)
         cmocka_unit_test_teardown(a_new_bucket_gets_the_whole_copies_at_once, tear_down_both),
         cmocka_unit_test_teardown(without_claims_a_newer_backup_exposes_a_copy, tear_down_both),
         cmocka_unit_test_teardown(replacing_the_controller_during_an_outage_keeps_the_owner, tear_down_both),
+        cmocka_unit_test_teardown(a_copy_of_a_changed_quorum_is_a_guest_too, tear_down_both),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
