@@ -1,4 +1,5 @@
 """Small file systems that fill up: one of a node's two log directories, and a controller's."""
+import json
 import os
 import subprocess
 import time
@@ -8,7 +9,7 @@ import drills
 import topics
 import wire
 from cluster import wait_until
-from processes import Cluster
+from processes import BIN, Cluster
 from suite import HANG_SECONDS, Failure, Skip, expect
 from trap_support import EARLIEST, LATEST, NONE
 
@@ -334,7 +335,51 @@ def knows(controller, names):
     return True
 
 
+def a_full_mirror_follows_the_start_of_its_source(suite, nodes):
+    """With two nodes the follower's disk is full, and the leader lacks in-sync replicas."""
+    def millrace(cluster, line, check=True):
+        return subprocess.run([os.path.join(BIN, 'millrace'), *line.split(), '-b', cluster.bootstrap], check=check,
+                              capture_output=True, text=True, timeout=HANG_SECONDS).stdout
+
+    def copy():
+        time.sleep(0.2)  # each poll starts a process
+        return json.loads(millrace(standby, 'mirror status -o json', False))['topics'][0]['partitions'][0]
+
+    disks = [SmallDisk(suite, f'mirror-disk-{nodes}-{index}') for index in range(nodes)]
+    other = {'cluster.id': 'sourceSourceSourceSouA'}
+    source = Cluster(suite, f'source-{nodes}', settings=other, controller_settings=other)
+    standby = Cluster(suite, f'standby-{nodes}', nodes=nodes, settings={
+        'mirror.links.dir': source.directory, 'log.segment.bytes': 1 << 20, 'min.insync.replicas': nodes,
+        'replica.lag.time.max.ms': 2000})
+    try:
+        for node, disk in zip(standby.nodes, disks, strict=True):
+            node.settings['log.dirs'] = os.path.join(disk.path, 'data')
+        with open(os.path.join(source.directory, 'old.properties'), 'w', encoding='utf-8') as file:
+            file.write(f'bootstrap.servers={source.bootstrap}\n')
+        millrace(source.start(), 'topic create events -p 1')
+        millrace(standby.start(), f'mirror add old events --replicas {nodes}')
+        writer = Writer(source, 'events')
+        expect('errors', {NONE}, {writer.produce(0, VALUE) for _ in range(200)})
+        wait_until('the first copy', HANG_SECONDS, lambda: copy()['end_offset'] == 200)
+        disks[topics.describe(standby, 'events')['partitions'][0]['leader_id'] % nodes].fill()
+
+        def stalled():
+            expect('error', NONE, writer.produce(0, VALUE))
+            return ('full' if nodes == 1 else 'in-sync') in (copy()['waiting'] or '')
+        wait_until('a stalled copy', HANG_SECONDS, stalled)
+        millrace(source, 'topic trim events --before 199 --yes')
+        wait_until('the rest of the copy', HANG_SECONDS, lambda: copy()['end_offset'] == len(writer.kept[0]))
+        expect('the start', 199, copy()['start_offset'])
+    finally:
+        standby.stop()
+        for disk in disks:
+            disk.unmount()
+
+
 def run(suite):
+    for nodes, role in ((1, 'leader'), (2, 'follower')):
+        suite.test(f'a mirror with a full {role} deletes what its source has deleted',
+                   a_full_mirror_follows_the_start_of_its_source, suite, nodes)
     suite.test('a full log directory refuses produce, and nothing else', one_directory_is_full, suite)
     suite.test('a controller whose disk is full ends, and loses nothing',
                a_controller_whose_disk_is_full_ends_and_loses_nothing, suite)

@@ -48,6 +48,7 @@ struct copy {
     struct uuid source_id; /* zero: the source has no topic ids */
     bool asked;            /* the running Metadata request names its topic */
     int64_t end_before_time; /* the source's end in the previous look-up of offsets; -1: there was none */
+    int64_t listed_start;    /* its start then, until the log has followed it; not verified, so only a hint */
     /* source_fetcher.c */
     struct source_fetcher *fetcher; /* NULL: it is not being fetched */
     struct list fetcher_link;

@@ -1,6 +1,7 @@
 /* Carries out copy_rules.h on one partition. */
 #include "common/base/assert.h"
 #include "common/base/backoff.h"
+#include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/env/disk.h"
 #include "common/rpc/server/auth/access.h"
@@ -19,6 +20,8 @@
 #define COPY_BACKOFF_MAX_NS NS_PER_SECOND
 /* A log cannot be cut while a write or sync of it is in flight. */
 #define CUT_RETRY_NS (2 * NS_PER_MS)
+
+static const char UNDER_MIN_ISR[] = "the partition has fewer in-sync replicas than min.insync.replicas";
 
 /* Allocated apart from its copy, which may end first. */
 struct last_batch_read {
@@ -166,8 +169,18 @@ static const char *copy_hold(const struct copy *copy)
     if (copy->denied) {
         return "the link's owner may not write to the topic";
     }
-    return partition_lacks_replicas(partition) ? "the partition has fewer in-sync replicas than min.insync.replicas"
-                                               : NULL;
+    return partition_lacks_replicas(partition) ? UNDER_MIN_ISR : NULL;
+}
+
+/* Followers whose disks are full return to the ISR only after the leader has deleted records. So a partition that lacks
+ * replicas still fetches if the source's start has moved, to verify its log. It appends nothing. */
+static bool copy_may_fetch(const struct copy *copy, const char *hold)
+{
+    const struct partition *partition = copy->partition;
+
+    return hold == NULL ||
+           (hold == UNDER_MIN_ISR &&
+            int64_min(copy->listed_start, partition->high_watermark) > partition_start_offset(partition));
 }
 
 /* --- the loop's uncommitted bytes --- */
@@ -320,6 +333,17 @@ static bool copy_delete_before(struct partition *partition, int64_t offset)
     return true;
 }
 
+/* `start` is from a plan; -1: the log is not verified. */
+static void copy_follow_start(struct copy *copy, int64_t start)
+{
+    if (start >= 0) {
+        copy->listed_start = 0;
+    }
+    if (start > partition_start_offset(copy->partition) && !copy->partition->topic->log.deletion_paused) {
+        (void)copy_delete_before(copy->partition, start);
+    }
+}
+
 /* The followers notice the cut as they notice any leader with another log. */
 static void copy_cut(struct copy *copy, const struct copy_plan *plan, const struct copy_log *log)
 {
@@ -361,10 +385,13 @@ static void copy_carry_out(struct copy *copy, const struct copy_plan *plan, cons
     }
     if (plan->action == COPY_READ_LAST) {
         copy_read_last(copy, plan->offset);
-    } else if (plan->action == COPY_TRUNCATE || plan->action == COPY_RESTART) {
+    } else if (plan->action != COPY_TRUNCATE && plan->action != COPY_RESTART) {
+        copy_follow_start(copy, plan->start);
+    } else if (copy->held == NULL) {
         copy_cut(copy, plan, log);
-    } else if (plan->start > partition_start_offset(copy->partition) && !copy->partition->topic->log.deletion_paused) {
-        (void)copy_delete_before(copy->partition, plan->start);
+    } else if (plan->offset > log->end) {
+        /* The source has deleted all of the log. A restart would raise the high watermark, which needs the ISR. */
+        copy_follow_start(copy, log->high_watermark);
     }
 }
 
@@ -396,7 +423,7 @@ void copy_review(struct copy *copy)
         lookups_schedule(copy->link, copy->leader == NULL || copy->rules.source.doubt_ns > 0 ||
                                          copy_rules_wants_offsets(&copy->rules, &log, time));
     }
-    if (copy->held != NULL) {
+    if (!copy_may_fetch(copy, copy->held)) {
         fetcher_remove(copy);
     } else if (!env_timer_active(&copy->retry)) {
         copy_carry_out(copy, &plan, &log);
@@ -442,6 +469,16 @@ static enum status copy_append(struct copy *copy, struct copy_log *log, struct c
     return STATUS_OK;
 }
 
+/* A write that fails ends the verification, without which the start does not move. So a partition that cannot write
+ * follows the source's start first, or a full disk would stay full. Returns whether the response may be appended. */
+static bool copy_prepare_append(struct copy *copy, const struct copy_log *log)
+{
+    if (copy->failing_ns > 0 || copy_hold(copy) != NULL) {
+        copy_follow_start(copy, copy_rules_plan(&copy->rules, log, copier_time(copy->copier)).start);
+    }
+    return copy_hold(copy) == NULL;
+}
+
 void copy_take(struct copy *copy, const struct fetch_response_responses_partitions *result, struct copy_time asked,
                bool alone, bool by_name)
 {
@@ -460,12 +497,12 @@ void copy_take(struct copy *copy, const struct fetch_response_responses_partitio
                                      .records = {(uint8_t *)(uintptr_t)result->records.data, result->records.size}};
     struct copy_log log;
 
-    if (copy_hold(copy) != NULL || !copy_read_log(copy, &log)) {
+    if (!copy_may_fetch(copy, copy_hold(copy)) || !copy_read_log(copy, &log)) {
         fetcher_remove(copy);
     } else if (!copy_rules_response(&copy->rules, &log, copier_time(copy->copier), &response)) {
         copy_fail(copy, response.redirected ? "the source's replica selector does not let the link read from the leader"
                                             : copy_error_text(response.error));
-    } else {
+    } else if (copy_prepare_append(copy, &log)) {
         const int64_t end = log.end;
         const enum status status = copy_append(copy, &log, &response);
 

@@ -66,6 +66,7 @@ static void offsets_lookup_take(const struct offsets_lookup *lookup, const struc
         offsets.at_time = result->at_time >= 0 ? result->at_time : copy->end_before_time;
     }
     copy->end_before_time = result->end;
+    copy->listed_start = result->start;
     copy_rules_offsets(&copy->rules, &log, copier_time(copier), &offsets);
     copier_wake(copy);
 }
