@@ -196,6 +196,7 @@ static const struct option queue_delete_options[] = {
         {"exclude-group", 0, "PATTERN", "do not copy the offsets of these groups; may be repeated"}
 #define ACLS_OPTION {"acls", 0, NULL, "also copy the ACLs of topics, groups and transactional ids"}
 #define START_OPTION {"from", 0, "TIME", "begin new mirrors at this time: 7d (ago) or 2026-12-24T18:30 (UTC)"}
+#define FACTOR_OPTION {"replicas", 0, "N", "replicas of new mirrors, or source (the default) for as many as there"}
 #define RATE_OPTION {"rate", 0, "RATE", "bytes per second that each node may copy, such as 50MB/s, or none"}
 #define MIRROR_DETAILS                                                                                                 \
     "LINK is the client properties file LINK.properties in mirror.links.dir on every node, with the source's\n"        \
@@ -203,13 +204,13 @@ static const struct option queue_delete_options[] = {
     "characters and ? for one.\n"
 
 static const struct option mirror_check_options[] = {EXCLUDE_OPTION, GROUP_OPTIONS, ACLS_OPTION, START_OPTION,
-                                                     NO_OPTION};
+                                                     FACTOR_OPTION, NO_OPTION};
 static const struct example mirror_check_examples[] = {
     {"mirror check old", "try old.properties, and show the source's topics and groups"},
     NO_EXAMPLE,
 };
 static const struct option mirror_add_options[] = {
-    EXCLUDE_OPTION, GROUP_OPTIONS, ACLS_OPTION, START_OPTION, RATE_OPTION,
+    EXCLUDE_OPTION, GROUP_OPTIONS, ACLS_OPTION, START_OPTION, RATE_OPTION, FACTOR_OPTION,
     {"force", 0, NULL, "add the patterns although the check finds errors"},
     DRY_OPTION, NO_OPTION,
 };
@@ -220,7 +221,8 @@ static const struct example mirror_add_examples[] = {
     NO_EXAMPLE,
 };
 static const struct option mirror_set_options[] = {
-    EXCLUDE_OPTION, GROUP_OPTIONS, ACLS_OPTION, {"no-acls", 0, NULL, "stop copying ACLs"}, RATE_OPTION, NO_OPTION,
+    EXCLUDE_OPTION, GROUP_OPTIONS, ACLS_OPTION, {"no-acls", 0, NULL, "stop copying ACLs"}, RATE_OPTION, FACTOR_OPTION,
+    NO_OPTION,
 };
 static const struct example mirror_set_examples[] = {
     {"mirror set old --rate none", "lift the rate limit"},

@@ -15,6 +15,9 @@ static void json_source_topics(struct json_writer *json, const struct mirror_tas
         json_member_number(json, "partitions", topic->partition_count);
         json_member_known(json, "records", topic->records);
         json_member_known(json, "bytes", topic->bytes);
+        json_member_known(json, "replicas", topic->replicas);
+        json_member_known(json, "min_insync_replicas", topic->min_insync_replicas);
+        json_member_bool(json, "tiered", topic->tiered);
         json_member_bool(json, "compacted", topic->compacted);
         json_member_bool(json, "mirrored", topic->mirrored);
         json_member_string(json, "refusal", topic->refusal.size > 0 ? topic->refusal : STRING_NULL);
@@ -77,7 +80,7 @@ static void print_check(const struct mirror_run *run, const struct mirror_task_r
     }
     buffer_append_format(text, "\n\n");
     (void)cli_print(buffer_bytes(text));
-    table_init(&table, "TOPIC PARTITIONS> RECORDS> SIZE> MIRROR");
+    table_init(&table, "TOPIC PARTITIONS> RECORDS> SIZE> MIRROR REPLICAS> MIN-ISR>");
     for (int32_t i = 0; i < result->topics_count; i++) {
         const struct mirror_task_result_topics *topic = &result->topics[i];
 
@@ -85,7 +88,10 @@ static void print_check(const struct mirror_run *run, const struct mirror_task_r
         table_known(&table, topic->partition_count);
         table_known(&table, topic->records);
         table_size(&table, topic->bytes);
-        table_cell(&table, "%s%s", mirror_cell(run, topic), topic->compacted ? ", compacted" : "");
+        table_cell(&table, "%s%s%s", mirror_cell(run, topic), topic->compacted ? ", compacted" : "",
+                   topic->tiered ? ", tiered" : "");
+        table_known(&table, topic->replicas);
+        table_known(&table, topic->min_insync_replicas);
     }
     cli_table_end(cli, &table);
 }

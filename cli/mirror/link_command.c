@@ -6,6 +6,7 @@
 #include "cli/mirror/mirror_run.h"
 #include "cli/text/position.h"
 #include "cli/text/zone.h"
+#include "common/metadata/records.h"
 
 #include <time.h>
 
@@ -53,6 +54,19 @@ static bool take_rate(const struct mirror_run *run, struct mirror_change *change
     return true;
 }
 
+static bool take_replicas(const struct mirror_run *run, struct mirror_change *change)
+{
+    const char *text = arguments_value(&run->cli->arguments, "replicas");
+    int64_t replicas = 0;
+
+    if ((text == NULL || strcmp(text, "source") != 0) &&
+        !cli_option_integer(run->cli, "replicas", 1, METADATA_REPLICAS_MAX, -1, &replicas)) {
+        return false;
+    }
+    change->replicas = (int16_t)replicas;
+    return true;
+}
+
 static bool take_start(const struct mirror_run *run)
 {
     const char *text = arguments_value(&run->cli->arguments, "from");
@@ -89,6 +103,7 @@ static const struct mirror_task_result *check_source(struct mirror_run *run, con
     task.groups_count = change->groups_count;
     task.excluded_groups = change->excluded_groups;
     task.excluded_groups_count = change->excluded_groups_count;
+    task.replicas = change->replicas;
     task.acls = change->acls == 1;
     task.as_stored = change->topics_count + change->excluded_topics_count == 0 && run->status.view.link_count > 0 &&
                      run->status.view.links[0].stored->topics_count > 0;
@@ -114,9 +129,9 @@ static void end_check_report(const struct mirror_run *run, const char *name, boo
 
 static int check_link(struct mirror_run *run)
 {
-    const struct mirror_change change = selection_change(run, MIRROR_ADD);
+    struct mirror_change change = selection_change(run, MIRROR_ADD);
 
-    if (!take_start(run)) {
+    if (!take_replicas(run, &change) || !take_start(run)) {
         return EXIT_USAGE;
     }
     const struct mirror_task_result *result = mirror_load(run, true) ? check_source(run, &change) : NULL;
@@ -186,7 +201,7 @@ static int add_link(struct mirror_run *run)
     struct mirror_change change = selection_change(run, MIRROR_ADD);
 
     change.existing_topics_count = 0;
-    if (!take_rate(run, &change) || !take_start(run)) {
+    if (!take_rate(run, &change) || !take_replicas(run, &change) || !take_start(run)) {
         return EXIT_USAGE;
     }
     const struct mirror_task_result *result =
@@ -242,6 +257,7 @@ static void json_link(struct json_writer *json, const struct mirror_link *link)
                        link->source_cluster_id.size > 0 ? link->source_cluster_id : STRING_NULL);
     json_member_string(json, "owner", link->owner.size > 0 ? link->owner : STRING_NULL);
     json_member_known(json, "rate_bytes_per_second", link->rate > 0 ? link->rate : -1);
+    json_member_known(json, "replicas", link->replicas > 0 ? link->replicas : -1);
     json_member_bool(json, "acls", link->acls);
     json_member_bool(json, "sealed", link->sealed);
     json_patterns(json, "topics", link->topics, link->topics_count);
@@ -286,6 +302,10 @@ static void link_row(struct table *table, const struct mirror_link *link)
     append_patterns(&text, "", link->topics, link->topics_count);
     append_patterns(&text, " except ", link->excluded_topics, link->topics_count > 0 ? link->excluded_topics_count : 0);
     flush_cell(table, &text, "-");
+    if (link->replicas > 0) {
+        buffer_append_format(&text, "%d", link->replicas);
+    }
+    flush_cell(table, &text, "source");
     buffer_deinit(&text);
 }
 
@@ -297,7 +317,7 @@ static int list_links(struct mirror_run *run)
     if (!mirror_load(run, false)) {
         return EXIT_FAILED;
     }
-    cli_rows_begin(run->cli, "links", "LINK SOURCE OWNER RATE ACLS SEALED GROUPS TOPICS", &table);
+    cli_rows_begin(run->cli, "links", "LINK SOURCE OWNER RATE ACLS SEALED GROUPS TOPICS REPLICAS", &table);
     for (size_t i = 0; i < view->link_count; i++) {
         if (run->cli->json) {
             json_link(&run->cli->writer, view->links[i].stored);
@@ -327,7 +347,7 @@ static int set_link(struct mirror_run *run)
     if (mirror_has_option(run, "no-acls")) {
         change.acls = 0;
     }
-    if (!take_rate(run, &change)) {
+    if (!take_rate(run, &change) || !take_replicas(run, &change)) {
         return EXIT_USAGE;
     }
     return mirror_load_link(run, false) && mirror_apply(run, "change", &change, 1) ? list_links(run) : EXIT_FAILED;

@@ -114,10 +114,20 @@ const char *const *mirror_copied_configs(size_t *count)
     return keys;
 }
 
-bool mirror_config_is_copied(struct string key)
+const char *const *mirror_initial_configs(size_t *count)
+{
+    /* Records leave the disks by whole segments, so the segments' limits belong to the local retention. */
+    static const char *const keys[] = {"local.retention.bytes", "local.retention.ms", "min.insync.replicas",
+                                       "remote.storage.enable", "segment.bytes",      "segment.ms"};
+
+    *count = ARRAY_COUNT(keys);
+    return keys;
+}
+
+static bool config_is_among(const char *const *(*list)(size_t *count), struct string key)
 {
     size_t count;
-    const char *const *keys = mirror_copied_configs(&count);
+    const char *const *keys = list(&count);
 
     for (size_t i = 0; i < count; i++) {
         if (string_is(key, keys[i])) {
@@ -125,6 +135,16 @@ bool mirror_config_is_copied(struct string key)
         }
     }
     return false;
+}
+
+bool mirror_config_is_copied(struct string key)
+{
+    return config_is_among(mirror_copied_configs, key);
+}
+
+bool mirror_config_is_initial(struct string key)
+{
+    return config_is_among(mirror_initial_configs, key);
 }
 
 bool mirror_link_name_valid(struct string name)

@@ -78,7 +78,7 @@ enum mirror_operation {
 
     /* The agent's, on `topic`. The first three use the rights of the link's owner. */
     MIRROR_CREATE,    /* source_cluster_id, source_id, source_epoch, partition_count, configs. The link must select the
-                       * name. `replicas` is the replication factor. */
+                       * name. Unless the link has a number, it gets `replicas` or the default, if higher. */
     MIRROR_GROW,      /* topic_id, partition_count, source_epoch. A promotion in progress gets a new generation. */
     MIRROR_CONFIGURE, /* topic_id, configs: sets these, which must be among mirror_copied_configs. */
     MIRROR_COMPLETE,  /* topic_id, generation */
@@ -126,6 +126,9 @@ bool mirror_own_offset_update(struct mirror_partition *partition, int64_t offset
 /* The topic configs whose effective values follow the source. They cannot be set by hand on a mirror. */
 const char *const *mirror_copied_configs(size_t *count);
 bool mirror_config_is_copied(struct string key);
+/* Those that a mirror may take from its source at its creation only: min.insync.replicas, and those of tiering. */
+const char *const *mirror_initial_configs(size_t *count);
+bool mirror_config_is_initial(struct string key);
 
 /* --- names and patterns --- */
 

@@ -27,6 +27,8 @@ struct incremental_alter_configs_response;
 
 #define TIER_NAME_MAX 255 /* bytes of an object's name in the metadata; printable ASCII without spaces */
 #define TIER_REQUEST_VERSION 1
+/* Of one tiered topic, so that one metadata batch undeletes it. */
+#define TIER_PARTITIONS_MAX 10000
 /* The leader epochs of an undeleted topic begin so far above its old ones. */
 #define TIER_UNDELETE_EPOCH_JUMP 1000
 

@@ -192,6 +192,7 @@ def steady_lag(bench, kafka, fleet):
 
 def from_kafka(bench, parts):
     settings = dict(line.split("=") for line in kafka_fleet.SETTINGS)
+    settings["log.retention.hours"] = "168"  # the target's default; a longer one fails `mirror status`
     with kafka_broker.Kafka(JVM_OPTIONS, settings) as kafka:
         setting = write_link(os.path.join(bench.scratch, "kafka-links"), kafka.bootstrap)
         with replicas.Fleet(bench, [setting, "log.segment.delete.delay.ms=0"]) as fleet:

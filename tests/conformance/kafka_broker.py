@@ -1,4 +1,4 @@
-"""One Apache Kafka broker on loopback, as the source of mirrors. Its jars come from Maven Central."""
+"""Apache Kafka on loopback, as the source of mirrors. Its jars come from Maven Central."""
 import os
 import shutil
 import tempfile
@@ -16,7 +16,7 @@ SETTINGS = {'offsets.topic.replication.factor': 1, 'offsets.topic.num.partitions
             'transaction.state.log.num.partitions': 1, 'group.initial.rebalance.delay.ms': 0,
             'auto.create.topics.enable': 'false', 'log.cleaner.backoff.ms': 500,
             'log.cleaner.dedupe.buffer.size': 4 << 20, 'num.network.threads': 1, 'num.io.threads': 2,
-            'log.retention.hours': 500}
+            'log.retention.hours': 720}
 RETENTION_MS = SETTINGS['log.retention.hours'] * 3600 * 1000  # differs from Millrace's default
 
 
@@ -56,11 +56,12 @@ class Broker:
     def path(self, name):
         return os.path.join(self.directory, name)
 
-    def write_settings(self, settings):
-        return properties(self.path('server.properties'), log_dirs=self.path('data'), **self.settings, **settings)
+    def write_settings(self, settings, node=1):
+        return properties(self.path(f'server-{node}.properties'), log_dirs=self.path(f'data-{node}'), **self.settings,
+                          **settings)
 
     def spawn(self, *words):
-        self.servers.append(Application([*self.java, *words], self.path(words[0] + '.log')))
+        self.servers.append(Application([*self.java, *words], self.path(f'{words[0]}-{len(self.servers)}.log')))
 
     def is_ready(self):
         """Whether both coordinators work. The first requests for them create their topics."""
@@ -85,6 +86,8 @@ class Kafka(Broker):
         self.users = users or {}
         self.secure = new_address()
         self.behind = {front: new_address() for front in fronts}
+        self.controller = new_address()
+        self.keystore = None
         self.certificate = self.path('certificate.pem')
 
     def write_keystore(self):
@@ -97,25 +100,37 @@ class Kafka(Broker):
         return key
 
     def start(self):
-        controller = new_address()
-        advertised = {'PLAINTEXT': self.bootstrap, 'SECURE': self.secure, 'CONTROLLER': controller,
-                      **{f'FRONT{number}': front for number, front in enumerate(self.behind)}}
+        self.keystore = self.write_keystore()
+        self.start_node(1, {'PLAINTEXT': self.bootstrap, 'SECURE': self.secure, 'CONTROLLER': self.controller,
+                            **{f'FRONT{number}': front for number, front in enumerate(self.behind)}})
+
+    def grow(self, brokers):
+        """Adds brokers without fronts until there are so many."""
+        def count():
+            with wire.Connection(self.bootstrap) as connection:
+                return len(connection.ask('Metadata', 7, topics=[], allow_auto_topic_creation=False)['brokers'])
+        for node in range(len(self.servers) + 1, brokers + 1):
+            self.start_node(node, {'PLAINTEXT': new_address(), 'SECURE': new_address()})
+        wait_until(f'{brokers} brokers', START_SECONDS, lambda: self.is_ready() and count() == brokers)
+
+    def start_node(self, node, advertised):
         settings = self.write_settings({
-            'process.roles': 'broker,controller', 'node.id': 1, 'controller.quorum.voters': f'1@{controller}',
+            'process.roles': 'broker,controller' if 'CONTROLLER' in advertised else 'broker', 'node.id': node,
+            'controller.quorum.voters': f'1@{self.controller}',
             'controller.listener.names': 'CONTROLLER', 'broker.session.timeout.ms': HANG_SECONDS * 1000,
             'listeners': ','.join(f'{name}://{self.behind.get(at, at)}' for name, at in advertised.items()),
             'advertised.listeners': ','.join(f'{name}://{at}' for name, at in advertised.items()),
             'listener.security.protocol.map': ','.join(
-                f'{name}:{"SASL_SSL" if name == "SECURE" else "PLAINTEXT"}' for name in advertised),
-            'ssl.keystore.type': 'PEM', 'ssl.keystore.location': self.write_keystore(),
+                f'{name}:{"SASL_SSL" if name == "SECURE" else "PLAINTEXT"}' for name in {*advertised, 'CONTROLLER'}),
+            'ssl.keystore.type': 'PEM', 'ssl.keystore.location': self.keystore,
             'sasl.enabled.mechanisms': 'SCRAM-SHA-512',
             'listener.name.secure.scram-sha-512.sasl.jaas.config':
                 'org.apache.kafka.common.security.scram.ScramLoginModule required;',
             'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
             'super.users': 'User:ANONYMOUS', 'group.consumer.min.heartbeat.interval.ms': 500,
-            'group.consumer.heartbeat.interval.ms': 500})
+            'group.consumer.heartbeat.interval.ms': 500}, node)
         users = [f'--add-scram=SCRAM-SHA-512=[name={name},password={password}]'
-                 for name, password in self.users.items()]
+                 for name, password in self.users.items() if 'CONTROLLER' in advertised]
         command([*self.java, 'kafka.tools.StorageTool', 'format', '--cluster-id', 'kafkaAAAAAAAAAAAAAAAAA', '--config',
                  settings, *users], START_SECONDS)
         self.spawn('kafka.Kafka', settings)

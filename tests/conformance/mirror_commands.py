@@ -554,6 +554,45 @@ def a_reversal_brings_back_no_right_or_group_in_silence(stack):
     first.run('mirror promote back')
 
 
+def replicas_defaults_and_tiers_are_kept_or_named(stack):
+    source = Site(stack).up('--nodes 2 --tiered --set log.retention.hours=720 --set remote.local.keep.ms=0',
+                            '--set remote.upload.interval.ms=200 --set log.retention.check.interval.ms=200')
+    small, large = Site(stack).up(), Site(stack).up('--nodes 2 --tiered --set default.replication.factor=1',
+                                                   '--set-controller default.replication.factor=1')
+    source.run('topic create history -p 1 --replicas 2 --config min.insync.replicas=2 --config segment.bytes=1048576 '
+               '--config remote.storage.enable=true --config local.retention.bytes=1048576')
+    source.run('produce history', ('x' * 9999 + '\n') * 600)
+
+    def check(site, options='', code=1):
+        site.link('old', source.port)
+        result = site.result('mirror check old history ' + options, code)
+        return result, [result['topics'][0][key] for key in ('replicas', 'min_insync_replicas', 'tiered')]
+
+    wait_until('records that are only in the store', HANG_SECONDS, lambda: check(large)[0]['bytes_needed'] < 7e6)
+    expect('on one node', [1, 1, False], check(small)[1])
+    small.refuses('mirror check old', 'config set cluster log.retention.ms=2592000000')
+    small.run('config set cluster log.retention.ms=2592000000')
+    small.refuses('mirror check old', 'factor is 2 at the source and 1 here')
+    small.refuses('mirror add old history --replicas 2', 'nodes that take replicas is 1')
+    small.run('mirror add old history --replicas 0', code=2)
+    # The source is asked twice, and may delete a further segment in between.
+    await_equal('MB that are needed', 6, lambda: round(check(small, '--replicas 1', 0)[0]['bytes_needed'] / 1e6))
+    source.run('topic set history local.retention.ms=1')
+    await_equal('bytes on the disks', 0, lambda: check(large)[0]['bytes_needed'])
+    expect('MB in the store', 6, round(check(small)[0]['topics'][0]['bytes'] / 1e6))
+    expect('on two nodes', [2, 2, True], check(large)[1])
+    large.run('mirror add old history')
+    large.await_copy(source, 'history')
+    expect('replicas', 2, len(large.replicas('history')[0]))
+    configs = {row['key']: row['value'] for row in large.result('config get topic history')['configs']}
+    expect('settings', ['2', 'true', '1048576'],
+           [configs.get(key) for key in ('min.insync.replicas', 'remote.storage.enable', 'local.retention.bytes')])
+    source.run('topic create scratch -p 1 --replicas 2')
+    large.run('mirror add old scratch --replicas 1')
+    expect('chosen replicas', 1, len(large.replicas('scratch')[0]))
+    expect('the choice', None, large.result('mirror set old --replicas source')['links'][0]['replicas'])
+
+
 def a_link_has_the_rights_of_its_owner(stack):
     source, target = Site(stack).up(), Site(stack).up('--secure')
     as_owner = ' -X sasl.username=mover -X sasl.password=a-secret'
@@ -595,6 +634,7 @@ TESTS = (the_manual_works_and_faults_are_named, bad_input_changes_nothing, life_
          mistakes_are_named_before_the_cut_over, a_queue_follows_until_its_first_member,
          a_promotion_that_times_out_changes_nothing, a_chain_fails_over_and_returns,
          deletions_follow_and_rights_stay_with_the_link, a_reversal_brings_back_no_right_or_group_in_silence,
+         replicas_defaults_and_tiers_are_kept_or_named,
          a_stopped_partition_says_what_to_do, a_changed_password_and_a_lost_source,
          offsets_in_an_open_transaction_hold_back_only_the_promotion, what_from_leaves_out_is_never_lost_in_silence,
          own_records_are_known_after_the_copied_ones_are_deleted, mirrors_move_while_they_copy_and_are_promoted,

@@ -85,5 +85,7 @@ def run(suite):
             run_common(suite, pair, '4.3', ('recreated',))
             if following:
                 suite.test('new topics, partitions, configs and ACLs follow', changes_have_followed, pair)
-            suite.test('the commands of docs/migration.md move running applications', mirror_walk.walk, pair)
             suite.test('running clients continue at a new address', mirror_redirect.redirect, pair)
+        kafka.grow(mirror_walk.REPLICAS)
+        with Pair(kafka, settings, mirror_walk.INSTALLED_DEFAULTS) as pair:
+            suite.test('the commands of docs/migration.md move running applications', mirror_walk.walk, pair)

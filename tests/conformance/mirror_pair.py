@@ -53,6 +53,10 @@ class Side:
         partitions = sorted(metadata['topics'][0]['partitions'], key=lambda one: one['partition_index'])
         return [nodes.get(partition['leader_id']) for partition in partitions]
 
+    def replica_counts(self, topic):
+        metadata = self.ask('Metadata', 7, topics=[{'name': topic}], allow_auto_topic_creation=False)
+        return [len(partition['replica_nodes']) for partition in metadata['topics'][0]['partitions']]
+
     def leader(self, topic, partition):
         return Side(wait_until(f'a leader of {topic} {partition}', HANG_SECONDS,
                                lambda: dict(enumerate(self.leaders(topic))).get(partition)))
@@ -98,9 +102,9 @@ class Side:
         return self.kcat('-C', '-t', topic, '-e', '-q', '-Z', '-X', 'fetch.wait.max.ms=10', '-X', 'check.crcs=true',
                          '-X', 'auto.offset.reset=error', '-f', layout + '\\n', *words).splitlines()
 
-    def create(self, topic, partitions=1, configs=None):
+    def create(self, topic, partitions=1, configs=None, replicas=1):
         """With ZooKeeper, a deleted topic keeps its name for a while."""
-        request = {'name': topic, 'num_partitions': partitions, 'replication_factor': 1,
+        request = {'name': topic, 'num_partitions': partitions, 'replication_factor': replicas,
                    'configs': [{'name': key, 'value': str(value)} for key, value in (configs or {}).items()]}
         await_equal(f'error of creating {topic}', 0, lambda: self.ask(
             'CreateTopics', 3, timeout_ms=HANG_SECONDS * 1000, topics=[request])['topics'][0]['error_code'])
@@ -139,9 +143,11 @@ class Side:
 
 
 class Pair:
-    """For a `with`: starts a controller and three nodes as the target of `kafka`, which must be running."""
+    """For a `with`: starts a controller and three nodes as the target of `kafka`, which must be running.
+    `defaults` are settings of all four."""
 
-    def __init__(self, kafka, link_settings):
+    def __init__(self, kafka, link_settings, defaults=('log.retention.ms=-1',)):
+        self.defaults = defaults
         self.kafka = kafka
         self.link_settings = link_settings
         self.source = Side(kafka.bootstrap)
@@ -153,8 +159,8 @@ class Pair:
     def __enter__(self):
         try:
             self.cluster.dev('up', '--controllers', '1', '--port', str(cluster_port()),
-                             *(f'--set={setting}' for setting in (*NODE_SETTINGS, *AUTHORIZER)),
-                             *(f'--set-controller={setting}' for setting in AUTHORIZER))
+                             *(f'--set={setting}' for setting in (*NODE_SETTINGS, *AUTHORIZER, *self.defaults)),
+                             *(f'--set-controller={setting}' for setting in (*AUTHORIZER, *self.defaults)))
         except BaseException:
             self.__exit__()
             raise

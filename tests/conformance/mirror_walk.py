@@ -1,5 +1,6 @@
 """Runs the shell blocks of docs/migration.md under load. Groups of both protocols, an exactly-once Kafka Streams
-application and a reader that keeps its own offsets move from Kafka, and each must end with every record once."""
+application and a reader that keeps its own offsets move from Kafka, and each must end with every record once.
+The topics must keep their replicas and retention, although the two clusters have different defaults."""
 import collections
 import contextlib
 import os
@@ -13,10 +14,13 @@ import drills
 from apps import Application
 from cluster import MILLRACE, await_equal, wait_until
 from groups import Member
+from kafka_broker import RETENTION_MS
 from mirror_pair import numbers
-from suite import HANG_SECONDS, HERE, ROOT, Failure, command, expect
+from suite import HANG_SECONDS, HERE, ROOT, Failure, command, expect, expect_in
 
 PARTITIONS = 2
+REPLICAS = 3
+INSTALLED_DEFAULTS = ('default.replication.factor=1', 'min.insync.replicas=1')  # `dev up` raises them
 RATE = 100  # records per second of each producer
 MEMBERS = (('java', 'range'), ('java', 'consumer'), ('librdkafka', 'range'), ('librdkafka', 'consumer'))
 # The page's patterns cover these topics, and the internal topics of the Streams application.
@@ -149,16 +153,29 @@ def check_results(pair, before, after, reader):
     expect_once('the reader with its own offsets', values, reader.values)
 
 
+def check_safety(pair):
+    source, target = pair.source, pair.target
+    for topic in (INPUT, COUNTS, PAYMENTS):
+        expect(f'replicas of {topic}', [REPLICAS] * len(source.leaders(topic)), target.replica_counts(topic))
+        for name in ('min.insync.replicas', 'retention.ms'):
+            expect(f'{name} of {topic}', source.config(topic, name), target.config(topic, name))
+    target.configure(PAYMENTS, {})  # as a tool does that manages topics
+    await_equal('min.insync.replicas without settings', '1', lambda: target.config(PAYMENTS, 'min.insync.replicas'))
+    expect('retention.ms without settings', str(RETENTION_MS), target.config(PAYMENTS, 'retention.ms'))
+
+
 def walk(pair):
     page, reader = Page(pair), OwnOffsets()
     for topic, partitions in ((INPUT, PARTITIONS), (COUNTS, PARTITIONS), (PAYMENTS, 1)):
-        pair.source.create(topic, partitions)
+        pair.source.create(topic, partitions, {'min.insync.replicas': 2}, REPLICAS)
     pair.source.write(PAYMENTS, numbers(1, 9))
     expect('payments on Kafka', numbers(1, 3), pair.source.consume(PAYMENTS, RETURNING_GROUP, 3))
     with contextlib.ExitStack() as stack:
         before = Applications(stack, pair, pair.source, 'before')
         page.run('old.properties')
         page.add_security()
+        expect_in('the first check', f'log.retention.ms={RETENTION_MS}', pair.refusal('check', 'old', PAYMENTS))
+        page.run('config set cluster')
         page.run('mirror add')
         move_a_group_and_return(pair, page)
         before.producer.stop()
@@ -172,4 +189,5 @@ def walk(pair):
         check_results(pair, before, after, reader)
     page.run('mirror status')
     page.run('mirror rm')
+    check_safety(pair)
     expect('blocks that did not run', [], page.blocks)

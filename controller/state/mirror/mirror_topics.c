@@ -2,6 +2,7 @@
 #include "common/mirror/link_rights.h"
 #include "controller/state/mirror/mirror_decision.h"
 
+#include "common/base/integers.h"
 #include "common/config/cluster/cluster_acls.h"
 #include "controller/state/config_table.h"
 #include "controller/state/topics/topic_table.h"
@@ -48,9 +49,11 @@ static bool adopt_result(struct mirror_decision *step, int16_t error, struct str
 static bool check_copied_configs(struct mirror_decision *step)
 {
     for (int32_t i = 0; i < step->change->configs_count; i++) {
-        if (!mirror_config_is_copied(step->change->configs[i].name)) {
-            return mirror_fail(step, ERROR_INVALID_CONFIG, "%.*s is not copied from a source.",
-                               STRING_ARGS(step->change->configs[i].name));
+        const struct string key = step->change->configs[i].name;
+
+        if (!mirror_config_is_copied(key) &&
+            !(step->change->operation == MIRROR_CREATE && mirror_config_is_initial(key))) {
+            return mirror_fail(step, ERROR_INVALID_CONFIG, "%.*s is not copied from a source.", STRING_ARGS(key));
         }
     }
     return true;
@@ -81,6 +84,14 @@ static bool select_topic(struct mirror_decision *step, int64_t *from_ms)
                                    STRING_ARGS(link.name), STRING_ARGS(step->change->topic));
 }
 
+/* The agent may be of a release that sends no number, and does not know the default in the controllers' files. */
+static int16_t mirror_replication_factor(const struct mirror_decision *step)
+{
+    const int16_t standard = config_int16(step->decision.config, "default.replication.factor");
+
+    return (int16_t)(step->link.replicas > 0 ? step->link.replicas : int64_max(step->change->replicas, standard));
+}
+
 static bool create_plain_topic(struct mirror_decision *step)
 {
     const struct mirror_change *change = step->change;
@@ -89,7 +100,7 @@ static bool create_plain_topic(struct mirror_decision *step)
     struct create_topics_request_topics topic = {
         .name = change->topic,
         .num_partitions = change->partition_count,
-        .replication_factor = change->replicas,
+        .replication_factor = mirror_replication_factor(step),
         .configs_count = change->configs_count,
         .configs = arena_need(decision.arena, (size_t)change->configs_count, sizeof(*topic.configs))};
     struct create_topics_response response;

@@ -5,9 +5,6 @@
 #include "common/tier/tier.h"
 #include "controller/state/decision.h"
 
-/* Of one tiered topic, so that one metadata batch undeletes it. */
-#define TIER_PARTITIONS_MAX 10000
-
 struct alter_partition_request;
 struct alter_partition_response;
 struct topic_config_sources;

@@ -8,10 +8,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define CONFIG_SOURCE_TOPIC 1 /* DescribeConfigs: the topic overrides the setting */
-/* Kafka before 3.6 has this instead of the two limits for earlier and later timestamps. */
-#define OLD_TIMESTAMP_LIMIT "message.timestamp.difference.max.ms"
-
 /* --- topics --- */
 
 int32_t agent_highest_epoch(const struct metadata_response_topics *topic)
@@ -58,22 +54,26 @@ const char *agent_topic_refusal(const struct image *image, const struct metadata
                : NULL;
 }
 
-static struct string source_setting(const struct describe_configs_response_results *source, const char *key)
+struct describe_configs_response_results_configs
+agent_source_setting(const struct describe_configs_response_results *source, const char *key)
 {
     for (int32_t i = 0; i < source->configs_count; i++) {
         if (string_is(source->configs[i].name, key)) {
-            return source->configs[i].value;
+            return source->configs[i];
         }
     }
-    return STRING_NULL;
+    return (struct describe_configs_response_results_configs){.value = STRING_NULL};
 }
 
 bool agent_settings_are_known(const struct describe_configs_response_results *source, struct findings *findings)
 {
     if (source->error_code == ERROR_TOPIC_AUTHORIZATION_FAILED) {
-        findings_add(findings, FINDING_NOTICE, "settings_unknown", source->resource_name,
-                     "its settings are not copied, so a new mirror keeps all records and is not compacted; allow "
-                     "DescribeConfigs on the topic at the source");
+        const struct string name = source->resource_name;
+
+        findings_add_loss(findings,
+                          (struct loss){.name = "settings_unknown", .subject = name, .topic = name, .size = 1},
+                          "its settings are not copied, so a new mirror keeps all records and is not compacted; allow "
+                          "DescribeConfigs on the topic at the source");
     } else if (source->error_code != ERROR_NONE) {
         findings_add(findings, finding_kind_of(source->error_code), "settings_failed", source->resource_name,
                      "cannot read its settings at the source: %s", kafka_error_name(source->error_code));
@@ -90,7 +90,7 @@ struct copied_settings agent_copied_settings(const struct describe_configs_respo
 
     for (size_t i = 0; i < count; i++) {
         const struct string key = string_of(keys[i]);
-        struct string value = source_setting(source, keys[i]);
+        struct string value = agent_source_setting(source, keys[i]).value;
         struct config_problem problem;
         struct string canonical;
 
@@ -98,7 +98,7 @@ struct copied_settings agent_copied_settings(const struct describe_configs_respo
             value = string_starts_with(key, STRING("retention.")) ? STRING("-1") : STRING_NULL;
         } else if (value.data == NULL && string_starts_with(key, STRING("message.timestamp.")) &&
                    !string_is(key, "message.timestamp.type")) {
-            value = source_setting(source, OLD_TIMESTAMP_LIMIT);
+            value = agent_source_setting(source, AGENT_OLD_TIMESTAMP_LIMIT).value;
         }
         if (value.data == NULL) {
             continue;
@@ -107,27 +107,17 @@ struct copied_settings agent_copied_settings(const struct describe_configs_respo
             settings.items[settings.count++] =
                 (struct mirror_change_configs){.name = key, .value = arena_copy_string(arena, canonical)};
         } else {
-            findings_add(findings, FINDING_NOTICE, "setting_refused", source->resource_name,
-                         "a setting of the source is not valid here, so this cluster's default applies: %s",
-                         problem.text);
+            const struct loss loss = {
+                .name = "setting_refused",
+                .subject = arena_format(arena, "%.*s/%s", STRING_ARGS(source->resource_name), keys[i]),
+                .topic = source->resource_name,
+                .size = 1};
+
+            findings_add_loss(findings, loss, "the source's value is not valid here, and is not copied: %s",
+                              problem.text);
         }
     }
     return settings;
-}
-
-void agent_report_other_settings(const struct describe_configs_response_results *source, struct findings *findings)
-{
-    for (int32_t i = 0; i < source->configs_count; i++) {
-        const struct describe_configs_response_results_configs *setting = &source->configs[i];
-
-        if (setting->config_source == CONFIG_SOURCE_TOPIC && !mirror_config_is_copied(setting->name) &&
-            !string_is(setting->name, OLD_TIMESTAMP_LIMIT)) {
-            findings_add(findings, FINDING_NOTICE, "setting_not_copied", setting->name,
-                         topic_config_find(setting->name) != NULL
-                             ? "topics of the source override this setting, which is not copied; set it here if needed"
-                             : "topics of the source override this setting, which does not exist here");
-        }
-    }
 }
 
 /* --- group offsets --- */

@@ -26,14 +26,18 @@ struct copied_settings {
     int32_t count;
 };
 
-/* Whether the source has told the topic's settings. If not, adds a finding: a notice if only the right is missing. */
+/* Kafka before 3.6 has this instead of the two limits for earlier and later timestamps. */
+#define AGENT_OLD_TIMESTAMP_LIMIT "message.timestamp.difference.max.ms"
+
+/* The value is null if the source has no such setting. */
+struct describe_configs_response_results_configs
+agent_source_setting(const struct describe_configs_response_results *source, const char *key);
+/* Whether the source has told the topic's settings. If not, adds a finding: a loss if only the right is missing. */
 bool agent_settings_are_known(const struct describe_configs_response_results *source, struct findings *findings);
 /* The settings that a mirror takes from the source's effective ones, in `arena`. Those that this cluster rejects become
- * notices. If the source has refused to tell them, the result keeps all records. */
+ * losses. If the source has refused to tell them, the result keeps all records. */
 struct copied_settings agent_copied_settings(const struct describe_configs_response_results *source,
                                              struct arena *arena, struct findings *findings);
-/* Adds a notice for each setting that the source topic overrides and that is not copied. */
-void agent_report_other_settings(const struct describe_configs_response_results *source, struct findings *findings);
 
 /* --- group offsets --- */
 

@@ -1,12 +1,16 @@
 /* The task that tells what a link would copy, what it lacks, and whether the copies fit. It changes nothing. */
 #include "common/balance/capacity.h"
 #include "common/balance/view.h"
+#include "common/base/assert.h"
+#include "common/base/integers.h"
+#include "common/batch/record_batch.h"
 #include "common/metadata/features.h"
 #include "common/metadata/records.h"
 #include "common/wire/error.h"
 #include "storage-node/mirror/agent/acl_sync.h"
 #include "storage-node/mirror/agent/group_differences.h"
 #include "storage-node/mirror/agent/notices.h"
+#include "storage-node/mirror/agent/topic_plan.h"
 #include "storage-node/server/shard/service.h"
 
 #include "wire/describe_log_dirs.h"
@@ -20,9 +24,19 @@
 #define FETCH_WITH_TOPIC_NAMES 12 /* the last */
 #define FETCH_WITH_ZSTD 10        /* of Kafka 2.1 */
 #define BATCH_MAGIC_AT 16
+#define TIME_EARLIEST_LOCAL (-4) /* of ListOffsets */
+
+struct checked_topic {
+    const struct metadata_response_topics *source;
+    int64_t *sizes; /* for each partition: the largest replica on the source's disks; -1: unknown */
+    /* If the source is tiered, for each partition: `at_time` is the first offset on its disks. */
+    const struct partition_offsets *offsets;
+    bool source_tiered;
+    struct batch_header first_batch; /* of one partition; zeroes: unknown */
+};
 
 struct check {
-    int64_t **sizes; /* for each of the result's topics and its partitions: the largest replica; -1: unknown */
+    struct checked_topic *topics; /* one for each of the result's */
     struct capacity *capacity;
     int32_t percent;
     bool disks_unknown;
@@ -125,24 +139,37 @@ static void measure_topics(struct round *round)
 
     round->topics = round_alloc(round, (size_t)result->topics_count, sizeof(*round->topics));
     round->topic_count = (size_t)result->topics_count;
-    check->sizes = (int64_t **)round_alloc(round, round->topic_count, sizeof(*check->sizes));
+    check->topics = round_alloc(round, round->topic_count, sizeof(*check->topics));
+    for (int32_t i = 0; i < round->metadata->topics_count; i++) {
+        const struct mirror_task_result_topics *row = find_row(round, round->metadata->topics[i].name);
+
+        if (row != NULL && round->metadata->topics[i].partitions_count > 0) {
+            check->topics[row - result->topics].source = &round->metadata->topics[i];
+        }
+    }
     for (size_t i = 0; i < round->topic_count; i++) {
         round->topics[i] = (struct mirror_topic){.name = result->topics[i].name,
                                                  .partition_count = result->topics[i].partition_count,
                                                  .state = MIRROR_COPYING};
-        check->sizes[i] = round_alloc(round, (size_t)round->topics[i].partition_count, sizeof(int64_t));
+        check->topics[i].sizes = round_alloc(round, (size_t)round->topics[i].partition_count, sizeof(int64_t));
         partitions += (size_t)round->topics[i].partition_count;
     }
     round->query = (struct offsets_query){.options = {.start = true, .end = true, .patience_ms = 1000}};
     round->query.partitions = round_alloc(round, partitions, sizeof(struct partition_offsets));
     for (size_t i = 0; i < round->topic_count; i++) {
         for (int32_t k = 0; k < round->topics[i].partition_count; k++) {
-            check->sizes[i][k] = -1;
+            check->topics[i].sizes[k] = -1;
             round->query.partitions[round->query.count++] =
                 (struct partition_offsets){.topic = round->topics[i].name, .partition = k};
         }
     }
     round_query(round, false);
+}
+
+static struct checked_topic *checked_topic_of(const struct round *round, const struct mirror_task_result_topics *row)
+{
+    ASSERT(row >= round->result->topics && row < round->result->topics + round->result->topics_count);
+    return &((struct check *)round->own)->topics[row - round->result->topics];
 }
 
 static void take_first_batch(struct round *round, struct round_call *call)
@@ -154,6 +181,7 @@ static void take_first_batch(struct round *round, struct round_call *call)
             ? response->responses[0].partitions
             : NULL;
     const int16_t error = (int16_t)(partition != NULL ? partition->error_code : ERROR_UNKNOWN_SERVER_ERROR);
+    struct batch_header header;
 
     if (error == ERROR_TOPIC_AUTHORIZATION_FAILED) {
         findings_add(&round->findings, FINDING_ERROR, "right_missing", row->name,
@@ -166,6 +194,8 @@ static void take_first_batch(struct round *round, struct round_call *call)
         findings_add(&round->findings, FINDING_ERROR, "old_format", row->name,
                      "it begins with records in the format of Kafka 0.10 or earlier; add it with --from and a time "
                      "after those");
+    } else if (batch_header_read(bytes_of(partition->records.data, partition->records.size), &header) == STATUS_OK) {
+        checked_topic_of(round, row)->first_batch = header;
     }
 }
 
@@ -224,14 +254,34 @@ static void probe_topics(struct round *round)
 
 /* --- settings --- */
 
+static void plan_mirror(struct round *round, struct mirror_task_result_topics *row,
+                        const struct describe_configs_response_results *source)
+{
+    struct checked_topic *topic = checked_topic_of(round, row);
+    const struct topic_plan_input input = {.image = round->image,
+                                           .config = round->agents->shard->service->config,
+                                           .link = &round->link,
+                                           .topic = topic->source,
+                                           .settings = source,
+                                           .exists = row->mirrored};
+
+    topic->source_tiered = string_is(agent_source_setting(source, "remote.storage.enable").value, "true");
+    if (row->refusal.size > 0 || mirror_topic_state(round->image, row->name) == MIRROR_PROMOTED) {
+        return;
+    }
+    (void)agent_settings_are_known(source, &round->findings);
+    const struct arena_mark mark = arena_mark(&round->arena);
+    const struct topic_plan plan = topic_plan_make(&input, &round->arena, &round->findings);
+
+    row->replicas = plan.replicas;
+    row->min_insync_replicas = plan.min_insync_replicas;
+    row->tiered = plan.tiered;
+    arena_rewind(&round->arena, &mark);
+}
+
 static void check_settings(struct round *round, struct mirror_task_result_topics *row,
                            const struct describe_configs_response_results *source)
 {
-    const struct arena_mark mark = arena_mark(&round->arena);
-
-    (void)agent_copied_settings(source, &round->arena, &round->findings);
-    arena_rewind(&round->arena, &mark);
-    agent_report_other_settings(source, &round->findings);
     for (int32_t i = 0; i < source->configs_count; i++) {
         const struct string value = source->configs[i].value;
 
@@ -257,7 +307,8 @@ static void take_checked_settings(struct round *round, const struct describe_con
         const struct describe_configs_response_results *source = &response->results[i];
         struct mirror_task_result_topics *row = find_row(round, source->resource_name);
 
-        if (row != NULL && agent_settings_are_known(source, &round->findings)) {
+        if (row != NULL) {
+            plan_mirror(round, row, source);
             check_settings(round, row, source);
         }
     }
@@ -275,6 +326,24 @@ static void ask_to_check_settings(struct round *round)
 
 /* --- sizes --- */
 
+/* DescribeLogDirs counts only the records on the source's disks. */
+static void ask_for_local_starts(struct round *round)
+{
+    const struct check *check = round->own;
+
+    round->query = (struct offsets_query){
+        .options = {.start = true, .end = true, .by_time = true, .time_ms = TIME_EARLIEST_LOCAL, .patience_ms = 1000},
+        .partitions = round_alloc(round, round->query.count, sizeof(struct partition_offsets))};
+    for (size_t i = 0; i < round->topic_count; i++) {
+        check->topics[i].offsets = &round->query.partitions[round->query.count];
+        for (int32_t k = 0; check->topics[i].source_tiered && k < round->topics[i].partition_count; k++) {
+            round->query.partitions[round->query.count++] =
+                (struct partition_offsets){.topic = round->topics[i].name, .partition = k};
+        }
+    }
+    round_query(round, false);
+}
+
 static void take_source_sizes(struct round *round, struct round_call *call)
 {
     const struct describe_log_dirs_response *response = call->call.response;
@@ -288,7 +357,7 @@ static void take_source_sizes(struct round *round, struct round_call *call)
             for (int32_t k = 0; row != NULL && k < topic->partitions_count; k++) {
                 const int32_t index = topic->partitions[k].partition_index;
                 const int64_t size = topic->partitions[k].partition_size;
-                int64_t *sizes = check->sizes[row - round->result->topics];
+                int64_t *sizes = check->topics[row - round->result->topics].sizes;
 
                 if (index >= 0 && index < row->partition_count && size > sizes[index]) {
                     sizes[index] = size < CAPACITY_REPLICA_MAX ? size : CAPACITY_REPLICA_MAX;
@@ -312,6 +381,7 @@ static void ask_for_sizes(struct round *round)
     static const struct describe_log_dirs_request ALL = {.topics_count = -1};
     struct describe_quorum_request *quorum = round_alloc(round, 0, sizeof(*quorum));
 
+    ask_for_local_starts(round);
     for (int32_t i = 0; i < round->metadata->brokers_count; i++) {
         round_send(round, &(struct round_call){
                               .call = {.route = round_to_node(round, round->metadata->brokers[i].node_id, false),
@@ -418,13 +488,45 @@ static int64_t free_bytes(struct round *round)
     return check->disks_unknown ? -1 : total;
 }
 
+/* With the records in the source's store; -1: unknown. */
+static int64_t whole_size(const struct checked_topic *topic, int32_t index)
+{
+    if (!topic->source_tiered) {
+        return topic->sizes[index];
+    }
+    const struct partition_offsets *offsets = &topic->offsets[index];
+
+    ASSERT(offsets->partition == index);
+    if (offsets->at_time >= offsets->end && offsets->end > offsets->start && topic->first_batch.record_count > 0) {
+        /* No record is on the disks, so the topic's first batch is the only sample. */
+        return topic_plan_tiered_bytes((int64_t)batch_size(&topic->first_batch), offsets->start,
+                                       int64_max(offsets->end - topic->first_batch.record_count, 0), offsets->end,
+                                       CAPACITY_REPLICA_MAX);
+    }
+    return topic_plan_tiered_bytes(topic->sizes[index], offsets->start, offsets->at_time, offsets->end,
+                                   CAPACITY_REPLICA_MAX);
+}
+
+/* -1 if either is unknown. */
+static int64_t add_sizes(int64_t total, int64_t size)
+{
+    return total < 0 || size < 0 || __builtin_add_overflow(total, size, &total) ? -1 : total;
+}
+
+static void report_tiered_size(struct round *round, const struct mirror_task_result_topics *row)
+{
+    findings_add(&round->findings, FINDING_NOTICE, "source_tiered", row->name, "it is tiered, and its size is %s; %s",
+                 row->bytes >= 0 ? "estimated from some of its records" : "unknown",
+                 row->tiered ? "the mirror is tiered too, but the disks also hold what is copied within "
+                               "remote.local.keep.ms, which --rate limits"
+                             : "the mirror cannot be tiered, so all records must fit on the disks");
+}
+
 static void compare_sizes(struct round *round)
 {
-    const int replicas = config_int16(round->agents->shard->service->config, "default.replication.factor");
     const struct check *check = round->own;
     struct mirror_task_result *result = round->result;
     const struct capacity_directory *full = NULL;
-    bool unknown = false;
     bool partial = false; /* the sizes include records that --from leaves out */
     int32_t node = -1;
     size_t turn = 0;
@@ -438,18 +540,22 @@ static void compare_sizes(struct round *round)
         partial = partial || (needs_space && mirror_link_selects_topic(&round->link, row->name)->from_ms >= 0);
         row->bytes = 0;
         for (int32_t k = 0; k < row->partition_count; k++) {
-            const int64_t size = check->sizes[i][k];
+            const int64_t whole = whole_size(&check->topics[i], k);
+            const int64_t size = row->tiered ? check->topics[i].sizes[k] : whole;
 
-            row->bytes = size < 0 || row->bytes < 0 || row->bytes > CAPACITY_VOLUME_MAX ? -1 : row->bytes + size;
-            for (int copy = 0; needs_space && size > 0 && full == NULL && copy < replicas; copy++) {
-                full = place_replica(round, &turn, size, &node);
+            row->bytes = add_sizes(row->bytes, whole);
+            for (int copy = 0; needs_space && copy < row->replicas; copy++) {
+                result->bytes_needed = add_sizes(result->bytes_needed, size);
+                full = full == NULL && size > 0 ? place_replica(round, &turn, size, &node) : full;
             }
         }
-        unknown = unknown || (needs_space && (row->bytes < 0 || __builtin_add_overflow(result->bytes_needed,
-                                                                   row->bytes * replicas, &result->bytes_needed)));
+        if (needs_space && row->replicas < 0) {
+            result->bytes_needed = -1;
+        } else if (needs_space && check->topics[i].source_tiered) {
+            report_tiered_size(round, row);
+        }
     }
-    if (unknown) {
-        result->bytes_needed = -1;
+    if (result->bytes_needed < 0) {
         findings_add(&round->findings, FINDING_NOTICE, "sizes_unknown", STRING_NULL,
                      "the source has not told the size of every topic, which needs Describe on its cluster");
     }

@@ -1,8 +1,11 @@
 /* Compares a link's topics with the source's: creates the mirrors that it selects, adds partitions, copies settings,
  * and raises epochs. leftovers.c reports the topics that get no mirror. */
+#include "common/base/assert.h"
 #include "common/wire/error.h"
 #include "storage-node/mirror/agent/acl_sync.h"
 #include "storage-node/mirror/agent/notices.h"
+#include "storage-node/mirror/agent/topic_plan.h"
+#include "storage-node/server/shard/service.h"
 
 #include <stdlib.h>
 
@@ -106,7 +109,7 @@ static void copy_acls_first(struct round *round)
 /* --- settings, and the changes that follow --- */
 
 static void create_mirror(struct round *round, const struct metadata_response_topics *source,
-                          struct copied_settings settings)
+                          const struct topic_plan *plan)
 {
     struct mirror_change change = mirror_link_change(MIRROR_CREATE, round->link.name);
 
@@ -120,8 +123,9 @@ static void create_mirror(struct round *round, const struct metadata_response_to
     change.source_id = source->topic_id;
     change.source_epoch = agent_highest_epoch(source);
     change.partition_count = source->partitions_count;
-    change.configs = settings.items;
-    change.configs_count = settings.count;
+    change.replicas = plan->replicas;
+    change.configs = plan->changes.items;
+    change.configs_count = plan->changes.count;
     round_change(round, &change);
 }
 
@@ -129,30 +133,35 @@ static void configure_mirror(struct round *round, const struct mirror_topic *mir
 {
     struct mirror_change change = mirror_topic_change(MIRROR_CONFIGURE, mirror);
 
+    ASSERT(mirror_is_read_only(mirror->state));
     change.configs = settings.items;
-    for (int32_t i = 0; i < settings.count; i++) {
-        if (!string_equal(image_config(round->image, CONFIG_TOPIC, mirror->name, settings.items[i].name),
-                          settings.items[i].value)) {
-            change.configs[change.configs_count++] = settings.items[i];
-        }
-    }
+    change.configs_count = settings.count;
     if (change.configs_count > 0) {
         round_change(round, &change);
     }
 }
 
-/* A mirror keeps the settings that it has if the source stops telling them. */
 static void follow_settings(struct round *round, const struct followed_topic *topic,
                             const struct describe_configs_response_results *result)
 {
     const struct arena_mark mark = arena_mark(&round->arena);
     const size_t changes = round->change_list.size;
-    const bool known = agent_settings_are_known(result, &round->findings);
+    const struct topic_plan_input input = {.image = round->image,
+                                           .config = round->agents->shard->service->config,
+                                           .link = &round->link,
+                                           .topic = topic->source,
+                                           .settings = result,
+                                           .exists = topic->mirror != NULL};
 
-    if (topic->mirror == NULL && (known || result->error_code == ERROR_TOPIC_AUTHORIZATION_FAILED)) {
-        create_mirror(round, topic->source, agent_copied_settings(result, &round->arena, &round->findings));
-    } else if (known) {
-        configure_mirror(round, topic->mirror, agent_copied_settings(result, &round->arena, &round->findings));
+    if (!agent_settings_are_known(result, &round->findings) && result->error_code != ERROR_TOPIC_AUTHORIZATION_FAILED) {
+        return;
+    }
+    const struct topic_plan plan = topic_plan_make(&input, &round->arena, &round->findings);
+
+    if (topic->mirror == NULL) {
+        create_mirror(round, topic->source, &plan);
+    } else {
+        configure_mirror(round, topic->mirror, plan.changes);
     }
     if (round->change_list.size == changes) {
         arena_rewind(&round->arena, &mark);
