@@ -37,7 +37,8 @@ static const struct link_family {
     [LINK_LOST_RECORDS] = {METRIC_GAUGE, "millrace_mirror_lost_records",
                            "Offsets that the source deleted before they were copied, in partitions led by this node."},
     [LINK_STRANDED_RECORDS] = {METRIC_GAUGE, "millrace_mirror_stranded_records",
-                               "Offsets that the source has and the link's promoted topics lack. On one node."},
+                               "Offsets that the source has and the link's promoted topics lack, unless accepted. "
+                               "On one node."},
     [LINK_GROUPS_AGE_MS] = {METRIC_GAUGE, "millrace_mirror_group_offsets_age_seconds",
                             "Time since group offsets were last copied, while the link has mirrors. On one node."},
     [LINK_ERRORS] = {METRIC_GAUGE, "millrace_mirror_link_errors",

@@ -5,7 +5,7 @@
 #include "controller/console/api/mirrors.h"
 #include "controller/console/sample/clock.h"
 
-/* With the checks of the source and the grace time, a promotion ends within the 45 s for which the console waits. */
+/* Unless the checks of the source are slow, a promotion ends within the 45 s for which the console waits. */
 #define PROMOTION_TIMEOUT_MAX_MS 25000
 #define PROMOTION_GRACE_MS 3000
 #define PROMOTION_POLL_MS 200
@@ -113,6 +113,22 @@ void resume_mirrors(struct request *request)
     respond_done(request);
 }
 
+/* Right after a promotion, leaders that are still taking over cannot say where the copied records end. */
+static bool list_differences(struct request *request, struct mirror_selection *selection,
+                             const struct mirror_task_result *check, struct mirror_differences *list)
+{
+    const int64_t deadline_ms = clock_now_ms() + PROMOTION_GRACE_MS;
+
+    while (request_mirrors(request, true, selection)) {
+        *list = mirror_differences_of(&selection->view, selection->view.links, check, request->arena);
+        if ((int8_t)list->state == check->compared || clock_now_ms() >= deadline_ms) {
+            return true;
+        }
+        request_pause(request, PROMOTION_POLL_MS);
+    }
+    return false;
+}
+
 /* Whether the source responds, and all differences are accepted. A failure begins with the sentence `outcome`. */
 static bool matches_source(struct request *request, struct mirror_selection *selection, const char *outcome)
 {
@@ -146,12 +162,11 @@ static bool matches_source(struct request *request, struct mirror_selection *sel
                                           "%s The source cannot be checked: %.*s. If it is gone for good, fail over.",
                                           outcome, STRING_ARGS(result.error_message)));
     }
-    if (!request_mirrors(request, true, selection)) {
+    struct mirror_differences list;
+
+    if (!list_differences(request, selection, &result, &list)) {
         return false;
     }
-    struct mirror_differences list =
-        mirror_differences_of(&selection->view, selection->view.links, &result, request->arena);
-
     mirror_differences_narrow(&list, task.topics, task.topics_count);
     if (list.unaccepted > 0) {
         const struct mirror_difference *first = list.items;

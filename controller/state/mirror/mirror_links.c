@@ -5,7 +5,8 @@
 
 #define CLUSTER_ID_MAX 255
 #define GROUP_PATTERN_MAX 255
-#define ACCEPTED_NAME_MAX 4096
+#define ACCEPTED_NAME_MAX 1024
+#define ACCEPTED_BYTES_MAX ((size_t)2 * 1024 * 1024) /* of all names, which each decision on the link may read */
 
 /* The name of one of the link's topics that is not promoted; null: there is none. */
 static struct string find_unpromoted(const struct mirror_decision *step)
@@ -327,15 +328,27 @@ bool mirror_decide_seal(struct mirror_decision *step)
     return true;
 }
 
+static size_t accepted_bytes(const struct mirror_acceptance *accepted, int32_t count)
+{
+    size_t total = 0;
+
+    for (int32_t i = 0; i < count; i++) {
+        total += accepted[i].name.size;
+    }
+    return total;
+}
+
 bool mirror_decide_accept(struct mirror_decision *step)
 {
     const struct mirror_change *change = step->change;
     struct mirror_link old;
 
     (void)mirror_link_find(step->decision.image, change->link, step->decision.arena, &old);
-    if (change->accepted_count > MIRROR_ACCEPTED_MAX - old.accepted_count) {
-        return mirror_fail(step, ERROR_POLICY_VIOLATION, "A link can have at most %d accepted differences.",
-                           MIRROR_ACCEPTED_MAX);
+    if (change->accepted_count > MIRROR_ACCEPTED_MAX - old.accepted_count ||
+        accepted_bytes(change->accepted, change->accepted_count) + accepted_bytes(old.accepted, old.accepted_count) >
+            ACCEPTED_BYTES_MAX) {
+        return mirror_fail(step, ERROR_POLICY_VIOLATION, "A link can accept %d differences, with %zu bytes of names.",
+                           MIRROR_ACCEPTED_MAX, ACCEPTED_BYTES_MAX);
     }
     for (int32_t i = 0; i < change->accepted_count; i++) {
         const struct string name = change->accepted[i].name;

@@ -10,6 +10,9 @@
 
 #include <stdlib.h>
 
+/* Kafka keeps the state of its tiered storage here, but does not mark the topic as internal. */
+#define KAFKA_TIERING_TOPIC "__remote_log_metadata"
+
 /* A topic of the source whose ends are needed. */
 struct leftover {
     const struct metadata_response_topics *source;
@@ -41,7 +44,8 @@ static bool is_left_out(const struct round *round, const struct mirror_link *lin
 {
     const struct metadata_response_topics *source = topic->source;
 
-    if (source->is_internal || topic_name_internal(source->name) || !mirror_link_expects_topic(link, source->name)) {
+    if (source->is_internal || topic_name_internal(source->name) || string_is(source->name, KAFKA_TIERING_TOPIC) ||
+        !mirror_link_expects_topic(link, source->name)) {
         return false;
     }
     const char *refusal = agent_topic_refusal(round->image, source);

@@ -418,6 +418,31 @@ static void a_deleted_mirror_returns_only_when_it_is_added(void **state)
     assert_int_equal(send_change(fixture, late), ERROR_UNKNOWN_TOPIC_ID);
 }
 
+static void acceptances_are_stored_in_order_and_replaced(void **state)
+{
+    struct fixture *fixture = *state;
+    struct mirror_acceptance rows[] = {{STRING("kind:b"), 5, INT64_MIN}, {STRING("kind:a b"), INT64_MAX, 7}};
+    struct mirror_change change = mirror_link_change(MIRROR_ACCEPT, LINK);
+    struct mirror_link link;
+    struct arena arena;
+
+    change.accepted = rows;
+    change.accepted_count = 2;
+    assert_int_equal(send_change(fixture, change), ERROR_NONE);
+    rows[0].loss = 6;
+    assert_int_equal(send_change(fixture, change), ERROR_NONE);
+    rows[0].loss = 9;
+    rows[1].loss = 0;
+    assert_int_equal(send_change(fixture, change), ERROR_INVALID_REQUEST);
+    arena_init(&arena, SIZE_MAX / 2);
+    assert_true(mirror_link_find(fixture->image, LINK, &arena, &link));
+    assert_int_equal(link.accepted_count, 2);
+    assert_string_equal(link.accepted[0].name.data, "kind:a b");
+    assert_true(link.accepted[0].loss == INT64_MAX && link.accepted[0].identity == 7);
+    assert_true(link.accepted[1].loss == 6 && link.accepted[1].identity == INT64_MIN);
+    arena_deinit(&arena);
+}
+
 static void patterns_are_removed_excluded_and_sealed(void **state)
 {
     struct fixture *fixture = *state;
@@ -675,6 +700,7 @@ int run_mirror_tests(void)
         TEST(a_stop_stays_until_an_operator_resumes),
         TEST(other_requests_cannot_change_what_follows_the_source),
         TEST(a_deleted_mirror_returns_only_when_it_is_added),
+        TEST(acceptances_are_stored_in_order_and_replaced),
         TEST(patterns_are_removed_excluded_and_sealed),
         TEST(the_feature_level_guards_links),
         TEST(a_promoted_partition_keeps_where_its_own_records_begin),
