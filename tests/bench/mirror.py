@@ -13,6 +13,7 @@ so that its start does not count. CPU time is that of the target's servers, plus
 is shown beside it. idle and compare have one node on each side.
 """
 import argparse
+import collections
 import contextlib
 import importlib
 import os
@@ -237,7 +238,7 @@ def idle_partitions(bench):
 def requests_but_fetches(http_port):
     with urllib.request.urlopen(f"http://127.0.0.1:{http_port}/metrics", timeout=TIMEOUT_S) as page:
         rows = re.findall(r'requestmetrics_requests_total{request="(\w+)"} (\d+)', page.read().decode())
-    return sum(int(count) for name, count in rows if not name.startswith("Fetch"))
+    return collections.Counter({name: int(count) for name, count in rows if not name.startswith("Fetch")})
 
 
 def commit_groups(address, names, partitions):
@@ -270,7 +271,8 @@ def compare_at_rest(bench, partitions):
         percent, = percent_at_rest(target)
         requests = requests_but_fetches(http_port) - before
         millrace(bench, address, "mirror", "status")
-    return percent, requests
+    run.say(f"{partitions} partitions: {dict(requests)}")
+    return percent, requests.total()
 
 
 def comparison(bench):

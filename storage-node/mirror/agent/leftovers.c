@@ -1,5 +1,5 @@
 /* Finds the topics, partitions and records that exist only at the source, for the agent and for a check. It needs the
- * metadata of all the source's topics, and sends at most one ListOffsets to each broker. */
+ * metadata of all the source's topics, and asks each broker for all its ends together. */
 #include "common/base/assert.h"
 #include "common/base/hash.h"
 #include "common/base/integers.h"
