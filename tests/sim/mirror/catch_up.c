@@ -4,10 +4,13 @@
  *         but none of the cluster
  *     M15 each in-sync replica has the log of the source's leader, as far as compaction allows a comparison, and starts
  *         no earlier; or the partition is stopped. So a source that has diverged must stop the copy
- *     M16 a stopped partition keeps its records */
+ *     M16 a stopped partition keeps its records
+ *     M22 `offsets --to-source` gives the source the offset of a group that has moved to the mirror */
 #include "common/metadata/acls.h"
 #include "common/metadata/restore.h"
+#include "common/wire/error.h"
 #include "tests/sim/checkers/log_view.h"
+#include "tests/sim/mirror/client_orders.h"
 #include "tests/sim/mirror/history.h"
 #include "tests/sim/mirror/trial.h"
 #include "tests/sim/situations.h"
@@ -16,9 +19,11 @@
 
 #define LOOK_MS 250
 #define LOOKS_PER_LIFT 40
+#define LOOKS_PER_HURRY 4
+#define MOVED_GROUP "movers"
 #define WHAT_SIZE 160
 
-WORKLOAD_SITUATIONS("mirror", "met: mirroring, ACLs", "mirror: caught up");
+WORKLOAD_SITUATIONS("mirror", "met: mirroring, ACLs", "mirror: caught up", "mirror: offset copied back");
 
 /* `mask` selects the bits of the digests that count. */
 static bool views_are_equal(const struct log_view *source, const struct log_view *mirror, uint64_t mask)
@@ -164,9 +169,39 @@ bool catch_up_audit(struct trial *trial)
     char what[WHAT_SIZE];
 
     while (!mirror_has_caught_up(trial, since_ns, what) && !pair_is_overdue(pair, since_ns, what) &&
-           links_mend(&trial->links, false) && (++looks % LOOKS_PER_LIFT != 0 || deeds_lift(trial))) {
+           links_mend(&trial->links, false) && (++looks % LOOKS_PER_LIFT != 0 || deeds_lift(trial)) &&
+           (!pair->plan.slow_jobs || looks % LOOKS_PER_HURRY != 1 || links_hurry(&trial->links, pair_mirror(pair)))) {
         (void)pair_idle(pair, LOOK_MS, 2 * LOOK_MS);
     }
     sim_reached(pair->world, "mirror: caught up");
     return sim_failure(pair->world) == NULL && links_status(&trial->links, pair_mirror(pair), true) != NULL;
+}
+
+bool catch_up_return_group(struct trial *trial)
+{
+    struct pair *pair = &trial->pair;
+    const struct partition *leader = pair_leader(pair, pair_mirror(pair), NOTES_TOPIC, 0);
+    const int64_t end = leader != NULL ? leader->high_watermark : 0;
+    const int32_t epoch = order_join(&trial->orders, pair_mirror(pair), MOVED_GROUP);
+    struct mirror_task_result result;
+    int64_t offset = -1;
+    bool succeeded = order_commit(&trial->orders, pair_mirror(pair), MOVED_GROUP, epoch, end);
+
+    if (!order_leave(&trial->orders, pair_mirror(pair), MOVED_GROUP) ||
+        !links_return_offsets(&trial->links, MOVED_GROUP, &result)) {
+        return false;
+    }
+    for (int32_t i = 0; i < result.findings_count; i++) {
+        succeeded &= !result.findings[i].error;
+    }
+    for (int32_t i = 0; i < result.groups_count; i++) {
+        succeeded &= result.groups[i].error_code == ERROR_NONE;
+    }
+    if (succeeded && order_offset(&trial->orders, pair->source, MOVED_GROUP, &offset)) {
+        if (offset != end) {
+            sim_fail(pair->world, "M22: offset %d is copied back, and the source has %d", (int)end, (int)offset);
+        }
+        sim_reached(pair->world, "mirror: offset copied back");
+    }
+    return sim_failure(pair->world) == NULL;
 }

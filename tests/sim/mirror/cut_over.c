@@ -4,6 +4,7 @@
  *     M18 the status reports what a forgotten writer adds at the source */
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/mirror/history.h"
+#include "tests/sim/mirror/last_work.h"
 #include "tests/sim/mirror/trial.h"
 #include "tests/sim/situations.h"
 
@@ -13,7 +14,8 @@
 #define FORGOTTEN_MOST_MS 4000
 #define POLL_MS 400
 
-WORKLOAD_SITUATIONS("mirror", "mirror: producers cross before the promotion", "mirror: forgotten writer reported");
+WORKLOAD_SITUATIONS("mirror", "mirror: producers cross before the promotion", "mirror: forgotten writer reported",
+                    "mirror: promoted", "mirror: promotion attempted again");
 
 struct cut_over {
     struct trial *trial;
@@ -21,6 +23,8 @@ struct cut_over {
     /* What the source had committed, by the index in pair.topics. */
     int64_t owed[PAIR_TOPICS_MAX][LEDGER_PARTITIONS_MAX];
     struct uuid source_ids[PAIR_TOPICS_MAX];
+    struct last_work work;
+    struct model_report report;
 };
 
 /* --- promote --- */
@@ -97,12 +101,78 @@ static bool owed_check(const struct cut_over *cut)
     return sim_failure(pair->world) == NULL;
 }
 
-static void obstacles_remove(void *context)
+/* The promotion is requested even if its check has failed, as it is when a fault begins just after the check. */
+static void promotion_begin(struct cut_over *cut)
 {
-    struct trial *trial = context;
+    struct trial *trial = cut->trial;
+    struct pair *pair = &trial->pair;
 
+    trial->jobs.finishing = true;
+    (void)links_mend(&trial->links, true);
+    (void)links_compare(&trial->links, &cut->report);
+    if (pair->plan.acls && pair_chance(pair, 2)) {
+        (void)deeds_change_acls(trial);
+    }
+    last_work_begin(&cut->work, &trial->model);
+    for (enum model_kind kind = MODEL_SETTING; kind < MODEL_KINDS; kind++) {
+        cut->report.until_ns[kind] = sim_now_ns(pair->world);
+    }
+    (void)links_promote(&trial->links);
+    if (!pair_chance(pair, 5)) {
+        request_faults_begin(&trial->request_faults, pair, false);
+    }
+    last_work_finish(&cut->work);
+    trial->jobs.finishing = false;
+}
+
+/* Repeats the command, and removes obstacles, until everything is promoted and the link is sealed. */
+static bool promotion_complete(struct cut_over *cut)
+{
+    struct trial *trial = cut->trial;
+    struct pair *pair = &trial->pair;
+    const uint64_t since_ns = sim_now_ns(pair->world);
+
+    while (!(links_are_promoted(&trial->links) && links_seal(&trial->links) && links_are_promoted(&trial->links)) &&
+           !pair_is_overdue(pair, since_ns, "every topic is promoted") && links_mend(&trial->links, true)) {
+        if (links_promote(&trial->links) > 0) {
+            sim_reached(pair->world, "mirror: promotion attempted again");
+            trial->visitors.forgotten = -1;
+            (void)deeds_lift(trial);
+            (void)links_compare(&trial->links, &cut->report);
+        }
+        (void)pair_idle(pair, POLL_MS / 2, POLL_MS);
+    }
     trial->visitors.forgotten = -1;
-    (void)deeds_lift(trial);
+    sim_reached(pair->world, "mirror: promoted");
+    return sim_failure(pair->world) == NULL;
+}
+
+/* The command's last comparison answers for the topics and records that the source has by then. */
+static bool promotion_check(struct cut_over *cut)
+{
+    struct trial *trial = cut->trial;
+    struct pair *pair = &trial->pair;
+    uint64_t *until_ns = cut->report.until_ns;
+    const uint64_t since_ns = sim_now_ns(pair->world);
+    const uint64_t copied_ns = last_work_check(&cut->work);
+
+    if (copied_ns > 0) {
+        until_ns[MODEL_SETTING] = until_ns[MODEL_OFFSET] = copied_ns;
+    }
+    model_read_offsets(&trial->model);
+    if (pair_chance(pair, 2)) {
+        last_work_write(&cut->work);
+        request_faults_begin(&trial->request_faults, pair, true);
+    }
+    while (pair_idle(pair, POLL_MS / 2, POLL_MS) && !pair_is_overdue(pair, since_ns, "M19: promote succeeds")) {
+        until_ns[MODEL_TOPIC] = until_ns[MODEL_PARTITIONS] = until_ns[MODEL_RECORDS] = sim_now_ns(pair->world);
+        if (links_compare(&trial->links, &cut->report)) {
+            model_check(&trial->model, &cut->report);
+            break;
+        }
+    }
+    trial->request_faults.until_ns = 0;
+    return sim_failure(pair->world) == NULL;
 }
 
 static bool cut_over_promote(struct cut_over *cut)
@@ -121,12 +191,10 @@ static bool cut_over_promote(struct cut_over *cut)
     if (pair_chance(pair, 12)) {
         trial->visitors.forgotten = (int)pair->source;
     }
-    if (!links_promote(&trial->links, obstacles_remove, trial)) {
-        return false;
-    }
-    trial->visitors.forgotten = -1;
-    /* The history counts a reversed topic's own records as copies when it next reads them, in a new leader epoch. */
-    return (pair->leg == 0 || pair_await(pair, leaders_have_settled, cut, "every promoted partition has a leader")) &&
+    promotion_begin(cut);
+    return promotion_complete(cut) &&
+           pair_await(pair, leaders_have_settled, cut, "every promoted partition has a leader") &&
+           promotion_check(cut) &&
            application_move(&trial->application, cut->site) &&
            pair_await(pair, all_topics_exist, pair, "both sites have an active controller") && owed_check(cut);
 }
@@ -171,6 +239,9 @@ static bool forgotten_writer_is_reported(struct trial *trial)
     (void)pair_idle(pair, POLL_MS, FORGOTTEN_MOST_MS);
     trial->visitors.forgotten = -1;
     since_ns = sim_now_ns(pair->world);
+    if (pair->plan.slow_jobs) {
+        (void)links_hurry(&trial->links, pair->source);
+    }
     while (!pair_is_overdue(pair, since_ns, "M18: the status counts the records of a forgotten writer")) {
         const struct mirror_view *view = links_status(&trial->links, pair->source, true);
 
@@ -193,10 +264,13 @@ static bool forgotten_writer_is_reported(struct trial *trial)
 bool cut_over(struct trial *trial)
 {
     struct pair *pair = &trial->pair;
-    struct cut_over cut = {.trial = trial, .site = pair_mirror(pair)};
+    struct cut_over cut = {.trial = trial, .site = pair_mirror(pair), .report.command = "promote"};
     const bool planned = !pair->plan.fails_over[pair->leg];
     int64_t jobs_end = -1;
 
+    if (pair->plan.slow_jobs && !all_topics_exist(pair)) {
+        (void)links_hurry(&trial->links, cut.site);
+    }
     if (!planned && pair_await(pair, all_topics_exist, pair, "the mirror has every topic") && pair_chance(pair, 2)) {
         pair_divide(pair, true);
         (void)pair_idle(pair, 0, WAIT_MOST_MS);
@@ -222,5 +296,8 @@ bool cut_over(struct trial *trial)
         return false;
     }
     history_watch(pair->history, NULL, NULL);
-    return true;
+    const bool well = pair->storming || pair_chance(pair, 2) || links_audit_status(&trial->links);
+
+    trial->model.active = false;
+    return well;
 }

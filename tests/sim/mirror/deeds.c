@@ -1,6 +1,9 @@
-/* The deeds of a leg (trial.h). One that lasts is done twice, and the second time ends it. */
+/* See deeds.h. A deed that lasts is done twice, and the second time ends it. */
+#include "tests/sim/mirror/deeds.h"
+
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/mirror/history.h"
+#include "tests/sim/mirror/last_work.h"
 #include "tests/sim/mirror/trial.h"
 #include "tests/sim/situations.h"
 
@@ -12,10 +15,12 @@
 /* For an ISR to shrink or a node to be fenced. */
 #define DETECTION_LEAST_MS 3500
 #define DETECTION_MOST_MS 5000
+#define REFILL_WRITES_MOST 40
+#define REFILL_FAILURES_MOST 3
 #define DEEDS_MAX 32
 
 WORKLOAD_SITUATIONS("mirror", "mirror: sites divided", "mirror: link loses its right to read",
-                    "met: mirroring, full disk");
+                    "met: mirroring, full disk", "mirror: source refills a lost tail");
 
 /* One of the two is set. */
 struct deed {
@@ -95,7 +100,7 @@ static bool deed_revoke(struct trial *trial, bool begins)
 
 /* --- those of a moment --- */
 
-static bool deed_acls(struct trial *trial)
+bool deeds_change_acls(struct trial *trial)
 {
     bool well = true;
 
@@ -188,7 +193,63 @@ static bool deed_recreate(struct trial *trial)
            order_topic(&trial->orders, pair->source, AGAIN_TOPIC, 1, (const char *const[]){NULL});
 }
 
-/* The source's leader goes on without its followers, and is then replaced by one of them. */
+static int64_t write_at(struct trial *trial, const char *topic, int32_t partition, int64_t timestamp)
+{
+    return order_write(&trial->orders, trial->pair.source,
+                       (struct order_record){.topic = topic, .partition = partition, .timestamp = timestamp});
+}
+
+/* A topic and a partition that are added after --from get records from before its time. */
+static bool deed_backfill(struct trial *trial)
+{
+    struct pair *pair = &trial->pair;
+    const bool well = pair_create_topic(pair, BACKFILL_TOPIC, 1, (const char *const[]){NULL});
+
+    (void)write_at(trial, BACKFILL_TOPIC, 0, DATED_FROM_MS - 1);
+    if (well && order_partitions(&trial->orders, pair->source, DATED_TOPIC, 2)) {
+        (void)write_at(trial, DATED_TOPIC, 1, DATED_FROM_MS - 1);
+    }
+    return well;
+}
+
+static bool deed_twin(struct trial *trial)
+{
+    return order_topic(&trial->orders, pair_mirror(&trial->pair), TWIN_TOPIC, 1, (const char *const[]){NULL}) &&
+           pair_idle(&trial->pair, 0, GAP_MOST_MS) &&
+           order_topic(&trial->orders, trial->pair.source, TWIN_TOPIC, 1, (const char *const[]){NULL});
+}
+
+static bool deed_commit(struct trial *trial, bool begins)
+{
+    for (enum model_group group = 0; begins && group < MODEL_GROUPS; group++) {
+        if (group == GROUP_DELETED || !pair_chance(&trial->pair, 3)) {
+            last_work_commit(&trial->model, group, -1);
+        }
+    }
+    if (!begins && pair_chance(&trial->pair, 2)) {
+        last_work_delete_group(&trial->model);
+    }
+    return true;
+}
+
+/* Writes equal batches until the source is longer than the copy. */
+static void refill_tail(struct trial *trial, struct uuid topic_id)
+{
+    const struct history_bounds before = history_bounds(trial->pair.history, topic_id, 0);
+    int64_t offset = -1;
+
+    for (int i = 0, failures = 0; offset < before.end && i < REFILL_WRITES_MOST && failures < REFILL_FAILURES_MOST;
+         i++) {
+        offset = write_at(trial, UNCLEAN_TOPIC, 0, SIM_WALL_START_MS);
+        failures += offset < 0;
+    }
+    if (before.truncated && offset >= before.end) {
+        sim_reached(trial->pair.world, "mirror: source refills a lost tail");
+    }
+}
+
+/* The source's leader goes on without its followers, and is then replaced by one of them. Mostly the link is down until
+ * the lost offsets are filled again, the last of them with a batch that differs only in its leader epoch. */
 static bool deed_truncate(struct trial *trial)
 {
     struct pair *pair = &trial->pair;
@@ -199,6 +260,9 @@ static bool deed_truncate(struct trial *trial)
     if (leader == NULL) {
         return true;
     }
+    const struct uuid topic_id = leader->topic->id;
+    const bool refills = !pair_chance(pair, 4);
+
     process = cluster_node(site->cluster, (unsigned)(leader->role.leader_id - CLUSTER_NODE_ID_FIRST));
     for (unsigned i = 0; i < site->shape.nodes; i++) {
         if (cluster_node(site->cluster, i) != process) {
@@ -206,8 +270,20 @@ static bool deed_truncate(struct trial *trial)
         }
     }
     (void)pair_idle(pair, DETECTION_LEAST_MS, DETECTION_MOST_MS);
+    if (refills) {
+        pair->writing = false; /* silences the visitor */
+        (void)write_at(trial, UNCLEAN_TOPIC, 0, SIM_WALL_START_MS + 1);
+        (void)write_at(trial, UNCLEAN_TOPIC, 0, SIM_WALL_START_MS);
+        (void)pair_idle(pair, GAP_MOST_MS / 2, GAP_MOST_MS);
+        pair_divide(pair, true);
+    }
     sim_isolate(process, true);
     (void)pair_idle(pair, DETECTION_LEAST_MS, DETECTION_MOST_MS);
+    if (refills) {
+        refill_tail(trial, topic_id);
+        pair_divide(pair, false);
+        pair->writing = true;
+    }
     sim_isolate(process, false);
     return true;
 }
@@ -229,6 +305,9 @@ enum deed_kind {
     DEED_FILL,
     DEED_RECREATE,
     DEED_TRUNCATE,
+    DEED_BACKFILL,
+    DEED_TWIN,
+    DEED_COMMIT,
     DEED_KINDS
 };
 
@@ -238,7 +317,7 @@ static const struct deed deeds[DEED_KINDS] = {
     [DEED_RATE] = {.toggle = deed_rate},
     [DEED_QUOTA] = {.toggle = deed_quota},
     [DEED_REVOKE] = {.toggle = deed_revoke},
-    [DEED_ACLS] = {.run = deed_acls},
+    [DEED_ACLS] = {.run = deeds_change_acls},
     [DEED_TRIM] = {.run = deed_trim},
     [DEED_CONFIGURE] = {.run = deed_configure},
     [DEED_GROW] = {.run = deed_grow},
@@ -247,6 +326,9 @@ static const struct deed deeds[DEED_KINDS] = {
     [DEED_FILL] = {.run = deed_fill},
     [DEED_RECREATE] = {.run = deed_recreate},
     [DEED_TRUNCATE] = {.run = deed_truncate},
+    [DEED_BACKFILL] = {.run = deed_backfill},
+    [DEED_TWIN] = {.run = deed_twin},
+    [DEED_COMMIT] = {.toggle = deed_commit},
 };
 
 /* Lists the kinds of this leg's deeds, each as often as it is done. Returns their number. */
@@ -267,7 +349,10 @@ static int32_t deeds_list(const struct pair *pair, unsigned *kinds)
                                    [DEED_MOVE] = 3 * plan->moves,
                                    [DEED_FILL] = plan->full_disk,
                                    [DEED_RECREATE] = plan->recreation && first,
-                                   [DEED_TRUNCATE] = plan->unclean && first};
+                                   [DEED_TRUNCATE] = plan->unclean && first,
+                                   [DEED_BACKFILL] = plan->dated && first,
+                                   [DEED_TWIN] = pair_is_last_leg(pair) && pair_chance(pair, 4),
+                                   [DEED_COMMIT] = 2};
     int32_t count = 0;
 
     for (unsigned kind = 0; kind < DEED_KINDS; kind++) {
@@ -306,6 +391,18 @@ bool deeds_lift(struct trial *trial)
            (!plan->quotas || (deed_quota(trial, false) && deed_rate(trial, false)));
 }
 
+/* A write that has failed may be stored too, and would leave the offset of the time unknown. */
+static bool install_dated_topic(struct trial *trial)
+{
+    struct pair *pair = &trial->pair;
+    const bool well = pair_create_topic(pair, DATED_TOPIC, 1, (const char *const[]){NULL});
+
+    pair->plan.dated = write_at(trial, DATED_TOPIC, 0, DATED_FROM_MS - 1) >= 0;
+    pair->dated_offset = write_at(trial, DATED_TOPIC, 0, DATED_FROM_MS);
+    pair->plan.dated &= pair->dated_offset >= 0;
+    return well;
+}
+
 bool deeds_install(struct trial *trial)
 {
     struct pair *pair = &trial->pair;
@@ -314,7 +411,7 @@ bool deeds_install(struct trial *trial)
     const char *const unclean[] = {"unclean.leader.election.enable=true", "min.insync.replicas=1", NULL};
     const struct acl rights[] = {link_acl(ACL_TOPIC, ACL_READ), link_acl(ACL_TOPIC, ACL_DESCRIBE_CONFIGS),
                                  link_acl(ACL_GROUP, ACL_DESCRIBE), link_acl(ACL_CLUSTER, ACL_DESCRIBE)};
-    bool well = pair_create_topic(pair, NOTES_TOPIC, 1, plain) &&
+    bool well = pair_create_topic(pair, NOTES_TOPIC, 1, plain) && (!plan->dated || install_dated_topic(trial)) &&
                 (!plan->unclean || pair_create_topic(pair, UNCLEAN_TOPIC, 1, unclean)) &&
                 (!plan->recreation || pair_create_topic(pair, AGAIN_TOPIC, 1, plain));
 

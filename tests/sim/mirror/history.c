@@ -19,7 +19,7 @@
 
 WORKLOAD_SITUATIONS("mirror", "met: mirroring, transactions", "met: mirroring, compaction",
                     "met: mirroring, retention", "met: mirroring, moves", "mirror: source's start overtakes the copy",
-                    "mirror: open transaction aborted at a failover");
+                    "mirror: open transaction aborted at a failover", "mirror: begun at a time");
 
 /* How far the log of one node's replica has been read, since it last became the leader. */
 struct reading {
@@ -225,7 +225,11 @@ static void visit_start(const struct visit *visit, int64_t start)
         return;
     }
     if (mirror_is_read_only(visit->mirror.state) && visit->mirror.cut_epoch < 0 && log->own_epoch == 0) {
-        if (start > history_bounds(visit->history, visit->mirror.source_id, log->partition).start) {
+        const bool dated = strcmp(visit->leader->topic->name, DATED_TOPIC) == 0 && log->partition == 0;
+
+        if (dated && start == visit->history->pair->dated_offset) {
+            sim_reached(visit->history->pair->world, "mirror: begun at a time");
+        } else if (start > history_bounds(visit->history, visit->mirror.source_id, log->partition).start) {
             visit_fail(visit, "M3: the mirror's log starts after the source's", start);
         }
         sim_reached(visit->history->pair->world, start > log->bounds.end ? "mirror: source's start overtakes the copy"

@@ -223,10 +223,11 @@ static void worker_act(void *context)
         worker->session_epoch = 0;
         snprintf(worker->member, sizeof(worker->member), "worker-%u", jobs->era);
     }
-    if (topic == NULL || !worker_is_active(worker)) {
+    if (topic == NULL || !(worker_is_active(worker) || (jobs->finishing && worker->site == jobs->pair->source))) {
         return;
     }
-    if (!jobs->resting && jobs->count < JOBS_MAX && caller_chance(&worker->caller, PRODUCE_ONE_IN)) {
+    if (!jobs->resting && !jobs->finishing && jobs->count < JOBS_MAX &&
+        caller_chance(&worker->caller, PRODUCE_ONE_IN)) {
         worker_send(worker, topic);
     } else if (worker->member_epoch == 0 || sim_now_ns(jobs->pair->world) >= worker->heartbeat_ns) {
         worker_heartbeat(worker);

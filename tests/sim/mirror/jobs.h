@@ -45,6 +45,7 @@ struct jobs {
     struct pair *pair;
     struct job_worker workers[SITES];
     unsigned era; /* rises with each cut-over */
+    bool finishing; /* jobs are still taken at the source, although the application has stopped */
     bool resting; /* no more jobs are sent */
     struct job rows[JOBS_MAX];
     uint32_t count;

@@ -3,6 +3,9 @@
 #include "tests/sim/mirror/links.h"
 
 #include "common/base/assert.h"
+#include "common/base/integers.h"
+#include "common/mirror/cutover.h"
+#include "common/mirror/remarks.h"
 #include "common/wire/error.h"
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/clients/keyed.h"
@@ -16,12 +19,14 @@
 #define STATUS_TIMEOUT_MS 700
 #define PROMOTE_TIMEOUT_LEAST_MS 8000
 #define PROMOTE_TIMEOUT_MOST_MS 20000
+/* With faults, a comparison may have begun so long before it ended. */
+#define COMPARISON_MOST_NS (20 * NS_PER_SECOND)
 #define POLL_LEAST_MS 200
 #define POLL_MOST_MS 600
 
 WORKLOAD_SITUATIONS("mirror", "mirror: stopped as diverged", "mirror: stopped as recreated",
-                    "mirror: stopped as compacted", "mirror: deleted and added again", "mirror: promoted",
-                    "mirror: promotion attempted again", "mirror: failed over", "mirror: reversed",
+                    "mirror: stopped as compacted", "mirror: deleted and added again",
+                    "mirror: failed over", "mirror: reversed",
                     "mirror: reversal discards records", "mirror: paused", "met: mirroring, quotas");
 
 /* --- requests --- */
@@ -93,12 +98,20 @@ static int16_t task_error(const void *response)
     return mirror_task_result_of(response).error_code;
 }
 
+static struct mirror_task task_of(enum mirror_task_kind kind)
+{
+    struct mirror_task task;
+
+    mirror_task_init(&task);
+    task.kind = (int8_t)kind;
+    return task;
+}
+
 /* The result is valid until the next order. */
-static bool links_task(struct links *links, enum mirror_task_kind kind, struct mirror_task_result *result)
+static bool links_task(struct links *links, struct mirror_task task, struct mirror_task_result *result)
 {
     struct pair *pair = links->pair;
     struct incremental_alter_configs_request request;
-    struct mirror_task task;
     /* A task connects to the source and asks it many questions in turn, so its timeout grows twice. */
     const int32_t timeout_ms = sim_bound_ms(pair->world, sim_bound_ms(pair->world, ORDER_TIMEOUT_MS));
     const struct kafka_call call = {.key = API_INCREMENTAL_ALTER_CONFIGS,
@@ -107,8 +120,6 @@ static bool links_task(struct links *links, enum mirror_task_kind kind, struct m
                                     .timeout_ms = timeout_ms,
                                     .error_of = task_error};
 
-    mirror_task_init(&task);
-    task.kind = (int8_t)kind;
     task.link = string_of(pair_link(pair->source));
     task.acls = pair->plan.acls;
     task.timeout_ms = timeout_ms * 2 / 3;
@@ -186,6 +197,53 @@ static void check_partition(struct pair *pair, const struct mirror_topic *topic,
     }
 }
 
+static void say_finding(const struct links *links, const struct mirror_finding *finding)
+{
+    sim_say(links->pair->world, "finding %.*s %.*s: %.*s", STRING_ARGS(finding->name), STRING_ARGS(finding->subject),
+            STRING_ARGS(finding->message));
+}
+
+/* When the older of the agent's last comparisons has ended, at the earliest; 0: there is none. */
+static uint64_t status_compared_ns(const struct links *links)
+{
+    const struct mirror_view *view = &links->status.view;
+
+    if (view->link_count == 0) {
+        return 0;
+    }
+    const struct mirror_link_status *agent = &view->links[0].agent;
+    const int64_t groups_age_ms = links->pair->linked ? agent->groups_age_ms : 0;
+    const uint64_t age_ns = (uint64_t)int64_max(agent->topics_age_ms, groups_age_ms) * NS_PER_MS;
+
+    return agent->topics_age_ms >= 0 && groups_age_ms >= 0 && age_ns < links->status_ns ? links->status_ns - age_ns : 0;
+}
+
+/* Returns whether `mirror status` would succeed. It must then list the differences from before `until_ns`. */
+static bool status_check(struct links *links, uint64_t until_ns, bool with_offsets)
+{
+    const struct mirror_view *view = &links->status.view;
+    struct model_report report = {.command = "status"};
+    struct mirror_remarks remarks = {.count = 0};
+    struct arena arena;
+
+    arena_init(&arena, SIZE_MAX / 2);
+    mirror_remarks_collect(view, &arena, &remarks);
+    arena_deinit(&arena);
+    if (remarks.any_problem || view->link_count == 0) {
+        return false;
+    }
+    for (enum model_kind kind = 0; kind < (links->pair->linked ? MODEL_OFFSET : MODEL_SETTING); kind++) {
+        report.until_ns[kind] = until_ns;
+    }
+    if (with_offsets) {
+        report.until_ns[MODEL_OFFSET] = until_ns;
+        model_read_offsets(links->model);
+    }
+    model_list(&report, &view->links[0].differences);
+    model_check(links->model, &report);
+    return true;
+}
+
 static void status_start(void *context)
 {
     struct links *links = context;
@@ -202,6 +260,7 @@ const struct mirror_view *links_status(struct links *links, unsigned site, bool 
 
     links->site = site;
     links->status.route = links_route(links, site);
+    links->status_ns = sim_now_ns(links->pair->world);
     links->status.live = live;
     links->status.timeout_ms = sim_bound_ms(links->pair->world, STATUS_TIMEOUT_MS);
     links->status.done = orders_done;
@@ -211,10 +270,7 @@ const struct mirror_view *links_status(struct links *links, unsigned site, bool 
     }
     for (size_t i = 0; i < view->link_count; i++) {
         for (size_t j = 0; j < view->links[i].finding_count; j++) {
-            const struct mirror_finding *finding = view->links[i].findings[j].finding;
-
-            sim_say(links->pair->world, "finding %.*s %.*s: %.*s", STRING_ARGS(finding->name),
-                    STRING_ARGS(finding->subject), STRING_ARGS(finding->message));
+            say_finding(links, view->links[i].findings[j].finding);
         }
     }
     for (size_t i = 0; i < view->topic_count; i++) {
@@ -222,7 +278,95 @@ const struct mirror_view *links_status(struct links *links, unsigned site, bool 
             check_partition(links->pair, view->topics[i].stored, &view->topics[i].partitions[j]);
         }
     }
+    if (status_compared_ns(links) > COMPARISON_MOST_NS) {
+        (void)status_check(links, status_compared_ns(links) - COMPARISON_MOST_NS, false);
+    }
     return sim_failure(links->pair->world) == NULL ? view : NULL;
+}
+
+/* --- differences --- */
+
+bool links_hurry(struct links *links, unsigned site)
+{
+    struct mirror_change change = mirror_link_change(MIRROR_SET, string_of(pair_link(1 - site)));
+
+    (void)links_send(links, site, &change, 1);
+    return sim_failure(links->pair->world) == NULL;
+}
+
+static void links_accept(struct links *links, unsigned site, const struct mirror_differences *list)
+{
+    struct arena arena;
+
+    arena_init(&arena, SIZE_MAX / 2);
+    struct mirror_change change =
+        mirror_accept_change(string_of(pair_link(1 - site)), list->items, list->unaccepted, &arena);
+
+    for (size_t i = 0; i < list->unaccepted; i++) {
+        sim_say(links->pair->world, "accepts %.*s", STRING_ARGS(list->items[i].name));
+    }
+    if (list->unaccepted > 0) {
+        (void)links_send(links, site, &change, 1);
+    }
+    arena_deinit(&arena);
+}
+
+/* The first comparison that ends may have begun too early, so the second counts. */
+bool links_audit_status(struct links *links)
+{
+    struct pair *pair = links->pair;
+    const unsigned site = 1 - links->model->source;
+    const uint64_t since_ns = sim_now_ns(pair->world);
+    uint64_t first_ns = UINT64_MAX;
+    bool hurries = true;
+
+    while (!pair_is_overdue(pair, since_ns, "M19: the status succeeds") && pair_idle(pair, 0, POLL_MOST_MS)) {
+        const struct mirror_view *view = links_status(links, site, true);
+        const uint64_t compared_ns = status_compared_ns(links);
+
+        if (view == NULL || view->link_count == 0) {
+            continue;
+        }
+        if (view->links[0].figures.stopped > 0 ||
+            (compared_ns > first_ns && status_check(links, since_ns, pair->linked))) {
+            break;
+        }
+        links_accept(links, site, &view->links[0].differences);
+        if (compared_ns > since_ns && first_ns == UINT64_MAX) {
+            first_ns = sim_now_ns(pair->world);
+            hurries = true;
+        }
+        if (hurries) {
+            hurries = !links_hurry(links, site);
+        }
+    }
+    return sim_failure(pair->world) == NULL;
+}
+
+bool links_compare(struct links *links, struct model_report *report)
+{
+    const unsigned site = pair_mirror(links->pair);
+    struct mirror_task task = task_of(MIRROR_TASK_CHECK);
+    struct mirror_task_result check;
+    struct arena arena;
+
+    task.as_stored = true;
+    const struct mirror_view *view = links_task(links, task, &check) ? links_status(links, site, true) : NULL;
+
+    if (view == NULL || view->link_count == 0) {
+        return false;
+    }
+    for (int32_t i = 0; i < check.findings_count; i++) {
+        say_finding(links, &check.findings[i]);
+    }
+    arena_init(&arena, SIZE_MAX / 2);
+    const struct mirror_differences list = mirror_differences_of(view, &view->links[0], &check, &arena);
+    const bool passed = mirror_differences_pass(&list) && mirror_promotion_of(view) == MIRROR_PROMOTION_DONE;
+
+    model_list(report, &list);
+    links_accept(links, site, &list);
+    arena_deinit(&arena);
+    return passed;
 }
 
 /* --- while it copies --- */
@@ -230,11 +374,15 @@ const struct mirror_view *links_status(struct links *links, unsigned site, bool 
 static bool links_add_all(struct links *links, struct string source_cluster_id)
 {
     struct mirror_change change = mirror_link_change(MIRROR_ADD, link_name(links));
-    struct mirror_pattern all = {.text = STRING("*"), .from_ms = -1};
+    struct mirror_pattern patterns[] = {{.text = STRING("*"), .from_ms = -1},
+                                        {.text = STRING(DATED_TOPIC "*"), .from_ms = DATED_FROM_MS}};
+    struct string dated = STRING(DATED_TOPIC);
 
     change.source_cluster_id = source_cluster_id;
-    change.topics = &all;
-    change.topics_count = 1;
+    change.topics = patterns;
+    change.topics_count = links->pair->plan.dated && links->pair->leg == 0 ? 2 : 1;
+    change.existing_topics = &dated;
+    change.existing_topics_count = 1;
     change.acls = (int8_t)links->pair->plan.acls;
     return links_insist(links, change);
 }
@@ -243,7 +391,17 @@ bool links_add(struct links *links)
 {
     struct mirror_task_result check;
 
-    return links_task(links, MIRROR_TASK_CHECK, &check) && links_add_all(links, check.source_cluster_id);
+    return links_task(links, task_of(MIRROR_TASK_CHECK), &check) && links_add_all(links, check.source_cluster_id);
+}
+
+bool links_return_offsets(struct links *links, const char *group, struct mirror_task_result *result)
+{
+    struct mirror_task task = task_of(MIRROR_TASK_OFFSETS_TO_SOURCE);
+    struct mirror_pattern only = {.text = string_of(group), .from_ms = -1};
+
+    task.groups = &only;
+    task.groups_count = 1;
+    return links_task(links, task, result);
 }
 
 bool links_pause(struct links *links, const char *topic, bool paused)
@@ -342,23 +500,23 @@ static int32_t links_cut_over(struct links *links, unsigned site, enum mirror_op
     return count;
 }
 
-bool links_promote(struct links *links, void (*failed)(void *context), void *context)
+int32_t links_promote(struct links *links)
 {
-    struct pair *pair = links->pair;
-    const uint64_t since_ns = sim_now_ns(pair->world);
-    unsigned attempts = 0;
+    return links_cut_over(links, pair_mirror(links->pair), MIRROR_PROMOTE);
+}
 
-    while (!all_topics_are(pair, pair->source, MIRROR_PROMOTED) &&
-           !pair_is_overdue(pair, since_ns, "every topic is promoted") && links_mend(links, true)) {
-        if (links_cut_over(links, pair_mirror(pair), MIRROR_PROMOTE) > 0 && attempts++ > 0) {
-            sim_reached(pair->world, "mirror: promotion attempted again");
-            failed(context);
-            (void)links_status(links, pair_mirror(pair), true);
-        }
-        (void)pair_idle(pair, POLL_LEAST_MS, POLL_MOST_MS);
-    }
-    sim_reached(pair->world, "mirror: promoted");
-    return sim_failure(pair->world) == NULL && links_insist(links, mirror_link_change(MIRROR_SEAL, link_name(links)));
+bool links_are_promoted(const struct links *links)
+{
+    const struct pair *pair = links->pair;
+
+    return all_topics_are(pair, pair->source, MIRROR_PROMOTED) &&
+           !mirror_is_read_only(
+               (int8_t)mirror_topic_state(peek_image(pair->sites[pair_mirror(pair)].cluster), STRING(LAST_TOPIC)));
+}
+
+bool links_seal(struct links *links)
+{
+    return links_insist(links, mirror_link_change(MIRROR_SEAL, link_name(links)));
 }
 
 bool links_fail_over(struct links *links, unsigned site)
@@ -427,7 +585,7 @@ static bool links_reverse_once(struct links *links, struct string only)
 {
     struct mirror_task_result plan;
 
-    if (!links_task(links, MIRROR_TASK_PLAN_REVERSE, &plan)) {
+    if (!links_task(links, task_of(MIRROR_TASK_PLAN_REVERSE), &plan)) {
         return false;
     }
     for (int32_t i = 0; i < plan.topics_count; i++) {

@@ -17,6 +17,7 @@
 #define LINK_PASSWORD "link-secret"
 #define PLAIN_MODULE "org.apache.kafka.common.security.plain.PlainLoginModule required"
 #define LONG_INTERVAL_ONE_IN 20
+#define SLOW_JOBS_MS 25000
 #define AWAIT_NS (20 * NS_PER_MS)
 #define MOVE_PACE_NS (1500 * NS_PER_MS)
 
@@ -62,16 +63,19 @@ static void plan_draw(struct pair *pair)
     plan->short_tombstones = plan->compaction && plan_has(pair, "short-lived tombstones", 2);
     plan->retention = plan_has(pair, "retention", 3);
     plan->queue = plan_has(pair, "a queue", 4);
-    plan->acls = plan_has(pair, "ACLs", 4);
+    plan->acls = plan_has(pair, "ACLs", 3);
     plan->quotas = plan_has(pair, "quotas", 4);
     plan->moves = plan_has(pair, "moves", 3);
     plan->restore = plan_has(pair, "a restore", 8);
     plan->full_disk = plan_has(pair, "full disks", 6);
     plan->growth = plan_has(pair, "added topics and partitions", 3);
     plan->pauses = plan_has(pair, "pauses", 4);
-    plan->unclean = plan_has(pair, "an unclean election", 6);
+    plan->unclean = plan_has(pair, "an unclean election", 3);
     plan->recreation = plan_has(pair, "a recreated topic", 6);
     plan->damage = plan_has(pair, "damage", 2);
+    plan->dated = plan_has(pair, "--from", 4);
+    plan->slow_jobs = plan_has(pair, "slow periodic jobs", 2);
+    plan->longer_default = plan_has(pair, "different defaults", 4);
     /* A share group that has had members at a site is not copied to it. */
     plan->legs = !plan->queue && pair_chance(pair, 2) ? (unsigned)pair_draw(pair, 2, PAIR_LEGS_MAX) : 1;
     for (unsigned i = 0; i < plan->legs; i++) {
@@ -91,9 +95,7 @@ static void site_set_access(struct scene_settings *settings)
 /* Short timeouts keep a seed short. */
 static void site_configure(const struct pair *pair, struct scene *site)
 {
-    static const char *const node_settings[] = {"mirror.topics.interval.ms=2500",
-                                                "mirror.groups.interval.ms=1500",
-                                                "broker.heartbeat.interval.ms=600",
+    static const char *const node_settings[] = {"broker.heartbeat.interval.ms=600",
                                                 "log.retention.check.interval.ms=1500",
                                                 "log.message.timestamp.after.max.ms=9223372036854775807",
                                                 "log.cleaner.min.cleanable.ratio=0.01",
@@ -108,6 +110,11 @@ static void site_configure(const struct pair *pair, struct scene *site)
 
     for (size_t i = 0; i < ARRAY_COUNT(node_settings); i++) {
         scene_set(&site->node_settings, "%s", node_settings[i]);
+    }
+    scene_set(&site->node_settings, "mirror.topics.interval.ms=%d", pair->plan.slow_jobs ? SLOW_JOBS_MS : 2500);
+    scene_set(&site->node_settings, "mirror.groups.interval.ms=%d", pair->plan.slow_jobs ? SLOW_JOBS_MS : 1500);
+    if (pair->plan.longer_default && site == &pair->sites[0]) {
+        scene_set(&site->node_settings, "log.retention.hours=720");
     }
     scene_set(&site->node_settings, "mirror.links.dir=" LINKS_DIRECTORY);
     scene_set(&site->node_settings, "default.replication.factor=%d", site->replicas);
@@ -399,8 +406,9 @@ void pair_divide(struct pair *pair, bool blocked)
 bool pair_is_overdue(struct pair *pair, uint64_t since_ns, const char *what)
 {
     const uint64_t bound_ns = sim_bound_ns(pair->world, SCENE_PATIENCE_NS);
+    const uint64_t calm_ns = pair->calm_ns > pair->disturbed_ns ? pair->calm_ns : pair->disturbed_ns;
 
-    if (sim_now_ns(pair->world) > (since_ns > pair->calm_ns ? since_ns : pair->calm_ns) + bound_ns) {
+    if (sim_now_ns(pair->world) > (since_ns > calm_ns ? since_ns : calm_ns) + bound_ns) {
         sim_fail(pair->world, "%s: not within %d s without faults", what, (int)(bound_ns / NS_PER_SECOND));
     }
     return sim_failure(pair->world) != NULL;

@@ -10,7 +10,7 @@
 #include "tests/sim/tier/bucket.h"
 
 #define SITES 2
-#define PAIR_TOPICS_MAX 12
+#define PAIR_TOPICS_MAX 16
 #define PAIR_LEGS_MAX 3
 #define PAIR_STORMS_MAX (2 * PAIR_LEGS_MAX)
 /* In seeds with ACLs the links authenticate as this user, who may only read. */
@@ -25,6 +25,13 @@
 #define UNCLEAN_TOPIC LEDGER_FOREIGN_PREFIX "unclean" /* allows unclean elections at site 0 */
 #define AGAIN_TOPIC LEDGER_FOREIGN_PREFIX "again"     /* is deleted and created again */
 #define LATE_TOPIC LEDGER_FOREIGN_PREFIX "late"       /* is created after the link */
+/* The link is added with --from for these two. The first has older records; the second comes later. */
+#define DATED_TOPIC LEDGER_FOREIGN_PREFIX "dated"
+#define BACKFILL_TOPIC DATED_TOPIC "-backfill"
+#define DATED_FROM_MS (SIM_WALL_START_MS - 1000)
+/* These two may get no mirror, and are not among `pair.topics`. */
+#define TWIN_TOPIC LEDGER_FOREIGN_PREFIX "twin" /* is created at both sites */
+#define LAST_TOPIC LEDGER_FOREIGN_PREFIX "last" /* is created during the last promotion */
 
 /* What a seed draws. A *leg* is one period of copying, which ends with a cut-over; the next begins with `reverse`. */
 struct plan {
@@ -44,6 +51,9 @@ struct plan {
     bool unclean;
     bool recreation;
     bool damage;
+    bool dated;
+    bool slow_jobs;      /* a link's periodic jobs are rarer than a promotion is long */
+    bool longer_default; /* of retention.ms, at site 0 */
     unsigned legs;
     bool fails_over[PAIR_LEGS_MAX];
 };
@@ -64,6 +74,8 @@ struct pair {
     bool restored_late;     /* the metadata was restored from a backup that is older than the last cut-over */
     bool storming;
     uint64_t calm_ns; /* when the last storm ended, or will end */
+    uint64_t disturbed_ns; /* the same of request_faults.h */
+    int64_t dated_offset;  /* of the first record of DATED_TOPIC that is to be copied */
     struct nemesis *storms[PAIR_STORMS_MAX][SITES];
     unsigned storm_count;
     struct mover *movers[SITES]; /* may be NULL */
@@ -84,6 +96,12 @@ void pair_tally(const struct pair *pair, struct tally *tally);
 static inline unsigned pair_mirror(const struct pair *pair)
 {
     return 1 - pair->source;
+}
+
+/* Whether no reversal or restore follows this leg's cut-over. */
+static inline bool pair_is_last_leg(const struct pair *pair)
+{
+    return pair->leg + 1 == pair->plan.legs && !pair->plan.restore;
 }
 
 /* The name of the link that reads from that site. */

@@ -6,11 +6,11 @@
 #include "common/base/buffer.h"
 #include "tests/sim/mirror/ambush.h"
 #include "tests/sim/mirror/application.h"
+#include "tests/sim/mirror/deeds.h"
 #include "tests/sim/mirror/jobs.h"
 #include "tests/sim/mirror/links.h"
+#include "tests/sim/mirror/request_faults.h"
 #include "tests/sim/mirror/visitors.h"
-
-#define TRIAL_ACLS 4
 
 struct trial {
     struct pair pair;
@@ -19,27 +19,20 @@ struct trial {
     struct application application;
     struct visitors visitors;
     struct jobs jobs;
+    struct model model;
+    struct request_faults request_faults;
     struct ambush ambushes[PAIR_LEGS_MAX];
     struct buffer backup;    /* of the mirror's metadata; empty: there is none */
     unsigned backup_repairs; /* links.repairs when it was taken */
     int32_t backup_partitions; /* how many of STORM_TOPIC it has */
 };
 
-/* deeds.c: what happens to the sites while one copies the other. */
-
-/* Creates the topics and ACLs that the deeds need. */
-bool deeds_install(struct trial *trial);
-/* Does the deeds of the plan in a random order, with a look at the status after each. */
-bool deeds_do(struct trial *trial);
-/* Ends the limits and the revocation again, because a request that began one may have arrived a second time. */
-bool deeds_lift(struct trial *trial);
-/* The ACLs that come and go at the source; the last is one of the cluster. */
-struct acl deeds_acl(unsigned index);
-
 /* catch_up.c */
 
 /* Without faults or writers: waits until the mirror equals the source, except where it has stopped with a cause. */
 bool catch_up_audit(struct trial *trial);
+/* After that: a group with a member moves to the mirror, and its offset is copied back. */
+bool catch_up_return_group(struct trial *trial);
 
 /* cut_over.c */
 

@@ -3,8 +3,9 @@
  *
  *     storm: add or reverse -> deeds -> [calm: catch-up audit -> restore -> storm] -> promote or failover
  *
- * The promises M1 to M18 are stated where they are checked: history.h, links.h, visitors.h, jobs.h, catch_up.c and
- * cut_over.c. At the end the application's ledger and transfers are audited at the site where it then writes. */
+ * The promises M1 to M22 are stated where they are checked: history.h, links.h, visitors.h, jobs.h, catch_up.c,
+ * cut_over.c, model.h and last_work.h.
+ * At the end the application's ledger and transfers are audited at the site where it then writes. */
 #include "common/metadata/restore.h"
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/checkers/watch.h"
@@ -173,7 +174,8 @@ static bool trial_pause_for_audit(struct trial *trial)
 
     pair_calm(pair);
     application_stop(&trial->application);
-    if (!pair_await_repairs(pair) || !catch_up_audit(trial) ||
+    if (!pair_await_repairs(pair) || !catch_up_audit(trial) || !links_audit_status(&trial->links) ||
+        (pair->leg == 0 && pair_chance(pair, 2) && !catch_up_return_group(trial)) ||
         (trial_can_restore(trial) && pair_chance(pair, 2) && !trial_restore_mirror(trial))) {
         return false;
     }
@@ -195,6 +197,7 @@ static bool trial_leg(struct trial *trial)
         return false;
     }
     pair->linked = true;
+    model_begin(&trial->model);
     if (pair->leg == 2) {
         sim_reached(pair->world, "mirror: reversed twice");
     }
@@ -240,6 +243,8 @@ static void trial_run(const struct sim_options *options, struct verdict *verdict
     pair->orders = &trial->orders;
     orders_init(&trial->orders, pair);
     trial->links.pair = pair;
+    trial->links.model = &trial->model;
+    model_init(&trial->model, pair);
     application_init(&trial->application, pair);
     visitors_init(&trial->visitors, pair);
     jobs_init(&trial->jobs, pair);
