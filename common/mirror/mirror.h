@@ -90,7 +90,7 @@ enum mirror_operation {
     MIRROR_NOTE,  /* generation, leader_epoch; start_offset, synced_ms, synced_end and lost_records (the total) of
                    * `partition`. Each is stored if it is above the stored value. On a promoted topic it is the agent's,
                    * and has own_offset and own_exact instead, which mirror_own_offset_update applies; or, with
-                   * `force`, stranded_end. */
+                   * `force`, stranded_end. While promoting, `force` gives the promotion a new generation. */
 
     MIRROR_ACCEPT, /* An operator's, on a link: stores `accepted`, each in place of an earlier one of its name. */
     MIRROR_OPERATION_COUNT

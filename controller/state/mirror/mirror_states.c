@@ -412,6 +412,9 @@ bool mirror_decide_note(struct mirror_decision *step)
         advance(&partition.synced_end, noted->synced_end);
         advance(&partition.lost_records, noted->lost_records);
     }
+    if (step->topic.state == MIRROR_PROMOTING && step->change->force) {
+        mirror_enter_state(&step->decision, &step->topic, MIRROR_PROMOTING);
+    }
     mirror_partition_store(step->decision.records, step->decision.image, step->topic.name, &partition);
     return true;
 }

@@ -42,7 +42,8 @@ void copy_rules_configure(struct copy_rules *rules, const struct copy_config *co
         rules->source.doubt_ns = 0;
         rules->fetching.bad_batches = 0;
         rules->cut_checked = false;
-        rules->drain.begun = false;
+        rules->drain.state =
+            rules->config.generation < 0 && config->state == MIRROR_PROMOTING ? COPY_DRAIN_VOID : COPY_DRAIN_UNSEEN;
     }
     rules->config = *config;
     rules->config.partition.stop_detail = STRING_NULL;
@@ -173,9 +174,8 @@ bool copy_rules_drained(const struct copy_rules *rules, const struct copy_log *l
     const struct copy_drain *drain = &rules->drain;
 
     return rules->config.state == MIRROR_PROMOTING && !copy_rules_stopped(rules) && copy_rules_verified(rules, log) &&
-           drain->begun && drain->end == log->end && log->high_watermark == log->end &&
-           rules->source.end.offset <= log->end && !log->unstable &&
-           drain->until_ns >= drain->since_ns + COPY_STANDSTILL_NS && time.now_ns - drain->until_ns <= DRAIN_FRESH_NS;
+           drain->state == COPY_DRAIN_STILL && drain->end == log->end && log->high_watermark == log->end &&
+           rules->source.end.offset <= log->end && !log->unstable && time.now_ns - drain->until_ns <= DRAIN_FRESH_NS;
 }
 
 /* --- the plan --- */
@@ -254,7 +254,7 @@ static bool awaits_metadata(const struct copy_rules *rules, const struct copy_lo
 
     return rules->source.epoch >= log->leader_epoch || rules->progress.lost_records > stored->lost_records ||
            (rules->config.from_ms >= 0 && stored->start_offset < 0 && log->end == 0) ||
-           (log->compact && log->blank && stored->synced_ms < 0);
+           (log->compact && log->blank && stored->synced_ms < 0) || rules->drain.state == COPY_DRAIN_VOID;
 }
 
 static struct copy_plan plan_next(struct copy_rules *rules, const struct copy_log *log, struct copy_time time)
@@ -379,8 +379,9 @@ bool copy_rules_change(const struct copy_rules *rules, const struct copy_log *lo
     change->partition.synced_ms = synced ? rules->progress.synced.wall_ms : -1;
     change->partition.synced_end = synced ? rules->progress.synced.offset : -1;
     change->partition.lost_records = rules->progress.lost_records;
+    change->force = rules->drain.state == COPY_DRAIN_VOID;
     return change->partition.start_offset >= 0 || rules->progress.lost_records > stored->lost_records ||
-           (synced && synced_is_due(rules, log));
+           (synced && synced_is_due(rules, log)) || change->force;
 }
 
 /* --- the source's metadata and offsets --- */
@@ -451,6 +452,20 @@ bool copy_rules_wants_offsets(const struct copy_rules *rules, const struct copy_
             time.now_ns - rules->fetching.active_ns > CONTACT_NS);
 }
 
+static void watch_drain(struct copy_drain *drain, struct copy_time time, const struct copy_offsets *offsets)
+{
+    const bool moved = offsets->end != drain->end;
+
+    if (drain->state == COPY_DRAIN_UNSEEN || (drain->state == COPY_DRAIN_WATCHING && moved)) {
+        *drain = (struct copy_drain){.state = COPY_DRAIN_WATCHING, .end = offsets->end, .since_ns = time.now_ns};
+    } else if (moved) {
+        drain->state = COPY_DRAIN_VOID;
+    } else if (drain->state == COPY_DRAIN_WATCHING && offsets->asked.now_ns >= drain->since_ns + COPY_STANDSTILL_NS) {
+        drain->state = COPY_DRAIN_STILL;
+    }
+    drain->until_ns = offsets->asked.now_ns;
+}
+
 void copy_rules_offsets(struct copy_rules *rules, const struct copy_log *log, struct copy_time time,
                         const struct copy_offsets *offsets)
 {
@@ -466,13 +481,9 @@ void copy_rules_offsets(struct copy_rules *rules, const struct copy_log *log, st
         rules->source.from = point_of(offsets->at_time, rules->config.from_ms);
     }
     note_source_end(rules, log, offsets->end, offsets->asked);
-    if (offsets->generation != rules->config.generation) {
-        return;
+    if (offsets->generation == rules->config.generation && rules->config.state == MIRROR_PROMOTING) {
+        watch_drain(&rules->drain, time, offsets);
     }
-    if (!rules->drain.begun || offsets->end != rules->drain.end) {
-        rules->drain = (struct copy_drain){.begun = true, .end = offsets->end, .since_ns = time.now_ns};
-    }
-    rules->drain.until_ns = offsets->asked.now_ns;
 }
 
 void copy_rules_epoch_end(struct copy_rules *rules, const struct copy_log *log, int64_t end_offset)
@@ -524,11 +535,19 @@ static bool batch_is_uncompacted(const struct batch_header *header)
     return header->record_count > header->last_offset_delta && !header->delete_horizon;
 }
 
-/* Compaction on either side keeps a batch's offsets and producer. The copy's epoch may have been raised (M2). */
-static bool batches_match(const struct batch_header *copy, const struct batch_header *source)
+/* Compaction on either side keeps a batch's offsets and producer. A copy's epoch may have been raised (M2), but not
+ * that of a batch which a reversal has kept: a higher one shows that this log was refilled after the source had copied
+ * it. */
+static bool batches_match(const struct copy_rules *rules, const struct batch_header *source)
 {
+    const struct batch_header *copy = &rules->last.header;
+    const struct mirror_partition *stored = &rules->config.partition;
+    const bool raised = copy->partition_leader_epoch > source->partition_leader_epoch &&
+                        copy->base_offset >= int64_min(stored->cut_offset, stored->cut_end);
+
     return copy->base_offset == source->base_offset && copy->last_offset_delta == source->last_offset_delta &&
-           copy->producer_id == source->producer_id && copy->partition_leader_epoch >= source->partition_leader_epoch &&
+           copy->producer_id == source->producer_id &&
+           (copy->partition_leader_epoch == source->partition_leader_epoch || raised) &&
            (copy->crc == source->crc || !batch_is_uncompacted(copy) || !batch_is_uncompacted(source));
 }
 
@@ -536,7 +555,7 @@ static void verify_by_batch(struct copy_rules *rules, const struct copy_log *log
 {
     if (first->base_offset >= log->end || first->record_count == 0 || rules->last.header.record_count == 0) {
         verify_by_epoch(rules, log);
-    } else if (batches_match(&rules->last.header, first)) {
+    } else if (batches_match(rules, first)) {
         set_verified(rules, log, first->partition_leader_epoch);
     } else {
         stop_diverged(rules, rules->last.header.base_offset, "the source has another batch at the last copied offset");
@@ -754,6 +773,12 @@ bool copy_rules_next_batch(struct copy_rules *rules, struct copy_log *log, struc
 
     if (copy_rules_stopped(rules) || !copy_rules_verified(rules, log) ||
         !take_batch(rules, log, response, batch, &header)) {
+        return false;
+    }
+    if (rules->drain.state == COPY_DRAIN_STILL && batch_last_offset(&header) >= rules->drain.end) {
+        rules->drain.state = COPY_DRAIN_VOID;
+    }
+    if (rules->drain.state == COPY_DRAIN_VOID) {
         return false;
     }
     const int32_t source_epoch = header.partition_leader_epoch;

@@ -6,7 +6,9 @@
  *      the log's last batch, or where it has compacted that away, the batch's epoch reaches as far there. Every
  *      interruption of the fetching, and every change of the log's end other than by an append, ends that.
  *   M2 The epochs of the appended batches never fall, and stay below the mirror's leader epoch.
- *   M3 Records are discarded only below the source's log start offset, or within a confirmed cut. */
+ *   M3 Records are discarded only below the source's log start offset, or within a confirmed cut.
+ *   M4 Within one attempt to promote, the log does not grow beyond an end at which it may have been reported as
+ *      drained. The agent may have read the group offsets since, and its request to complete may arrive at any time. */
 #ifndef MIRROR_COPY_RULES_H
 #define MIRROR_COPY_RULES_H
 
@@ -70,6 +72,14 @@ enum copy_guard {
     COPY_GUARD_WAIVED  /* nothing: an operator has accepted the risk, until the copy has caught up */
 };
 
+/* What the present attempt to promote has seen of the source's end. */
+enum copy_drain_state {
+    COPY_DRAIN_UNSEEN,
+    COPY_DRAIN_WATCHING,
+    COPY_DRAIN_STILL, /* for COPY_STANDSTILL_NS */
+    COPY_DRAIN_VOID   /* it has moved after that, or an earlier leader has watched it: a new attempt must begin (M4) */
+};
+
 /* An offset at a wall-clock time. */
 struct copy_point {
     bool known;
@@ -116,8 +126,8 @@ struct copy_rules {
         struct copy_point synced; /* the high watermark with which the log was last complete or blank */
         int64_t lost_records;
     } progress;
-    struct copy_drain { /* once `begun`: the source's end was `end` from `since_ns` until at least `until_ns` */
-        bool begun;
+    struct copy_drain { /* WATCHING, STILL: the source's end was `end` from `since_ns` until at least `until_ns` */
+        enum copy_drain_state state;
         int64_t end;
         uint64_t since_ns;
         uint64_t until_ns;

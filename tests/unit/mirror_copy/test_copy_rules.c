@@ -153,6 +153,7 @@ static int store(struct scene *scene)
         stored->synced_ms = change.partition.synced_ms;
         stored->synced_end = change.partition.synced_end;
         stored->lost_records = change.partition.lost_records;
+        scene->config.generation += change.force;
     }
     copy_rules_configure(&scene->rules, &scene->config);
     return change.operation;
@@ -696,6 +697,43 @@ static void a_partition_is_drained_when_the_end_has_stood_still_since_the_attemp
     assert_false(copy_rules_drained(&scene->rules, &scene->log, scene->time));
 }
 
+static void records_beyond_a_drained_end_wait_for_a_new_attempt(void **state)
+{
+    struct scene *scene = *state;
+
+    copy_ten(scene);
+    scene->config.state = MIRROR_PROMOTING;
+    scene->config.generation = 2;
+    copy_rules_configure(&scene->rules, &scene->config);
+    tell_offsets(scene, 0, 10);
+    pass_ms(scene, 6000);
+    tell_offsets(scene, 0, 10);
+    for (int appended = 0; appended <= 1; appended++) {
+        add_batch(scene, 10, 11, 3, 1);
+        assert_true(respond(scene, 11));
+        assert_int_equal(scene->appended, appended);
+        (void)store(scene);
+        assert_int_equal(scene->config.generation, 3);
+    }
+    elect(scene); /* it does not know what its predecessor has reported */
+    assert_int_equal(plan(scene).action, COPY_WAIT);
+    assert_int_equal(store(scene), MIRROR_NOTE);
+    assert_int_equal(plan(scene).action, COPY_FETCH);
+}
+
+static void a_reversed_log_that_was_refilled_with_an_equal_batch_has_diverged(void **state)
+{
+    struct scene *scene = *state;
+
+    copy_ten(scene);
+    scene->config.cut_epoch = 500;
+    scene->config.partition.cut_offset = scene->config.partition.cut_end = 10;
+    elect(scene);
+    add_batch(scene, 5, 10, 2, 1);
+    assert_true(respond(scene, 10));
+    assert_stops(scene, MIRROR_STOP_DIVERGED, 5);
+}
+
 static void responses_shrink_until_a_slow_network_delivers_them_in_time(void **state)
 {
     const int32_t most = 8 << 20;
@@ -866,6 +904,8 @@ int main(void)
         TEST(a_redirection_to_a_follower_is_no_gap),
         TEST(only_two_empty_lone_fetches_fill_a_compacted_log_to_its_end),
         TEST(a_partition_is_drained_when_the_end_has_stood_still_since_the_attempt_began),
+        TEST(records_beyond_a_drained_end_wait_for_a_new_attempt),
+        TEST(a_reversed_log_that_was_refilled_with_an_equal_batch_has_diverged),
         TEST(responses_shrink_until_a_slow_network_delivers_them_in_time),
         TEST(responses_shrink_until_they_fit_into_the_quota_of_the_source),
         TEST(lag_is_the_time_since_the_copy_was_complete),
