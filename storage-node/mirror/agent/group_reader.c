@@ -455,7 +455,7 @@ void group_reader_look_up(struct round *round, struct followed_group *group)
 {
     struct followed_group **asked = (struct followed_group **)round_alloc(round, 1, sizeof(struct followed_group *));
 
-    ASSERT(!group->share && group->sides[SIDE_SOURCE].node < 0);
+    ASSERT(!group->share);
     *asked = group;
     (void)ask_coordinator(round, asked, 1, SIDE_SOURCE);
 }

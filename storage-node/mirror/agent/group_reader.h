@@ -45,7 +45,7 @@ struct group_sync {
 void group_reader_list(struct round *round, enum group_side side);
 /* Reads the side's offsets of all listed groups. */
 void group_reader_read(struct round *round, enum group_side side);
-/* Reads the source's offsets of a consumer group that it has not listed. A listing proves no absence: it omits a group
+/* Reads the source's offsets of one consumer group, listed or not. A listing proves no absence: it omits a group
  * whose coordinator moves, or that the link's user may not describe. */
 void group_reader_look_up(struct round *round, struct followed_group *group);
 /* The route to the group's coordinator. In this cluster it must be known. */

@@ -431,27 +431,23 @@ static bool shows_source_topic(const struct metadata_response *response, const s
     return false;
 }
 
-static void delete_copies(struct round *round, struct round_call *call)
+/* The right to describe a topic may have returned since the offsets were read, so they are read again. */
+static void take_shown_topics(struct round *round, struct round_call *call)
 {
     struct followed_group *group = call->item;
     const struct group_presence *local = &group->sides[SIDE_LOCAL];
-    struct group_offset *deletions = round_alloc(round, local->count, sizeof(*deletions));
-    size_t count = 0;
 
-    ASSERT(group->sides[SIDE_SOURCE].read && !group->share);
-    for (const struct group_offset *old = local->offsets; old < local->offsets + local->count; old++) {
+    for (struct group_offset *old = local->offsets; old < local->offsets + local->count; old++) {
         if (group_offset_fate(round->image, group, old) != OFFSET_DELETED) {
             continue;
         }
-        if (!shows_source_topic(call->call.response, round_topic(round, old->topic))) {
+        old->vanished = shows_source_topic(call->call.response, round_topic(round, old->topic));
+        if (!old->vanished) {
             findings_add(&round->findings, FINDING_TRANSIENT, "offsets_unknown", old->topic,
                          "a coordinator at the source shows neither the topic nor its offsets, so the copies stay");
-        } else if (owner_may_read(round, ACL_TOPIC, old->topic)) {
-            deletions[count++] = (struct group_offset){
-                .topic = old->topic, .partition = old->partition, .epoch = -1, .offset = -1, .metadata = STRING("")};
         }
     }
-    write_copies(round, group, deletions, count);
+    group_reader_look_up(round, group);
 }
 
 /* Offsets also vanish with their topic, or with the right to describe it, and a failover then needs the copies. Another
@@ -480,9 +476,33 @@ static void confirm_deletions(struct round *round)
                                                             .key = API_METADATA,
                                                             .version_min = METADATA_REQUEST_VERSION_MIN,
                                                             .request = request},
-                                                   .take = delete_copies,
+                                                   .take = take_shown_topics,
                                                    .item = group});
         }
+    }
+}
+
+static void delete_copies(struct round *round)
+{
+    for (size_t i = 0; i < round->group_sync->count; i++) {
+        struct followed_group *group = &round->group_sync->groups[i];
+        const struct group_presence *local = &group->sides[SIDE_LOCAL];
+        struct group_offset *deletions = NULL;
+        size_t count = 0;
+
+        for (size_t k = 0; group->sides[SIDE_SOURCE].read && k < local->count; k++) {
+            const struct group_offset *old = &local->offsets[k];
+
+            if (old->vanished && group_offset_fate(round->image, group, old) != OFFSET_DELETED) {
+                findings_add(&round->findings, FINDING_TRANSIENT, "offsets_unknown", group->id,
+                             "the source has shown the group's offsets only at the second request");
+            } else if (old->vanished && owner_may_read(round, ACL_TOPIC, old->topic)) {
+                deletions = deletions != NULL ? deletions : round_alloc(round, local->count, sizeof(*deletions));
+                deletions[count] = *old;
+                deletions[count++].offset = -1;
+            }
+        }
+        write_copies(round, group, deletions, count);
     }
 }
 
@@ -502,7 +522,7 @@ static void count_groups(struct round *round)
 const round_step GROUP_SYNC_STEPS[] = {
     keep_followed_topics, round_open_source, ask_for_brokers, confirm_coordinators, list_both_sides,
     confirm_coordinators, group_differences_read_local, group_differences_read_source, group_differences_report,
-    ask_for_ends, copy_groups, confirm_deletions, count_groups, NULL};
+    ask_for_ends, copy_groups, confirm_deletions, delete_copies, count_groups, NULL};
 
 /* --- back to the source --- */
 
