@@ -17,6 +17,9 @@ static enum status log_sync_all(struct partition_log *log)
 
         /* A segment may have been durable up to its end before it was sealed, without its other files. */
         if (segment->end_offset <= log->sync.settled_end && segment != log_active(log)) {
+            if (segment->aborted.check_written) {
+                status = log_sync_part(&log->files, segment->base_offset, SEGMENT_TXN_CHECK);
+            }
             continue;
         }
         status = segment_sync(&log->files, segment);

@@ -395,6 +395,7 @@ void recovery_record_damage(struct recovery *recovery)
         }
         if (segment->aborted.count > 0 && !segment->aborted.has_check) {
             txn_index_save(&log->files, &segment->aborted, log->config.integrity);
+            log_mark_dirty(log, segment->aborted.check_written ? DIRTY_SINCE_OPEN : 0);
         }
     }
     log_create_start_mark(log);

@@ -95,7 +95,7 @@ void txn_index_save(const struct log_files *files, struct txn_index *index, bool
         index->has_check = index->has_check && path_remove(files->disk, path) != STATUS_OK;
     } else if (create || index->has_check) {
         check_encode(index, bytes);
-        index->has_check = true;
+        index->has_check = index->check_written = true;
         (void)!disk_write_file(files->disk, path, FILE_WRITE | FILE_CREATE, bytes_of(bytes, sizeof(bytes)));
     }
 }

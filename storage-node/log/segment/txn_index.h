@@ -31,6 +31,7 @@ struct txn_index {
     uint32_t count;      /* of entries */
     uint8_t state;       /* enum txn_index_state */
     bool has_check;      /* the .txncheck may exist */
+    bool check_written;  /* by this process, so a clean stop must sync it even if the segment is durable */
 };
 
 struct txn_index_entry {

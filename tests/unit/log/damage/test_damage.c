@@ -540,6 +540,21 @@ static void a_transaction_whose_marker_is_lost_does_not_count_as_committed(void 
     assert_int_equal(aborts_in(world, 0, 4), 1);
 }
 
+static void a_clean_stop_syncs_the_new_checksum_of_an_old_segment(void **state)
+{
+    struct world *world = *state;
+
+    fill_with_abort(world, 3, 10);
+    stop(world, STOP_CLEAN);
+    remove_part(world, 4, SEGMENT_TXN_CHECK);
+    start_as_leader(world, STOP_CLEAN);
+    assert_int_equal(log_sync_names(&world->log->files), STATUS_OK);
+    stop(world, STOP_CLEAN);
+    world_crash(world, MEMORY_CRASH_LOSES);
+    start_as_leader(world, STOP_CLEAN);
+    assert_int_equal(partition_log_take_reindexed(world->log), 0);
+}
+
 static void an_outdated_checksum_after_a_crash_raises_no_alarm(void **state)
 {
     struct world *world = *state;
@@ -619,6 +634,7 @@ int main(void)
         TEST(an_unreadable_segment_counts_as_having_records),
         TEST(a_flipped_first_epoch_does_not_confirm_itself),
         TEST(compaction_does_not_copy_a_flipped_epoch),
+        TEST(a_clean_stop_syncs_the_new_checksum_of_an_old_segment),
         TEST(an_outdated_checksum_after_a_crash_raises_no_alarm),
         TEST(a_damaged_transaction_index_is_rebuilt),
         TEST(a_scrub_checks_an_index_without_a_checksum_against_the_markers),
