@@ -492,9 +492,9 @@ static void download_inherit_buffer(struct download *download)
     }
 }
 
-/* Spends the last of the reader's chunks that follow `wanted` in its partition. The reader has gone back, as a queue
- * does for every redelivery, and would otherwise wait for itself. False: it holds none. */
-static bool download_supersede_later(const struct download *wanted)
+/* Spends the last of the reader's chunks in the partition of `wanted`, but no earlier one that it has yet to read. A
+ * queue inspects records ahead and delivers them behind, and would otherwise wait for itself. False: there is none. */
+static bool download_supersede(const struct download *wanted)
 {
     struct download *last = NULL;
 
@@ -504,7 +504,8 @@ static bool download_supersede_later(const struct download *wanted)
 
         if (held->state == DOWNLOAD_READY && held->key.partition.index == wanted->key.partition.index &&
             uuid_equal(held->key.partition.topic_id, wanted->key.partition.topic_id) &&
-            held->key.end_offset > (last != NULL ? last : wanted)->key.end_offset) {
+            (held->served || held->key.end_offset > wanted->key.end_offset) &&
+            (last == NULL || held->key.end_offset > last->key.end_offset)) {
             last = held;
         }
     }
@@ -524,7 +525,7 @@ static bool download_admit(struct download *download)
         downloads_reclaim(downloads, download->claim.holder);
     }
     while (!download_is_essential(download) && !download_fits_part(download)) {
-        if (download->state != DOWNLOAD_QUEUED || download->search || !download_supersede_later(download)) {
+        if (download->state != DOWNLOAD_QUEUED || download->search || !download_supersede(download)) {
             return false;
         }
     }

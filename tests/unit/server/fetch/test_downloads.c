@@ -221,6 +221,26 @@ static void the_chunks_of_readers_that_have_gone_do_not_prevent_reading_ahead(vo
     expect_batch(fixture, 30);
 }
 
+/* As a queue inspects the keys of records that it delivers later. */
+static void a_reader_that_looks_ahead_does_not_wait_for_its_own_chunks(void **state)
+{
+    bucket.files_max = 2;
+    struct fixture *fixture = tier(state, (struct oddities){0});
+    struct partition_read read = {.end = REMOTE_END, .remote = true, .owner.user = 1};
+    struct log_slice slice;
+
+    for (; read.offset <= OBJECT_OFFSETS; read.offset += OBJECT_OFFSETS) {
+        enum status status = STATUS_PENDING;
+
+        for (int level = 0; level < 5 && status == STATUS_PENDING; level++) { /* from the manifest to the chunk */
+            status = partition_read(box_partition(&fixture->box, 1, 0), &read, &(struct cold_reads){0}, &slice);
+            file_unref(slice.file);
+            world_sleep(&fixture->box.world, NS_PER_MS);
+        }
+        assert_int_equal(status, STATUS_OK);
+    }
+}
+
 static void downloads_keep_to_the_rate_limit(void **state)
 {
     struct fixture *fixture = tier(state, (struct oddities){0});
@@ -251,6 +271,7 @@ int main(void)
         TEST(a_reader_loses_the_chunks_that_it_leaves_and_gets_more_time_if_it_returns),
         TEST(a_reader_that_goes_back_does_not_wait_for_its_own_chunks),
         TEST(the_chunks_of_readers_that_have_gone_do_not_prevent_reading_ahead),
+        TEST(a_reader_that_looks_ahead_does_not_wait_for_its_own_chunks),
         TEST(downloads_keep_to_the_rate_limit),
     };
 
