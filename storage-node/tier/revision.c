@@ -411,6 +411,34 @@ enum status revision_store(struct revision *revision, int32_t last_epoch, struct
 
 /* --- after a restore --- */
 
+static bool revision_add_size(void *sum, const struct store_entry *entry)
+{
+    *(uint64_t *)sum += entry->size;
+    return true;
+}
+
+/* For a partition without manifests. Usually its objects were erased in the history that is lost. If most of its data
+ * is there, only a repair may decide: a sweep would delete what is given up here. */
+static enum status revision_accept_erasure(struct revision *revision, struct store *store, struct store_call *call,
+                                           const struct store_location *location)
+{
+    uint64_t bytes = 0;
+
+    revision_note_problem(revision, call, &revision->upload_failed);
+    const enum status status =
+        store_list(store, call, store_folder_of_kind(location, STORE_KIND_DATA).text, NULL, revision_add_size, &bytes);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (revision->base.bytes > 0 && bytes > (uint64_t)revision->base.bytes / 2) {
+        revision->upload_failed = false;
+        return store_fail(call, STATUS_NOT_FOUND, "the store has the partition's data objects, but no manifest");
+    }
+    manifest_advance_start(&revision->manifest, revision->base.end_offset);
+    return STATUS_OK;
+}
+
 /* Loads the newest manifest, and makes it the base; or else the committed one, if there is one. */
 static enum status revision_load_newest(struct revision *revision, struct store *store, struct store_call *call)
 {
@@ -437,10 +465,7 @@ static enum status revision_load_newest(struct revision *revision, struct store 
     status = revision_load(revision, store, call);
     if (status == STATUS_NOT_FOUND && store_name_parse(string_of(revision->base_name.text), &key) &&
         uuid_equal(key.location.cluster, revision->home)) {
-        /* The partition's objects were erased in the history that is lost. */
-        revision_note_problem(revision, call, &revision->upload_failed);
-        manifest_advance_start(manifest, revision->base.end_offset);
-        status = STATUS_OK;
+        status = revision_accept_erasure(revision, store, call, &key.location);
     }
     return status;
 }

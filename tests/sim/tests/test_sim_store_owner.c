@@ -367,6 +367,19 @@ static void a_guest_skips_only_what_the_owner_has_deleted(void **state)
     assert_non_null(strstr(progress().error, "--accept-loss"));
 }
 
+static void a_restore_does_not_take_a_lost_manifest_for_a_purge(void **state)
+{
+    (void)state;
+    kill_all();
+    lose_object(STORE_KIND_MANIFEST, 0);
+    cluster_restore_at_start(site.cluster, 0, (struct bytes){0});
+    start_all();
+    assert_non_null(strstr(progress().error, "millrace store repair"));
+    assert_true(request(TIER_FORCE_REPAIR));
+    expect_loss(0, 0, 0);
+    (void)expect_records(0, 12);
+}
+
 static void a_full_store_can_be_emptied(void **state)
 {
     struct delete_topics_request_topics topic = {.topic_id = site.id};
@@ -509,6 +522,7 @@ int main(void)
         TEST(a_lost_manifest_is_rebuilt_from_the_data_objects),
         TEST(missing_records_are_given_up_only_with_consent),
         TEST(a_guest_skips_only_what_the_owner_has_deleted),
+        TEST(a_restore_does_not_take_a_lost_manifest_for_a_purge),
         TEST(a_full_store_can_be_emptied),
         TEST(a_long_repair_outlasts_refused_requests),
         TEST(tidying_looks_only_at_recent_claims),
