@@ -154,6 +154,10 @@ static void step_refuse(struct owner_step *step)
 {
     step->next.request = 0;
     step->next.refused = true;
+    if (step->next.role == TIER_TAKING) {
+        step->next.role = TIER_GUEST;
+        step->next.claim = step->owner->term.watched; /* its own would hide the owner's lower ones from listings */
+    }
 }
 
 static uint64_t owner_random(void *env)

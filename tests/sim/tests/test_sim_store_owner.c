@@ -207,6 +207,20 @@ static void a_forced_claim_makes_the_running_owner_a_guest(void **state)
     assert_int_equal(ownership_of(twin.cluster).role, TIER_OWNER);
 }
 
+static void a_refused_claim_does_not_take_effect_later(void **state)
+{
+    (void)state;
+    make_twin(TWIN_RESTORED);
+    kill_all();
+    cluster_start(twin.cluster);
+    sim_store_faults_set(site.store, &(struct sim_store_faults){.full = true});
+    assert_false(operator_requests(site.world, twin.cluster, TIER_CLAIM));
+    set_store_down(false);
+    start_all();
+    assert_int_equal(ownership_of(site.cluster).role, TIER_OWNER);
+    assert_false(operator_requests(site.world, twin.cluster, TIER_CLAIM));
+}
+
 static void nodes_stop_uploading_when_the_claim_is_not_renewed(void **state)
 {
     (void)state;
@@ -513,6 +527,7 @@ int main(void)
         TEST(a_clone_that_starts_at_once_leaves_the_live_cluster_alone),
         TEST(a_copy_elsewhere_is_a_guest_while_the_original_is_stopped),
         TEST(a_forced_claim_makes_the_running_owner_a_guest),
+        TEST(a_refused_claim_does_not_take_effect_later),
         TEST(nodes_stop_uploading_when_the_claim_is_not_renewed),
         TEST(a_copy_that_is_put_back_serves_and_takes_over),
         TEST(a_drill_serves_a_tiered_partition_whose_only_replica_is_empty),
