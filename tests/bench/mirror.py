@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures mirroring against its goals, and exits with 1 if one is missed.
 
-    tests/bench/mirror.py          all parts; about four minutes after the downloads
+    tests/bench/mirror.py          all parts; about seven minutes after the downloads
     tests/bench/mirror.py copy     the first copy from Kafka, beside MirrorMaker 2
     tests/bench/mirror.py lag      from a producer on Kafka to a consumer of the mirror, at 2,000 records/s
     tests/bench/mirror.py idle     the CPU time of 10,000 mirrored partitions without traffic
@@ -253,7 +253,7 @@ def commit_groups(address, names, partitions):
 
 
 def compare_at_rest(bench, partitions):
-    """Returns the target's share of a core, idle fetching included, and the source's requests in IDLE_S. A tenth of the
+    """Returns the target's share of a core, idle fetching included, and the link's requests in IDLE_S. A tenth of the
     topics is promoted, because those are compared in another way."""
     names, http_port = [f"compared-{number}" for number in range(COMPARED)], run.free_port()
     with contextlib.ExitStack() as stack:
@@ -262,6 +262,9 @@ def compare_at_rest(bench, partitions):
                                             write_link(os.path.join(bench.scratch, f"links-{partitions}"), source))
         millrace(bench, source, "topic", "create", *names, "--partitions", str(partitions))
         commit_groups(source, names, partitions)
+        before = requests_but_fetches(http_port)
+        time.sleep(IDLE_S)
+        unlinked = requests_but_fetches(http_port) - before  # the source polls its own offsets, for its groups' lag
         millrace(bench, address, "mirror", "add", LINK, "compared-*")
         for name in names:
             wait_for(f"offsets of {name}", lambda name=name: mirror_pair.Side(address).committed(name, name))
@@ -271,8 +274,8 @@ def compare_at_rest(bench, partitions):
         percent, = percent_at_rest(target)
         requests = requests_but_fetches(http_port) - before
         millrace(bench, address, "mirror", "status")
-    run.say(f"{partitions} partitions: {dict(requests)}")
-    return percent, requests.total()
+    run.say(f"{partitions} partitions: {dict(requests)}; without the link: {dict(unlinked)}")
+    return percent, (requests - unlinked).total()
 
 
 def comparison(bench):
