@@ -153,7 +153,7 @@ int dev_up_command(struct cli *cli)
     if (status == STATUS_NOT_FOUND) {
         ok = plan_cluster(cli, &cluster);
     } else if (status == STATUS_OK) {
-        ok = sizes_fit(cli, &cluster) && dev_files_mend(&cluster);
+        ok = !dev_report_moved(&cluster) && sizes_fit(cli, &cluster) && dev_files_mend(&cluster);
     }
     if (!ok && status != STATUS_OK) {
         dev_files_leave(&cluster);

@@ -123,6 +123,28 @@ static struct string controller_properties(const struct dev_cluster *cluster, ch
     return lines;
 }
 
+bool dev_report_moved(const struct dev_cluster *cluster)
+{
+    char text[PROPERTIES_READ_MAX];
+    char origin[DEV_PATH_MAX];
+    char resolved[PATH_MAX];
+
+    (void)snprintf(origin, sizeof(origin), "%.*s",
+                   STRING_ARGS(properties_find(controller_properties(cluster, text), "metadata.log.dir")));
+    char *suffix = strstr(origin, "/data/controller-");
+
+    if (suffix == NULL) {
+        return false; /* the user has chosen a directory */
+    }
+    *suffix = '\0';
+    if (realpath(origin, resolved) != NULL && strcmp(resolved, cluster->directory) == 0) {
+        return false;
+    }
+    cli_error("the cluster in %s was copied or moved, and would use the data in %s", cluster->directory, origin);
+    cli_hint("put it back there, or change the paths in its .properties files");
+    return true;
+}
+
 /* The address of the console of the controller with these properties; "" if it has none. */
 static void console_address(struct string lines, char *address, size_t size)
 {
