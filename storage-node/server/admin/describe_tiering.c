@@ -1,6 +1,7 @@
 /* DescribeCluster with a tier_query: the node's replicas of tiered topics, or a probe of its store. Sizes and errors
  * need Describe on the cluster, like those of DescribeLogDirs. */
 #include "common/config/cluster/topic_config.h"
+#include "common/metadata/restore.h"
 #include "common/rpc/server/auth/authorizer.h"
 #include "common/rpc/server/image_request.h"
 #include "common/store/marker.h"
@@ -138,6 +139,8 @@ struct store_probe {
     struct uuid cluster_id;
     struct uuid store_id;
     const char *folder;
+    struct store_name claims;
+    struct store_claim claim; /* the newest in the metadata; zero: the cluster makes none */
     uint64_t random;
     uint64_t began_ns;
     bool late;
@@ -164,6 +167,25 @@ static enum status probe_unmarked(struct store_probe *probe)
                       "settings and logs, and whether the cluster needs millrace upgrade");
 }
 
+/* A copy of the store has the marker too, but not the claims that followed. */
+static enum status probe_claims(struct store_probe *probe)
+{
+    struct store_task *task = &probe->task;
+
+    /* One listing may miss both a claim and the one that is replacing it. */
+    for (int i = 0; i < 2; i++) {
+        struct store_claims found;
+        const enum status status = store_claims_list(task->store, &task->call, &probe->claims, probe->claim, &found);
+
+        if (status != STATUS_OK || found.newest.number > 0) {
+            return status;
+        }
+    }
+    return store_fail(&task->call, STATUS_NOT_FOUND,
+                      "it lacks the active controller's recent claims: the two use different copies of the store, or "
+                      "the controller cannot write");
+}
+
 /* On a worker. The marker comes first, so that nothing is written to another store than the cluster's. */
 static enum status probe_work(struct store_task *task)
 {
@@ -174,7 +196,9 @@ static enum status probe_work(struct store_task *task)
     }
     enum status status = store_marker_check(task->store, &task->call, probe->cluster_id, probe->store_id);
 
-    return status == STATUS_OK ? store_probe(task->store, &task->call, probe->folder, probe->random) : status;
+    status = status == STATUS_OK ? store_probe(task->store, &task->call, probe->folder, probe->random) : status;
+    /* A claim is committed before it is stored, so only its predecessor is sure to be there. */
+    return status == STATUS_OK && probe->claim.number > 1 ? probe_claims(probe) : status;
 }
 
 static void probe_is_late(void *context)
@@ -213,6 +237,11 @@ static void probe_start(struct rpc_request *request, const struct shard *shard)
                                   .began_ns = env_now_ns(shard->env)};
     const struct store_name cluster = store_folder_of_cluster(probe->cluster_id);
 
+    if (tier_has_claims(shard->image) && tier_store(shard) != NULL) {
+        probe->claims =
+            store_folder_of_claims(probe->cluster_id, (int32_t)(image_history_id(shard->image) & INT32_MAX));
+        probe->claim = tier_ownership_of(shard->image).claim;
+    }
     probe->folder = arena_format(&request->arena, "%scluster/probe/", cluster.text).data;
     probe->random = env_random(shard->env);
     env_timer_init(&probe->deadline, probe_is_late, probe);
