@@ -37,7 +37,7 @@ static const struct example topic_create_examples[] = {
 };
 
 static const struct option topic_delete_options[] = {
-    {"purge", 0, NULL, "erase a tiered topic from the store at once, also one that is deleted already"},
+    {"purge", 0, NULL, "erase the topic from the store at once, also one that is deleted already"},
     YES_OPTION,
     NO_OPTION,
 };
@@ -443,7 +443,7 @@ static const struct option store_claim_options[] = {
     NO_OPTION,
 };
 static const struct option store_repair_options[] = {
-    {"accept-loss", 0, NULL, "give up the missing records, and accept an empty store"},
+    {"accept-loss", 0, NULL, "give up the missing records for good, even if the store is empty"},
     YES_OPTION,
     NO_OPTION,
 };
@@ -887,7 +887,7 @@ const struct command command_table[] = {
      store_claim_options, NULL, store_claim_command},
     {"store repair", "", 0, 0, "Rebuild the store's marker and manifests, and list the records that are lost",
      "Missing records that a leader still has are uploaded again. The exit code is 1 if others are missing\n"
-     "and have not been given up.",
+     "and have not been given up, or if a read keeps failing. Objects are checked by name and size only.",
      store_repair_options, NULL, store_repair_command},
     {"disk", "", 0, 0, "Show the state, size and free space of all log directories", NULL, NULL, NULL, disk_command},
     {"config get", "topic NAME | node ID | cluster [KEY...] | group NAME [KEY...]", 1, ARGUMENTS_ANY,

@@ -4,6 +4,7 @@
 #include "cli/client/tier_status.h"
 #include "cli/cluster/cluster_commands.h"
 #include "common/tier/ownership.h"
+#include "common/wire/error.h"
 #include "wire/incremental_alter_configs.h"
 
 #include <inttypes.h>
@@ -19,9 +20,45 @@ struct store_run {
     const char *what;
     int64_t offset;     /* of the request in the metadata */
     int32_t generation; /* after it was carried out */
+    bool lost_earlier;
 };
 
-enum outcome { OUTCOME_INTACT, OUTCOME_LOST, OUTCOME_FAILED, OUTCOME_WORKING, OUTCOME_UNKNOWN, OUTCOME_COUNT };
+enum outcome {
+    OUTCOME_INTACT,
+    OUTCOME_LOST,       /* records were given up */
+    OUTCOME_MISSING,    /* records would have to be */
+    OUTCOME_UNREADABLE, /* the objects exist, but a read fails */
+    OUTCOME_FAILED,
+    OUTCOME_WORKING,
+    OUTCOME_UNKNOWN,
+    OUTCOME_COUNT
+};
+
+static const char *const OUTCOME_NAMES[OUTCOME_COUNT] = {"intact", "lost",    "missing", "unreadable",
+                                                         "failed", "working", "unknown"};
+
+/* The request replaces the results of the last repair, which a guest makes without being asked. */
+static void store_print_earlier_losses(struct store_run *run)
+{
+    struct tier_status status = {0};
+
+    tier_status_fetch(run->node, NULL, -1, &status);
+    for (size_t i = 0; i < status.view.topic_count; i++) {
+        const struct tier_topic_status *topic = &status.view.topics[i].status;
+
+        for (int32_t k = 0; k < topic->partitions_count; k++) {
+            const struct tier_partition_status *row = &topic->partitions[k];
+
+            if (row->given_up) {
+                cli_note("%.*s-%" PRId32 ": %" PRId64 " offsets from %" PRId64 " to %" PRId64 " were given up earlier",
+                         STRING_ARGS(topic->name), row->partition, row->lost_offsets, row->lost_start,
+                         row->lost_end - 1);
+                run->lost_earlier = true;
+            }
+        }
+    }
+    tier_status_deinit(&status);
+}
 
 static bool store_send(struct store_run *run)
 {
@@ -30,13 +67,18 @@ static bool store_send(struct store_run *run)
     struct reply reply;
     bool accepted = false;
 
+    store_print_earlier_losses(run);
     tier_change_request(&request, &change);
     const void *body = server_call_or_complain(run->node, run->what, API_INCREMENTAL_ALTER_CONFIGS, &request, &reply);
 
     if (body != NULL) {
         const struct tier_change_result result = tier_change_result_of(body);
 
-        accepted = server_check(run->node, run->what, result.error_code, result.error_message);
+        if (result.error_code == ERROR_POLICY_VIOLATION) {
+            cli_error("cannot %s: %.*s", run->what, STRING_ARGS(result.error_message));
+        } else {
+            accepted = server_check(run->node, run->what, result.error_code, result.error_message);
+        }
         run->offset = result.offset;
     }
     reply_deinit(&reply);
@@ -48,10 +90,13 @@ static void store_explain_refusal(const struct store_run *run, const struct tier
     if (run->operation == TIER_CLAIM && report->store_error.data == NULL) {
         cli_error("cannot %s: the cluster that owns the folder still runs, or the store refuses the controller",
                   run->what);
-        cli_hint("stop that cluster first; with --force it loses the records that it has in the store");
+        cli_hint("in a drill, nothing; to replace that cluster, stop it or add --force: either way it loses records "
+                 "that it has in the store");
     } else if (run->operation == TIER_REPAIR) {
         cli_error("cannot %s: it has nothing of this cluster, or refuses the controller", run->what);
-        cli_hint("check the settings and the mount with millrace doctor; if the store is new, add --accept-loss");
+        cli_hint("check the settings and the mount with millrace doctor; into a new store, copy the old one's "
+                 "objects; only if they are gone, add --accept-loss, which gives up all records that have left the "
+                 "disks");
     } else {
         cli_error("cannot %s: the controller cannot use it, or another cluster has claimed it", run->what);
         cli_hint("see why: millrace status --controllers HOST:PORT");
@@ -97,16 +142,19 @@ static enum outcome outcome_of(const struct store_run *run, const struct tier_pa
     if (row->unchecked) {
         return row->error.data != NULL ? OUTCOME_FAILED : OUTCOME_WORKING;
     }
-    return row->lost_offsets > 0 ? OUTCOME_LOST : OUTCOME_INTACT;
+    if (row->lost_offsets > 0 && !row->given_up) {
+        return OUTCOME_MISSING;
+    }
+    return row->unreadable ? OUTCOME_UNREADABLE : row->given_up ? OUTCOME_LOST : OUTCOME_INTACT;
 }
 
 static void store_print_row(const struct store_run *run, struct table *table, struct string topic,
                             const struct tier_partition_status *row)
 {
     const enum outcome outcome = outcome_of(run, row);
-    const char *state = outcome == OUTCOME_LOST     ? (run->operation == TIER_FORCE_REPAIR ? "lost" : "missing")
-                        : outcome == OUTCOME_FAILED ? "failed"
-                                                    : "unknown";
+    const char *state = OUTCOME_NAMES[outcome];
+    const bool compared = outcome != OUTCOME_FAILED && outcome != OUTCOME_UNKNOWN;
+    const bool has_loss = compared && row->lost_offsets > 0;
     const int64_t figures[] = {row->lost_offsets, row->lost_start, row->lost_end - 1};
     static const char *const NAMES[] = {"offsets", "first_offset", "last_offset"};
     struct json_writer *json = &run->cli->writer;
@@ -117,7 +165,7 @@ static void store_print_row(const struct store_run *run, struct table *table, st
         json_member_number(json, "partition", row->partition);
         json_member_text(json, "state", state);
         for (size_t i = 0; i < ARRAY_COUNT(figures); i++) {
-            json_member_known(json, NAMES[i], outcome == OUTCOME_LOST ? figures[i] : -1);
+            json_member_known(json, NAMES[i], has_loss ? figures[i] : -1);
         }
         json_end_object(json);
     }
@@ -125,9 +173,9 @@ static void store_print_row(const struct store_run *run, struct table *table, st
     table_cell(table, "%" PRId32, row->partition);
     table_cell(table, "%s", state);
     for (size_t i = 0; i < ARRAY_COUNT(figures); i++) {
-        table_cell(table, outcome == OUTCOME_LOST ? "%" PRId64 : "-", figures[i]);
+        table_cell(table, has_loss ? "%" PRId64 : "-", figures[i]);
     }
-    if (outcome != OUTCOME_LOST) {
+    if (!compared) {
         cli_error("%.*s-%" PRId32 ": %.*s", STRING_ARGS(topic), row->partition,
                   STRING_ARGS(outcome == OUTCOME_FAILED ? row->error : STRING("no leader has reported on it")));
     }
@@ -150,6 +198,22 @@ static void store_count(const struct store_run *run, const struct tier_view *vie
     }
 }
 
+static void store_advise(const size_t counts[OUTCOME_COUNT])
+{
+    if (counts[OUTCOME_UNKNOWN] > 0) {
+        cli_hint("repeat this when all partitions have leaders: millrace status");
+    }
+    if (counts[OUTCOME_UNREADABLE] > 0) {
+        cli_error("the store has objects that cannot be read");
+        cli_hint("see the leader's log; if remote_object_damaged names an object, put an intact version back or "
+                 "delete it, and repeat this");
+    }
+    if (counts[OUTCOME_MISSING] > 0) {
+        cli_error("the store lacks records that no leader has");
+        cli_hint("put their objects back and repeat this, or give them up: millrace store repair --accept-loss");
+    }
+}
+
 /* Waits as long as leaders work, and for --timeout for those that fail or are missing. */
 static bool store_await_leaders(const struct store_run *run)
 {
@@ -166,24 +230,23 @@ static bool store_await_leaders(const struct store_run *run)
         session_sleep(cli->session, STORE_POLL_MS);
         tier_status_fetch(run->node, NULL, -1, &status);
         store_count(run, &status.view, NULL, counts);
-        complete = status.first != NULL && counts[OUTCOME_FAILED] + counts[OUTCOME_UNKNOWN] == 0;
+        complete =
+            status.first != NULL && counts[OUTCOME_FAILED] + counts[OUTCOME_UNKNOWN] + counts[OUTCOME_UNREADABLE] == 0;
     } while (counts[OUTCOME_WORKING] > 0 || (!complete && !session_is_past(cli->session, end_ns)));
     if (status.first == NULL) {
         cli_error("cannot follow the leaders: %s does not respond", run->node->name);
-    } else if (cli->json || !complete || counts[OUTCOME_LOST] > 0) {
+    } else if (cli->json || !complete || counts[OUTCOME_LOST] + counts[OUTCOME_MISSING] > 0) {
         cli_rows_begin(cli, "partitions", "TOPIC PARTITION> STATE OFFSETS> FIRST> LAST>", &table);
         store_count(run, &status.view, &table, counts);
         cli_rows_end(cli, &table, true);
     } else {
-        cli_note("no record is missing in the tiered partitions that you may describe (%zu)", counts[OUTCOME_INTACT]);
+        cli_note("no %sobject is missing in the tiered partitions that you may describe (%zu); only reading verifies "
+                 "their contents",
+                 run->lost_earlier ? "other " : "", counts[OUTCOME_INTACT]);
     }
     tier_status_deinit(&status);
-    if (counts[OUTCOME_LOST] > 0 && run->operation != TIER_FORCE_REPAIR) {
-        cli_error("the store lacks records that no leader has");
-        cli_hint("put their objects back, or give them up: millrace store repair --accept-loss");
-        return false;
-    }
-    return complete;
+    store_advise(counts);
+    return complete && counts[OUTCOME_MISSING] == 0;
 }
 
 int store_claim_command(struct cli *cli)
@@ -209,7 +272,7 @@ int store_repair_command(struct cli *cli)
                             .operation = forced ? TIER_FORCE_REPAIR : TIER_REPAIR,
                             .what = "repair the store"};
 
-    return run.node != NULL && (!forced || confirm(cli, "give up all tiered records that the store lacks")) &&
+    return run.node != NULL && (!forced || confirm(cli, "give up for good all tiered records that the store lacks")) &&
                    store_send(&run) && store_await_controller(&run) && store_await_leaders(&run)
                ? EXIT_DONE
                : EXIT_FAILED;

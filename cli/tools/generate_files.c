@@ -229,7 +229,7 @@ static const struct rule rules[] = {
      "the object store refuses the credentials of {{ $labels.instance }}", STORE_REMEDY},
     {"MillraceStoreDamaged", "increase(millrace_tier_damaged_reads_total[15m]) > 0", "0m", "critical",
      "{{ $labels.instance }} has found a missing or damaged object in the store",
-     "find its name in the log event remote_object_damaged; no rule of the bucket may expire or archive objects"},
+     "the log event remote_object_damaged names it; run: millrace store repair"},
     {"MillraceStoreBackupStale", "millrace_store_backup_age_seconds > 1800 or millrace_store_copy_age_seconds > 10800",
      "1m", "warning", "a backup by {{ $labels.instance }} to the store is {{ $value | humanizeDuration }} old",
      STORE_REMEDY},

@@ -156,6 +156,8 @@ static void print_undeleted(struct cli *cli, const struct tier_tombstone *topic,
         cli_note("%.*s %s from its newest whole copy; each partition gets a leader when its copy is downloaded",
                  STRING_ARGS(result->name), dry ? "can be undeleted" : "undeleted");
         cli_note("records that are newer than the copy are missing, and new records take their offsets");
+        cli_note("a partition without a complete copy returns empty; check: millrace topic describe %.*s --offsets",
+                 STRING_ARGS(result->name));
         return;
     }
     cli_note("%.*s %s: %" PRId32 " partition%s, %" PRId64 " record%s%s%s", STRING_ARGS(result->name),
@@ -183,6 +185,9 @@ static int undelete_topic(struct server *server, const struct tier_tombstone *to
 
         print_undeleted(cli, topic, &result);
         if (!dry) {
+            if (!cli->json) {
+                cli_note("restart idempotent producers that have kept running: they can fail if records are missing");
+            }
             cluster_settle(cli->session, &name, 1, true);
         }
     } else if (result.error_code == ERROR_TOPIC_ALREADY_EXISTS) {

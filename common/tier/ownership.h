@@ -15,6 +15,9 @@
     "this restored, copied or moved cluster does not own its folder in the store, so it makes no backups and tiering " \
     "frees no space: unless this is a drill, run millrace store claim"
 
+/* The generation of a pointer whose objects a restore has found incomplete, so that its leader repairs it. */
+#define TIER_GENERATION_SUSPECT (-1)
+
 /* The values are stored and sent. */
 enum tier_role {
     TIER_OWNER,

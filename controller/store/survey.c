@@ -2,6 +2,7 @@
 #include "controller/store/survey.h"
 
 #include "common/base/assert.h"
+#include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/metadata/acls.h"
 #include "common/metadata/restored_partitions.h"
@@ -18,10 +19,11 @@ struct survey_tally {
     int32_t found;   /* partitions with a manifest */
     int32_t lost;    /* partitions that had one, and have no usable one */
     int32_t older;   /* partitions whose newest copy is damaged, so that an older one is used */
+    int32_t broken;  /* found partitions whose manifest must be rebuilt from their data objects */
     int64_t missing; /* data objects that a manifest names and the store lacks */
     int64_t offsets;
     uint64_t bytes;
-    int64_t written_ms; /* of the newest manifest */
+    int64_t written_ms; /* of the newest upload or copy */
 };
 
 /* What the restore needs of a partition. The manifests of all partitions might not fit into memory. */
@@ -100,6 +102,29 @@ static enum status survey_check_objects(struct partition_search *search)
     return status == STATUS_OK ? survey_count_missing(search, &search->manifest.objects) : status;
 }
 
+/* Without a usable manifest, the backup's pointer stays if a repair could use the data objects. If no manifest exists
+ * at all, they must be complete: a purge erases the manifests first, and what it has left is not to come back. */
+static enum status survey_find_data(struct partition_search *search, const struct store_location *location,
+                                    const struct tier_pointer *known, bool erased)
+{
+    const enum status status = store_inventory_load(&search->inventory, search->store, search->call,
+                                                    store_folder_of_kind(location, STORE_KIND_DATA).text);
+    uint64_t bytes = 0;
+
+    for (size_t i = 0; i < search->inventory.count; i++) {
+        const struct inventory_item *item = &search->inventory.items[i];
+
+        bytes += item->size;
+        search->tally.written_ms = int64_max(search->tally.written_ms, item->written_ms);
+    }
+    if (known->bytes > 0 && bytes > (erased ? (uint64_t)known->bytes : 0)) {
+        search->tally.found = search->tally.broken = 1;
+    } else {
+        search->tally = (struct survey_tally){.lost = 1};
+    }
+    return status;
+}
+
 /* The backup's pointer may be up to an interval old. It counts if the partition has no usable manifest of its own:
  * after an undelete or an earlier restore, or because the newest data object is missing. */
 static enum status survey_find_tiered(struct partition_search *search, const struct store_location *location,
@@ -121,8 +146,7 @@ static enum status survey_find_tiered(struct partition_search *search, const str
     if (status == STATUS_UNSUPPORTED || !store_status_is_damage(status)) {
         return status;
     }
-    search->tally.lost = !none || known->manifest.size > 0 ? 1 : 0;
-    return STATUS_OK;
+    return !none || known->manifest.size > 0 ? survey_find_data(search, location, known, none) : STATUS_OK;
 }
 
 static enum status survey_find_copy(struct partition_search *search, const struct image *image,
@@ -140,20 +164,31 @@ static enum status survey_find_copy(struct partition_search *search, const struc
     return status;
 }
 
-static void survey_keep(const struct partition_search *search, struct survey_finding *finding)
+static void survey_keep(const struct partition_search *search, const struct tier_pointer *known,
+                        struct survey_finding *finding)
 {
     const struct manifest *manifest = &search->manifest;
+    const struct object_list *newest = manifest->objects.count > 0 ? &manifest->objects : &manifest->pages;
 
     finding->tally = search->tally;
     if (search->tally.found == 0) {
         return;
     }
-    finding->tally.offsets = manifest->end_offset - manifest->start_offset;
-    finding->tally.bytes = manifest_bytes(manifest);
-    finding->tally.written_ms = manifest->written_ms;
     finding->name = search->name;
-    finding->pointer = tier_pointer_of(manifest, &finding->name);
-    finding->pointer.sequence = manifest->sequence;
+    if (search->tally.broken > 0) {
+        finding->pointer = *known;
+        finding->pointer.manifest = string_of(finding->name.text);
+    } else {
+        finding->pointer = tier_pointer_of(manifest, &finding->name);
+        finding->pointer.sequence = manifest->sequence;
+        finding->pointer.generation = search->tally.missing > 0 ? TIER_GENERATION_SUSPECT : 0;
+        /* Retention and repairs also write the manifest of a tiered partition. */
+        finding->tally.written_ms = finding->tiered && newest->count > 0
+                                        ? newest->entries[newest->count - 1].uploaded_ms
+                                        : manifest->written_ms;
+    }
+    finding->tally.offsets = finding->pointer.end_offset - finding->pointer.start_offset;
+    finding->tally.bytes = (uint64_t)finding->pointer.bytes;
     finding->first_offset =
         manifest->objects.count > 0 ? manifest->objects.entries[0].base_offset : manifest->start_offset;
 }
@@ -174,7 +209,7 @@ static enum status survey_search(void *context, size_t index, struct store_call 
         status = location->copy ? survey_find_copy(&search, survey->image, location)
                                 : survey_find_tiered(&search, location, &known);
         if (status == STATUS_OK) {
-            survey_keep(&search, finding);
+            survey_keep(&search, &known, finding);
         }
         manifest_deinit(&search.manifest);
         store_inventory_deinit(&search.inventory);
@@ -236,6 +271,7 @@ static void survey_count(struct survey_tally *sum, const struct survey_tally *pa
     sum->found += partition->found;
     sum->lost += partition->lost;
     sum->older += partition->older;
+    sum->broken += partition->broken;
     sum->missing += partition->missing;
     sum->offsets += partition->offsets;
     sum->bytes += partition->bytes;
@@ -270,6 +306,12 @@ static void survey_report_topic(struct store_survey *survey, struct string name,
     if (sum->older > 0) {
         buffer_append_format(&survey->missing, "  %.*s: the newest records of %d of %d partitions (damaged)\n",
                              STRING_ARGS(name), (int)sum->older, (int)partitions);
+    }
+    if (sum->broken > 0) {
+        buffer_append_format(&survey->missing,
+                             "  %.*s: the manifests of %d of %d partitions, which are not served until millrace store "
+                             "repair --accept-loss has rebuilt them\n",
+                             STRING_ARGS(name), (int)sum->broken, (int)partitions);
     }
     if (sum->missing > 0) {
         buffer_append_format(&survey->missing,

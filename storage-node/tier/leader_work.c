@@ -114,7 +114,10 @@ static void work_take_revision(struct tier_leader *leader)
     const struct remote_log *remote = leader->partition->role.remote;
     const bool recovered = leader->work->kind == WORK_RECOVER;
 
-    revision->pointer.generation = leader->generation;
+    /* A recovery does not compare the manifest with the objects. */
+    revision->pointer.generation = recovered && remote->pointer.generation == TIER_GENERATION_SUSPECT
+                                       ? TIER_GENERATION_SUSPECT
+                                       : leader->generation;
     if (leader->work->kind == WORK_REVISE) {
         revision->pointer.lost_offsets = remote->pointer.lost_offsets;
         revision->pointer.lost_start = remote->pointer.lost_start;
@@ -206,6 +209,11 @@ static void work_done(struct store_task *task, enum status status)
             work_back_off(leader);
             leader->retry_ns += work->repair.downloaded_bytes * REPAIR_PAUSE_NS_PER_BYTE;
             tier_doubt_store(leader->tier);
+        }
+        if (repair_may_help(status)) {
+            /* Readers need the same manifest. Trying it tells `millrace status` before a consumer does. */
+            unreadable_note(leader->tier->shard, partition,
+                            &(struct partition_read){.offset = partition_start_offset(partition)});
         }
         if (work->kind == WORK_SWEEP) {
             work_take_sweep(leader, status);

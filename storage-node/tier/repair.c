@@ -309,7 +309,7 @@ static enum status salvage_judge(const struct salvage *salvage)
         !(later_start && repair->accepts_later_start && repair->lost_end <= salvage->expired_end)) {
         return store_fail(salvage->call, STATUS_CORRUPT,
                           "the store lacks the manifest and %" PRId64 " offsets from %" PRId64 " to %" PRId64
-                          "; millrace store repair --accept-loss gives them up",
+                          "; put their objects back, or give them up with millrace store repair --accept-loss",
                           repair->lost_offsets, repair->lost_start, repair->lost_end - 1);
     }
     if (repair->lost_offsets == 0 && salvage->end == base->end_offset && found.objects.count > 0 &&

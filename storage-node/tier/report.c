@@ -5,8 +5,40 @@
 #include "storage-node/server/shard/service.h"
 #include "storage-node/tier/tier_private.h"
 #include "storage-node/tier/unreadable.h"
+#include "wire/describe_cluster.h"
 
 #include <inttypes.h>
+
+/* Whether the repair of the present generation has found a loss. */
+static bool report_has_loss(const struct shard *shard, const struct partition *partition)
+{
+    const struct remote_log *remote = partition_remote(partition);
+
+    return remote != NULL && remote->pointer.lost_offsets > 0 && shard->tier != NULL &&
+           remote->pointer.generation == shard->tier->ownership.generation;
+}
+
+/* Whether consumers would stop at that loss. */
+static bool report_has_hole(const struct shard *shard, const struct partition *partition)
+{
+    return report_has_loss(shard, partition) && !shard->tier->ownership.accepts_loss &&
+           partition_remote(partition)->pointer.lost_end > partition_start_offset(partition);
+}
+
+static bool report_is_offloaded(const struct shard *shard, const struct partition *partition)
+{
+    (void)shard;
+    return partition->role.leader && unreadable_needs_store(partition, 0);
+}
+
+/* After a restore a leader serves nothing until it has a manifest, although the metadata shows it as online. */
+static bool report_is_blocked(const struct shard *shard, const struct partition *partition)
+{
+    struct tier_progress progress;
+
+    return partition->role.remote->blocks && tier_partition_progress(shard, partition, &progress) &&
+           progress.error != NULL;
+}
 
 bool tier_report_partition(const struct shard *shard, const struct partition *partition,
                            struct tier_partition_status *status)
@@ -38,42 +70,68 @@ bool tier_report_partition(const struct shard *shard, const struct partition *pa
         status->lost_offsets = remote->pointer.lost_offsets;
         status->lost_start = remote->pointer.lost_start;
         status->lost_end = remote->pointer.lost_end;
+        status->given_up = report_has_loss(shard, partition) && !report_has_hole(shard, partition);
+        status->unreadable = unreadable_find(shard, partition, &(int64_t){0}) != NULL;
     }
     return true;
 }
 
-/* Any partition that the shard leads, and that has records only in the store. NULL: none. */
-static const struct partition *report_find_offloaded(const struct shard *shard)
+/* Any tiered partition that the shard leads, and that matches. NULL: none. */
+static const struct partition *report_find(const struct shard *shard,
+                                           bool (*matches)(const struct shard *, const struct partition *))
 {
     const struct partition *partition;
     size_t at = 0;
 
     do {
         partition = map_next(&shard->replicas.partitions, &at);
-    } while (partition != NULL && !(partition->role.leader && unreadable_needs_store(partition, 0)));
+    } while (partition != NULL && !(partition->role.remote != NULL && partition->state == PARTITION_ONLINE &&
+                                    partition_is_elected(partition) && matches(shard, partition)));
     return partition;
+}
+
+/* No command has shown the loss of a guest, or of a partition that was offline or deleted during the repair. */
+static void report_given_up(const struct shard *shard, struct problems *problems)
+{
+    for (int32_t i = 0; i < problems->response->problems_count; i++) {
+        if (string_is(problems->response->problems[i].name, "remote_records_lost")) {
+            return; /* from another shard */
+        }
+    }
+    if (report_find(shard, report_has_loss) != NULL) {
+        problems_add(problems, PROBLEM_NOTICE, "remote_records_lost",
+                     "records that the store lacked were given up: millrace store repair lists them, and ends this "
+                     "notice");
+    }
 }
 
 bool tier_report_unreadable(const struct shard *shard, struct problems *problems)
 {
+    const bool unusable = shard->service->store == NULL || tier_store_problem(shard) != NULL;
     int64_t offset = 0;
 
     if (shard->replicas.stopping) {
         return false;
     }
-    const struct partition *partition = unreadable_find(shard, &offset);
+    const struct partition *partition = unreadable_find(shard, NULL, &offset);
 
-    if (partition == NULL && (shard->service->store == NULL || tier_store_problem(shard) != NULL)) {
-        partition = report_find_offloaded(shard);
+    if (partition == NULL && (partition = report_find(shard, report_has_hole)) != NULL) {
+        offset = partition_remote(partition)->pointer.lost_start;
+    }
+    if (partition == NULL) {
+        partition = report_find(shard, report_is_blocked);
+        partition = partition == NULL && unusable ? report_find(shard, report_is_offloaded) : partition;
         offset = partition != NULL ? partition_start_offset(partition) : 0;
     }
-    if (partition != NULL) {
-        problems_add(problems, PROBLEM_UNHEALTHY, "remote_unreadable",
-                     "records in the object store cannot be read, such as those of %s-%d from offset %" PRId64
-                     ": run millrace doctor, and see the node's log",
-                     partition->topic->name, partition->index, offset);
+    if (partition == NULL) {
+        report_given_up(shard, problems);
+        return false;
     }
-    return partition != NULL;
+    problems_add(problems, PROBLEM_UNHEALTHY, "remote_unreadable",
+                 "records in the object store cannot be read, such as those of %s-%d from offset %" PRId64
+                 ": run millrace %s, and see the node's log",
+                 partition->topic->name, partition->index, offset, unusable ? "doctor" : "store repair");
+    return true;
 }
 
 /* Only a notice: while all records are on the disks, clients miss nothing. */

@@ -13,7 +13,8 @@ bool tier_report_partition(const struct shard *shard, const struct partition *pa
                            struct tier_partition_status *status);
 /* Adds a notice if the node cannot use the cluster's store. On the first shard. */
 void tier_report_problems(const struct shard *shard, struct problems *problems);
-/* Adds a problem and returns true if the shard knows of records in the store that it cannot read. */
+/* Adds a problem and returns true if the shard knows of records in the store that it cannot read. Otherwise it may
+ * add a notice about records that were given up. */
 bool tier_report_unreadable(const struct shard *shard, struct problems *problems);
 
 #endif

@@ -81,13 +81,13 @@ void unreadable_repeat(const struct shard *shard)
 }
 
 /* One failure is not enough: it may come from metadata that lags for a moment. */
-const struct partition *unreadable_find(const struct shard *shard, int64_t *offset)
+const struct partition *unreadable_find(const struct shard *shard, const struct partition *only, int64_t *offset)
 {
     for (size_t i = 0; shard->tier != NULL && i < shard->tier->unreadable.count; i++) {
         const struct unreadable_read *failed = &shard->tier->unreadable.reads[i];
         const struct partition *partition = unreadable_partition(shard, failed);
 
-        if (partition != NULL && failed->failures > 0) {
+        if (partition != NULL && failed->failures > 0 && (only == NULL || partition == only)) {
             *offset = failed->read.offset;
             return partition;
         }

@@ -22,12 +22,14 @@ struct unreadable_reads {
     bool repeating;
 };
 
-/* A read of the shard's remote_reader has ended with STATUS_IO. shard->tier may be NULL, here and below. */
+/* A read of the shard's remote_reader has ended with STATUS_IO, or is expected to. shard->tier may be NULL, here and
+ * below. */
 void unreadable_note(const struct shard *shard, const struct partition *partition, const struct partition_read *read);
 /* Repeats the reads that are due. Must be called at least once a second, while a download's result is remembered. */
 void unreadable_repeat(const struct shard *shard);
-/* A partition whose read has also failed when it was repeated, and the offset at which that began. NULL: none. */
-const struct partition *unreadable_find(const struct shard *shard, int64_t *offset);
+/* A partition whose read has also failed when it was repeated, and the offset at which that began. NULL: none.
+ * Unless `only` is NULL, other partitions are ignored. */
+const struct partition *unreadable_find(const struct shard *shard, const struct partition *only, int64_t *offset);
 
 /* Whether the replica is online, and has records from `offset` on that only the store has. */
 bool unreadable_needs_store(const struct partition *partition, int64_t offset);

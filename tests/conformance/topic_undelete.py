@@ -3,6 +3,8 @@ as its store. tiering.py compares the records."""
 import glob
 import json
 import os
+import pathlib
+import shutil
 import subprocess
 
 from cluster import MILLRACE, await_equal
@@ -13,6 +15,10 @@ from upgrade import LoadedCluster
 class Undelete(LoadedCluster):
     def json(self, *words):
         return json.loads(self.run(*words, '-o', 'json'))
+
+    def attempt(self, *words):
+        return subprocess.run([MILLRACE, *words], capture_output=True, text=True, check=False, timeout=HANG_SECONDS,
+                              cwd=self.home, env=self.environment)
 
     def deleted(self):
         """Without those that are being erased, which takes half a minute."""
@@ -70,6 +76,12 @@ class Undelete(LoadedCluster):
         await_equal('the local start', 2, lambda: self.json('topic', 'describe', 'events', '--offsets')
                     ['topics'][0]['partitions'][0]['tiering']['local_start_offset'])
         expect('the partitions with a loss', [], self.json('store', 'claim', '--yes')['partitions'])
+        for path in glob.glob(os.path.join(self.home, '.local', 'store', '*/*/0/data/*')):
+            with open(path, 'r+b') as file:
+                file.write(b'damaged')
+        self.refusal('consume', 'events', '--from', 'beginning', '--exit', '--timeout', '2s')
+        await_equal('advice to repair', True, lambda: 'store repair' in self.problems())
+        expect_in('a damaged object', 'cannot be read', self.refusal('store', 'repair', '--timeout', '2s'))
         for pattern in ('*/cluster/marker/*', '*/*/0/data/*'):
             for path in glob.glob(os.path.join(self.home, '.local', 'store', pattern)):
                 os.remove(path)
@@ -77,6 +89,22 @@ class Undelete(LoadedCluster):
         expect_in('consent without a terminal', '--yes', self.refusal('store', 'repair', '--accept-loss'))
         lost = {'topic': 'events', 'partition': 0, 'state': 'lost', 'offsets': 2, 'first_offset': 0, 'last_offset': 1}
         expect('the loss', [lost], self.json('store', 'repair', '--accept-loss', '--yes')['partitions'])
+        expect_in('the next repair', 'events-0: 2 offsets from 0 to 1', self.attempt('store', 'repair').stderr)
+
+    def the_doctor_finds_a_node_that_uses_a_copy_of_the_store(self):
+        local = os.path.join(self.home, '.local')
+        expect('the complaint', False, 'copies of the store' in self.attempt('doctor').stdout)
+        self.run('dev', 'down')
+        shutil.copytree(f'{local}/store', f'{self.home}/other')
+        settings = pathlib.Path(local, 'node-1.properties')
+        settings.write_text(settings.read_text().replace('/.local/store', '/other'))
+        self.run('dev', 'up')
+        await_equal('the complaint', True, lambda: 'copies of the store' in self.attempt('doctor').stdout)
+
+    def a_copy_of_the_directory_does_not_run_on_the_original_data(self):
+        shutil.copytree(os.path.join(self.home, '.local'), os.path.join(self.home, 'copy'),
+                        ignore=shutil.ignore_patterns('data', 'store', '*.pid'))
+        expect_in('a copy', 'was copied or moved', self.refusal('dev', 'up', '--dir', 'copy'))
 
 
 def a_store_that_never_worked_is_explained():
@@ -85,8 +113,7 @@ def a_store_that_never_worked_is_explained():
     store = os.path.join(cluster.home, 'store')
 
     def finding():
-        done = subprocess.run([MILLRACE, 'doctor', '-o', 'json'], capture_output=True, text=True, check=False,
-                              timeout=HANG_SECONDS, cwd=cluster.home, env=cluster.environment)
+        done = cluster.attempt('doctor', '-o', 'json')
         return next(each['message'] for each in json.loads(done.stdout)['findings'] if each['check'] == 'store')
     try:
         cluster.up(MILLRACE, '--controllers', '1', '--nodes', '1', f'--set=remote.storage.url=file://{store}')
@@ -108,7 +135,9 @@ def run(suite):
         for step in (cluster.start, cluster.one_of_two_namesakes_is_chosen_by_its_id,
                      cluster.a_purge_erases_the_topic_and_then_its_deleted_namesakes,
                      cluster.the_size_of_whole_copies_is_unknown, cluster.a_deleted_topic_expires,
-                     cluster.a_repair_lists_the_missing_records_and_gives_them_up):
+                     cluster.a_repair_lists_the_missing_records_and_gives_them_up,
+                     cluster.the_doctor_finds_a_node_that_uses_a_copy_of_the_store,
+                     cluster.a_copy_of_the_directory_does_not_run_on_the_original_data):
             if not suite.test(step.__name__.replace('_', ' '), step):
                 break
     finally:

@@ -7,13 +7,16 @@
 #include "controller/restore.h"
 #include "controller/store/backups.h"
 #include "controller/store/keeper.h"
+#include "controller/store/survey.h"
 #include "storage-node/backup/backups_private.h"
 #include "storage-node/node/node_private.h"
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/tests/client_rig.h"
+#include "tests/sim/tier/twin.h"
 #include "tests/sim/world/store.h"
 #include "wire/delete_records.h"
 #include "wire/delete_topics.h"
+#include "wire/describe_cluster.h"
 #include "wire/incremental_alter_configs.h"
 
 #include <stdlib.h>
@@ -29,6 +32,7 @@
 
 ERROR_OF(delete_records, topics->partitions->error_code)
 ERROR_OF(delete_topics, responses->error_code)
+ERROR_OF(describe_cluster, error_code)
 ERROR_OF(incremental_alter_configs, responses->error_code)
 
 struct site {
@@ -486,6 +490,71 @@ static void the_report_names_what_the_store_has_lost(void **state)
     assert_int_equal(sim_store_count(site->store, ""), objects);
 }
 
+static bool reports_unreadable(struct rig *rig)
+{
+    const struct describe_cluster_request request = {.endpoint_type = 1, .include_problems = true};
+    const struct describe_cluster_response *response =
+        ask(rig, to_any_node(), API_DESCRIBE_CLUSTER, 1, &request, describe_cluster_error);
+    bool found = false;
+
+    for (int32_t i = 0; i < response->problems_count; i++) {
+        found |= string_is(response->problems[i].name, "remote_unreadable");
+    }
+    return found;
+}
+
+/* Restores a partition of seven records without its objects of one kind, and repairs it. */
+static void restore_without(struct site *site, enum store_kind kind)
+{
+    struct rig *restored = &site->restored;
+    struct store_location location = {0};
+    char uploaded[SURVEY_TIME_SIZE];
+    struct store_inventory data = {0};
+    struct store *store = sim_store_of(site->store, NULL);
+    struct store_call call = {0};
+
+    create_topic(&site->old, "tiered", TIERED);
+    produce(&site->old, 0, 7, 0);
+    location.topic = id_of(&site->old, "tiered");
+    assert_int_equal(uuid_parse(STRING(CLUSTER_ID), &location.cluster), STATUS_OK);
+    sim_run_for(site->world, 70 * NS_PER_SECOND);
+    assert_true(operator_requests(site->world, site->old.scene.cluster, TIER_REPAIR)); /* writes a later manifest */
+    lose_cluster(&site->old);
+    assert_int_equal(store_inventory_load(&data, store, &call, store_folder_of_kind(&location, STORE_KIND_DATA).text),
+                     STATUS_OK);
+    (void)survey_time(data.items[0].written_ms, uploaded);
+    *strrchr(uploaded, ':') = '\0';
+    store_inventory_deinit(&data);
+    assert_int_equal(store_inventory_erase_folder(store, &call, store_folder_of_kind(&location, kind).text), STATUS_OK);
+
+    assert_int_equal(restore_as(site, NEW_ID, (struct store_restore){.nodes = 1, .confirmed = true}), STATUS_OK);
+    expect_report(site, uploaded);
+    cluster_start(restored->scene.cluster);
+    sim_run_for(site->world, 5 * SETTLE_NS);
+    add_client(restored, "client-b");
+    assert_true(reports_unreadable(restored));
+    assert_true(operator_requests(site->world, restored->scene.cluster, TIER_FORCE_REPAIR));
+    sim_run_for(site->world, 5 * SETTLE_NS);
+    assert_false(reports_unreadable(restored));
+}
+
+static void records_without_a_manifest_are_restored(void **state)
+{
+    struct site *site = *state;
+
+    restore_without(site, STORE_KIND_MANIFEST);
+    expect_report(site, "  tiered: the manifests of 1 of 1 partitions");
+    expect_log(&site->restored, "tiered", 1, 0, 7);
+}
+
+static void a_restored_cluster_is_unhealthy_while_objects_are_missing(void **state)
+{
+    struct site *site = *state;
+
+    restore_without(site, STORE_KIND_DATA);
+    expect_log(&site->restored, "tiered", 1, 7, 7);
+}
+
 /* A restart policy brings the servers back with their old files. */
 static void servers_that_return_empty_do_not_replace_the_backups(void **state)
 {
@@ -797,6 +866,8 @@ int main(void)
         TEST(copies_share_objects_and_two_are_kept),
         TEST(only_a_copied_topic_reports_failed_copies),
         TEST(the_report_names_what_the_store_has_lost),
+        TEST(records_without_a_manifest_are_restored),
+        TEST(a_restored_cluster_is_unhealthy_while_objects_are_missing),
         TEST(servers_that_return_empty_do_not_replace_the_backups),
         TEST(a_missing_marker_is_replaced_only_while_no_topic_needs_the_store),
         TEST(an_undelete_brings_back_the_group_offsets),

@@ -2,20 +2,26 @@
 #include "common/rpc/problems.h"
 #include "common/store/inventory.h"
 #include "tests/sim/tests/tiering_rig.h"
+#include "tests/sim/tier/twin.h"
 #include "wire/describe_cluster.h"
 
-static bool reports_unreadable(void)
+static bool reports(const char *name, enum problem_severity severity)
 {
     const struct describe_cluster_request request = {.endpoint_type = 1, .include_problems = true};
     const struct describe_cluster_response *response =
         ask(&site.rig, to_leader(), API_DESCRIBE_CLUSTER, 1, &request, no_error);
 
     for (int32_t i = 0; i < response->problems_count; i++) {
-        if (string_is(response->problems[i].name, "remote_unreadable")) {
-            return response->problems[i].severity == PROBLEM_UNHEALTHY;
+        if (string_is(response->problems[i].name, name)) {
+            return response->problems[i].severity == (int8_t)severity;
         }
     }
     return false;
+}
+
+static bool reports_unreadable(void)
+{
+    return reports("remote_unreadable", PROBLEM_UNHEALTHY);
 }
 
 /* Damages the first object, which one consumer then asks for once. */
@@ -62,6 +68,50 @@ static void a_node_is_unhealthy_while_it_cannot_read_an_object(void **state)
     assert_true(reports_unreadable());
     delete_before(19);
     wait_ns(SETTLE_NS);
+    assert_false(reports_unreadable());
+}
+
+static void offload_and_lose(enum store_kind kind)
+{
+    const struct store_location location = {.cluster = tier_cluster_id(leader_shard()), .topic = site.id};
+
+    send_records(4);
+    wait_ns(SETTLE_NS);
+    assert_int_equal(store_inventory_erase_folder(sim_store_of(site.store, NULL), &(struct store_call){0},
+                                                  store_folder_of_kind(&location, kind).text), STATUS_OK);
+}
+
+static void repair(enum tier_operation operation)
+{
+    assert_true(operator_requests(site.world, site.cluster, operation));
+    wait_ns(2 * SETTLE_NS);
+}
+
+static void a_loss_is_unhealthy_until_it_is_given_up_and_then_a_notice(void **state)
+{
+    (void)state;
+    offload_and_lose(STORE_KIND_DATA);
+    repair(TIER_REPAIR);
+    assert_true(reports_unreadable());
+    repair(TIER_FORCE_REPAIR);
+    assert_false(reports_unreadable());
+    assert_true(reports("remote_records_lost", PROBLEM_NOTICE));
+    repair(TIER_REPAIR);
+    assert_false(reports_unreadable() || reports("remote_records_lost", PROBLEM_NOTICE));
+}
+
+static void a_lost_manifest_is_unhealthy_before_a_consumer_needs_it(void **state)
+{
+    (void)state;
+    offload_and_lose(STORE_KIND_MANIFEST);
+    for (unsigned i = 0; i < NODES; i++) {
+        sim_process_crash(cluster_node(site.cluster, i), SIM_KILL);
+        sim_process_start(cluster_node(site.cluster, i));
+    }
+    wait_ns(60 * NS_PER_SECOND);
+    send_records(1); /* the client learns the new leader */
+    assert_true(reports_unreadable());
+    repair(TIER_REPAIR);
     assert_false(reports_unreadable());
 }
 
@@ -141,6 +191,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_node_is_unhealthy_while_it_cannot_read_an_object, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_loss_is_unhealthy_until_it_is_given_up_and_then_a_notice, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_lost_manifest_is_unhealthy_before_a_consumer_needs_it, set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_outage_is_unhealthy_once_records_have_left_the_disk, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_large_purge_takes_few_requests_and_holds_up_no_other, set_up, tear_down),
     };
