@@ -443,6 +443,7 @@ static enum status copy_append(struct copy *copy, struct copy_log *log, struct c
     size_t bytes = 0;
     struct space batch;
 
+    ASSERT(copy_hold(copy) == NULL);
     while (status == STATUS_OK && copy_rules_next_batch(&copy->rules, log, time, response, &batch)) {
         status = partition_append_copy(partition, bytes_of(batch.data, batch.size));
         records += (uint64_t)copy->rules.last.header.record_count;

@@ -551,7 +551,8 @@ void fetcher_want(struct copy *copy, struct copy_position position, const struct
 {
     const bool joins = copy->fetcher == NULL;
 
-    ASSERT(copy->leader != NULL && copy->held == NULL && !copy_rules_stopped(&copy->rules));
+    ASSERT(copy->leader != NULL && !copy_rules_stopped(&copy->rules));
+    ASSERT(copy->held == NULL || partition_lacks_replicas(copy->partition)); /* see copy_may_fetch */
     if (joins) {
         ASSERT(!copy->in_session && !copy_rules_verified(&copy->rules, log)); /* M1 */
         copy->fetcher = fetcher_for(copy->link, copy->leader);
