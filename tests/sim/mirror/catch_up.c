@@ -137,6 +137,14 @@ static bool acls_are_copied(const struct pair *pair, const struct image *source,
     return true;
 }
 
+/* A stopped partition gets no group offsets. */
+static bool copies_offsets(const struct image *image)
+{
+    struct mirror_partition stored;
+
+    return !mirror_partition_find(image, STRING(STORM_TOPIC), 0, &stored) || stored.stop == MIRROR_STOP_NONE;
+}
+
 /* Writes what is missing to `what`, or returns true. */
 static bool mirror_has_caught_up(const struct trial *trial, uint64_t since_ns, char what[WHAT_SIZE])
 {
@@ -153,7 +161,7 @@ static bool mirror_has_caught_up(const struct trial *trial, uint64_t since_ns, c
         name = pair->topics[i];
         lack = topic_lack(pair, source, image, name);
     }
-    if (lack == NULL && !visitors_agree(&trial->visitors, since_ns)) {
+    if (lack == NULL && copies_offsets(image) && !visitors_agree(&trial->visitors, since_ns)) {
         name = STORM_TOPIC;
         lack = "M14: the group has the source's offset";
     }

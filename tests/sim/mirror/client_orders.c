@@ -15,7 +15,7 @@
 #define PRODUCE_BY_NAME 12
 #define PENDING_COMMIT_BY_NAME 5
 #define OFFSETS_BY_NAME 9
-#define OPEN_MOST_MS 15000
+#define TRANSACTION_TIMEOUT_MS 15000
 #define MEMBER_ID "only-member"
 
 static const struct ledger_topic notes_topic = {.name = NOTES_TOPIC};
@@ -69,7 +69,7 @@ static int16_t producer_id_error(const void *response)
 bool order_producer_id(struct orders *orders, unsigned site, struct order_producer *producer)
 {
     const struct init_producer_id_request request = {.transactional_id = string_of(producer->transactional_id),
-                                                     .transaction_timeout_ms = OPEN_MOST_MS,
+                                                     .transaction_timeout_ms = TRANSACTION_TIMEOUT_MS,
                                                      .producer_id = -1,
                                                      .producer_epoch = -1};
     struct kafka_call call = {.key = API_INIT_PRODUCER_ID, .request = &request, .error_of = producer_id_error};

@@ -118,7 +118,8 @@ static void promotion_begin(struct cut_over *cut)
         cut->report.until_ns[kind] = sim_now_ns(pair->world);
     }
     (void)links_promote(&trial->links);
-    if (!pair_chance(pair, 5)) {
+    /* Each obstacle must often be the only one that holds the promotion back. */
+    if (!cut->work.transactional || pair_chance(pair, 6)) {
         request_faults_begin(&trial->request_faults, pair, false);
     }
     last_work_finish(&cut->work);

@@ -11,8 +11,9 @@
 
 #define STEP_GAP_MOST_MS 400
 /* Longer than most promotions take if nothing holds them back. */
-#define SLOW_LEAST_MS 1500
-#define SLOW_MOST_MS 4500
+#define OPEN_LEAST_MS 4000
+#define OPEN_MOST_MS 7000
+#define CLOSING_MS 1500
 #define RETENTION_LEAST_MS 1000000000
 #define PARTITIONS_AT_LAST 5
 
@@ -65,10 +66,10 @@ static void open_transaction(struct last_work *work)
     const struct pair *pair = work->model->pair;
     const int64_t end = notes_end(pair);
 
-    if (pair_chance(pair, 2)) {
+    if (work->model->offsets[GROUP_IN_TRANSACTION].since_ns == 0 || pair_chance(pair, 3)) {
         work->open_offset = write_note(pair, &work->transactor);
     }
-    if (end < 0 || (work->open_offset >= 0 && !pair_chance(pair, 3))) {
+    if (end < 0 || (work->open_offset >= 0 && !pair_chance(pair, 5))) {
         return;
     }
     if (order_pending_commit(pair->orders, pair->source, &work->transactor, model_group_name(GROUP_IN_TRANSACTION),
@@ -89,7 +90,7 @@ void last_work_begin(struct last_work *work, struct model *model)
     work->member_epoch = order_join(pair->orders, pair->source, model_group_name(GROUP_WITH_MEMBER));
     work->idempotent = pair_chance(pair, 2) && order_producer_id(pair->orders, pair->source, &work->producer);
     last_work_write(work);
-    work->transactional = !pair_chance(pair, 4) && order_producer_id(pair->orders, pair->source, &work->transactor);
+    work->transactional = pair_chance(pair, 2) && order_producer_id(pair->orders, pair->source, &work->transactor);
     if (work->transactional) {
         open_transaction(work);
     }
@@ -100,7 +101,8 @@ static void step_end_transaction(struct last_work *work)
     struct pair *pair = work->model->pair;
     const bool commit = !pair_chance(pair, 4);
 
-    if (!work->transactional || !pair_idle(pair, SLOW_LEAST_MS, SLOW_MOST_MS)) {
+    if (!work->transactional ||
+        !pair_idle(pair, sim_bound_ms(pair->world, OPEN_LEAST_MS), sim_bound_ms(pair->world, OPEN_MOST_MS))) {
         return;
     }
     const bool ended = order_transaction_end(pair->orders, pair->source, &work->transactor, commit);
@@ -121,8 +123,8 @@ static void step_end_transaction(struct last_work *work)
 /* Often just when the agent is about to complete the promotion. */
 static void step_leave(struct last_work *work)
 {
-    if (!pair_chance(work->model->pair, 3)) {
-        (void)pair_idle(work->model->pair, SLOW_LEAST_MS, 2 * SLOW_LEAST_MS);
+    if (!work->transactional && pair_chance(work->model->pair, 2)) {
+        (void)pair_idle(work->model->pair, CLOSING_MS, 2 * CLOSING_MS);
     }
     last_work_commit(work->model, GROUP_WITH_MEMBER, work->member_epoch);
     (void)order_leave(work->model->pair->orders, work->model->source, model_group_name(GROUP_WITH_MEMBER));
