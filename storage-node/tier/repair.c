@@ -7,6 +7,7 @@
 #include "common/base/crc32c.h"
 #include "common/base/integers.h"
 #include "common/base/memory.h"
+#include "common/batch/batch_builder.h"
 #include "common/batch/record_batch.h"
 #include "common/store/envelope.h"
 #include "common/tier/copies.h"
@@ -322,12 +323,16 @@ static enum status salvage_judge(const struct salvage *salvage)
     return STATUS_OK;
 }
 
-/* Extends the manifest to `offset` without records: by a later start, or else by an empty object. */
+/* Extends the manifest to `offset` without records: by a later start, or else by an empty object. A gap at the end
+ * gets an empty batch, or readers would wait in front of it until another record is written. */
 static enum status salvage_skip_to(const struct salvage *salvage, struct manifest *manifest, int64_t offset)
 {
     struct object_entry gap = {
         .base_offset = manifest->end_offset, .end_offset = offset, .uploaded_ms = salvage->revision->now_ms};
     struct object_builder builder = {0};
+    struct batch_options options = batch_options_default();
+    enum status status = STATUS_OK;
+    struct batch_builder last;
     struct store_body body;
 
     if (manifest->pages.count + manifest->objects.count == 0) {
@@ -338,11 +343,20 @@ static enum status salvage_skip_to(const struct salvage *salvage, struct manifes
         return STATUS_OK;
     }
     gap.name = revision_name(salvage->revision, STORE_KIND_DATA, gap.base_offset);
-    enum status status = object_builder_finish(&builder, &gap, &body);
+    options.base_offset = offset - 1;
+    options.partition_leader_epoch = manifest_epoch_of(manifest, offset - 1);
+    batch_builder_init(&last, &options);
+    if (offset == salvage->end) {
+        batch_builder_extend(&last, offset - 1, TIMESTAMP_NONE);
+        const struct space batch = batch_builder_finish(&last);
 
+        status = object_builder_add_bytes(&builder, bytes_of(batch.data, batch.size), INT64_MAX, OBJECT_BYTES_MAX);
+    }
+    status = status == STATUS_OK ? object_builder_finish(&builder, &gap, &body) : status;
     status = status == STATUS_OK ? store_put(salvage->store, salvage->call, gap.name.text, &body) : status;
     manifest_append(manifest, &gap);
     object_builder_deinit(&builder);
+    batch_builder_deinit(&last);
     return status;
 }
 

@@ -364,6 +364,15 @@ static void missing_records_are_given_up_only_with_consent(void **state)
     expect_starts(0, 12);
 }
 
+static void readers_get_past_a_loss_at_the_end(void **state)
+{
+    (void)state;
+    lose_object(STORE_KIND_DATA, 2);
+    assert_true(request(TIER_FORCE_REPAIR));
+    expect_loss(4, 8, 12);
+    (void)expect_records(11, 12);
+}
+
 static void a_guest_skips_only_what_the_owner_has_deleted(void **state)
 {
     (void)state;
@@ -536,6 +545,7 @@ int main(void)
         TEST(a_new_bucket_gets_the_local_records_again),
         TEST(a_lost_manifest_is_rebuilt_from_the_data_objects),
         TEST(missing_records_are_given_up_only_with_consent),
+        TEST(readers_get_past_a_loss_at_the_end),
         TEST(a_guest_skips_only_what_the_owner_has_deleted),
         TEST(a_restore_does_not_take_a_lost_manifest_for_a_purge),
         TEST(a_full_store_can_be_emptied),
