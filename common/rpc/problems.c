@@ -3,6 +3,7 @@
 
 #include "common/config/cluster/cluster_acls.h"
 #include "common/config/members.h"
+#include "common/metadata/restore.h"
 #include "wire/describe_cluster.h"
 
 #include <stdarg.h>
@@ -43,6 +44,29 @@ void problems_add(struct problems *problems, enum problem_severity severity, con
     entry->name = string_of(name);
     entry->severity = (int8_t)severity;
     entry->message = arena_copy_string(problems->arena, string_of(message));
+}
+
+static const char *explain_old_cluster(const struct image *image)
+{
+    if (image_old_cluster_is_declared_gone(image)) {
+        return RESTORE_GONE_KEY " has no effect until the old cluster has made no claim in the store for 21 s";
+    }
+    if (image_old_cluster_was_found(image, RESTORE_FOUND_RUNNING)) {
+        return RESTORE_GONE_KEY " had no effect and was unset, because the old cluster was still running: unless this "
+                                "is a drill, stop that cluster for good, and set it again";
+    }
+    return "the objects of the cluster that this one was restored from are never deleted: if that cluster is gone for "
+           "good, run millrace config set cluster " RESTORE_GONE_KEY "=true";
+}
+
+void problems_add_restore(struct problems *problems, const struct image *image)
+{
+    if (image_deletion_is_paused(image)) {
+        problems_add(problems, PROBLEM_NOTICE, "deletion_paused", RESTORE_PAUSE_NOTICE);
+    }
+    if (!uuid_is_zero(image_former_cluster_at(image, 0)) && !image_old_cluster_is_gone(image)) {
+        problems_add(problems, PROBLEM_NOTICE, "old_cluster_kept", "%s", explain_old_cluster(image));
+    }
 }
 
 void problems_add_security(struct problems *problems, const struct config *config, const struct image *image,

@@ -38,5 +38,7 @@ void problems_add(struct problems *problems, enum problem_severity severity, con
  * settings for ACLs differ. */
 void problems_add_security(struct problems *problems, const struct config *config, const struct image *image,
                            bool controller);
+/* The notices about deletions that wait for the operator after a restore. */
+void problems_add_restore(struct problems *problems, const struct image *image);
 
 #endif

@@ -86,19 +86,6 @@ static void report_waiting_partition(const struct image *image, struct problems 
     }
 }
 
-static const char *explain_old_cluster(const struct image *image)
-{
-    if (image_old_cluster_is_declared_gone(image)) {
-        return RESTORE_GONE_KEY " has no effect until the old cluster has made no claim in the store for 21 s";
-    }
-    if (image_old_cluster_was_found(image, RESTORE_FOUND_RUNNING)) {
-        return RESTORE_GONE_KEY " had no effect and was unset, because the old cluster was still running: unless this "
-                                "is a drill, stop that cluster for good, and set it again";
-    }
-    return "the objects of the cluster that this one was restored from are never deleted: if that cluster is gone for "
-           "good, run millrace config set cluster " RESTORE_GONE_KEY "=true";
-}
-
 static void check_restore(const struct machine *machine, struct problems *problems)
 {
     if (!machine->active) {
@@ -117,12 +104,7 @@ static void check_restore(const struct machine *machine, struct problems *proble
                      "controller logs copy_lookup_failed, or the nodes log copy_download_failed",
                      STRING_ARGS(topic_image_name(tier_undeleting_at(machine->image, 0))));
     }
-    if (image_deletion_is_paused(machine->image)) {
-        problems_add(problems, PROBLEM_NOTICE, "deletion_paused", RESTORE_PAUSE_NOTICE);
-    }
-    if (!uuid_is_zero(image_former_cluster_at(machine->image, 0)) && !image_old_cluster_is_gone(machine->image)) {
-        problems_add(problems, PROBLEM_NOTICE, "old_cluster_kept", "%s", explain_old_cluster(machine->image));
-    }
+    problems_add_restore(problems, machine->image);
 }
 
 static void check_store(const struct machine *machine, struct problems *problems)

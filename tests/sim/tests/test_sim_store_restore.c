@@ -490,7 +490,7 @@ static void the_report_names_what_the_store_has_lost(void **state)
     assert_int_equal(sim_store_count(site->store, ""), objects);
 }
 
-static bool reports_unreadable(struct rig *rig)
+static bool reports(struct rig *rig, const char *name, const char *beginning)
 {
     const struct describe_cluster_request request = {.endpoint_type = 1, .include_problems = true};
     const struct describe_cluster_response *response =
@@ -498,7 +498,8 @@ static bool reports_unreadable(struct rig *rig)
     bool found = false;
 
     for (int32_t i = 0; i < response->problems_count; i++) {
-        found |= string_is(response->problems[i].name, "remote_unreadable");
+        found |= string_is(response->problems[i].name, name) &&
+                 string_starts_with(response->problems[i].message, string_of(beginning));
     }
     return found;
 }
@@ -532,10 +533,10 @@ static void restore_without(struct site *site, enum store_kind kind)
     cluster_start(restored->scene.cluster);
     sim_run_for(site->world, 5 * SETTLE_NS);
     add_client(restored, "client-b");
-    assert_true(reports_unreadable(restored));
+    assert_true(reports(restored, "remote_unreadable", ""));
     assert_true(operator_requests(site->world, restored->scene.cluster, TIER_FORCE_REPAIR));
     sim_run_for(site->world, 5 * SETTLE_NS);
-    assert_false(reports_unreadable(restored));
+    assert_false(reports(restored, "remote_unreadable", ""));
 }
 
 static void records_without_a_manifest_are_restored(void **state)
@@ -790,7 +791,7 @@ static void a_drill_cannot_declare_the_live_cluster_gone(void **state)
 
     sim_run_for(site->world, SILENCE_NS);
     assert_int_equal(sim_store_count(site->store, folder.text), 2);
-    assert_true(image_old_cluster_was_found(image_of(drill), RESTORE_FOUND_RUNNING));
+    assert_true(reports(drill, "old_cluster_kept", RESTORE_GONE_KEY " had no effect"));
 
     lose_cluster(&site->old); /* which may be a mere outage */
     sim_run_for(site->world, 2 * SILENCE_NS);
