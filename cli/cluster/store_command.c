@@ -103,6 +103,17 @@ static void store_explain_refusal(const struct store_run *run, const struct tier
     }
 }
 
+/* Waits for the next poll. Any node can report, so one that has stopped is replaced. */
+static void store_pause(struct store_run *run)
+{
+    session_sleep(run->cli->session, STORE_POLL_MS);
+    if (!server_is_open(run->node)) {
+        struct server *other = session_find_node(run->cli->session);
+
+        run->node = other != NULL ? other : run->node;
+    }
+}
+
 /* False after an error line. */
 static bool store_await_controller(struct store_run *run)
 {
@@ -112,10 +123,11 @@ static bool store_await_controller(struct store_run *run)
     bool done = false;
     bool refused = false;
 
+    cli_note("waiting for the controller and the leaders, which go on if you interrupt this");
     while (!done && !session_is_past(session, end_ns)) {
         struct reply reply;
 
-        session_sleep(session, STORE_POLL_MS);
+        store_pause(run);
         const struct tier_report *report =
             tier_status_ask(run->node, (struct tier_query){.probe = false}, run->cli->timeout_ms, &reply);
 
@@ -214,11 +226,11 @@ static void store_advise(const size_t counts[OUTCOME_COUNT])
     }
 }
 
-/* Waits as long as leaders work, and for --timeout for those that fail or are missing. */
-static bool store_await_leaders(const struct store_run *run)
+/* Waits as long as leaders work, and then for --timeout for those that fail or are missing. */
+static bool store_await_leaders(struct store_run *run)
 {
     struct cli *cli = run->cli;
-    const uint64_t end_ns = env_now_ns(cli->session->env) + ((uint64_t)cli->timeout_ms * NS_PER_MS);
+    uint64_t end_ns = 0;
     struct tier_status status = {0};
     size_t counts[OUTCOME_COUNT];
     struct table table;
@@ -227,9 +239,12 @@ static bool store_await_leaders(const struct store_run *run)
     do {
         tier_status_deinit(&status);
         status = (struct tier_status){0};
-        session_sleep(cli->session, STORE_POLL_MS);
+        store_pause(run);
         tier_status_fetch(run->node, NULL, -1, &status);
         store_count(run, &status.view, NULL, counts);
+        if (end_ns == 0 || counts[OUTCOME_WORKING] > 0) {
+            end_ns = env_now_ns(cli->session->env) + ((uint64_t)cli->timeout_ms * NS_PER_MS);
+        }
         complete =
             status.first != NULL && counts[OUTCOME_FAILED] + counts[OUTCOME_UNKNOWN] + counts[OUTCOME_UNREADABLE] == 0;
     } while (counts[OUTCOME_WORKING] > 0 || (!complete && !session_is_past(cli->session, end_ns)));

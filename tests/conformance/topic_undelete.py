@@ -91,6 +91,14 @@ class Undelete(LoadedCluster):
         expect('the loss', [lost], self.json('store', 'repair', '--accept-loss', '--yes')['partitions'])
         expect_in('the next repair', 'events-0: 2 offsets from 0 to 1', self.attempt('store', 'repair').stderr)
 
+    def a_repair_outlasts_the_node_that_it_has_asked(self):
+        self.run('dev', 'add', 'node')
+        with subprocess.Popen([MILLRACE, 'store', 'repair', '--timeout', '3s', '-o', 'json'], stdout=subprocess.PIPE,
+                              stderr=subprocess.PIPE, text=True, cwd=self.home, env=self.environment) as repair:
+            expect_in('the first line', 'waiting', repair.stderr.readline())
+            self.run('dev', 'kill', 'node', '1')
+            expect_in('the report', '"partitions"', repair.communicate(timeout=HANG_SECONDS)[0])
+
     def the_doctor_finds_a_node_that_uses_a_copy_of_the_store(self):
         local = os.path.join(self.home, '.local')
         expect('the complaint', False, 'copies of the store' in self.attempt('doctor').stdout)
@@ -137,6 +145,7 @@ def run(suite):
                      cluster.the_size_of_whole_copies_is_unknown, cluster.a_deleted_topic_expires,
                      cluster.a_repair_lists_the_missing_records_and_gives_them_up,
                      cluster.the_doctor_finds_a_node_that_uses_a_copy_of_the_store,
+                     cluster.a_repair_outlasts_the_node_that_it_has_asked,
                      cluster.a_copy_of_the_directory_does_not_run_on_the_original_data):
             if not suite.test(step.__name__.replace('_', ' '), step):
                 break
