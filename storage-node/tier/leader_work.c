@@ -396,6 +396,9 @@ void tier_work_start(struct tier_leader *leader, enum tier_work_kind kind, bool 
         ASSERT(leader->fenced); /* no earlier proposal can be committed any more */
         work->sweep.leader_epoch = leader->epoch;
         work->sweep.garbage_removed = (uint32_t)remote->pointer.garbage_removed;
+        work->sweep.pending_from = remote->pointer.end_offset;
+        work->sweep.pending_end =
+            leader->enabled && leader->generation > 0 ? partition_log_end_offset(partition->log) : 0;
         work->sweep.manifest = leader->enabled ? remote->manifest : (struct store_name){0};
     }
     store_task_start(&work->task, tier->env, tier_leader_store(tier), ENV_LANE_STORE_WRITE);

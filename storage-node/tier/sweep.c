@@ -14,6 +14,8 @@ struct sweep_listing {
      * orphan. */
     const struct buffer *kept;
     int32_t epoch_max;
+    int64_t pending_from; /* as in struct sweep */
+    int64_t pending_end;
     struct buffer doomed; /* of struct store_name */
 };
 
@@ -87,6 +89,7 @@ static bool sweep_visit(void *context, const struct store_entry *entry)
     struct store_key key;
 
     if (store_name_parse(string_of(entry->name), &key) && key.epoch <= listing->epoch_max &&
+        !(key.kind == STORE_KIND_DATA && key.number > listing->pending_from && key.number < listing->pending_end) &&
         (kept == NULL ||
          bsearch(&key.random, kept->data, kept->size / sizeof(uint64_t), sizeof(uint64_t), sweep_compare) == NULL)) {
         const struct store_name name = store_name_format(&key);
@@ -148,7 +151,9 @@ enum status sweep_partition(struct sweep *sweep, struct store *store, struct sto
 
     for (size_t i = 0; sweep_location(sweep, i, &location, &may_delete); i++) {
         const struct sweep_listing listing = {.kept = kept.size > 0 ? &kept : NULL,
-                                              .epoch_max = i == 0 ? sweep->leader_epoch : INT32_MAX};
+                                              .epoch_max = i == 0 ? sweep->leader_epoch : INT32_MAX,
+                                              .pending_from = sweep->pending_from,
+                                              .pending_end = sweep->pending_end};
 
         for (size_t kind = 0; may_delete && status == STATUS_OK && kind < ARRAY_COUNT(KINDS); kind++) {
             status = sweep_folder(sweep, store, call, store_folder_of_kind(&location, KINDS[kind]), listing);

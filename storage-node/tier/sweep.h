@@ -16,6 +16,10 @@ struct sweep {
     int32_t leader_epoch;       /* objects of later epochs stay in the partition's present folder */
     struct store_name manifest; /* it stays, with all that it names; empty: none */
     uint32_t garbage_removed;   /* so many names of its garbage were deleted: a late put of one is an orphan */
+    /* Data objects that begin strictly between these offsets stay. A repair has dropped them to upload their records
+     * again, and until then they may be the only intact copy. */
+    int64_t pending_from;
+    int64_t pending_end;
 
     /* Output. */
     uint64_t deleted_objects;

@@ -364,6 +364,19 @@ static void missing_records_are_given_up_only_with_consent(void **state)
     expect_starts(0, 12);
 }
 
+static void objects_after_a_missing_one_stay_until_they_are_replaced(void **state)
+{
+    (void)state;
+    configure(CONFIG_TOPIC, "local.retention.ms", "-2");
+    offload(4);
+    offload(4);
+    configure(CONFIG_TOPIC, "remote.log.copy.disable", "true");
+    lose_object(STORE_KIND_DATA, 3);
+    assert_true(request(TIER_REPAIR));
+    assert_int_equal(pointer().end_offset, 12);
+    assert_int_equal(objects("data"), 4);
+}
+
 static void readers_get_past_a_loss_at_the_end(void **state)
 {
     (void)state;
@@ -545,6 +558,7 @@ int main(void)
         TEST(a_new_bucket_gets_the_local_records_again),
         TEST(a_lost_manifest_is_rebuilt_from_the_data_objects),
         TEST(missing_records_are_given_up_only_with_consent),
+        TEST(objects_after_a_missing_one_stay_until_they_are_replaced),
         TEST(readers_get_past_a_loss_at_the_end),
         TEST(a_guest_skips_only_what_the_owner_has_deleted),
         TEST(a_restore_does_not_take_a_lost_manifest_for_a_purge),
