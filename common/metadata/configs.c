@@ -1,9 +1,13 @@
-/* Configs and finalized features of an image. A resource's configs are one item: there are few per resource, and they
+/* Configs and finalized features of an image. A resource's configs are one item: most resources have few, and they
  * are read together. An item whose last config goes is removed. */
 #include "common/metadata/parts.h"
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+
+/* An item with so many entries has spare room and is changed in place. A mirror link can have thousands, and copying
+ * them all for each record would stop every server for seconds. */
+#define LARGE_CONFIG_COUNT 64
 
 static const void *config_item_key(const void *item)
 {
@@ -24,28 +28,41 @@ static int config_compare(const void *item, const void *key)
 /* An item with these entries, all copied into one allocation: [ item | entries | resource | names and values ]. */
 static struct config_item *config_item_create(struct config_key key, const struct config_image *entries, size_t count)
 {
-    size_t size = sizeof(struct config_item) + count * sizeof(*entries) + key.resource.size;
+    const size_t capacity = count < LARGE_CONFIG_COUNT ? count : count + (count / 4);
+    size_t size = sizeof(struct config_item) + capacity * sizeof(*entries) + key.resource.size;
     struct config_item *item;
     char *at;
 
     for (size_t i = 0; i < count; i++) {
         size += entries[i].name.size + entries[i].value.size;
     }
-    item = memory_alloc(size);
+    const size_t spare_size = count < LARGE_CONFIG_COUNT ? 0 : size / 4;
+
+    item = memory_alloc(size + spare_size);
     at = (char *)(item + 1);
     *item = (struct config_item){.key.type = key.type, .count = count, .entries = (struct config_image *)(void *)at};
     counted_init(&item->counted);
-    at += count * sizeof(*entries);
+    at += capacity * sizeof(*entries);
     item->key.resource = pack_string(&at, key.resource);
     for (size_t i = 0; i < count; i++) {
         item->entries[i].name = pack_string(&at, entries[i].name);
         item->entries[i].value = pack_string(&at, entries[i].value);
     }
     ASSERT(at == (char *)item + size);
+    item->capacity = capacity;
+    item->spare = at;
+    item->spare_size = spare_size;
     return item;
 }
 
-const struct ordered_type config_items = {config_item_key, config_compare, NULL, memory_free};
+static void *config_item_clone(const void *item)
+{
+    const struct config_item *original = item;
+
+    return config_item_create(original->key, original->entries, original->count);
+}
+
+const struct ordered_type config_items = {config_item_key, config_compare, config_item_clone, memory_free};
 
 static const struct config_item *config_find(const struct image *image, enum config_resource type,
                                              struct string resource)
@@ -73,6 +90,24 @@ static size_t entry_lower_bound(const struct config_item *item, struct string na
     return low;
 }
 
+/* Removes the entry at `at` if `had` is set, and inserts `entry` there unless its value is null. False: no room. */
+static bool config_item_edit(struct config_item *item, size_t at, bool had, struct config_image entry)
+{
+    const bool has = entry.value.data != NULL;
+
+    if (has && (item->count == item->capacity || item->spare_size < entry.name.size + entry.value.size)) {
+        return false;
+    }
+    memmove(item->entries + at + has, item->entries + at + had, (item->count - at - had) * sizeof(entry));
+    item->count = item->count + has - had;
+    if (has) {
+        item->entries[at].name = pack_string(&item->spare, entry.name);
+        item->entries[at].value = pack_string(&item->spare, entry.value);
+        item->spare_size -= entry.name.size + entry.value.size;
+    }
+    return true;
+}
+
 void image_put_config(struct image *image, enum config_resource type, struct string resource, struct string name,
                       struct string value)
 {
@@ -82,6 +117,15 @@ void image_put_config(struct image *image, enum config_resource type, struct str
     const struct config_item *old = found != NULL ? found : &none;
     const size_t at = entry_lower_bound(old, name);
     const bool had = at < old->count && string_equal(old->entries[at].name, name);
+
+    if (old->count >= LARGE_CONFIG_COUNT) {
+        struct config_item *own = ordered_own(&image->configs, &key);
+
+        if (config_item_edit(own, at, had, (struct config_image){name, value})) {
+            return;
+        }
+        old = own;
+    }
     struct config_image *entries = memory_alloc((old->count + 1) * sizeof(*entries));
     size_t count = 0;
 

@@ -50,6 +50,9 @@ struct config_item {
     struct config_key key;
     size_t count;
     struct config_image *entries; /* ascending by name */
+    size_t capacity;              /* of `entries` */
+    char *spare;                  /* room for further names and values */
+    size_t spare_size;
 };
 
 struct feature_item {

@@ -2,6 +2,8 @@
 #include "tests/unit/metadata/fixture.h"
 #include "tests/support/image_hash.h"
 
+#include <stdio.h>
+
 static struct partition_image partition_of(const struct image *image, const char *topic, int32_t index)
 {
     struct partition_image partition;
@@ -96,6 +98,32 @@ static void configs_can_be_set_changed_removed_and_listed(void **state)
     assert_true(string_is(image_config_resource_at(fixture->image, CONFIG_BROKER, 0), ""));
     assert_int_equal(image_config_resource_count(fixture->image, CONFIG_TOPIC), 1);
     assert_int_equal(image_config_resource_count(fixture->image, CONFIG_GROUP), 0);
+}
+
+static void many_configs_of_a_resource_change_without_touching_a_shared_image(void **state)
+{
+    static const char *const VALUES[] = {"first", "a value that needs much more room than the first", NULL};
+    struct fixture *fixture = *state;
+    char names[500][8];
+
+    for (size_t pass = 0; pass < ARRAY_COUNT(VALUES); pass++) {
+        struct image *before = image_ref(fixture->image);
+
+        for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
+            (void)snprintf(names[i], sizeof(names[i]), "%zu", i);
+            add_config(fixture, CONFIG_GROUP, "large", names[i], VALUES[pass]);
+        }
+        fixture_must_apply(fixture);
+        assert_int_equal(image_config_count(fixture->image, CONFIG_GROUP, STRING("large")),
+                         VALUES[pass] != NULL ? ARRAY_COUNT(names) : 0);
+        for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
+            assert_true(string_equal(image_config(fixture->image, CONFIG_GROUP, STRING("large"), string_of(names[i])),
+                                     string_of(VALUES[pass])));
+            assert_true(string_equal(image_config(before, CONFIG_GROUP, STRING("large"), string_of(names[i])),
+                                     string_of(pass > 0 ? VALUES[pass - 1] : NULL)));
+        }
+        image_unref(before);
+    }
 }
 
 static void a_removed_topic_takes_its_partitions_and_configs_along(void **state)
@@ -409,6 +437,8 @@ int run_image_tests(void)
         cmocka_unit_test_setup_teardown(an_empty_image_has_nothing_in_it, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(every_record_arrives_in_the_image, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(configs_can_be_set_changed_removed_and_listed, fixture_setup, fixture_teardown),
+        cmocka_unit_test_setup_teardown(many_configs_of_a_resource_change_without_touching_a_shared_image,
+                                        fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(a_removed_topic_takes_its_partitions_and_configs_along, fixture_setup,
                                         fixture_teardown),
         cmocka_unit_test_setup_teardown(the_leader_epoch_grows_with_the_leader_and_the_partition_epoch_always,
