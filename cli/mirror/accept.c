@@ -7,6 +7,7 @@
 #include "cli/text/times.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #define DIFFERENCES_SHOWN 50
 
@@ -88,6 +89,20 @@ static bool names_difference(struct string pattern, const struct mirror_differen
     return false;
 }
 
+static int compare_with_difference(const void *name, const void *item)
+{
+    return string_compare(*(const struct string *)name, ((const struct mirror_difference *)item)->name);
+}
+
+static bool has_difference(const struct mirror_differences *list, struct string name)
+{
+    const size_t size = sizeof(*list->items);
+
+    return list->count > 0 && (bsearch(&name, list->items, list->unaccepted, size, compare_with_difference) != NULL ||
+                               bsearch(&name, list->items + list->unaccepted, list->count - list->unaccepted, size,
+                                       compare_with_difference) != NULL);
+}
+
 /* Takes the named differences from a new check, and from the agent those that the check lacks: the source may be gone.
  * False if a name matches none. */
 static bool choose_differences(struct mirror_run *run, struct mirror_differences *chosen)
@@ -109,7 +124,7 @@ static bool choose_differences(struct mirror_run *run, struct mirror_differences
         const struct mirror_difference *item = i < fresh.count ? &fresh.items[i] : &known->items[i - fresh.count];
 
         if (mirror_patterns_find(run->patterns, run->pattern_count, item->name) != NULL &&
-            (i < fresh.count || !names_difference(item->name, &fresh))) {
+            (i < fresh.count || !has_difference(&fresh, item->name))) {
             chosen->items[chosen->count++] = *item;
         }
     }

@@ -116,7 +116,7 @@ static bool matters_at_cut_over(const struct mirror_finding *finding)
 {
     return finding->error || string_is(finding->name, "pattern_unmatched") ||
            string_is(finding->name, "group_behind") || string_is(finding->name, "group_at_source") ||
-           string_is(finding->name, "share_group");
+           string_is(finding->name, "share_group") || string_is(finding->name, "topic_excluded");
 }
 
 /* A check changes nothing, but only a refused copy shows that a queue is in use here. The link's agent knows those. */

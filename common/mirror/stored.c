@@ -133,22 +133,37 @@ static bool fields_read(const struct image *image, enum config_resource type, st
     return true;
 }
 
+/* The index of the link's first key that begins with `prefix` or, with `past`, of the first after those. */
+static size_t key_bound(const struct image *image, struct string link, struct string prefix, bool past)
+{
+    size_t low = 0;
+
+    for (size_t high = image_config_count(image, CONFIG_MIRROR_LINK, link); low < high;) {
+        const size_t middle = low + ((high - low) / 2);
+        const struct string key = image_config_at(image, CONFIG_MIRROR_LINK, link, middle).name;
+
+        if (string_compare(key, prefix) < 0 || (past && string_starts_with(key, prefix))) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
 static struct mirror_pattern *list_read(const struct image *image, struct string link, enum mirror_list list,
                                         struct arena *arena, int32_t *count)
 {
     const struct string prefix = string_of(LIST_PREFIXES[list]);
-    const size_t keys = image_config_count(image, CONFIG_MIRROR_LINK, link);
+    const size_t end = key_bound(image, link, prefix, true);
     struct mirror_pattern *patterns = NULL;
 
-    for (size_t i = 0; i < keys; i++) {
+    for (size_t i = key_bound(image, link, prefix, false); i < end; i++) {
         const struct config_image entry = image_config_at(image, CONFIG_MIRROR_LINK, link, i);
 
-        if (string_starts_with(entry.name, prefix)) {
-            patterns = patterns != NULL ? patterns : arena_need(arena, keys - i, sizeof(*patterns));
-            patterns[(*count)++] = (struct mirror_pattern){
-                .text = {entry.name.data + prefix.size, entry.name.size - prefix.size},
-                .from_ms = number_of(entry.value)};
-        }
+        patterns = patterns != NULL ? patterns : arena_need(arena, end - i, sizeof(*patterns));
+        patterns[(*count)++] = (struct mirror_pattern){
+            .text = {entry.name.data + prefix.size, entry.name.size - prefix.size}, .from_ms = number_of(entry.value)};
     }
     return patterns;
 }
@@ -184,7 +199,8 @@ struct string mirror_link_name_at(const struct image *image, size_t index)
     return image_config_resource_at(image, CONFIG_MIRROR_LINK, index);
 }
 
-bool mirror_link_find(const struct image *image, struct string name, struct arena *arena, struct mirror_link *link)
+bool mirror_link_find_patterns(const struct image *image, struct string name, struct arena *arena,
+                               struct mirror_link *link)
 {
     mirror_link_init(link);
     link->name = name;
@@ -196,9 +212,18 @@ bool mirror_link_find(const struct image *image, struct string name, struct aren
         link->excluded_topics = list_read(image, name, MIRROR_EXCLUDED_TOPICS, arena, &link->excluded_topics_count);
         link->groups = list_read(image, name, MIRROR_GROUPS, arena, &link->groups_count);
         link->excluded_groups = list_read(image, name, MIRROR_EXCLUDED_GROUPS, arena, &link->excluded_groups_count);
-        accepted_read(image, arena, link);
     }
     return true;
+}
+
+bool mirror_link_find(const struct image *image, struct string name, struct arena *arena, struct mirror_link *link)
+{
+    const bool found = mirror_link_find_patterns(image, name, arena, link);
+
+    if (found && arena != NULL) {
+        accepted_read(image, arena, link);
+    }
+    return found;
 }
 
 struct string mirror_link_selecting(const struct image *image, struct string topic)
@@ -209,7 +234,7 @@ struct string mirror_link_selecting(const struct image *image, struct string top
 
     arena_init(&arena, SIZE_MAX / 2);
     for (size_t i = 0; i < mirror_link_count(image) && found.data == NULL; i++) {
-        if (mirror_link_find(image, mirror_link_name_at(image, i), &arena, &link) &&
+        if (mirror_link_find_patterns(image, mirror_link_name_at(image, i), &arena, &link) &&
             mirror_link_selects_topic(&link, topic) != NULL) {
             found = link.name;
         }
@@ -475,6 +500,35 @@ void mirror_start_store(struct record_list *records, const struct image *image, 
 
     record_list_set_config(records, image, CONFIG_MIRROR_LINK, link, start_key(records->arena, topic),
                            from_ms >= 0 ? number_text(from_ms, text) : STRING_NULL);
+}
+
+/* Its value is "FROM UNTIL". */
+static struct string pattern_start_key(struct arena *arena, struct string pattern)
+{
+    return arena_format(arena, "pattern.from:%.*s", STRING_ARGS(pattern));
+}
+
+int64_t mirror_pattern_start_find(const struct image *image, struct string link, struct string pattern, int64_t now_ms,
+                                  struct arena *arena)
+{
+    const struct string value = image_config(image, CONFIG_MIRROR_LINK, link, pattern_start_key(arena, pattern));
+    char *rest;
+
+    if (value.data == NULL) {
+        return -1;
+    }
+    const int64_t from_ms = strtoll(arena_format(arena, "%.*s", STRING_ARGS(value)).data, &rest, 10);
+
+    return now_ms < strtoll(rest, NULL, 10) ? from_ms : -1;
+}
+
+void mirror_pattern_start_store(struct record_list *records, const struct image *image, struct string link,
+                                struct mirror_pattern pattern, int64_t until_ms)
+{
+    const struct string value = arena_format(records->arena, "%" PRId64 " %" PRId64, pattern.from_ms, until_ms);
+
+    record_list_set_config(records, image, CONFIG_MIRROR_LINK, link, pattern_start_key(records->arena, pattern.text),
+                           pattern.from_ms >= 0 ? value : STRING_NULL);
 }
 
 void mirror_topic_store(struct record_list *records, const struct image *image, const struct mirror_topic *topic)

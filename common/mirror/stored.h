@@ -10,6 +10,9 @@
 
 enum mirror_list { MIRROR_TOPICS, MIRROR_EXCLUDED_TOPICS, MIRROR_GROUPS, MIRROR_EXCLUDED_GROUPS };
 
+/* Like mirror_link_find, but without the acceptances, which can be too many to read for each topic. */
+bool mirror_link_find_patterns(const struct image *image, struct string name, struct arena *arena,
+                               struct mirror_link *link);
 /* Without the link's lists. */
 void mirror_link_store(struct record_list *records, const struct image *image, const struct mirror_link *link);
 void mirror_pattern_store(struct record_list *records, const struct image *image, struct string link,
@@ -22,6 +25,11 @@ void mirror_acceptance_store(struct record_list *records, const struct image *im
 int64_t mirror_start_find(const struct image *image, struct string link, struct string topic, struct arena *arena);
 void mirror_start_store(struct record_list *records, const struct image *image, struct string link,
                         struct string topic, int64_t from_ms);
+/* The same for all mirrors that a pattern creates before `until_ms`. */
+int64_t mirror_pattern_start_find(const struct image *image, struct string link, struct string pattern, int64_t now_ms,
+                                  struct arena *arena);
+void mirror_pattern_start_store(struct record_list *records, const struct image *image, struct string link,
+                                struct mirror_pattern pattern, int64_t until_ms);
 void mirror_topic_store(struct record_list *records, const struct image *image, const struct mirror_topic *topic);
 void mirror_partition_store(struct record_list *records, const struct image *image, struct string topic,
                             const struct mirror_partition *partition);

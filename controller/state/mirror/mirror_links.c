@@ -3,6 +3,10 @@
 
 #include "common/metadata/topic_name.h"
 
+#include <stdlib.h>
+
+/* A command of an earlier release does not name the topics that exist. Those that the link finds so soon do. */
+#define FIRST_MIRRORS_MS 60000
 #define CLUSTER_ID_MAX 255
 #define GROUP_PATTERN_MAX 255
 #define ACCEPTED_NAME_MAX 1024
@@ -189,14 +193,16 @@ static bool check_named_topic(struct mirror_decision *step, const struct mirror_
 
 /* A time is stored by topic, not with its pattern: a later topic may be filled with records that have older
  * timestamps, as a backfill or a changelog is, and must be copied whole. */
-static bool store_starts(struct mirror_decision *step)
+static void store_starts(struct mirror_decision *step)
 {
     const struct mirror_change *change = step->change;
 
-    for (int32_t i = 0; change->existing_topics_count < 0 && i < change->topics_count; i++) {
-        if (change->topics[i].from_ms >= 0) {
-            return mirror_fail(step, ERROR_INVALID_REQUEST, "--from needs the millrace command of this release.");
-        }
+    for (int32_t i = 0; i < change->topics_count; i++) {
+        struct mirror_pattern pattern = change->topics[i];
+
+        pattern.from_ms = change->existing_topics_count < 0 ? pattern.from_ms : -1;
+        mirror_pattern_start_store(step->decision.records, step->decision.image, step->link.name, pattern,
+                                   step->decision.now_ms + FIRST_MIRRORS_MS);
     }
     for (int32_t i = 0; i < change->existing_topics_count; i++) {
         const struct string name = change->existing_topics[i];
@@ -207,7 +213,6 @@ static bool store_starts(struct mirror_decision *step)
             mirror_start_store(step->decision.records, step->decision.image, step->link.name, name, pattern->from_ms);
         }
     }
-    return true;
 }
 
 static bool add_topic_patterns(struct mirror_decision *step, struct mirror_link *old)
@@ -224,7 +229,8 @@ static bool add_topic_patterns(struct mirror_decision *step, struct mirror_link 
         }
     }
     step->link.sealed = false;
-    return store_starts(step);
+    store_starts(step);
+    return true;
 }
 
 bool mirror_decide_set(struct mirror_decision *step)
@@ -328,14 +334,28 @@ bool mirror_decide_seal(struct mirror_decision *step)
     return true;
 }
 
-static size_t accepted_bytes(const struct mirror_acceptance *accepted, int32_t count)
+static int compare_acceptances(const void *a, const void *b)
 {
-    size_t total = 0;
+    return string_compare(((const struct mirror_acceptance *)a)->name, ((const struct mirror_acceptance *)b)->name);
+}
 
-    for (int32_t i = 0; i < count; i++) {
-        total += accepted[i].name.size;
+/* One that replaces an earlier one needs no room. */
+static bool acceptances_fit(const struct mirror_change *change, const struct mirror_link *old)
+{
+    size_t count = (size_t)old->accepted_count;
+    size_t bytes = 0;
+
+    for (int32_t i = 0; i < old->accepted_count; i++) {
+        bytes += old->accepted[i].name.size;
     }
-    return total;
+    for (int32_t i = 0; i < change->accepted_count; i++) {
+        if (bsearch(&change->accepted[i], old->accepted, (size_t)old->accepted_count, sizeof(*old->accepted),
+                    compare_acceptances) == NULL) {
+            count++;
+            bytes += change->accepted[i].name.size;
+        }
+    }
+    return change->accepted_count <= MIRROR_ACCEPTED_MAX && count <= MIRROR_ACCEPTED_MAX && bytes <= ACCEPTED_BYTES_MAX;
 }
 
 bool mirror_decide_accept(struct mirror_decision *step)
@@ -344,9 +364,7 @@ bool mirror_decide_accept(struct mirror_decision *step)
     struct mirror_link old;
 
     (void)mirror_link_find(step->decision.image, change->link, step->decision.arena, &old);
-    if (change->accepted_count > MIRROR_ACCEPTED_MAX - old.accepted_count ||
-        accepted_bytes(change->accepted, change->accepted_count) + accepted_bytes(old.accepted, old.accepted_count) >
-            ACCEPTED_BYTES_MAX) {
+    if (!acceptances_fit(change, &old)) {
         return mirror_fail(step, ERROR_POLICY_VIOLATION, "A link can accept %d differences, with %zu bytes of names.",
                            MIRROR_ACCEPTED_MAX, ACCEPTED_BYTES_MAX);
     }

@@ -267,7 +267,7 @@ void mirror_table_topic_deleted(const struct decision *decision, struct string t
 
     arena_init(&arena, SIZE_MAX / 2);
     if (mirror_topic_find(decision->image, topic, &stored) &&
-        mirror_link_find(decision->image, stored.link, &arena, &link) &&
+        mirror_link_find_patterns(decision->image, stored.link, &arena, &link) &&
         mirror_link_selects_topic(&link, topic) != NULL) {
         mirror_pattern_store(decision->records, decision->image, link.name, MIRROR_EXCLUDED_TOPICS,
                              &(struct mirror_pattern){.text = topic, .from_ms = MIRROR_PATTERN_DELETED});

@@ -71,14 +71,20 @@ static bool check_mirror_size(struct mirror_decision *step)
 /* The link's lists are needed only here, and would fill the request's arena. */
 static bool select_topic(struct mirror_decision *step, int64_t *from_ms)
 {
+    const struct mirror_pattern *pattern;
     struct mirror_link link;
     struct arena arena;
     bool selected;
 
     arena_init(&arena, SIZE_MAX / 2);
-    (void)mirror_link_find(step->decision.image, step->link.name, &arena, &link);
-    selected = mirror_link_selects_topic(&link, step->change->topic) != NULL;
+    (void)mirror_link_find_patterns(step->decision.image, step->link.name, &arena, &link);
+    pattern = mirror_link_selects_topic(&link, step->change->topic);
+    selected = pattern != NULL;
     *from_ms = mirror_start_find(step->decision.image, link.name, step->change->topic, &arena);
+    if (selected && *from_ms < 0) {
+        *from_ms =
+            mirror_pattern_start_find(step->decision.image, link.name, pattern->text, step->decision.now_ms, &arena);
+    }
     arena_deinit(&arena);
     return selected || mirror_fail(step, ERROR_INVALID_UPDATE_VERSION, "Link %.*s does not select topic '%.*s'.",
                                    STRING_ARGS(link.name), STRING_ARGS(step->change->topic));

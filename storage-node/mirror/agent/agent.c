@@ -187,17 +187,6 @@ static void keep_watched(struct mirror_link_status *status, const struct round *
     status->watched_count = round->watched_count;
 }
 
-static bool has_finding(const struct findings *findings, const struct mirror_finding *row)
-{
-    for (size_t i = 0; i < findings->count; i++) {
-        if (string_equal(findings->items[i].row.subject, row->subject) &&
-            string_equal(findings->items[i].row.message, row->message)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void keep_results(struct job *job, struct round *round)
 {
     struct mirror_link_status *status = &job->agent->status;
@@ -218,7 +207,7 @@ static void keep_results(struct job *job, struct round *round)
             job->agent->outcome_ns = env_now_ns(round->env);
         }
         if ((behind || (row->error && round->findings.items[i].kind != FINDING_TRANSIENT)) &&
-            !has_finding(&before, row)) {
+            !findings_have(&before, &round->findings.items[i])) {
             trace_warn("mirror_link_problem", T_STRING("link", round->link.name), T_STRING("subject", row->subject),
                        T_STRING("why", row->message));
         }

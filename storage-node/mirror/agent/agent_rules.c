@@ -120,6 +120,24 @@ struct copied_settings agent_copied_settings(const struct describe_configs_respo
     return settings;
 }
 
+bool agent_fit_earlier_controller(struct mirror_change *change, const struct mirror_change_result *result)
+{
+    const int32_t count = change->configs_count;
+
+    /* Only the message tells this refusal from one of a value. */
+    if (change->operation != MIRROR_CREATE || result->error_code != ERROR_INVALID_CONFIG ||
+        !mirror_pattern_matches(STRING("* is not copied from a source."), result->error_message)) {
+        return false;
+    }
+    change->configs_count = 0;
+    for (int32_t i = 0; i < count; i++) {
+        if (!mirror_config_is_initial(change->configs[i].name)) {
+            change->configs[change->configs_count++] = change->configs[i];
+        }
+    }
+    return change->configs_count < count;
+}
+
 /* --- group offsets --- */
 
 bool agent_offset_differs(const struct group_offset *source, const struct group_offset *local)

@@ -7,8 +7,9 @@
 
 /* So many findings of one name are kept; one more says that there are others. */
 #define FINDINGS_PER_NAME 25
-/* Likewise of losses. The others are summed up in one loss with this subject. */
-#define LOSSES_PER_NAME 1000
+/* Likewise of losses. The others are summed up in one loss with this subject. Which those are depends on the order of
+ * responses and on the selected topics, so the limit is nearly all that a link can accept by name. */
+#define LOSSES_PER_NAME (MIRROR_ACCEPTED_MAX - 1000)
 #define LOSS_OTHERS "(others)"
 
 enum finding_kind {
@@ -37,6 +38,7 @@ struct findings {
     struct arena arena;
     struct finding *items;
     size_t count;
+    struct finding_series *series; /* private: an index of the items */
     size_t failures; /* errors, transient or not, including the ones that were not kept */
 };
 
@@ -47,6 +49,8 @@ void findings_add(struct findings *findings, enum finding_kind kind, const char 
                   const char *format, ...) PRINTF_LIKE(5, 6);
 /* Copies the texts. Of two losses with the same name and subject, the larger stays. */
 void findings_add_loss(struct findings *findings, struct loss loss, const char *format, ...) PRINTF_LIKE(3, 4);
+/* Whether there is a finding of the same kind, name and subject, and unless it is a loss, with the same message. */
+bool findings_have(const struct findings *findings, const struct finding *finding);
 /* The kind of a failure with this Kafka error code. */
 enum finding_kind finding_kind_of(int16_t error);
 /* Whether something could not be read, so that losses may be missing: there is a transient error, or one whose name

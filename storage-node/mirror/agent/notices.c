@@ -12,8 +12,28 @@ static void notice_unmatched(struct round *round, struct string pattern, const c
                  like_regex ? " (a pattern is not a regular expression: a dot stands for itself)" : "", kind);
 }
 
+/* An earlier release has stored the exclusion that a deletion causes like an operator's, so it cannot be a loss. */
+static void notice_earlier_exclusions(struct round *round)
+{
+    const struct mirror_link *link = &round->stored_link;
+
+    for (int32_t i = 0; link->author.size == 0 && i < round->metadata->topics_count; i++) {
+        const struct string name = round->metadata->topics[i].name;
+        const struct mirror_pattern *exclusion =
+            mirror_patterns_find(link->excluded_topics, link->excluded_topics_count, name);
+
+        if (exclusion != NULL && exclusion->from_ms != MIRROR_PATTERN_DELETED && string_equal(exclusion->text, name) &&
+            image_topic_by_name(round->image, name) == NULL) {
+            findings_add(&round->findings, FINDING_NOTICE, "topic_excluded", name,
+                         "the source has this topic, but it is excluded, perhaps only because a mirror of its name was "
+                         "deleted; add it again, or confirm the link's exclusions with millrace mirror set");
+        }
+    }
+}
+
 void notice_unmatched_topics(struct round *round)
 {
+    notice_earlier_exclusions(round);
     for (int32_t i = 0; i < round->link.topics_count; i++) {
         const struct string pattern = round->link.topics[i].text;
         bool matched = round_topic(round, pattern) != NULL; /* spares a search for each topic that is named in full */

@@ -4,7 +4,8 @@
 
 #include "storage-node/mirror/agent/round.h"
 
-/* Names the link's patterns that match no topic. round->metadata must list all of the source's topics. */
+/* Names the link's patterns that match no topic, and the topics that it may exclude by accident.
+ * round->metadata must list all of the source's topics. */
 void notice_unmatched_topics(struct round *round);
 /* Names the link's patterns that match no group, and the groups that need a step of their own at the cut-over. The
  * source's offsets must have been read. */

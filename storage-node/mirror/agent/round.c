@@ -5,6 +5,7 @@
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "storage-node/cluster/controller_link.h"
+#include "storage-node/mirror/agent/agent_rules.h"
 #include "storage-node/server/shard/service.h"
 
 #include <stdlib.h>
@@ -276,21 +277,25 @@ void round_change(struct round *round, const struct mirror_change *change)
 static void changes_ended(void *context)
 {
     struct round *round = context;
+    struct mirror_change *changes = (void *)round->change_list.data;
+    size_t kept = 0;
 
     for (int32_t i = 0; i < round->changes.count; i++) {
-        const struct mirror_change *change = &round->changes.changes[i];
+        struct mirror_change *change = &changes[i];
         const struct mirror_change_result *result = &round->changes.results[i];
         const struct string why =
             result->error_message.size > 0 ? result->error_message : string_of(kafka_error_name(result->error_code));
 
-        if (result->error_code != ERROR_NONE) {
+        if (agent_fit_earlier_controller(change, result)) {
+            changes[kept++] = *change;
+        } else if (result->error_code != ERROR_NONE) {
             findings_add(&round->findings, finding_kind_of(result->error_code), "change_refused", change->topic,
                          "the controller has not carried out \"%s\": %.*s", mirror_operation_name(change->operation),
                          STRING_ARGS(why));
         }
     }
     mirror_changes_deinit(&round->changes);
-    buffer_clear(&round->change_list);
+    round->change_list.size = kept * sizeof(*changes);
     work_ended(round);
 }
 

@@ -204,6 +204,43 @@ static void losses_beyond_the_limit_are_one_loss_that_changes_with_them(void **s
     assert_false(findings_are_partial(findings));
 }
 
+static void the_losses_of_a_large_link_have_the_same_names_in_any_order(void **state)
+{
+    struct findings *findings = &((struct fixture *)*state)->findings;
+    struct findings backwards;
+
+    findings_init(&backwards);
+    for (int i = 0; i < 10000; i++) {
+        struct loss loss = {.name = "many", .subject = arena_format(&findings->arena, "%d", i), .size = 1};
+
+        findings_add_loss(findings, loss, "lost");
+        loss.subject = arena_format(&findings->arena, "%d", 9999 - i);
+        findings_add_loss(&backwards, loss, "lost");
+    }
+    for (size_t i = 0; i < findings->count; i++) {
+        assert_true(findings_have(&backwards, &findings->items[i]));
+    }
+    findings_keep_losses(findings, &backwards);
+    assert_int_equal(findings->count, 10000);
+    findings_deinit(&backwards);
+}
+
+static void an_earlier_controller_gets_a_mirror_without_its_initial_configs(void **state)
+{
+    struct mirror_change_configs configs[] = {{.name = STRING("min.insync.replicas")},
+                                              {.name = STRING("retention.ms")}};
+    struct mirror_change change = {.operation = MIRROR_CREATE, .configs = configs, .configs_count = 2};
+    struct mirror_change_result result = {.error_code = ERROR_INVALID_CONFIG, .error_message = STRING("out of range")};
+
+    (void)state;
+    assert_false(agent_fit_earlier_controller(&change, &result));
+    result.error_message = STRING("min.insync.replicas is not copied from a source.");
+    assert_true(agent_fit_earlier_controller(&change, &result));
+    assert_int_equal(change.configs_count, 1);
+    assert_string_equal(configs[0].name.data, "retention.ms");
+    assert_false(agent_fit_earlier_controller(&change, &result));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -216,6 +253,8 @@ int main(void)
         TEST(a_reversal_knows_which_old_records_may_never_have_been_copied),
         TEST(findings_of_one_kind_are_limited_and_all_are_counted),
         TEST(losses_beyond_the_limit_are_one_loss_that_changes_with_them),
+        TEST(the_losses_of_a_large_link_have_the_same_names_in_any_order),
+        TEST(an_earlier_controller_gets_a_mirror_without_its_initial_configs),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

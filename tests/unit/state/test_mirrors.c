@@ -196,12 +196,22 @@ static void a_start_time_spares_later_topics_and_partitions(void **state)
     struct fixture *fixture = *state;
     struct mirror_pattern pattern = {.text = STRING("b*"), .from_ms = 5000};
     struct string existing = STRING("before");
+    struct mirror_change later = creation("b-later", 1);
     struct mirror_change change = mirror_link_change(MIRROR_ADD, LINK);
     struct mirror_partition partition;
 
     change.topics = &pattern;
     change.topics_count = 1;
-    assert_int_equal(send_change(fixture, change), ERROR_INVALID_REQUEST);
+    /* As a command of an earlier release sends it. */
+    assert_int_equal(send_change(fixture, change), ERROR_NONE);
+    assert_int_equal(send_change(fixture, creation("b-first", 1)), ERROR_NONE);
+    decide(fixture);
+    fixture->decision.now_ms += 60000;
+    assert_int_equal(decide_changes(fixture, &later, 1).mirror_results[0].error_code, ERROR_NONE);
+    commit(fixture);
+    assert_int_equal(stored(fixture, "b-first").from_ms, 5000);
+    assert_int_equal(stored(fixture, "b-later").from_ms, -1);
+    assert_int_equal(send_change(fixture, change), ERROR_NONE);
     change.existing_topics = &existing;
     change.existing_topics_count = 1;
     assert_int_equal(send_change(fixture, change), ERROR_NONE);
@@ -440,6 +450,16 @@ static void acceptances_are_stored_in_order_and_replaced(void **state)
     assert_string_equal(link.accepted[0].name.data, "kind:a b");
     assert_true(link.accepted[0].loss == INT64_MAX && link.accepted[0].identity == 7);
     assert_true(link.accepted[1].loss == 6 && link.accepted[1].identity == INT64_MIN);
+
+    change.accepted_count = MIRROR_ACCEPTED_MAX - 2;
+    change.accepted = arena_need(&arena, MIRROR_ACCEPTED_MAX, sizeof(*change.accepted));
+    for (int i = 0; i < MIRROR_ACCEPTED_MAX; i++) {
+        change.accepted[i] = (struct mirror_acceptance){arena_format(&arena, "many:%05d", i), 1, 0};
+    }
+    assert_int_equal(send_change(fixture, change), ERROR_NONE);
+    assert_int_equal(send_change(fixture, change), ERROR_NONE);
+    change.accepted_count++;
+    assert_int_equal(send_change(fixture, change), ERROR_POLICY_VIOLATION);
     arena_deinit(&arena);
 }
 
