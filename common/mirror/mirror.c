@@ -258,6 +258,9 @@ struct mirror_change mirror_reverse_change(struct string link, const struct mirr
     change.source_id = topic->source_id;
     change.source_epoch = topic->source_epoch;
     change.cut_epoch = topic->cut_epoch;
+    /* A plan counts this cluster's ACLs only if the other has copied them. Only then does one that it lacks count as
+     * revoked. */
+    change.acls = (int8_t)(plan->acl_count > 0);
     change.cuts = topic->cuts;
     change.cuts_count = topic->cuts_count;
     return change;

@@ -553,6 +553,42 @@ def a_reversal_brings_back_no_right_or_group_in_silence(stack):
     first.run('group delete late --yes')
     first.run('mirror promote back')
 
+    first.run('acl add joiner Read topic:orders')
+    second.run('mirror reverse old --yes')
+    wait_until('an ACL from a link that was sealed', HANG_SECONDS, lambda: 'joiner' in second.run('acl ls').stdout)
+
+
+def a_former_source_keeps_what_was_never_copied(stack):
+    first, second = guarded_site(stack), guarded_site(stack)
+    first.run('topic create orders bills -p 1')
+    first.run('acl add resident Read topic:orders')
+    second.link('old', first.port)
+    first.link('back', second.port)
+    second.run('mirror add old orders bills')
+    for topic in ('orders', 'bills'):
+        first.fill(topic, 0, 10)
+        second.await_copy(first, topic)
+    second.run('consume orders --group both -c 1')
+    first.run('consume bills --group both -c 1')
+    second.run('mirror rm old bills')
+    expect_in('a mirror without a pattern', 'group_not_copied:both', str(second.result('mirror check old', code=1)))
+
+    second.run('mirror failover old --yes')
+    first.run('mirror reverse back orders --yes')
+    first.run('mirror set back --acls')
+    first.await_remark('resident.*delete it here too')
+
+    # A restore raises the epochs as a reversal does.
+    first.fill('bills', 10, 3)
+    second.fill('orders', 10, 3)
+    first.await_copy(second, 'orders')
+    first.run('dev down')
+    command([MILLRACE + '-controller', '--config', str(first.home / '.local' / 'controller-101.properties'),
+             '--recover', '--yes'], HANG_SECONDS)
+    first.run('dev up')
+    await_equal('the losses', ['stranded:bills-0'], lambda: [
+        item['name'] for item in second.result('mirror check old', code=None).get('differences', {}).get('items', [])])
+
 
 def replicas_defaults_and_tiers_are_kept_or_named(stack):
     source = Site(stack).up('--nodes 2 --tiered --set log.retention.hours=720 --set remote.local.keep.ms=0',
@@ -634,7 +670,7 @@ TESTS = (the_manual_works_and_faults_are_named, bad_input_changes_nothing, life_
          mistakes_are_named_before_the_cut_over, a_queue_follows_until_its_first_member,
          a_promotion_that_times_out_changes_nothing, a_chain_fails_over_and_returns,
          deletions_follow_and_rights_stay_with_the_link, a_reversal_brings_back_no_right_or_group_in_silence,
-         replicas_defaults_and_tiers_are_kept_or_named,
+         a_former_source_keeps_what_was_never_copied, replicas_defaults_and_tiers_are_kept_or_named,
          a_stopped_partition_says_what_to_do, a_changed_password_and_a_lost_source,
          offsets_in_an_open_transaction_hold_back_only_the_promotion, what_from_leaves_out_is_never_lost_in_silence,
          own_records_are_known_after_the_copied_ones_are_deleted, mirrors_move_while_they_copy_and_are_promoted,

@@ -341,6 +341,8 @@ bool mirror_decide_reverse(struct mirror_decision *step)
     mirror_enter_state(decision, topic, MIRROR_COPYING);
     if (!repeated) {
         set_all_epochs(step, change->source_epoch + MIRROR_EPOCH_LEAD);
+    }
+    if (!repeated && change->acls == 1) {
         mirror_adopt_grants(step);
     }
     return true;

@@ -14,7 +14,9 @@ struct acl_planner {
     const struct acl_scope *scope;
     const struct acl *source; /* ascending */
     size_t source_count;
-    struct acl_names local_ids; /* transactional ids, or their prefixes */
+    struct acl_names local_ids;     /* transactional ids, or their prefixes */
+    struct acl_names moved_users;   /* the principals of this cluster's grants on promoted topics */
+    struct acl_names wide_prefixes; /* of the source's grants on many topics that hold here; empty for all topics */
     struct buffer changes[ACL_STAGES];
     size_t confined_grants;
     struct arena *arena;
@@ -31,6 +33,11 @@ static int compare_acl_names(const void *a, const void *b)
 void acl_names_sort(struct acl_names *names)
 {
     qsort(names->items, names->count, sizeof(*names->items), compare_acl_names);
+}
+
+static bool has_name(struct acl_names names, struct string name)
+{
+    return bsearch(&name, names.items, names.count, sizeof(name), compare_acl_names) != NULL;
 }
 
 static bool covers_all(const struct acl *acl)
@@ -169,6 +176,52 @@ static void find_local_ids(struct acl_planner *planner)
     acl_names_sort(&planner->local_ids);
 }
 
+static void find_moved_users(struct acl_planner *planner)
+{
+    const struct acl_scope *scope = planner->scope;
+
+    planner->moved_users.items = arena_need(planner->arena, acl_set_count(scope->acls) + 1, sizeof(struct string));
+    for (size_t i = 0; scope->promoted.count > 0 && i < acl_set_count(scope->acls); i++) {
+        const struct acl *acl = &acl_set_at(scope->acls, i)->acl;
+
+        if (acl->resource_type == ACL_TOPIC && acl->permission == ACL_ALLOW &&
+            covered(scope->promoted, acl).count > 0) {
+            planner->moved_users.items[planner->moved_users.count++] = acl->principal;
+        }
+    }
+    acl_names_sort(&planner->moved_users);
+}
+
+static void find_wide_prefixes(struct acl_planner *planner)
+{
+    planner->wide_prefixes.items = arena_need(planner->arena, planner->source_count + 1, sizeof(struct string));
+    for (const struct acl *acl = planner->source; acl < planner->source + planner->source_count; acl++) {
+        if (acl->resource_type == ACL_TOPIC && acl->permission == ACL_ALLOW && covers_many(acl) &&
+            acl_is_wanted(planner->scope, acl) &&
+            (covered_locals(planner, acl).count == 0 || acl_set_has(planner->scope->acls, acl))) {
+            planner->wide_prefixes.items[planner->wide_prefixes.count++] = covers_all(acl) ? STRING("") : acl->name;
+        }
+    }
+    acl_names_sort(&planner->wide_prefixes);
+}
+
+static bool names_absent_topics(const struct acl_planner *planner, const struct acl *acl)
+{
+    return acl->resource_type == ACL_TOPIC && covered(planner->scope->mirrors, acl).count == 0 &&
+           covered(planner->scope->promoted, acl).count == 0 && covered_locals(planner, acl).count == 0;
+}
+
+/* A copied grant also covers the topics that are created after the cut-over, so its exceptions must come with it. */
+static bool limits_a_wide_grant(const struct acl_planner *planner, const struct acl *acl)
+{
+    for (size_t size = 0; acl->permission == ACL_DENY && size <= acl->name.size; size++) {
+        if (has_name(planner->wide_prefixes, (struct string){acl->name.data, size})) {
+            return names_absent_topics(planner, acl);
+        }
+    }
+    return false;
+}
+
 /* --- the plan --- */
 
 /* One word, by which an operator accepts the difference: User:bob/Allow/Read/Topic/shop-* and @HOST if it has one. */
@@ -252,6 +305,21 @@ static void plan_wanted_acl(struct acl_planner *planner, const struct acl *acl)
     plan_creation(planner, *acl);
 }
 
+static void report_unwanted_acl(const struct acl_planner *planner, const struct acl *acl)
+{
+    if (acl->resource_type == ACL_GROUP || acl_set_has(planner->scope->acls, acl)) {
+        return;
+    }
+    if (acl->resource_type != ACL_TOPIC) {
+        findings_add(planner->findings, FINDING_NOTICE, "acl_not_copied", acl->principal,
+                     "its ACLs of the type %s are never copied; add them here if it needs them",
+                     acl_resource_type_name(acl->resource_type));
+    } else if (names_absent_topics(planner, acl) && mirror_link_expects_topic(planner->scope->link, acl->name)) {
+        findings_add(planner->findings, FINDING_NOTICE, "acl_not_copied", acl_subject(planner, acl),
+                     "the ACL covers no mirror, so it is not copied; add it here if such a topic will be created");
+    }
+}
+
 /* An ACL of this cluster for which the source has no original. */
 static void plan_leftover(struct acl_planner *planner, const struct stored_acl *stored)
 {
@@ -259,9 +327,11 @@ static void plan_leftover(struct acl_planner *planner, const struct stored_acl *
     const struct acl *acl = &stored->acl;
     const bool of_topic = acl->resource_type == ACL_TOPIC;
     const bool linked = belongs_to_link(planner, stored);
+    const bool moved = of_topic ? covered(scope->promoted, acl).count > 0
+                                : acl->permission == ACL_ALLOW && has_name(planner->moved_users, acl->principal);
 
     /* Cleaning up at the source after a promotion must not lock clients out here. */
-    if (linked && (!of_topic || covered(scope->promoted, acl).count == 0)) {
+    if (linked && !moved) {
         if (acl->permission != ACL_DENY || acl->resource_type != ACL_GROUP || !scope->groups_unknown) {
             buffer_append(&planner->changes[acl->permission == ACL_DENY ? ACL_DROP_DENIALS : ACL_DROP_GRANTS], acl,
                           sizeof(*acl));
@@ -274,7 +344,7 @@ static void plan_leftover(struct acl_planner *planner, const struct stored_acl *
     const bool of_local_group =
         acl->resource_type == ACL_GROUP && !covers_many(acl) && covered_locals(planner, acl).count > 0;
 
-    if ((linked || reversed) && !of_local_group && acl_is_wanted(scope, acl)) {
+    if ((linked || (reversed && !of_local_group)) && acl_is_wanted(scope, acl)) {
         findings_add_loss(planner->findings, acl_loss(planner, "acl_only_here", acl, 1),
                           "the source does not have this ACL; if it was deleted there, delete it here too");
     }
@@ -304,13 +374,11 @@ struct acl_plan agent_plan_acls(const struct describe_acls_response *source, con
 
     planner.source = source_acls(source, arena, &planner.source_count);
     find_local_ids(&planner);
+    find_moved_users(&planner);
+    find_wide_prefixes(&planner);
     for (const struct acl *acl = planner.source; acl < planner.source + planner.source_count; acl++) {
-        if (!acl_is_wanted(scope, acl)) {
-            if (acl->resource_type != ACL_TOPIC && acl->resource_type != ACL_GROUP && !acl_set_has(scope->acls, acl)) {
-                findings_add(findings, FINDING_NOTICE, "acl_not_copied", acl->principal,
-                             "its ACLs of the type %s are never copied; add them here if it needs them",
-                             acl_resource_type_name(acl->resource_type));
-            }
+        if (!acl_is_wanted(scope, acl) && !limits_a_wide_grant(&planner, acl)) {
+            report_unwanted_acl(&planner, acl);
         } else if (acl_problem(acl) != NULL) {
             findings_add_loss(findings, acl_loss(&planner, "acl_refused", acl, 1), "the ACL is not copied: %s",
                               acl_problem(acl));

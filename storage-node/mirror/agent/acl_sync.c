@@ -79,9 +79,26 @@ static void survey_topics(struct round *round, struct acl_scope *scope)
     }
 }
 
-static bool copies_acls(const struct mirror_link *link)
+bool acl_sync_is_on(const struct image *image, const struct mirror_link *link)
 {
+    struct mirror_topic topic;
+
+    for (size_t i = 0; link->acls && link->sealed && i < mirror_topic_count(image); i++) {
+        if (mirror_topic_find(image, mirror_topic_name_at(image, i), &topic) && topic.cut_epoch >= 0 &&
+            string_equal(topic.link, link->name)) {
+            return true;
+        }
+    }
     return link->acls && !link->sealed;
+}
+
+/* A task unseals round->link, which is right only for topics that are to be added. */
+static bool copies_acls(const struct round *round)
+{
+    struct mirror_link link = round->link;
+
+    link.sealed |= round->task != NULL && round->task->as_stored && round->stored_link.sealed;
+    return acl_sync_is_on(round->image, &link);
 }
 
 /* Without local topics there are no local groups, so a plain standby lists none. */
@@ -98,7 +115,7 @@ static void begin_survey(struct round *round)
     sync->failures = round->findings.failures;
     sync->other_groups = round->group_sync;
     round->group_sync = round_alloc(round, 0, sizeof(*round->group_sync));
-    round->group_sync->survey = copies_acls(&round->link) && sync->scope.local_topics.count > 0;
+    round->group_sync->survey = copies_acls(round) && sync->scope.local_topics.count > 0;
     if (round->group_sync->survey) {
         group_reader_list(round, SIDE_LOCAL);
     }
@@ -132,8 +149,7 @@ static void plan_acls(struct round *round)
         }
     }
     findings_init(&ignored);
-    sync->plan =
-        agent_plan_acls(sync->source, scope, &round->arena, copies_acls(&round->link) ? &round->findings : &ignored);
+    sync->plan = agent_plan_acls(sync->source, scope, &round->arena, copies_acls(round) ? &round->findings : &ignored);
     findings_deinit(&ignored);
 }
 
@@ -225,9 +241,10 @@ static struct kafka_call deletion_of(struct round *round, const struct acl *acls
 /* The link may have changed while the source was read. */
 static void confirm_link(struct round *round)
 {
+    const struct image *image = round->agents->shard->image;
     struct mirror_link link;
 
-    if (!mirror_link_find(round->agents->shard->image, round->link.name, NULL, &link) || !copies_acls(&link)) {
+    if (!mirror_link_find(image, round->link.name, NULL, &link) || !acl_sync_is_on(image, &link)) {
         round_return(round);
     }
 }

@@ -93,6 +93,13 @@ static void name_source_version(struct round *round)
     }
 }
 
+/* A mirror goes on when its pattern is removed, and a reversed one may never have had a pattern. */
+static bool is_checked(const struct round *round, struct string name)
+{
+    return mirror_link_selects_topic(&round->link, name) != NULL ||
+           (round->task->as_stored && round->task->topics_count == 0 && round_topic(round, name) != NULL);
+}
+
 static void list_topics(struct round *round)
 {
     const struct metadata_response *metadata = round->metadata;
@@ -105,8 +112,7 @@ static void list_topics(struct round *round)
         const struct metadata_response_topics *source = &metadata->topics[i];
         struct mirror_task_result_topics *row = &result->topics[result->topics_count];
 
-        if (source->is_internal || source->partitions_count == 0 ||
-            mirror_link_selects_topic(&round->link, source->name) == NULL) {
+        if (source->is_internal || source->partitions_count == 0 || !is_checked(round, source->name)) {
             continue;
         }
         if (round->task->as_stored && round_topic(round, source->name) == NULL &&

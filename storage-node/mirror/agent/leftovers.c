@@ -8,6 +8,8 @@
 #include "storage-node/mirror/agent/agent_rules.h"
 #include "storage-node/mirror/agent/round.h"
 
+#include "wire/describe_cluster.h"
+
 #include <stdlib.h>
 
 /* Kafka keeps the state of its tiered storage here, but does not mark the topic as internal. */
@@ -19,6 +21,7 @@ struct leftover {
     struct mirror_topic mirror; /* if `kind` is NULL: the promoted topic */
     const char *kind;           /* of the loss, if nothing of the topic is copied */
     const char *why;
+    bool overtaken; /* the source's epoch has passed that of the promotion, by a reversal or a restore */
 };
 
 /* The stored end outlasts the agent and the source. `end` is -1 if nothing can be stranded any more. */
@@ -71,17 +74,11 @@ static bool is_left_out(const struct round *round, const struct mirror_link *lin
 }
 
 /* For a topic that is or was a mirror. False: the source can have nothing that will not be copied. */
-static bool may_have_leftovers(struct round *round, struct leftover *topic)
+static bool may_have_leftovers(struct leftover *topic)
 {
     const bool promoted = topic->mirror.state == MIRROR_PROMOTED;
 
-    /* The source has such an epoch only if it has been reversed, and now copies this cluster's records. */
-    if (promoted && agent_highest_epoch(topic->source) >= topic->mirror.own_epoch) {
-        for (int32_t i = 0; i < topic->mirror.partition_count; i++) {
-            store_stranded_end(round, &topic->mirror, i, -1);
-        }
-        return false;
-    }
+    topic->overtaken = promoted && agent_highest_epoch(topic->source) >= topic->mirror.own_epoch;
     if (!agent_is_same_topic(&topic->mirror, topic->source)) {
         topic->kind = "topic_recreated";
         topic->why = "the topic here is the copy of an earlier one of this name; copy the records that you need with "
@@ -111,12 +108,72 @@ static void select_leftovers(struct round *round)
             continue;
         }
         if (mirror_topic_find(round->image, name, &topic.mirror) && string_equal(topic.mirror.link, link->name)
-                ? may_have_leftovers(round, &topic)
+                ? may_have_leftovers(&topic)
                 : is_left_out(round, link, &topic)) {
             round->leftovers[round->leftover_count++] = topic;
         }
     }
     qsort(round->leftovers, round->leftover_count, sizeof(*round->leftovers), compare_leftovers);
+}
+
+static int compare_with_mirror(const void *name, const void *topic)
+{
+    return string_compare(*(const struct string *)name, ((const struct mirror_topic *)topic)->name);
+}
+
+/* Whether the source's topic has become a mirror after the promotion, so that its records are this cluster's. */
+static bool is_reversed(const struct leftover *topic, const struct describe_cluster_response *response)
+{
+    const struct mirror_report *report = response->mirror_report;
+    const struct mirror_topic *theirs = response->mirror_report_count > 0 && report->topics_count > 0
+                                            ? bsearch(&topic->mirror.name, report->topics, (size_t)report->topics_count,
+                                                      sizeof(*theirs), compare_with_mirror)
+                                            : NULL;
+
+    return theirs != NULL && (int64_max(theirs->cut_epoch, theirs->own_epoch) >= topic->mirror.own_epoch ||
+                              !agent_is_same_topic(&topic->mirror, topic->source));
+}
+
+static void drop_reversed_topics(struct round *round, struct round_call *call)
+{
+    const struct describe_cluster_response *response = call->call.response;
+    const int16_t error = (int16_t)(response != NULL ? response->error_code : kafka_call_error(&call->call));
+    size_t count = 0;
+
+    for (size_t i = 0; i < round->leftover_count; i++) {
+        const struct leftover *topic = &round->leftovers[i];
+
+        if (topic->overtaken && (response == NULL || error != ERROR_NONE)) {
+            findings_add(&round->findings, FINDING_TRANSIENT, "mirrors_unknown", STRING_NULL,
+                         "cannot ask the source whether it has been reversed: %s", round_call_text(call, error));
+        } else if (topic->overtaken && is_reversed(topic, response)) {
+            for (int32_t k = 0; k < topic->mirror.partition_count; k++) {
+                store_stranded_end(round, &topic->mirror, k, -1);
+            }
+        } else {
+            round->leftovers[count++] = *topic;
+        }
+    }
+    round->leftover_count = count;
+}
+
+static void ask_for_reversals(struct round *round)
+{
+    size_t at = 0;
+
+    while (at < round->leftover_count && !round->leftovers[at].overtaken) {
+        at++;
+    }
+    if (at < round->leftover_count) {
+        struct describe_cluster_request *request = round_alloc(round, 0, sizeof(*request));
+
+        describe_cluster_request_init(request);
+        request->mirror_query = round_alloc(round, 0, sizeof(*request->mirror_query));
+        request->mirror_query[request->mirror_query_count++] =
+            (struct mirror_query){.link = STRING(""), .topic = STRING(""), .stored = true};
+        round_send(round, &(struct round_call){.call = {.key = API_DESCRIBE_CLUSTER, .request = request},
+                                               .take = drop_reversed_topics});
+    }
 }
 
 static void ask_for_source_ends(struct round *round)
@@ -187,7 +244,8 @@ static void report_leftovers(struct round *round)
 
 void round_find_leftovers(struct round *round)
 {
-    static const round_step STEPS[] = {select_leftovers, ask_for_source_ends, report_leftovers, NULL};
+    static const round_step STEPS[] = {select_leftovers, ask_for_reversals, ask_for_source_ends, report_leftovers,
+                                       NULL};
 
     round_push(round, STEPS);
 }

@@ -1,6 +1,7 @@
 /* The task that plans a reversal. It runs in the former source, whose link leads to the Millrace cluster that has
  * promoted its topics. Each log is cut where that cluster's own records begin. */
 #include "common/base/assert.h"
+#include "common/metadata/acls.h"
 #include "common/wire/error.h"
 #include "storage-node/mirror/agent/agent_rules.h"
 #include "storage-node/mirror/agent/round.h"
@@ -44,6 +45,16 @@ static const char *reversal_refusal(const struct round *round, const struct mirr
     return NULL;
 }
 
+static bool has_copied_acls(const struct mirror_view *view, const struct mirror_topic *theirs)
+{
+    for (size_t i = 0; i < view->link_count; i++) {
+        if (string_equal(view->links[i].stored->name, theirs->link)) {
+            return view->links[i].stored->acls;
+        }
+    }
+    return false;
+}
+
 static void plan_topic(struct round *round, const struct mirror_topic_view *theirs)
 {
     const struct string name = theirs->stored->name;
@@ -65,6 +76,9 @@ static void plan_topic(struct round *round, const struct mirror_topic_view *thei
         const int32_t epoch = source->partitions[i].leader_epoch;
 
         row->source_epoch = epoch > row->source_epoch ? epoch : row->source_epoch;
+    }
+    if (!has_copied_acls(&round->status.view, theirs->stored)) {
+        round->result->acl_count = -1;
     }
     row->topic_id = topic_image_id(local);
     row->cuts_count = row->partition_count = topic_image_partition_count(local);
@@ -96,6 +110,7 @@ static void plan_topics(struct round *round)
     round->query =
         (struct offsets_query){.options = {.start = true, .end = true},
                                .partitions = round_alloc(round, partitions, sizeof(struct partition_offsets))};
+    round->result->acl_count = (int32_t)acl_set_count(image_acls(round->image)); /* see mirror_reverse_change */
     round->result->topics = round_alloc(round, view->topic_count, sizeof(*round->result->topics));
     for (size_t i = 0; i < view->topic_count; i++) {
         const struct mirror_topic *theirs = view->topics[i].stored;

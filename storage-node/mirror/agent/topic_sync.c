@@ -89,7 +89,7 @@ static void copy_acls_first(struct round *round)
 {
     const struct topic_sync *sync = round->topic_sync;
 
-    if (!round->link.acls || round->link.sealed) {
+    if (!acl_sync_is_on(round->image, &round->link)) {
         return;
     }
     struct mirror_topic *topics = round_alloc(round, round->topic_count + sync->count, sizeof(*topics));
@@ -228,4 +228,4 @@ static void change_topics(struct round *round)
 }
 
 const round_step TOPIC_SYNC_STEPS[] = {round_open_source, ask_for_topics, select_topics, copy_acls_first,
-                                       ask_for_settings, change_topics, NULL};
+                                       ask_for_settings, change_topics, round_send_changes, NULL};

@@ -133,12 +133,42 @@ static void after_a_reversal_the_acls_that_the_source_lacks_are_listed(void **st
                 "acl_only_here a1;acl_only_here a*;acl_only_here theirs;");
 }
 
+static void a_wide_grant_comes_with_its_denials_for_topics_that_do_not_exist_yet(void **state)
+{
+    struct acl_scope scope = {.mirrors = NAMES(STRING("a1"))};
+
+    (void)state;
+    assert_plan(scope, "+t:* -t:secret* +t:other", "", "deny secret*;grant *;");
+    assert_plan(scope, "+t:a* -t:a2 -t:b2", "", "deny a2;grant a*;");
+    assert_plan(scope, "+t:a* -t:a2", "+t:a* -t:a2", "");
+    scope.local_topics = NAMES(STRING("ours"));
+    assert_plan(scope, "+t:* -t:secret* -t:ours", "", "grant a1;acl_confined *;");
+}
+
+static void a_user_of_a_promoted_topic_keeps_its_groups_and_transactional_ids(void **state)
+{
+    const struct acl_scope scope = {.mirrors = NAMES(STRING("orders")), .promoted = NAMES(STRING("moved"))};
+
+    (void)state;
+    assert_plan(scope, "", "+t:moved +g:app +x:id", "acl_only_here app;acl_only_here id;");
+    assert_plan(scope, "", "+t:orders +g:app", "revoke orders;revoke app;");
+}
+
+static void an_acl_that_is_not_valid_here_is_a_loss(void **state)
+{
+    (void)state;
+    assert_plan((struct acl_scope){.link = &LINK}, "+g: +g:app", "", "grant app;acl_refused ;");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_link_copies_the_acls_of_its_topics_and_deletes_only_its_own),
         cmocka_unit_test(an_acl_that_covers_a_local_resource_is_confined),
         cmocka_unit_test(after_a_reversal_the_acls_that_the_source_lacks_are_listed),
+        cmocka_unit_test(a_wide_grant_comes_with_its_denials_for_topics_that_do_not_exist_yet),
+        cmocka_unit_test(a_user_of_a_promoted_topic_keeps_its_groups_and_transactional_ids),
+        cmocka_unit_test(an_acl_that_is_not_valid_here_is_a_loss),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
