@@ -150,6 +150,20 @@ static void fetch_state_truncate(struct fetch_state *follow, int64_t offset, boo
     fetch_state_truncate_now(follow);
 }
 
+/* A response does not name its fetch offset. After a request has crossed a response, the leader may reject a position
+ * that this replica has passed since, with records that it has acknowledged. So a session that has brought records
+ * discards none from `offset` on. True: a new session asks again. */
+static bool fetch_state_doubts_rejection(struct fetch_state *follow, int64_t offset)
+{
+    if (follow->appended_in != follow->fetcher->generation ||
+        offset >= partition_log_end_offset(follow->partition->log)) {
+        return false;
+    }
+    follow->fetcher->must_restart = true;
+    fetcher_add_due(follow);
+    return true;
+}
+
 /* Handles a diverging epoch (KIP-595): `epoch` ends at `end_offset` in the leader's log. The two logs can agree only up
  * to the smaller of their end offsets for that epoch, so this one is truncated there. */
 static void fetch_state_diverged(struct fetch_state *follow, const struct fetch_response_responses_partitions *result)
@@ -168,6 +182,9 @@ static void fetch_state_diverged(struct fetch_state *follow, const struct fetch_
     }
     if (end_offset < cut) {
         cut = end_offset;
+    }
+    if (fetch_state_doubts_rejection(follow, cut)) {
+        return;
     }
     if (takeover_keeps_tail(follow, result, cut, own_epoch == epoch)) {
         follow->leader_start = leader_start;
@@ -428,7 +445,9 @@ static void fetch_state_failed(struct fetch_state *follow, int16_t error, int64_
             return;
         }
         if (leader_start >= 0) {
-            fetch_state_truncate(follow, leader_start, true);
+            if (!fetch_state_doubts_rejection(follow, leader_start)) {
+                fetch_state_truncate(follow, leader_start, true);
+            }
             return;
         }
         break;
@@ -573,6 +592,7 @@ void fetch_state_on_response(struct fetch_state *follow, const struct fetch_resp
             throttle_take(throttle, result->records.size, env_now_ns(follow->fetchers->options.env));
         }
         follow->fetched = result->records.size;
+        follow->appended_in = follow->fetcher->generation;
         fetch_state_append(follow, bytes_of(result->records.data, result->records.size), result->first_batch_epoch);
         follow->backfilling =
             partition->state == PARTITION_ONLINE &&
@@ -689,6 +709,7 @@ void fetch_state_update(struct fetch_state *follow)
     if (moved) {
         fetcher_leave(follow);
         follow->leader_start = -1;
+        follow->appended_in = -1;
         follow->inner_start = 0;
         if (leader >= 0) {
             fetcher_join(follow->fetchers, leader, follow);

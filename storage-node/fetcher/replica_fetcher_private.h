@@ -52,6 +52,7 @@ struct fetch_state {
     uint16_t unpersisted_in;  /* the log directory that `unpersisted` is charged to */
     int32_t leader_epoch;     /* of the leader that is being followed */
     int32_t fetch_epoch;      /* the leader epoch in the last fetch request that listed the partition */
+    int64_t appended_in;      /* the fetcher's generation when it last brought records; -1: it has not */
     uint32_t pause_ms;        /* the last back-off; 0: no error since the last success */
     uint32_t rejections;      /* consecutive responses by which the node denied being the leader in this epoch */
     enum fetch_state_phase state;

@@ -187,6 +187,8 @@ static void a_follower_fetches_again_after_truncating_to_a_gap(void **state)
     buffer_deinit(&records);
     assert_int_equal(last_fetch_offset(), 12);
     tell(&(struct told){.diverging_epoch = EPOCH - 1, .diverging_end = 10});
+    assert_int_equal(last_fetch_offset(), 12); /* in a new session */
+    tell(&(struct told){.diverging_epoch = EPOCH - 1, .diverging_end = 10});
     assert_int_equal(last_fetch_offset(), 10);
 }
 
@@ -233,6 +235,29 @@ static void a_batch_whose_epoch_goes_back_within_a_response_is_refused(void **st
     tell(&(struct told){.records = buffer_bytes(&records)});
     buffer_deinit(&records);
     assert_int_equal(partition_log_end_offset(follower()->log), 3);
+}
+
+/* The rejection is that of a repeated fetch at an earlier offset, which the leader's start has reached meanwhile. */
+static void expect_late_rejection_to_cut_nothing(const struct told *rejection)
+{
+    tell_five();
+    assert_int_equal(last_fetch_offset(), 5);
+    tell(rejection);
+    assert_int_equal(last_fetch_offset(), 5);
+    assert_int_equal(leader.request->session_id, 0);
+}
+
+static void a_late_divergence_cuts_no_acknowledged_records(void **state)
+{
+    (void)state;
+    expect_late_rejection_to_cut_nothing(
+        &(struct told){.diverging_epoch = EPOCH - 1, .diverging_end = 3, .log_start = 3});
+}
+
+static void a_late_out_of_range_cuts_no_acknowledged_records(void **state)
+{
+    (void)state;
+    expect_late_rejection_to_cut_nothing(&(struct told){.error = ERROR_OFFSET_OUT_OF_RANGE, .log_start = 3});
 }
 
 static void a_log_that_is_too_old_begins_where_the_leaders_does(void **state)
@@ -905,6 +930,8 @@ int main(void)
         FOLLOWS(a_batch_above_the_epoch_of_the_fetch_is_refused),
         FOLLOWS(a_higher_epoch_that_the_leader_confirms_is_accepted),
         FOLLOWS(a_batch_whose_epoch_goes_back_within_a_response_is_refused),
+        FOLLOWS(a_late_divergence_cuts_no_acknowledged_records),
+        FOLLOWS(a_late_out_of_range_cuts_no_acknowledged_records),
         FOLLOWS(a_log_that_is_too_old_begins_where_the_leaders_does),
         FOLLOWS(who_may_lack_the_first_records_is_not_in_sync_before_he_knows),
         FOLLOWS(a_probe_below_the_leaders_start_discards_no_records),
