@@ -220,9 +220,10 @@ static int add_link(struct mirror_run *run)
         cli_note("dry run: nothing was changed");
     }
     change.source_cluster_id = result->source_cluster_id;
-    change.existing_topics = arena_need(&run->arena, (size_t)result->topics_count + 1, sizeof(struct string));
+    change.existing_topics = arena_need(&run->arena, (size_t)result->topics_count + 1, sizeof(*change.existing_topics));
     for (int32_t i = 0; i < result->topics_count; i++) {
-        change.existing_topics[change.existing_topics_count++] = result->topics[i].name;
+        change.existing_topics[change.existing_topics_count++] = (struct mirror_change_existing_topics){
+            .name = result->topics[i].name, .partition_count = result->topics[i].partition_count};
     }
     const bool added = ready && !dry_run && mirror_apply(run, "add", &change, 1);
     const bool done = added ? await_mirrors(run, result) : ready && dry_run;

@@ -481,25 +481,30 @@ void mirror_acceptance_store(struct record_list *records, const struct image *im
                            arena_format(records->arena, "%" PRId64 " %" PRId64, accepted->loss, accepted->identity));
 }
 
-static struct string start_key(struct arena *arena, struct string topic)
+static struct string start_key(struct arena *arena, const char *field, struct string topic)
 {
-    return arena_format(arena, "from:%.*s", STRING_ARGS(topic));
+    return arena_format(arena, "from.%s:%.*s", field, STRING_ARGS(topic));
 }
 
-int64_t mirror_start_find(const struct image *image, struct string link, struct string topic, struct arena *arena)
+struct mirror_start mirror_start_find(const struct image *image, struct string link, struct string topic,
+                                      struct arena *arena)
 {
-    const struct string value = image_config(image, CONFIG_MIRROR_LINK, link, start_key(arena, topic));
+    const struct string time = image_config(image, CONFIG_MIRROR_LINK, link, start_key(arena, "ms", topic));
+    const struct string count = image_config(image, CONFIG_MIRROR_LINK, link, start_key(arena, "partitions", topic));
 
-    return value.data != NULL ? number_of(value) : -1;
+    return time.data != NULL && count.data != NULL ? (struct mirror_start){number_of(time), (int32_t)number_of(count)}
+                                                   : (struct mirror_start){.from_ms = -1};
 }
 
 void mirror_start_store(struct record_list *records, const struct image *image, struct string link,
-                        struct string topic, int64_t from_ms)
+                        struct string topic, struct mirror_start start)
 {
     char text[NUMBER_SIZE];
 
-    record_list_set_config(records, image, CONFIG_MIRROR_LINK, link, start_key(records->arena, topic),
-                           from_ms >= 0 ? number_text(from_ms, text) : STRING_NULL);
+    record_list_set_config(records, image, CONFIG_MIRROR_LINK, link, start_key(records->arena, "ms", topic),
+                           start.from_ms >= 0 ? number_text(start.from_ms, text) : STRING_NULL);
+    record_list_set_config(records, image, CONFIG_MIRROR_LINK, link, start_key(records->arena, "partitions", topic),
+                           start.from_ms >= 0 ? number_text(start.partition_count, text) : STRING_NULL);
 }
 
 /* Its value is "FROM UNTIL". */

@@ -21,11 +21,16 @@ void mirror_pattern_erase(struct record_list *records, const struct image *image
                           enum mirror_list list, struct string text);
 void mirror_acceptance_store(struct record_list *records, const struct image *image, struct string link,
                              const struct mirror_acceptance *accepted);
-/* The time at which a mirror that the link has yet to create will begin; -1: at the source's start. */
-int64_t mirror_start_find(const struct image *image, struct string link, struct string topic, struct arena *arena);
+/* Where a mirror that the link has yet to create will begin. */
+struct mirror_start {
+    int64_t from_ms;         /* -1: at the source's start */
+    int32_t partition_count; /* to which that applies */
+};
+struct mirror_start mirror_start_find(const struct image *image, struct string link, struct string topic,
+                                      struct arena *arena);
 void mirror_start_store(struct record_list *records, const struct image *image, struct string link,
-                        struct string topic, int64_t from_ms);
-/* The same for all mirrors that a pattern creates before `until_ms`. */
+                        struct string topic, struct mirror_start start);
+/* The time for all mirrors that a pattern creates before `until_ms`. */
 int64_t mirror_pattern_start_find(const struct image *image, struct string link, struct string pattern, int64_t now_ms,
                                   struct arena *arena);
 void mirror_pattern_start_store(struct record_list *records, const struct image *image, struct string link,

@@ -205,12 +205,14 @@ static void store_starts(struct mirror_decision *step)
                                    step->decision.now_ms + FIRST_MIRRORS_MS);
     }
     for (int32_t i = 0; i < change->existing_topics_count; i++) {
-        const struct string name = change->existing_topics[i];
+        const struct string name = change->existing_topics[i].name;
+        const int32_t count = change->existing_topics[i].partition_count;
         const struct mirror_pattern *pattern =
             topic_name_valid(name) ? mirror_patterns_find(change->topics, change->topics_count, name) : NULL;
 
-        if (pattern != NULL && mirror_topic_state(step->decision.image, name) == MIRROR_NONE) {
-            mirror_start_store(step->decision.records, step->decision.image, step->link.name, name, pattern->from_ms);
+        if (pattern != NULL && count >= 0 && mirror_topic_state(step->decision.image, name) == MIRROR_NONE) {
+            mirror_start_store(step->decision.records, step->decision.image, step->link.name, name,
+                               (struct mirror_start){pattern->from_ms, count});
         }
     }
 }

@@ -69,7 +69,7 @@ static bool check_mirror_size(struct mirror_decision *step)
 }
 
 /* The link's lists are needed only here, and would fill the request's arena. */
-static bool select_topic(struct mirror_decision *step, int64_t *from_ms)
+static bool select_topic(struct mirror_decision *step, struct mirror_start *start)
 {
     const struct mirror_pattern *pattern;
     struct mirror_link link;
@@ -80,9 +80,10 @@ static bool select_topic(struct mirror_decision *step, int64_t *from_ms)
     (void)mirror_link_find_patterns(step->decision.image, step->link.name, &arena, &link);
     pattern = mirror_link_selects_topic(&link, step->change->topic);
     selected = pattern != NULL;
-    *from_ms = mirror_start_find(step->decision.image, link.name, step->change->topic, &arena);
-    if (selected && *from_ms < 0) {
-        *from_ms =
+    *start = mirror_start_find(step->decision.image, link.name, step->change->topic, &arena);
+    if (selected && start->from_ms < 0) {
+        start->partition_count = step->change->partition_count;
+        start->from_ms =
             mirror_pattern_start_find(step->decision.image, link.name, pattern->text, step->decision.now_ms, &arena);
     }
     arena_deinit(&arena);
@@ -119,11 +120,25 @@ static bool create_plain_topic(struct mirror_decision *step)
     return adopt_result(step, response.topics[0].error_code, response.topics[0].error_message);
 }
 
+/* All records of a partition that was added after --from are new, whatever their timestamps. */
+static void copy_whole_from(const struct mirror_decision *step, int32_t first)
+{
+    struct mirror_partition partition;
+
+    mirror_partition_init(&partition);
+    partition.start_offset = 0;
+    for (int32_t i = first; step->topic.from_ms >= 0 && i < step->change->partition_count; i++) {
+        partition.index = i;
+        mirror_partition_store(step->decision.records, step->decision.image, step->change->topic, &partition);
+    }
+}
+
 bool mirror_decide_create(struct mirror_decision *step)
 {
     const struct mirror_change *change = step->change;
     struct mirror_topic *topic = &step->topic;
     const bool first_contact = step->link.source_cluster_id.size == 0;
+    struct mirror_start start;
 
     if (change->source_cluster_id.size == 0) {
         return mirror_fail(step, ERROR_INVALID_REQUEST, "A new mirror needs the source's cluster id.");
@@ -135,7 +150,7 @@ bool mirror_decide_create(struct mirror_decision *step)
         uuid_equal(topic->source_id, change->source_id)) {
         return true;
     }
-    if (!select_topic(step, &topic->from_ms) || !check_mirror_size(step) || !check_copied_configs(step) ||
+    if (!select_topic(step, &start) || !check_mirror_size(step) || !check_copied_configs(step) ||
         !create_plain_topic(step)) {
         return false;
     }
@@ -143,7 +158,10 @@ bool mirror_decide_create(struct mirror_decision *step)
         step->link.generation++;
         mirror_link_store(step->decision.records, step->decision.image, &step->link);
     }
-    mirror_start_store(step->decision.records, step->decision.image, change->link, change->topic, -1);
+    mirror_start_store(step->decision.records, step->decision.image, change->link, change->topic,
+                       (struct mirror_start){.from_ms = -1});
+    topic->from_ms = start.from_ms;
+    copy_whole_from(step, start.partition_count);
     topic->name = change->topic;
     topic->link = change->link;
     topic->source_id = change->source_id;
@@ -166,15 +184,7 @@ bool mirror_decide_grow(struct mirror_decision *step)
         return true;
     }
     topic_table_grow(&decision, &(struct create_partitions_request){.topics_count = 1, .topics = &topic}, &response);
-    /* All records of an added partition are new, whatever their timestamps. */
-    for (int32_t i = step->topic.partition_count; step->topic.from_ms >= 0 && i < topic.count; i++) {
-        struct mirror_partition partition;
-
-        mirror_partition_init(&partition);
-        partition.index = i;
-        partition.start_offset = 0;
-        mirror_partition_store(decision.records, decision.image, step->topic.name, &partition);
-    }
+    copy_whole_from(step, step->topic.partition_count);
     if (step->topic.state == MIRROR_PROMOTING) {
         /* A request to complete the attempt may be on its way, and knows nothing of the new partitions. */
         mirror_enter_state(&decision, &step->topic, MIRROR_PROMOTING);

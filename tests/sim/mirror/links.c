@@ -376,7 +376,7 @@ static bool links_add_all(struct links *links, struct string source_cluster_id)
     struct mirror_change change = mirror_link_change(MIRROR_ADD, link_name(links));
     struct mirror_pattern patterns[] = {{.text = STRING("*"), .from_ms = -1},
                                         {.text = STRING(DATED_TOPIC "*"), .from_ms = DATED_FROM_MS}};
-    struct string dated = STRING(DATED_TOPIC);
+    struct mirror_change_existing_topics dated = {.name = STRING(DATED_TOPIC), .partition_count = 1};
 
     change.source_cluster_id = source_cluster_id;
     change.topics = patterns;

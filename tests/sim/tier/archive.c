@@ -178,6 +178,7 @@ static struct archive_log *archive_add_log(struct archive *archive, const struct
         .topic_id = topic_image_id(topic), .partition = partition, .retention_least = -1, .retention_ms_least = -1};
     (void)snprintf(log->topic, sizeof(log->topic), "%.*s", STRING_ARGS(topic_image_name(topic)));
     log->trims = strcmp(log->topic, "trim") == 0 || strcmp(log->topic, "churn") == 0 ||
+                 strcmp(log->topic, LEDGER_FOREIGN_PREFIX "dated") == 0 || /* a mirror that --from begins later */
                  strcmp(log->topic, QUEUE_TOPIC) == 0 || name_begins(log->topic, CURATOR_UNDELETED_PREFIX);
     log->lossy = strcmp(log->topic, LEDGER_FOREIGN_PREFIX "lossy") == 0 ||
                  strcmp(log->topic, LEDGER_FOREIGN_PREFIX "unclean") == 0;

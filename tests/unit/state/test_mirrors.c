@@ -173,7 +173,7 @@ static void a_mirror_is_created_with_its_state_and_epochs(void **state)
 
     changes[0].topics = &pattern;
     changes[0].topics_count = 1;
-    changes[0].existing_topics = &changes[1].topic;
+    changes[0].existing_topics = &(struct mirror_change_existing_topics){.name = STRING("b"), .partition_count = 1};
     changes[0].existing_topics_count = 1;
     changes[1].configs = &config;
     changes[1].configs_count = 1;
@@ -195,7 +195,7 @@ static void a_start_time_spares_later_topics_and_partitions(void **state)
 {
     struct fixture *fixture = *state;
     struct mirror_pattern pattern = {.text = STRING("b*"), .from_ms = 5000};
-    struct string existing = STRING("before");
+    struct mirror_change_existing_topics existing = {.name = STRING("before"), .partition_count = 1};
     struct mirror_change later = creation("b-later", 1);
     struct mirror_change change = mirror_link_change(MIRROR_ADD, LINK);
     struct mirror_partition partition;
@@ -216,15 +216,17 @@ static void a_start_time_spares_later_topics_and_partitions(void **state)
     change.existing_topics_count = 1;
     assert_int_equal(send_change(fixture, change), ERROR_NONE);
     assert_int_equal(send_change(fixture, creation("backfill", 1)), ERROR_NONE);
-    assert_int_equal(send_change(fixture, creation("before", 1)), ERROR_NONE);
+    assert_int_equal(send_change(fixture, creation("before", 2)), ERROR_NONE);
     assert_int_equal(stored(fixture, "backfill").from_ms, -1);
     assert_int_equal(stored(fixture, "before").from_ms, 5000);
     change = change_of(fixture, MIRROR_GROW, "before");
-    change.partition_count = 2;
+    change.partition_count = 3;
     assert_int_equal(send_change(fixture, change), ERROR_NONE);
-    assert_false(mirror_partition_find(fixture->image, existing, 0, &partition));
-    assert_true(mirror_partition_find(fixture->image, existing, 1, &partition));
-    assert_int_equal(partition.start_offset, 0);
+    assert_false(mirror_partition_find(fixture->image, existing.name, 0, &partition));
+    for (int32_t i = 1; i < 3; i++) {
+        assert_true(mirror_partition_find(fixture->image, existing.name, i, &partition));
+        assert_int_equal(partition.start_offset, 0);
+    }
 }
 
 static void an_accepted_risk_covers_partitions_that_have_not_stopped_yet(void **state)
