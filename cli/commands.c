@@ -707,7 +707,7 @@ const struct command command_table[] = {
     {"queue delete", "NAME", 1, 1, "Delete a queue that has no consumers, with its records and dead letters", NULL,
      queue_delete_options, NULL, queue_delete_command},
     {"mirror check", "LINK [PATTERN...]", 1, ARGUMENTS_ANY, "Show what a link would copy, and what is in the way",
-     MIRROR_DETAILS "The command changes nothing. The exit code is 1 if it finds an error.", mirror_check_options,
+     MIRROR_DETAILS "The command changes nothing. The exit code is 1 on an error or a loss.", mirror_check_options,
      mirror_check_examples, mirror_check_command},
     {"mirror add", "LINK PATTERN...", 2, ARGUMENTS_ANY, "Copy topics from another cluster, with their offsets",
      MIRROR_DETAILS "The source is Kafka 2.1 or later, or Millrace. New partitions, settings and group offsets follow\n"

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #define DIFFERENCES_SHOWN 50
+#define ADVICE_SIZE (MIRROR_LINK_NAME_MAX + 100)
 
 static void append_differences(struct buffer *text, const struct mirror_difference *items, size_t count)
 {
@@ -48,7 +49,11 @@ void mirror_append_differences(struct buffer *text, struct string link, const st
         buffer_append_format(text, "  %-9s%s\n", "unknown", doubt);
     }
     if (list->unaccepted > 0) {
-        cli_append_commands(text, STRING("Mend each loss, or accept it: millrace mirror accept LINK KIND:SUBJECT"));
+        char advice[ADVICE_SIZE];
+
+        (void)snprintf(advice, sizeof(advice), "Mend each loss, or accept it: millrace mirror accept %.*s KIND:SUBJECT",
+                       STRING_ARGS(mirror_link_name_valid(link) ? link : STRING("LINK")));
+        cli_append_commands(text, string_of(advice));
         buffer_append(text, "\n", 1);
     }
 }
@@ -131,7 +136,7 @@ static bool choose_differences(struct mirror_run *run, struct mirror_differences
     for (int32_t i = 0; i < run->pattern_count; i++) {
         if (!names_difference(run->patterns[i].text, chosen)) {
             cli_error("link %s has no difference %s; nothing was accepted", run->link.data, run->patterns[i].text.data);
-            cli_hint("list them: millrace mirror status %s", run->link.data);
+            cli_hint("give KIND:SUBJECT or 'KIND:*', as listed by: millrace mirror check %s", run->link.data);
             return false;
         }
     }

@@ -122,7 +122,7 @@ int32_t mirror_show_check(struct mirror_run *run, const struct mirror_task_resul
     if (refused > 0) {
         mirror_hint_name_taken();
     }
-    if (promoted > 0) {
+    if (promoted > 0 && run->pattern_count > 0) {
         cli_note("notice: the link does not copy into its %d promoted topic%s; if the source has taken over again: "
                  "millrace mirror reverse %s", promoted, plural_s(promoted), run->link.data);
     }

@@ -7,6 +7,7 @@
 #include "cli/text/position.h"
 #include "cli/text/zone.h"
 #include "common/metadata/records.h"
+#include "common/mirror/cutover.h"
 
 #include <time.h>
 
@@ -153,6 +154,17 @@ int mirror_check_command(struct cli *cli)
 
 /* --- add --- */
 
+static void note_late_acls(const struct mirror_run *run)
+{
+    const struct mirror_view *view = &run->status.view;
+
+    if (mirror_has_option(run, "acls") && view->link_count > 0 && !view->links[0].stored->acls &&
+        mirror_count_in_state(view, MIRROR_PROMOTED) > 0) {
+        cli_note("notice: the ACLs of promoted topics are not copied; use acl export at the source, and acl import "
+                 "here");
+    }
+}
+
 /* Waits until the link's agent has created the mirrors that the check has announced. */
 static bool await_mirrors(struct mirror_run *run, const struct mirror_task_result *result)
 {
@@ -213,6 +225,7 @@ static int add_link(struct mirror_run *run)
     const bool ready = begin_check_report(run, result) == 0 || mirror_has_option(run, "force");
     const bool dry_run = mirror_has_option(run, "dry-run");
 
+    note_late_acls(run);
     if (!ready) {
         cli_error("nothing was added to link %s", run->link.data);
         cli_hint("correct the errors above, leave topics out with --exclude, or add what is possible with --force");
@@ -351,12 +364,32 @@ static int set_link(struct mirror_run *run)
     if (!take_rate(run, &change) || !take_replicas(run, &change)) {
         return EXIT_USAGE;
     }
-    return mirror_load_link(run, false) && mirror_apply(run, "change", &change, 1) ? list_links(run) : EXIT_FAILED;
+    if (!mirror_load_link(run, false)) {
+        return EXIT_FAILED;
+    }
+    note_late_acls(run);
+    return mirror_apply(run, "change", &change, 1) ? list_links(run) : EXIT_FAILED;
 }
 
 int mirror_set_command(struct cli *cli)
 {
     return mirror_run(cli, set_link);
+}
+
+/* Nothing reports the losses after the removal, and the link's own comparison may be half a minute old. */
+static size_t note_last_differences(struct mirror_run *run)
+{
+    struct mirror_differences list = run->status.view.links[0].differences;
+    struct mirror_task task = mirror_task_for(run, MIRROR_TASK_CHECK);
+
+    task.as_stored = true;
+    if (mirror_run_task(run, "check link", &task, true) != NULL) {
+        list = mirror_checked_differences(run);
+    } else {
+        cli_note("going on with the differences that were last known");
+    }
+    mirror_note_differences(run, &list);
+    return list.unaccepted;
 }
 
 static int remove_link(struct mirror_run *run)
@@ -369,15 +402,14 @@ static int remove_link(struct mirror_run *run)
     if (!mirror_load_link(run, whole) || !mirror_validate(run, "remove", &change, 1)) {
         return EXIT_FAILED;
     }
-    if (whole) {
-        mirror_note_remarks(run); /* after the removal, nothing tells of stranded records */
-    }
-    if ((whole && !confirm(run->cli, "remove link %s, which then no longer watches its source", run->link.data)) ||
+    const char *losses = whole && note_last_differences(run) > 0 ? " with its list of losses" : "";
+
+    if ((whole && !confirm(run->cli, "remove link %s%s and stop watching its source", run->link.data, losses)) ||
         !mirror_apply(run, "remove", &change, 1)) {
         return EXIT_FAILED;
     }
     if (whole) {
-        cli_note("link %s removed; its file on the nodes can be deleted", run->link.data);
+        cli_note("link %s removed%s; its file on the nodes can be deleted", run->link.data, losses);
     } else {
         cli_note("no such mirrors will be created; those that exist go on until they are promoted or deleted");
     }

@@ -110,8 +110,8 @@ bool mirror_load_link(struct mirror_run *run, bool live)
     }
     if (run->link.size > 0 && run->status.view.link_count == 0) {
         cli_error("the cluster has no link %s", run->link.data);
-        cli_hint("name the link before any topics, on the cluster that receives the copy; list the links: "
-                 "millrace mirror ls");
+        cli_hint("name the link before any topics, on the cluster that receives the copy; it exists after its first "
+                 "add; list the links: millrace mirror ls");
         return false;
     }
     return true;

@@ -274,13 +274,13 @@ static bool all_caught_up(const struct mirror_view *view, bool *hopeless)
     return all;
 }
 
-/* Whether a current comparison has found a loss, which waiting will not mend. */
-static bool has_losses(const struct mirror_view *view)
+/* Whether a current comparison, at most `age_ms` old, has found a loss, which waiting will not mend. */
+static bool has_losses(const struct mirror_view *view, int64_t age_ms)
 {
     for (size_t i = 0; i < view->link_count; i++) {
         const struct mirror_differences *list = &view->links[i].differences;
 
-        if (list->unaccepted > 0 && list->state == MIRROR_COMPARISON_CURRENT) {
+        if (list->unaccepted > 0 && list->state == MIRROR_COMPARISON_CURRENT && list->age_ms <= age_ms) {
             return true;
         }
     }
@@ -296,7 +296,8 @@ static int show_mirror_status(struct mirror_run *run)
     if (session == NULL) {
         return EXIT_FAILED;
     }
-    const uint64_t deadline = env_now_ns(session->env) + run->cli->timeout_ms * NS_PER_MS;
+    const uint64_t began = env_now_ns(session->env);
+    const uint64_t deadline = began + run->cli->timeout_ms * NS_PER_MS;
 
     while (mirror_load_topics(run, true)) {
         const struct arena_mark mark = arena_mark(&run->arena);
@@ -306,8 +307,11 @@ static int show_mirror_status(struct mirror_run *run)
         mirror_remarks_collect(&run->status.view, &run->arena, &remarks);
         const bool caught_up = wait && all_caught_up(&run->status.view, &hopeless);
         const bool good = (!wait || caught_up) && !remarks.any_problem;
-        const bool differs = caught_up && has_losses(&run->status.view);
-        const bool last = wait ? good || hopeless || differs || session_is_past(session, deadline) : !watch;
+        const bool late = session_is_past(session, deadline);
+        /* A loss from before the command may have been mended since. */
+        const int64_t waited_ms = (int64_t)((env_now_ns(session->env) - began) / NS_PER_MS);
+        const bool differs = caught_up && has_losses(&run->status.view, late ? INT64_MAX : waited_ms);
+        const bool last = wait ? good || hopeless || differs || late : !watch;
 
         if (watch && !run->cli->json && isatty(STDOUT_FILENO)) {
             (void)cli_print(bytes_of("\033[H\033[2J", 7));

@@ -114,9 +114,17 @@ int mirror_resume_command(struct cli *cli)
 /* The notices among these name what the operator can still put right before the promotion. */
 static bool matters_at_cut_over(const struct mirror_finding *finding)
 {
-    return finding->error || string_is(finding->name, "pattern_unmatched") ||
-           string_is(finding->name, "group_behind") || string_is(finding->name, "group_at_source") ||
-           string_is(finding->name, "share_group") || string_is(finding->name, "topic_excluded");
+    static const char *const NAMES[] = {"pattern_unmatched",  "group_behind",     "group_at_source",
+                                        "group_topic_absent", "share_group",      "user_missing",
+                                        "acls_unchecked",     "acl_denies_write", "acl_not_copied",
+                                        "topic_excluded"};
+
+    for (size_t i = 0; i < ARRAY_COUNT(NAMES); i++) {
+        if (string_is(finding->name, NAMES[i])) {
+            return true;
+        }
+    }
+    return finding->error;
 }
 
 /* A check changes nothing, but only a refused copy shows that a queue is in use here. The link's agent knows those. */

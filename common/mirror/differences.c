@@ -30,19 +30,25 @@ static int compare_with_acceptance(const void *name, const void *acceptance)
     return string_compare(*(const struct string *)name, ((const struct mirror_acceptance *)acceptance)->name);
 }
 
-bool mirror_loss_is_accepted(const struct mirror_link *link, const struct mirror_finding *loss)
+/* The size up to which the loss is accepted; 0: it is not. */
+static int64_t accepted_size(const struct mirror_link *link, const struct mirror_finding *loss)
 {
     char text[DIFFERENCE_NAME_SIZE];
 
     ASSERT(loss->loss > 0);
     if (link->accepted_count <= 0) {
-        return false;
+        return 0;
     }
     const struct string name = loss_name(loss, text);
     const struct mirror_acceptance *found =
         bsearch(&name, link->accepted, (size_t)link->accepted_count, sizeof(*found), compare_with_acceptance);
 
-    return found != NULL && found->identity == loss->identity && found->loss >= loss->loss;
+    return found != NULL && found->identity == loss->identity ? found->loss : 0;
+}
+
+bool mirror_loss_is_accepted(const struct mirror_link *link, const struct mirror_finding *loss)
+{
+    return accepted_size(link, loss) >= loss->loss;
 }
 
 bool mirror_loss_is_topic(const struct mirror_finding *loss)
@@ -119,12 +125,18 @@ static void add_partition_losses(struct difference_collector *collector, const s
         struct mirror_difference item = {
             .finding = partition_loss(arena, topic, index, "stranded", source_end - own),
             .detail = arena_format(arena, " (%" PRId64 " from offset %" PRId64 ")", source_end - own, own),
-            .remedy = "stop the producers that still write to the source, and copy these records with millrace "
-                      "consume --json and produce --json",
+            .remedy = "stop the producers that still write to the source, copy these records with millrace "
+                      "consume --json and produce --json, and then accept the loss",
             .stranded = partition};
 
         item.finding.message = STRING("the source has records that the promoted topic lacks");
         item.finding.identity ^= topic->own_epoch; /* a later promotion strands other records */
+        const int64_t accepted = accepted_size(collector->link, &item.finding);
+
+        if (accepted > 0 && accepted < item.finding.loss) { /* those may have been copied by hand */
+            item.detail = arena_format(arena, " (%" PRId64 " from offset %" PRId64 ", after %" PRId64 " accepted)",
+                                       item.finding.loss - accepted, own + accepted, accepted);
+        }
         add_difference(collector, item);
     }
     collector->partial |= topic->state == MIRROR_PROMOTED && own < 0 && source_end > 0;

@@ -590,6 +590,45 @@ def a_former_source_keeps_what_was_never_copied(stack):
         item['name'] for item in second.result('mirror check old', code=None).get('differences', {}).get('items', [])])
 
 
+def forgotten_acls_and_late_records_are_named(stack):
+    source, target = guarded_site(stack), guarded_site(stack)
+    source.run('topic create orders other -p 1')
+    source.run('acl add clerk Read topic:orders topic:other')
+    for topic in ('orders', 'other'):
+        source.fill(topic, 0, 1)
+        source.run(f'consume {topic} --group clerks -c 1')
+    target.link('old', source.port)
+    target.run('mirror add old orders')
+    target.await_remark('copies no ACLs')
+    target.refuses('mirror promote old', 'acl_missing:User:clerk/Allow/Read/Topic/orders')
+    target.run('mirror set old --acls')
+    wait_until('the copied ACL', HANG_SECONDS, lambda: 'clerk' in target.run('acl ls').stdout)
+    target.run('mirror set old --no-acls')
+    source.run('acl add * Write topic:orders --deny')
+    target.refuses('mirror promote old', 'clerks: the group also reads other', code=0)
+    target.refuses('mirror set old --acls', 'acl export', code=0)
+    source.fill('orders', 1, 3)
+    target.run('mirror accept old stranded:*')
+    source.fill('orders', 4, 2)
+    target.refuses('mirror rm old', 'orders-0 (2 from offset 4, after 3 accepted)')
+
+
+def a_standby_is_no_loss_of_the_former_link(stack):
+    first, second = linked_pair(stack, 'orders')
+    first.link('back', second.port)
+    second.run('mirror add old *')
+    second.await_copy(first, 'orders')
+    second.run('mirror failover old --yes')
+    second.run('topic create later -p 1')
+    first.run('mirror reverse back --yes')
+    first.run('mirror add back *')
+    second.run('mirror check old')
+    first.run('mirror failover back later --yes')
+    second.await_remark('later has no mirror')
+    first.run('topic delete later --yes')
+    second.run(f'mirror status --wait --timeout {HANG_SECONDS}')
+
+
 def replicas_defaults_and_tiers_are_kept_or_named(stack):
     source = Site(stack).up('--nodes 2 --tiered --set log.retention.hours=720 --set remote.local.keep.ms=0',
                             '--set remote.upload.interval.ms=200 --set log.retention.check.interval.ms=200')
@@ -671,6 +710,7 @@ TESTS = (the_manual_works_and_faults_are_named, bad_input_changes_nothing, life_
          a_promotion_that_times_out_changes_nothing, a_chain_fails_over_and_returns,
          deletions_follow_and_rights_stay_with_the_link, a_reversal_brings_back_no_right_or_group_in_silence,
          a_former_source_keeps_what_was_never_copied, replicas_defaults_and_tiers_are_kept_or_named,
+         forgotten_acls_and_late_records_are_named, a_standby_is_no_loss_of_the_former_link,
          a_stopped_partition_says_what_to_do, a_changed_password_and_a_lost_source,
          offsets_in_an_open_transaction_hold_back_only_the_promotion, what_from_leaves_out_is_never_lost_in_silence,
          own_records_are_known_after_the_copied_ones_are_deleted, mirrors_move_while_they_copy_and_are_promoted,

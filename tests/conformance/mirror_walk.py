@@ -187,7 +187,7 @@ def walk(pair):
         after = Applications(stack, pair, pair.target, 'after')
         after.producer.stop()
         check_results(pair, before, after, reader)
-    page.run('mirror status')
+    page.run('mirror check')
     page.run('mirror rm')
     check_safety(pair)
     expect('blocks that did not run', [], page.blocks)

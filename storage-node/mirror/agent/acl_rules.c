@@ -402,3 +402,21 @@ struct acl_plan agent_plan_acls(const struct describe_acls_response *source, con
     }
     return plan;
 }
+
+void agent_find_missing_acls(const struct describe_acls_response *source, const struct acl_scope *scope,
+                             struct string user, struct arena *arena, struct findings *findings)
+{
+    struct acl_planner planner = {.scope = scope, .arena = arena};
+    const struct string principal = arena_format(arena, "User:%.*s", STRING_ARGS(user));
+
+    planner.source = source_acls(source, arena, &planner.source_count);
+    for (const struct acl *acl = planner.source; acl < planner.source + planner.source_count; acl++) {
+        const bool exempt =
+            string_equal(acl->principal, principal) || (acl->permission == ACL_DENY && acl->operation == ACL_WRITE);
+
+        if (acl->resource_type == ACL_TOPIC && !exempt && acl_is_wanted(scope, acl) && !acl_set_has(scope->acls, acl)) {
+            findings_add_loss(findings, acl_loss(&planner, "acl_missing", acl, 1),
+                              "the link copies no ACLs; add the ACL here, or give --acls to mirror add or mirror set");
+        }
+    }
+}

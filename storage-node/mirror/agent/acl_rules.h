@@ -40,5 +40,9 @@ void acl_names_sort(struct acl_names *names);
  * cover one is confined: it is copied for each name of the link that it covers. */
 struct acl_plan agent_plan_acls(const struct describe_acls_response *source, const struct acl_scope *scope,
                                 struct arena *arena, struct findings *findings);
+/* For a link that copies no ACLs: adds a loss for each of the source's that covers a mirror and does not exist here.
+ * Those that serve the migration itself are exempt: of `user`, as whom the link signs in, and denials of Write. */
+void agent_find_missing_acls(const struct describe_acls_response *source, const struct acl_scope *scope,
+                             struct string user, struct arena *arena, struct findings *findings);
 
 #endif

@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/mirror/link_rights.h"
 #include "common/rpc/server/auth/authorizer.h"
+#include "common/sasl/client.h"
 #include "common/wire/error.h"
 #include "storage-node/mirror/agent/group_reader.h"
 
@@ -30,6 +31,13 @@ static void take_source_acls(struct round *round, struct round_call *call)
         findings_add(&round->findings, finding_kind_of(error), "acls_unknown", STRING_NULL,
                      "cannot read the source's ACLs, which needs Describe on its cluster: %s",
                      round_call_text(call, error));
+    } else if (finding_kind_of(error) == FINDING_TRANSIENT) {
+        findings_add(&round->findings, FINDING_TRANSIENT, "acls_unknown", STRING_NULL,
+                     "cannot read the source's ACLs: %s", round_call_text(call, error));
+    } else if (error == ERROR_CLUSTER_AUTHORIZATION_FAILED && round->task != NULL) {
+        findings_add(&round->findings, FINDING_NOTICE, "acls_unchecked", STRING_NULL,
+                     "the source has ACLs, which are neither copied nor compared; add them here, or allow the link's "
+                     "user Describe on the source's cluster and use --acls");
     }
 }
 
@@ -151,6 +159,12 @@ static void plan_acls(struct round *round)
     findings_init(&ignored);
     sync->plan = agent_plan_acls(sync->source, scope, &round->arena, copies_acls(round) ? &round->findings : &ignored);
     findings_deinit(&ignored);
+    if (!round->link.acls) {
+        const struct sasl_identity *user = round->source->client.options.connection.identity;
+
+        agent_find_missing_acls(sync->source, scope, user != NULL ? user->name : STRING(""), &round->arena,
+                                &round->findings);
+    }
 }
 
 void acl_sync_read(struct round *round)
@@ -244,7 +258,7 @@ static void confirm_link(struct round *round)
     const struct image *image = round->agents->shard->image;
     struct mirror_link link;
 
-    if (!mirror_link_find(image, round->link.name, NULL, &link) || !acl_sync_is_on(image, &link)) {
+    if (!round->link.acls || !mirror_link_find(image, round->link.name, NULL, &link) || !acl_sync_is_on(image, &link)) {
         round_return(round);
     }
 }

@@ -17,7 +17,7 @@ struct acl_sync {
 
 /* Whether the link copies ACLs now. The seal of a cut-over ends that, until a reversal gives it mirrors again. */
 bool acl_sync_is_on(const struct image *image, const struct mirror_link *link);
-/* Creates round->acl_sync with its plan, and changes nothing. There are findings only if the link copies ACLs. */
+/* Creates round->acl_sync with its plan, and changes nothing. */
 void acl_sync_read(struct round *round);
 
 #endif

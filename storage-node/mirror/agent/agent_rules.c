@@ -44,7 +44,7 @@ const char *agent_topic_refusal(const struct image *image, const struct metadata
         return "its name is not valid; exclude it from the link";
     }
     if (image_topic_by_name(image, source->name) != NULL) {
-        return "a topic of this name exists here; delete that, or exclude the name from the link";
+        return "a topic of this name exists here; exclude the name from the link, or delete the topic if it is unused";
     }
     if (source->partitions_count > MIRROR_PARTITIONS_MAX) {
         return "it has more partitions than a mirror can have; exclude it from the link";

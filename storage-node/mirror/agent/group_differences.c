@@ -100,7 +100,8 @@ static void report_not_copied(struct round *round, const struct followed_group *
     if (found.loss.size > 0) {
         findings_add_loss(&round->findings, found.loss,
                           "the group has committed here, so its offsets on %.*s are not copied, and it may skip "
-                          "records; reset those offsets, or delete the group here", STRING_ARGS(found.first_topic));
+                          "records; reset those offsets, or delete the group here if it reads no promoted topic",
+                          STRING_ARGS(found.first_topic));
     }
 }
 
@@ -134,7 +135,8 @@ void group_differences_report_behind(struct round *round, const struct followed_
         if (source->offsets[i].offset > (here != NULL ? here->offset : 0)) {
             findings_add(&round->findings, FINDING_NOTICE, FINDING_GROUP_BEHIND, group->id,
                          "the group is in use here, so its offsets are no longer copied; it is further in %.*s at the "
-                         "source, and will repeat those records unless you reset its offsets or delete it here",
+                         "source, and will repeat those records unless you reset its offsets, or delete it here if it "
+                         "reads no promoted topic",
                          STRING_ARGS(source->offsets[i].topic));
             return;
         }

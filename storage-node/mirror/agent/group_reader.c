@@ -159,6 +159,10 @@ static void reading_add(struct reading *reading, struct group_offset offset, int
         return;
     }
     reading->group->own = reading->group->own || offset.own;
+    if (topic == NULL && offset.offset >= 0 && reading->round->task != NULL && reading->group->absent_topic.size == 0 &&
+        image_topic_by_name(reading->round->image, offset.topic) == NULL) {
+        reading->group->absent_topic = arena_copy_string(&reading->round->arena, offset.topic);
+    }
     if (topic == NULL || offset.partition < 0 || offset.partition >= topic->partition_count) {
         return;
     }

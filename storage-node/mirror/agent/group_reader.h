@@ -27,6 +27,7 @@ struct followed_group {
     /* In a survey: it has offsets on topics of the link; on other topics. */
     bool reads_link;
     bool reads_others;
+    struct string absent_topic; /* in a task: one of its topics that is neither selected nor here; null: none */
     struct group_presence sides[SIDE_COUNT];
     struct mirror_task_result_groups *row; /* for a task's use */
 };

@@ -121,15 +121,26 @@ static int compare_with_mirror(const void *name, const void *topic)
     return string_compare(*(const struct string *)name, ((const struct mirror_topic *)topic)->name);
 }
 
-/* Whether the source's topic has become a mirror after the promotion, so that its records are this cluster's. */
-static bool is_reversed(const struct leftover *topic, const struct describe_cluster_response *response)
+/* NULL if the source's topic has never been a mirror, or the source has not told. */
+static const struct mirror_topic *their_mirror(struct string name, const struct describe_cluster_response *response)
 {
-    const struct mirror_report *report = response->mirror_report;
-    const struct mirror_topic *theirs = response->mirror_report_count > 0 && report->topics_count > 0
-                                            ? bsearch(&topic->mirror.name, report->topics, (size_t)report->topics_count,
-                                                      sizeof(*theirs), compare_with_mirror)
-                                            : NULL;
+    if (response == NULL || response->mirror_report_count == 0 || response->mirror_report->topics_count == 0) {
+        return NULL;
+    }
+    return bsearch(&name, response->mirror_report->topics, (size_t)response->mirror_report->topics_count,
+                   sizeof(struct mirror_topic), compare_with_mirror);
+}
 
+/* A source that has become the standby mirrors the topics that are created here, and has nothing of its own in them. */
+static bool copies_our_topic(const struct round *round, const struct mirror_topic *theirs)
+{
+    return theirs != NULL && mirror_is_read_only(theirs->state) &&
+           image_topic_by_id(round->image, theirs->source_id) != NULL;
+}
+
+/* Whether the source's topic has become a mirror after the promotion, so that its records are this cluster's. */
+static bool is_reversed(const struct leftover *topic, const struct mirror_topic *theirs)
+{
     return theirs != NULL && (int64_max(theirs->cut_epoch, theirs->own_epoch) >= topic->mirror.own_epoch ||
                               !agent_is_same_topic(&topic->mirror, topic->source));
 }
@@ -142,26 +153,32 @@ static void drop_reversed_topics(struct round *round, struct round_call *call)
 
     for (size_t i = 0; i < round->leftover_count; i++) {
         const struct leftover *topic = &round->leftovers[i];
+        const struct mirror_topic *theirs = their_mirror(topic->source->name, response);
 
         if (topic->overtaken && (response == NULL || error != ERROR_NONE)) {
             findings_add(&round->findings, FINDING_TRANSIENT, "mirrors_unknown", STRING_NULL,
                          "cannot ask the source whether it has been reversed: %s", round_call_text(call, error));
-        } else if (topic->overtaken && is_reversed(topic, response)) {
+        } else if (topic->overtaken && is_reversed(topic, theirs)) {
             for (int32_t k = 0; k < topic->mirror.partition_count; k++) {
                 store_stranded_end(round, &topic->mirror, k, -1);
             }
-        } else {
+        } else if (topic->kind == NULL || !copies_our_topic(round, theirs)) {
             round->leftovers[count++] = *topic;
         }
     }
     round->leftover_count = count;
 }
 
+static bool may_be_a_mirror(const struct round *round, const struct leftover *topic)
+{
+    return topic->overtaken || (topic->kind != NULL && image_topic_by_name(round->image, topic->source->name) != NULL);
+}
+
 static void ask_for_reversals(struct round *round)
 {
     size_t at = 0;
 
-    while (at < round->leftover_count && !round->leftovers[at].overtaken) {
+    while (at < round->leftover_count && !may_be_a_mirror(round, &round->leftovers[at])) {
         at++;
     }
     if (at < round->leftover_count) {

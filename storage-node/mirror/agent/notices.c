@@ -86,6 +86,11 @@ void notice_groups(struct round *round)
                          "records after its start offsets are delivered again; after the cut-over, restore its "
                          "retries, order and dead letters with queue create --if-not-exists");
         }
+        if (group->absent_topic.size > 0 && source->count > 0) {
+            findings_add(&round->findings, FINDING_NOTICE, "group_topic_absent", group->id,
+                         "the group also reads %.*s, which has no mirror; add that before the group moves",
+                         STRING_ARGS(group->absent_topic));
+        }
         if (source->has_members && reads_a_mirrored_topic(round, source)) {
             findings_add(&round->findings, FINDING_NOTICE, "group_at_source", group->id,
                          "the group has members at the source; what they consume there after the promotion is "

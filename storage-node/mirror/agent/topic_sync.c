@@ -84,12 +84,13 @@ static int compare_mirrors(const void *a, const void *b)
     return string_compare(((const struct mirror_topic *)a)->name, ((const struct mirror_topic *)b)->name);
 }
 
-/* A grant for a prefix or for all topics may exist here already, so a topic's denials are copied before it is. */
+/* A grant for a prefix or for all topics may exist here already, so a topic's denials are copied before it is.
+ * A link that copies no ACLs only compares them. */
 static void copy_acls_first(struct round *round)
 {
     const struct topic_sync *sync = round->topic_sync;
 
-    if (!acl_sync_is_on(round->image, &round->link)) {
+    if (round->link.acls ? !acl_sync_is_on(round->image, &round->link) : sync->count == 0) {
         return;
     }
     struct mirror_topic *topics = round_alloc(round, round->topic_count + sync->count, sizeof(*topics));

@@ -160,6 +160,42 @@ static void an_acl_that_is_not_valid_here_is_a_loss(void **state)
     assert_plan((struct acl_scope){.link = &LINK}, "+g: +g:app", "", "grant app;acl_refused ;");
 }
 
+static void without_copying_only_the_acls_of_applications_are_missing(void **state)
+{
+    static const struct {
+        const char *principal;
+        int8_t operation;
+        int8_t permission;
+        size_t losses;
+    } CASES[] = {{"User:bob", ACL_WRITE, ACL_ALLOW, 1},
+                 {"User:bob", ACL_READ, ACL_DENY, 1},
+                 {"User:bob", ACL_WRITE, ACL_DENY, 0},
+                 {"User:mirror", ACL_READ, ACL_ALLOW, 0}};
+    struct image_maker maker;
+
+    (void)state;
+    image_maker_init(&maker);
+    const struct acl_scope scope = {.link = &LINK, .acls = image_acls(maker.image), .mirrors = NAMES(STRING("a1"))};
+
+    for (size_t i = 0; i < ARRAY_COUNT(CASES); i++) {
+        struct describe_acls_response_resources_acls entry = {.principal = string_of(CASES[i].principal),
+                                                              .host = ACL_WILDCARD,
+                                                              .operation = CASES[i].operation,
+                                                              .permission_type = CASES[i].permission};
+        struct describe_acls_response_resources resource = {
+            .resource_type = ACL_TOPIC, .resource_name = STRING("a"), .pattern_type = ACL_PREFIXED,
+            .acls = &entry, .acls_count = 1};
+        const struct describe_acls_response source = {.resources = &resource, .resources_count = 1};
+        struct findings findings;
+
+        findings_init(&findings);
+        agent_find_missing_acls(&source, &scope, STRING("mirror"), &findings.arena, &findings);
+        assert_int_equal(findings.count, CASES[i].losses);
+        findings_deinit(&findings);
+    }
+    image_maker_deinit(&maker);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -169,6 +205,7 @@ int main(void)
         cmocka_unit_test(a_wide_grant_comes_with_its_denials_for_topics_that_do_not_exist_yet),
         cmocka_unit_test(a_user_of_a_promoted_topic_keeps_its_groups_and_transactional_ids),
         cmocka_unit_test(an_acl_that_is_not_valid_here_is_a_loss),
+        cmocka_unit_test(without_copying_only_the_acls_of_applications_are_missing),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
