@@ -107,7 +107,7 @@ static const struct mirror_task_result *check_source(struct mirror_run *run, con
     task.replicas = change->replicas;
     task.acls = change->acls == 1;
     task.as_stored = change->topics_count + change->excluded_topics_count == 0 && run->status.view.link_count > 0 &&
-                     run->status.view.links[0].stored->topics_count > 0;
+                     (run->status.view.links[0].stored->topics_count > 0 || run->status.view.topic_count > 0);
     return mirror_run_task(run, "check link", &task, true);
 }
 

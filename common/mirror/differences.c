@@ -116,7 +116,7 @@ static void add_partition_losses(struct difference_collector *collector, const s
     if (lost > 0) {
         struct mirror_difference item = {.finding = partition_loss(arena, topic, index, "records_lost", lost),
                                          .detail = arena_format(arena, " (%" PRId64 ")", lost),
-                                         .remedy = "raise the source's retention, or the link's rate"};
+                                         .remedy = "raise the source's retention or the link's rate, then accept it"};
 
         item.finding.message = STRING("the source deleted records before they were copied");
         add_difference(collector, item);

@@ -621,6 +621,9 @@ def a_standby_is_no_loss_of_the_former_link(stack):
     second.run('mirror failover old --yes')
     second.run('topic create later -p 1')
     first.run('mirror reverse back --yes')
+    first.await_remark('later has no mirror')
+    for line in ('check', 'promote'):
+        first.refuses(f'mirror {line} back', 'topic_left_behind:later')
     first.run('mirror add back *')
     second.run('mirror check old')
     first.run('mirror failover back later --yes')

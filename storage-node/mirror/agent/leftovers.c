@@ -62,6 +62,9 @@ static bool is_left_out(const struct round *round, const struct mirror_link *lin
         topic->why = "the source does not describe its partitions; repair it there, or exclude it from the link";
     } else if (round->task != NULL && !round->task->as_stored) {
         return false; /* the result's row says whether it can be added */
+    } else if (round->stored_link.topics_count == 0) {
+        topic->why = "a reversal takes only former mirrors; add the topics that are wanted here to the link";
+        return image_topic_by_name(round->image, source->name) == NULL; /* else it may be reversed later */
     } else if (refusal != NULL) {
         topic->kind = MIRROR_TOPIC_REFUSED;
         topic->why = refusal;
@@ -71,6 +74,17 @@ static bool is_left_out(const struct round *round, const struct mirror_link *lin
         topic->why = "the link has not created it yet; try again in half a minute, or exclude it from the link";
     }
     return topic->why != NULL;
+}
+
+/* A link that a reversal has created has no patterns, and would miss the topics that are new since the failover. */
+static bool awaits_patterns(const struct round *round, const struct mirror_link *link)
+{
+    for (size_t i = 0; link->topics_count == 0 && i < round->topic_count; i++) {
+        if (round->topics[i].cut_epoch >= 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* For a topic that is or was a mirror. False: the source can have nothing that will not be copied. */
@@ -95,9 +109,14 @@ static int compare_leftovers(const void *a, const void *b)
 static void select_leftovers(struct round *round)
 {
     const struct mirror_task *task = round->task;
-    const struct mirror_link *link = task != NULL && task->as_stored ? &round->stored_link : &round->link;
+    struct mirror_link link = task != NULL && task->as_stored ? round->stored_link : round->link;
+    struct mirror_pattern all = {.text = STRING("*"), .from_ms = -1};
 
     ASSERT(round->metadata != NULL && !round->closing);
+    if (awaits_patterns(round, &link)) {
+        link.topics = &all;
+        link.topics_count = 1;
+    }
     round->leftovers = round_alloc(round, (size_t)round->metadata->topics_count, sizeof(*round->leftovers));
     for (int32_t i = 0; i < round->metadata->topics_count; i++) {
         struct leftover topic = {.source = &round->metadata->topics[i]};
@@ -107,9 +126,9 @@ static void select_leftovers(struct round *round)
             mirror_patterns_find(task->topics, task->topics_count, name) == NULL) {
             continue;
         }
-        if (mirror_topic_find(round->image, name, &topic.mirror) && string_equal(topic.mirror.link, link->name)
+        if (mirror_topic_find(round->image, name, &topic.mirror) && string_equal(topic.mirror.link, link.name)
                 ? may_have_leftovers(&topic)
-                : is_left_out(round, link, &topic)) {
+                : is_left_out(round, &link, &topic)) {
             round->leftovers[round->leftover_count++] = topic;
         }
     }
