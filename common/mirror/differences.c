@@ -208,6 +208,7 @@ struct mirror_differences mirror_differences_of(const struct mirror_view *view, 
         collector.partial = check->compared == MIRROR_COMPARISON_STALE;
         if (check->compared == MIRROR_COMPARISON_UNKNOWN && link != NULL) {
             add_unmirrored_topics(&collector, view);
+            add_reported_losses(&collector, view, link->agent.findings, link->agent.findings_count);
         }
     } else {
         ASSERT(link != NULL);

@@ -428,6 +428,10 @@ def a_changed_password_and_a_lost_source(stack):
     target.refuses('mirror add old orders --acls', 'Describe')
     target.run('mirror add old orders')
     target.await_copy(source, 'orders')
+    source.run('topic create private -p 1')
+    source.run('acl add mirror Describe,DescribeConfigs topic:private')
+    await_equal('topics that cannot be read', ['private'], lambda: re.findall(
+        r'(\w+): its records cannot be read', target.run('mirror check old *', code=None).stderr))
 
     source.run('user create mirror', 'second-secret\n')
     source.run('dev kill node 1')

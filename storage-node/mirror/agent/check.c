@@ -22,6 +22,7 @@
 #include <stdlib.h>
 
 #define FETCH_WITH_TOPIC_NAMES 12 /* the last */
+#define PROBES_PER_REQUEST 100
 #define FETCH_WITH_ZSTD 10        /* of Kafka 2.1 */
 #define BATCH_MAGIC_AT 16
 #define TIME_EARLIEST_LOCAL (-4) /* of ListOffsets */
@@ -178,14 +179,10 @@ static struct checked_topic *checked_topic_of(const struct round *round, const s
     return &((struct check *)round->own)->topics[row - round->result->topics];
 }
 
-static void take_first_batch(struct round *round, struct round_call *call)
+/* `partition` is NULL if the response lacks the topic. */
+static void take_first_batch(struct round *round, const struct round_call *call, struct mirror_task_result_topics *row,
+                             const struct fetch_response_responses_partitions *partition)
 {
-    const struct fetch_response *response = call->call.response;
-    struct mirror_task_result_topics *row = call->item;
-    const struct fetch_response_responses_partitions *partition =
-        response != NULL && response->responses_count > 0 && response->responses[0].partitions_count > 0
-            ? response->responses[0].partitions
-            : NULL;
     const int16_t error = (int16_t)(partition != NULL ? partition->error_code : ERROR_UNKNOWN_SERVER_ERROR);
     struct batch_header header;
 
@@ -205,34 +202,75 @@ static void take_first_batch(struct round *round, struct round_call *call)
     }
 }
 
-/* A broker returns the whole first batch for only one partition of a request, so one partition stands for the topic. */
-static void probe_partition(struct round *round, struct mirror_task_result_topics *row,
-                            const struct partition_offsets *partition)
+static void take_probes(struct round *round, struct round_call *call)
 {
+    const struct fetch_request *request = call->item;
+    const struct fetch_response *response = call->call.response;
+
+    for (int32_t i = 0; i < request->topics_count; i++) {
+        const struct fetch_response_responses_partitions *partition = NULL;
+
+        for (int32_t k = 0; response != NULL && partition == NULL && k < response->responses_count; k++) {
+            if (response->responses[k].partitions_count > 0 &&
+                string_equal(response->responses[k].topic, request->topics[i].topic)) {
+                partition = response->responses[k].partitions;
+            }
+        }
+        take_first_batch(round, call, find_row(round, request->topics[i].topic), partition);
+    }
+}
+
+/* A fetch from one partition, which stands for its topic. */
+struct probe {
+    struct string topic;
+    int32_t partition;
+    int32_t leader;
+    int64_t offset;
+};
+
+static int compare_probes(const void *a, const void *b)
+{
+    const struct probe *x = a;
+    const struct probe *y = b;
+
+    return x->leader != y->leader ? (x->leader < y->leader ? -1 : 1) : string_compare(x->topic, y->topic);
+}
+
+/* Returns the number of probes, from the first on, that the request has. */
+static size_t send_probes(struct round *round, const struct probe *probes, size_t left)
+{
+    const size_t most = left < PROBES_PER_REQUEST ? left : PROBES_PER_REQUEST;
     struct fetch_request *request = round_alloc(round, 0, sizeof(*request));
-    struct fetch_request_topics_partitions *position = round_alloc(round, 0, sizeof(*position));
+    struct fetch_request_topics_partitions *positions = round_alloc(round, most, sizeof(*positions));
 
     fetch_request_init(request);
-    fetch_request_topics_partitions_init(position);
-    position->partition = partition->partition;
-    position->fetch_offset = partition->start;
-    position->partition_max_bytes = 1;
     request->max_bytes = 1;
-    request->topics = round_alloc(round, 1, sizeof(*request->topics));
-    request->topics[request->topics_count++] =
-        (struct fetch_request_topics){.topic = row->name, .partitions = position, .partitions_count = 1};
+    request->topics = round_alloc(round, most, sizeof(*request->topics));
+    for (size_t i = 0; i < most && probes[i].leader == probes->leader; i++) {
+        fetch_request_topics_partitions_init(&positions[i]);
+        positions[i].partition = probes[i].partition;
+        positions[i].fetch_offset = probes[i].offset;
+        positions[i].partition_max_bytes = 1;
+        request->topics[request->topics_count++] =
+            (struct fetch_request_topics){.topic = probes[i].topic, .partitions = &positions[i], .partitions_count = 1};
+    }
     round_send(round, &(struct round_call){
-                          .call = {.route = {.kind = KAFKA_TO_LEADER, .name = row->name, .id = partition->partition},
+                          .call = {.route = {.kind = KAFKA_TO_LEADER, .name = probes->topic, .id = probes->partition},
                                    .key = API_FETCH,
                                    .version_max = FETCH_WITH_TOPIC_NAMES,
                                    .request = request},
-                          .take = take_first_batch,
-                          .item = row});
+                          .take = take_probes,
+                          .item = request});
+    return (size_t)request->topics_count;
 }
 
+/* A broker returns the whole first batch for only one partition of a request. It is needed for the format of a new
+ * topic, and for the size of a tiered one. For the others only the right to read counts, so they share requests. */
 static void probe_topics(struct round *round)
 {
     const struct partition_offsets *partition = round->query.partitions;
+    struct probe *shared = round_alloc(round, (size_t)round->result->topics_count, sizeof(*shared));
+    size_t count = 0;
 
     for (int32_t i = 0; i < round->result->topics_count; i++) {
         struct mirror_task_result_topics *row = &round->result->topics[i];
@@ -252,9 +290,20 @@ static void probe_topics(struct round *round)
             }
             probed = probed == NULL || probed->start == probed->end ? partition : probed;
         }
-        if (probed != NULL) {
-            probe_partition(round, row, probed);
+        if (probed == NULL) {
+            continue;
         }
+        const int32_t leader = metadata_cache_leader(&round->source->client.metadata, row->name, probed->partition);
+
+        if (probed->start < probed->end && (!row->mirrored || checked_topic_of(round, row)->source_tiered)) {
+            (void)send_probes(round, &(struct probe){row->name, probed->partition, leader, probed->start}, 1);
+        } else {
+            shared[count++] = (struct probe){row->name, probed->partition, leader, probed->end};
+        }
+    }
+    qsort(shared, count, sizeof(*shared), compare_probes);
+    for (size_t i = 0; i < count;) {
+        i += send_probes(round, shared + i, count - i);
     }
 }
 
@@ -663,6 +712,6 @@ static void report_access(struct round *round)
 }
 
 const round_step CHECK_STEPS[] = {round_open_source, ask_for_all_topics, list_topics, measure_topics,
-                                  probe_topics, ask_to_check_settings, ask_for_sizes, ask_for_disks,
+                                  ask_to_check_settings, probe_topics, ask_for_sizes, ask_for_disks,
                                   compare_sizes, compare_checked_groups,
                                   report_groups, acl_sync_read, report_access, NULL};

@@ -4,6 +4,10 @@
 #include "common/base/assert.h"
 #include "common/wire/error.h"
 
+/* A deleted group costs four requests to the source, and thousands would hold up the copying of all other offsets. So
+ * a round leaves further ones to the next, unless it is the last before a promotion. */
+#define LOOK_UPS_PER_ROUND 100
+
 enum offset_fate group_offset_fate(const struct image *image, const struct followed_group *group,
                                    const struct group_offset *local)
 {
@@ -39,15 +43,17 @@ void group_differences_read_local(struct round *round)
 void group_differences_read_source(struct round *round)
 {
     const struct group_sync *sync = round->group_sync;
+    size_t left = round->closing ? sync->count : LOOK_UPS_PER_ROUND;
 
     group_reader_read(round, SIDE_SOURCE);
-    for (size_t i = 0; !sync->incomplete && i < sync->count; i++) {
+    for (size_t i = 0; !sync->incomplete && left > 0 && i < sync->count; i++) {
         struct followed_group *group = &sync->groups[i];
         const struct group_presence *local = &group->sides[SIDE_LOCAL];
 
         for (size_t k = 0; group->sides[SIDE_SOURCE].node < 0 && k < local->count; k++) {
             if (group_offset_fate(round->image, group, &local->offsets[k]) == OFFSET_DELETED) {
                 group_reader_look_up(round, group);
+                left--;
                 break;
             }
         }

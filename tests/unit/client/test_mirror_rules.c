@@ -208,6 +208,10 @@ static void an_acceptance_covers_no_larger_or_other_loss(void **state)
     findings[1].loss = 6;
     assert_int_equal(link_figures(&scene).verdict, MIRROR_VERDICT_DIFFERS);
     assert_false(mirror_differences_pass(&scene.view.links[0].differences));
+    /* The node that checks may run an earlier release than the agent. */
+    assert_int_equal(
+        mirror_differences_of(&scene.view, scene.view.links, &(struct mirror_task_result){0}, &scene.arena).unaccepted,
+        1);
     mirror_differences_narrow(&scene.view.links[0].differences, &(struct mirror_pattern){.text = STRING("b*")}, 1);
     assert_true(mirror_differences_pass(&scene.view.links[0].differences));
     arena_deinit(&scene.arena);
