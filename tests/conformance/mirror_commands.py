@@ -496,6 +496,24 @@ def mirrors_move_while_they_copy_and_are_promoted(stack):
     target.await_remark(r'orders-0 \(1 from offset 5000\)')
 
 
+def a_damaged_copy_is_not_promoted(stack):
+    source, target = linked_pair(stack, 'orders')
+    source.run('produce orders', 'intact\n')
+    source.fill('orders', 11, 10)
+    target.run('mirror add old orders')
+    target.await_copy(source, 'orders')
+    target.run('dev down')
+    segment = next(target.home.glob('.local/data/**/orders-0/*.log'))
+    segment.write_bytes(segment.read_bytes().replace(b'intact', b'broken'))
+    target.run('dev up')
+    target.run('log scrub')
+    target.await_remark('copied records are damaged')
+    target.gives_up('mirror promote old --timeout 8', 'copied records are damaged')
+    target.run('topic delete orders --yes')
+    target.run('mirror add old orders')
+    target.await_copy(source, 'orders')
+
+
 def guarded_site(stack):
     site = Site(stack)
     return site.up(*(f'--{option}={setting}' for option in ('set', 'set-controller') for setting in AUTHORIZER),
@@ -721,7 +739,7 @@ TESTS = (the_manual_works_and_faults_are_named, bad_input_changes_nothing, life_
          a_stopped_partition_says_what_to_do, a_changed_password_and_a_lost_source,
          offsets_in_an_open_transaction_hold_back_only_the_promotion, what_from_leaves_out_is_never_lost_in_silence,
          own_records_are_known_after_the_copied_ones_are_deleted, mirrors_move_while_they_copy_and_are_promoted,
-         a_link_has_the_rights_of_its_owner)
+         a_damaged_copy_is_not_promoted, a_link_has_the_rights_of_its_owner)
 
 
 def with_cleanup(test):

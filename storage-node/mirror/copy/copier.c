@@ -2,6 +2,7 @@
 #include "common/base/memory.h"
 #include "common/rpc/server/auth/on_behalf.h"
 #include "common/rpc/server/quota/quota_ledger.h"
+#include "storage-node/log/log_damage.h"
 #include "storage-node/log/markers.h"
 #include "storage-node/mirror/copy/copier_private.h"
 #include "storage-node/replica/partition_read.h"
@@ -316,6 +317,12 @@ static void copy_describe(const struct copy *copy, struct mirror_partition_statu
         row->source_end = -1;
         row->source_age_ms = -1;
         row->lag_ms = -1;
+    }
+    /* The source may be the only place that still has those records. */
+    if (partition_log_damage(partition->log, NULL)) {
+        row->waiting = STRING("copied records are damaged; if millrace status shows no intact replica, delete the "
+                              "mirror and add it again while the source has them");
+        return;
     }
     row->drained_generation = copy_rules_drained(rules, &log, time) ? rules->config.generation : -1;
 }
