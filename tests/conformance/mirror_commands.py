@@ -540,14 +540,16 @@ def deletions_follow_and_rights_stay_with_the_link(stack):
         '.*User:leaver.*\n', (target.home / 'audit').read_text(encoding='utf-8')))[0])
     expect('its sender', ('User:ANONYMOUS', 'mirror-old'), (record['principal'], record['client_id']))
 
-    await_equal('the copied offset', [4], lambda: target.committed('kept'))
+    source.run('consume web-clicks --group retired -c 4')
+    await_equal('the copied offsets', [4, 4], lambda: target.committed('kept retired'))
     source.run('topic delete typo --yes')
     source.run('acl rm guest Read topic:web-* group:* --yes')
     source.run('acl rm leaver Read topic:web-clicks --yes')
-    source.run('group delete replayed --yes')
+    source.run('group delete replayed retired --yes')
     target.run('mirror promote old web-clicks')
     expect('rights', [], re.findall('guest|leaver', target.run('acl ls').stdout))
-    expect('the deleted group', '0\n', target.run('consume web-clicks --group replayed -c 1').stdout)
+    for group in ('replayed', 'retired'):
+        expect('a deleted group', '0\n', target.run(f'consume web-clicks --group {group} -c 1').stdout)
     expect('the group of the deleted topic', [4], target.committed('kept'))
 
 

@@ -306,13 +306,15 @@ static void promotion_timed_out(void *context)
 {
     struct agent *agent = context;
     struct job *job = &agent->jobs[JOB_PROMOTION];
+    /* The findings are the previous round's, which may still have waited for the leaders. */
+    const bool drained = job->round != NULL && job->round->closing && job->round->topic_count > 0;
 
     findings_deinit(&agent->outcome);
     agent->outcome_ns = env_now_ns(agent->agents->shard->env);
     for (size_t i = 0; i < job->findings.count; i++) {
         const struct mirror_finding *row = &job->findings.items[i].row;
 
-        if (row->loss > 0 && !row->error) {
+        if ((row->loss > 0 && !row->error) || (drained && string_is(row->name, "promotion_waits"))) {
             continue;
         }
         findings_add(&agent->outcome, FINDING_NOTICE, "promotion_timed_out", row->subject,

@@ -57,7 +57,7 @@ struct group_offset {
     int64_t due_offset;
     bool own;      /* in this cluster: a client has committed it */
     bool outdated; /* or did so before the topic was reversed */
-    bool vanished; /* the source's coordinator has shown its topic, but not the offset */
+    bool vanished; /* the source's coordinator lacks it; cleared unless that then shows its topic */
 };
 
 /* The copy's high watermark, with the epoch there or -1. */

@@ -4,10 +4,6 @@
 #include "common/base/assert.h"
 #include "common/wire/error.h"
 
-/* A deleted group costs four requests to the source, and thousands would hold up the copying of all other offsets. So
- * a round leaves further ones to the next, unless it is the last before a promotion. */
-#define LOOK_UPS_PER_ROUND 100
-
 enum offset_fate group_offset_fate(const struct image *image, const struct followed_group *group,
                                    const struct group_offset *local)
 {
@@ -40,24 +36,36 @@ void group_differences_read_local(struct round *round)
     group_reader_read(round, SIDE_LOCAL);
 }
 
-void group_differences_read_source(struct round *round)
+static void locate_unlisted_groups(struct round *round)
 {
     const struct group_sync *sync = round->group_sync;
-    size_t left = round->closing ? sync->count : LOOK_UPS_PER_ROUND;
+    struct followed_group **unlisted = group_reader_selection(round);
+    size_t count = 0;
 
-    group_reader_read(round, SIDE_SOURCE);
-    for (size_t i = 0; !sync->incomplete && left > 0 && i < sync->count; i++) {
+    for (size_t i = 0; !sync->incomplete && i < sync->count; i++) {
         struct followed_group *group = &sync->groups[i];
         const struct group_presence *local = &group->sides[SIDE_LOCAL];
 
         for (size_t k = 0; group->sides[SIDE_SOURCE].node < 0 && k < local->count; k++) {
             if (group_offset_fate(round->image, group, &local->offsets[k]) == OFFSET_DELETED) {
-                group_reader_look_up(round, group);
-                left--;
+                unlisted[count++] = group;
                 break;
             }
         }
     }
+    group_reader_locate(round, unlisted, count);
+}
+
+static void read_located_groups(struct round *round)
+{
+    group_reader_read(round, SIDE_SOURCE);
+}
+
+void group_differences_read_source(struct round *round)
+{
+    static const round_step STEPS[] = {locate_unlisted_groups, read_located_groups, NULL};
+
+    round_push(round, STEPS);
 }
 
 /* The partitions in which a group differs in one way. */

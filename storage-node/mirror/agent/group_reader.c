@@ -6,10 +6,12 @@
 #include "storage-node/server/shard/coordinator_route.h"
 
 #include "wire/describe_share_group_offsets.h"
+#include "wire/find_coordinator.h"
 
 #include <stdlib.h>
 
 #define GROUPS_PER_REQUEST THRESHOLD("mirror.groups_per_request", 100, 1, 3)
+#define FIND_COORDINATOR_MANY_KEYS 4
 #define OFFSET_FETCH_ALL_TOPICS 2
 #define OFFSET_FETCH_STABLE 7
 #define OFFSET_FETCH_MANY_GROUPS 8
@@ -337,26 +339,19 @@ static int16_t offset_fetch_version(const struct kafka_server *server, bool loca
     return (int16_t)(offered < OFFSET_FETCH_ALL_TOPICS ? OFFSET_FETCH_ALL_TOPICS : offered);
 }
 
-struct kafka_route group_reader_route(struct round *round, const struct followed_group *group, enum group_side side)
-{
-    ASSERT(side == SIDE_SOURCE || group->sides[side].node >= 0);
-    return group->sides[side].node >= 0 ? round_to_node(round, group->sides[side].node, side == SIDE_LOCAL)
-                                        : (struct kafka_route){.kind = KAFKA_TO_GROUP, .name = group->id};
-}
-
 /* Returns the number of groups, from the first on, that the request names. */
 static size_t ask_coordinator(struct round *round, struct followed_group **groups, size_t left, enum group_side side)
 {
     const int32_t node = groups[0]->sides[side].node;
     const bool local = side == SIDE_LOCAL;
-    struct round_call call = {.call.route = group_reader_route(round, groups[0], side),
+    struct round_call call = {.call.route = round_to_node(round, node, local),
                               .take = take_offsets,
                               .item = (void *)groups,
                               .local = local};
-    const int32_t sample = node >= 0 ? node : round->metadata->brokers[0].node_id;
-    const int16_t version = offset_fetch_version(round_to_node(round, sample, local).server, local);
+    const int16_t version = offset_fetch_version(call.call.route.server, local);
     const size_t most = version < OFFSET_FETCH_MANY_GROUPS ? 1 : (size_t)GROUPS_PER_REQUEST;
 
+    ASSERT(node >= 0);
     while (call.count < left && call.count < most && groups[call.count]->sides[side].node == node &&
            groups[call.count]->share == groups[0]->share) {
         call.count++;
@@ -384,7 +379,7 @@ static int compare_coordinators(const void *a, const void *b, enum group_side si
     return x->share != y->share ? x->share - y->share : string_compare(x->id, y->id);
 }
 
-static int compare_at_source(const void *a, const void *b)
+int group_compare_at_source(const void *a, const void *b)
 {
     return compare_coordinators(a, b, SIDE_SOURCE);
 }
@@ -429,8 +424,7 @@ static void confirm_local_listing(struct round *round)
 void group_reader_read(struct round *round, enum group_side side)
 {
     struct group_sync *sync = round->group_sync;
-    struct followed_group **asked =
-        (struct followed_group **)round_alloc(round, sync->count, sizeof(struct followed_group *));
+    struct followed_group **asked = group_reader_selection(round);
     size_t count = 0;
 
     merge_groups(sync);
@@ -448,18 +442,86 @@ void group_reader_read(struct round *round, enum group_side side)
             asked[count++] = group;
         }
     }
-    qsort((void *)asked, count, sizeof(struct followed_group *),
-          side == SIDE_LOCAL ? compare_locally : compare_at_source);
+    group_reader_read_selected(round, asked, count, side);
+}
+
+struct followed_group **group_reader_selection(struct round *round)
+{
+    return (struct followed_group **)round_alloc(round, round->group_sync->count, sizeof(struct followed_group *));
+}
+
+void group_reader_read_selected(struct round *round, struct followed_group **groups, size_t count, enum group_side side)
+{
+    qsort((void *)groups, count, sizeof(struct followed_group *),
+          side == SIDE_LOCAL ? compare_locally : group_compare_at_source);
     for (size_t i = 0; i < count;) {
-        i += ask_coordinator(round, asked + i, count - i, side);
+        i += ask_coordinator(round, groups + i, count - i, side);
     }
 }
 
-void group_reader_look_up(struct round *round, struct followed_group *group)
-{
-    struct followed_group **asked = (struct followed_group **)round_alloc(round, 1, sizeof(struct followed_group *));
+/* --- groups that the source has not listed --- */
 
-    ASSERT(!group->share);
-    *asked = group;
-    (void)ask_coordinator(round, asked, 1, SIDE_SOURCE);
+static struct group_presence located_presence(const struct kafka_call *call, struct string id)
+{
+    const struct find_coordinator_response *response = call->response;
+    struct group_presence found = {.node = -1, .error = kafka_call_error(call)};
+
+    if (response != NULL && call->version_max < FIND_COORDINATOR_MANY_KEYS) {
+        found = (struct group_presence){.node = response->node_id, .error = response->error_code};
+    }
+    for (int32_t i = 0; response != NULL && i < response->coordinators_count; i++) {
+        if (string_equal(response->coordinators[i].key, id)) {
+            found.node = response->coordinators[i].node_id;
+            found.error = response->coordinators[i].error_code;
+        }
+    }
+    if (found.error != ERROR_NONE) {
+        found.node = -1;
+    } else if (found.node < 0) {
+        found.error = ERROR_COORDINATOR_NOT_AVAILABLE;
+    }
+    return found;
+}
+
+static void take_coordinators(struct round *round, struct round_call *call)
+{
+    struct followed_group **groups = (struct followed_group **)call->item;
+
+    for (size_t i = 0; i < call->count; i++) {
+        const struct group_presence found = located_presence(&call->call, groups[i]->id);
+
+        groups[i]->sides[SIDE_SOURCE] = found;
+        if (found.error != ERROR_NONE) {
+            findings_add(&round->findings, finding_kind_of(found.error), "offsets_unknown", groups[i]->id,
+                         "cannot ask the source whether it has deleted the group: %s; if this lasts, delete the group "
+                         "here or exclude it", round_call_text(call, found.error));
+        }
+    }
+}
+
+void group_reader_locate(struct round *round, struct followed_group **groups, size_t count)
+{
+    const struct kafka_route route = round_to_node(round, round->metadata->brokers[0].node_id, false);
+    const bool many =
+        route.server != NULL && kafka_server_version(route.server, API_FIND_COORDINATOR) >= FIND_COORDINATOR_MANY_KEYS;
+    const size_t most = many ? (size_t)GROUPS_PER_REQUEST : 1;
+
+    for (size_t first = 0; first < count; first += most) {
+        struct find_coordinator_request *request = round_alloc(round, 0, sizeof(*request));
+        const struct round_call call = {.call = {.route = route,
+                                                 .key = API_FIND_COORDINATOR,
+                                                 .version_min = many ? FIND_COORDINATOR_MANY_KEYS : 0,
+                                                 .version_max = (int16_t)(FIND_COORDINATOR_MANY_KEYS - !many),
+                                                 .request = request},
+                                        .take = take_coordinators,
+                                        .item = (void *)(groups + first),
+                                        .count = count - first < most ? count - first : most};
+
+        request->key = many ? STRING("") : groups[first]->id;
+        request->coordinator_keys = round_alloc(round, call.count, sizeof(struct string));
+        for (size_t i = 0; many && i < call.count; i++) {
+            request->coordinator_keys[request->coordinator_keys_count++] = groups[first + i]->id;
+        }
+        round_send(round, &call);
+    }
 }

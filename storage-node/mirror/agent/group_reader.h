@@ -46,13 +46,18 @@ struct group_sync {
 void group_reader_list(struct round *round, enum group_side side);
 /* Reads the side's offsets of all listed groups. */
 void group_reader_read(struct round *round, enum group_side side);
-/* Reads the source's offsets of one consumer group, listed or not. A listing proves no absence: it omits a group
+/* Room for a selection of the groups, which lives as long as the round. The next two take one. */
+struct followed_group **group_reader_selection(struct round *round);
+/* Reads the side's offsets of groups whose coordinators are known. */
+void group_reader_read_selected(struct round *round, struct followed_group **groups, size_t count,
+                                enum group_side side);
+/* Finds the source's coordinators of groups that it has not listed. A listing proves no absence: it omits a group
  * whose coordinator moves, or that the link's user may not describe. */
-void group_reader_look_up(struct round *round, struct followed_group *group);
-/* The route to the group's coordinator. In this cluster it must be known. */
-struct kafka_route group_reader_route(struct round *round, const struct followed_group *group, enum group_side side);
+void group_reader_locate(struct round *round, struct followed_group **groups, size_t count);
 /* The offset for the same partition as `other`, or NULL. */
 const struct group_offset *group_reader_find(const struct group_presence *presence, const struct group_offset *other);
 int group_offset_compare(const void *a, const void *b);
+/* Orders a selection by the source's coordinators. */
+int group_compare_at_source(const void *a, const void *b);
 
 #endif

@@ -420,64 +420,94 @@ static void copy_groups(struct round *round)
     }
 }
 
-/* Whether the response shows the topic that the mirror has copied. */
-static bool shows_source_topic(const struct metadata_response *response, const struct mirror_topic *topic)
+/* For each of round->topics, whether the response shows the topic that the mirror has copied. */
+static const bool *shown_topics(struct round *round, const struct metadata_response *response)
 {
+    bool *shown = round_alloc(round, round->topic_count, sizeof(*shown));
+
     for (int32_t i = 0; response != NULL && i < response->topics_count; i++) {
-        if (uuid_equal(response->topics[i].topic_id, topic->source_id)) {
-            return response->topics[i].error_code == ERROR_NONE;
+        const struct mirror_topic *topic = round_topic(round, response->topics[i].name);
+
+        if (topic != NULL && uuid_equal(response->topics[i].topic_id, topic->source_id)) {
+            shown[topic - round->topics] = response->topics[i].error_code == ERROR_NONE;
         }
     }
-    return false;
+    return shown;
 }
 
 /* The right to describe a topic may have returned since the offsets were read, so they are read again. */
 static void take_shown_topics(struct round *round, struct round_call *call)
 {
-    struct followed_group *group = call->item;
-    const struct group_presence *local = &group->sides[SIDE_LOCAL];
+    struct followed_group **groups = (struct followed_group **)call->item;
+    const bool *shown = shown_topics(round, call->call.response);
 
-    for (struct group_offset *old = local->offsets; old < local->offsets + local->count; old++) {
-        if (group_offset_fate(round->image, group, old) != OFFSET_DELETED) {
-            continue;
-        }
-        old->vanished = shows_source_topic(call->call.response, round_topic(round, old->topic));
-        if (!old->vanished) {
-            findings_add(&round->findings, FINDING_TRANSIENT, "offsets_unknown", old->topic,
-                         "a coordinator at the source shows neither the topic nor its offsets, so the copies stay");
+    for (size_t i = 0; i < call->count; i++) {
+        const struct group_presence *local = &groups[i]->sides[SIDE_LOCAL];
+
+        for (struct group_offset *old = local->offsets; old < local->offsets + local->count; old++) {
+            if (old->vanished && !shown[round_topic(round, old->topic) - round->topics]) {
+                old->vanished = false;
+                findings_add(&round->findings, FINDING_TRANSIENT, "offsets_unknown", old->topic,
+                             "a coordinator at the source shows neither the topic nor its offsets, so the copies stay");
+            }
         }
     }
-    group_reader_look_up(round, group);
+    group_reader_read_selected(round, groups, call->count, SIDE_SOURCE);
+}
+
+/* The groups have one coordinator. */
+static void ask_for_shown_topics(struct round *round, struct followed_group **groups, size_t count)
+{
+    struct metadata_request *request = round_alloc(round, 0, sizeof(*request));
+    bool *asked = round_alloc(round, round->topic_count, sizeof(*asked));
+
+    request->topics = round_alloc(round, round->topic_count, sizeof(*request->topics));
+    for (size_t i = 0; i < count; i++) {
+        const struct group_presence *local = &groups[i]->sides[SIDE_LOCAL];
+
+        for (const struct group_offset *old = local->offsets; old < local->offsets + local->count; old++) {
+            const ptrdiff_t index = round_topic(round, old->topic) - round->topics;
+
+            if (old->vanished && !asked[index]) {
+                asked[index] = true;
+                request->topics[request->topics_count++].name = old->topic;
+            }
+        }
+    }
+    round_send(round, &(struct round_call){
+                          .call = {.route = round_to_node(round, groups[0]->sides[SIDE_SOURCE].node, false),
+                                   .key = API_METADATA,
+                                   .version_min = METADATA_REQUEST_VERSION_MIN,
+                                   .request = request},
+                          .take = take_shown_topics,
+                          .item = (void *)groups,
+                          .count = count});
 }
 
 /* Offsets also vanish with their topic, or with the right to describe it, and a failover then needs the copies. Another
  * broker may not know that yet, so the group's coordinator must still show the topics. */
 static void confirm_deletions(struct round *round)
 {
+    struct followed_group **groups = group_reader_selection(round);
+    size_t count = 0;
+
     for (size_t i = 0; i < round->group_sync->count; i++) {
         struct followed_group *group = &round->group_sync->groups[i];
         const struct group_presence *local = &group->sides[SIDE_LOCAL];
-        struct metadata_request *request = NULL;
+        bool any = false;
 
         for (size_t k = 0; group->sides[SIDE_SOURCE].read && k < local->count; k++) {
-            if (group_offset_fate(round->image, group, &local->offsets[k]) != OFFSET_DELETED) {
-                continue;
-            }
-            if (request == NULL) {
-                request = round_alloc(round, 0, sizeof(*request));
-                request->topics = round_alloc(round, local->count, sizeof(*request->topics));
-            } else if (string_equal(request->topics[request->topics_count - 1].name, local->offsets[k].topic)) {
-                continue;
-            }
-            request->topics[request->topics_count++].name = local->offsets[k].topic;
+            local->offsets[k].vanished = group_offset_fate(round->image, group, &local->offsets[k]) == OFFSET_DELETED;
+            any |= local->offsets[k].vanished;
         }
-        if (request != NULL) {
-            round_send(round, &(struct round_call){.call = {.route = group_reader_route(round, group, SIDE_SOURCE),
-                                                            .key = API_METADATA,
-                                                            .version_min = METADATA_REQUEST_VERSION_MIN,
-                                                            .request = request},
-                                                   .take = take_shown_topics,
-                                                   .item = group});
+        groups[count] = group;
+        count += any;
+    }
+    qsort((void *)groups, count, sizeof(struct followed_group *), group_compare_at_source);
+    for (size_t first = 0, end = 1; first < count; end++) {
+        if (end == count || groups[end]->sides[SIDE_SOURCE].node != groups[first]->sides[SIDE_SOURCE].node) {
+            ask_for_shown_topics(round, groups + first, end - first);
+            first = end;
         }
     }
 }
