@@ -10,15 +10,17 @@
 
 static bool leader_upload_is_due(const struct tier_leader *leader)
 {
-    const struct tier *tier = leader->tier;
+    struct tier *tier = leader->tier;
+    const bool wanted = leader->eligible_end > tier_leader_pending_from(leader) &&
+                        (tier_leader_must_flush(leader) ||
+                         (leader->eligible_end != leader->sparse_end &&
+                          tier_leader_pending_bytes(leader) >= (int64_t)tier->settings.object_bytes));
+    const uint64_t wait_ns = wanted ? throttle_wait(&tier->shard->service->upload_throttle, env_now_ns(tier->env)) : 0;
 
-    if (leader->eligible_end <= tier_leader_pending_from(leader) ||
-        throttle_wait(&tier->shard->service->upload_throttle, env_now_ns(tier->env)) > 0) {
-        return false;
+    if (wait_ns > 0 && !env_timer_active(&tier->throttle_timer)) {
+        env_timer_start(tier->env, &tier->throttle_timer, wait_ns);
     }
-    return tier_leader_must_flush(leader) ||
-           (leader->eligible_end != leader->sparse_end &&
-            tier_leader_pending_bytes(leader) >= (int64_t)tier->settings.object_bytes);
+    return wanted && wait_ns == 0;
 }
 
 /* Whether the oldest object may be past the retention. Without knowledge of that object it errs towards true. */

@@ -263,6 +263,7 @@ void tier_create(struct shard *shard)
                                .delete_delay_ms = config_int64(shard->service->config, "remote.delete.delay.ms")};
     tier->marker.task = (struct store_task){.work = marker_work, .done = marker_done, .attempts_max = STORE_ATTEMPTS};
     env_timer_init(&tier->timer, tier_begin_round, tier);
+    env_timer_init(&tier->throttle_timer, tier_begin_round, tier);
     list_init(&tier->leaders);
     list_init(&tier->due);
     list_init(&tier->waiting);
@@ -312,6 +313,7 @@ void tier_stop(struct shard *shard)
     }
     tier->stopping = true;
     env_timer_stop(tier->env, &tier->timer);
+    env_timer_stop(tier->env, &tier->throttle_timer);
     env_step_cancel(&tier->step);
     list_move_all(&tier->leaders, &tier->due);
     while (!list_empty(&tier->leaders)) {

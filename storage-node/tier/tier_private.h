@@ -38,6 +38,7 @@ struct tier {
     } settings;
     struct tier_counters counters;
     struct env_timer timer;
+    struct env_timer throttle_timer; /* begins a round early, when the rate limit allows the next upload */
 
     struct tier_marker {
         struct store_task task;

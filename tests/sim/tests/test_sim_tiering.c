@@ -374,6 +374,17 @@ static void a_replica_whose_directory_has_no_owner_outlasts_a_full_disk(void **s
     assert_int_equal(row().isr_count, NODES);
 }
 
+static void a_backlog_is_uploaded_as_fast_as_the_rate_limit_allows(void **state)
+{
+    (void)state;
+    configure(CONFIG_BROKER, "remote.log.manager.copy.max.bytes.per.second", "100000");
+    send_records(4000); /* 680 kB */
+    wait_ns(SETTLE_NS);
+    configure(CONFIG_TOPIC, "remote.storage.enable", "true");
+    wait_ns(9 * NS_PER_SECOND);
+    assert_int_equal(pointer().end_offset, 4000);
+}
+
 static void a_backup_reports_a_damaged_batch(void **state)
 {
     (void)state;
@@ -776,6 +787,7 @@ int main(int count, char **arguments)
         LOCAL_TEST(an_upload_reports_a_damaged_batch_and_an_intact_replica_takes_over),
         LOCAL_TEST(a_follower_with_metadata_from_before_tiering_restarts_with_the_producers),
         LOCAL_TEST(a_replica_whose_directory_has_no_owner_outlasts_a_full_disk),
+        LOCAL_TEST(a_backlog_is_uploaded_as_fast_as_the_rate_limit_allows),
         LOCAL_TEST(a_backup_reports_a_damaged_batch),
         TEST(a_new_replica_knows_open_transactions_and_recent_batches),
         TEST(the_store_wins_an_unclean_election),
