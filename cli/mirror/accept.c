@@ -84,6 +84,23 @@ struct mirror_differences mirror_checked_differences(struct mirror_run *run)
     return list;
 }
 
+struct mirror_differences mirror_latest_differences(struct mirror_run *run)
+{
+    const struct mirror_differences *known = &run->status.view.links[0].differences;
+    struct mirror_task task = mirror_task_for(run, MIRROR_TASK_CHECK);
+
+    task.as_stored = true;
+    if (mirror_run_task(run, "check link", &task, true) != NULL) {
+        const struct mirror_differences fresh = mirror_checked_differences(run);
+
+        if (fresh.state == MIRROR_COMPARISON_CURRENT || fresh.unaccepted >= known->unaccepted) {
+            return fresh;
+        }
+    }
+    cli_note("going on with the differences that were last known");
+    return *known;
+}
+
 static bool names_difference(struct string pattern, const struct mirror_differences *list)
 {
     for (size_t i = 0; i < list->count; i++) {

@@ -128,6 +128,24 @@ static void end_check_report(const struct mirror_run *run, const char *name, boo
     }
 }
 
+/* Not an error, because a check is the way to try a corrected link file before `resume`. */
+static void note_stopped_mirrors(const struct mirror_run *run)
+{
+    int32_t count = 0;
+
+    for (size_t i = 0; i < run->status.view.topic_count; i++) {
+        const struct mirror_topic_view *topic = &run->status.view.topics[i];
+
+        count += topic->figures.verdict == MIRROR_VERDICT_STOPPED &&
+                 (run->pattern_count == 0 ||
+                  mirror_patterns_find(run->patterns, run->pattern_count, topic->stored->name) != NULL);
+    }
+    if (count > 0) {
+        cli_note("notice: the link has %d stopped mirror%s; see why: millrace mirror status %s", count, plural_s(count),
+                 run->link.data);
+    }
+}
+
 static int check_link(struct mirror_run *run)
 {
     struct mirror_change change = selection_change(run, MIRROR_ADD);
@@ -143,6 +161,7 @@ static int check_link(struct mirror_run *run)
     const struct mirror_differences differences = mirror_checked_differences(run);
     const bool ready = begin_check_report(run, result) == 0 && mirror_differences_pass(&differences);
 
+    note_stopped_mirrors(run);
     end_check_report(run, "ready", ready);
     return ready ? EXIT_DONE : EXIT_FAILED;
 }
@@ -379,15 +398,8 @@ int mirror_set_command(struct cli *cli)
 /* Nothing reports the losses after the removal, and the link's own comparison may be half a minute old. */
 static size_t note_last_differences(struct mirror_run *run)
 {
-    struct mirror_differences list = run->status.view.links[0].differences;
-    struct mirror_task task = mirror_task_for(run, MIRROR_TASK_CHECK);
+    const struct mirror_differences list = mirror_latest_differences(run);
 
-    task.as_stored = true;
-    if (mirror_run_task(run, "check link", &task, true) != NULL) {
-        list = mirror_checked_differences(run);
-    } else {
-        cli_note("going on with the differences that were last known");
-    }
     mirror_note_differences(run, &list);
     return list.unaccepted;
 }

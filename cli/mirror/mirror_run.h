@@ -60,6 +60,8 @@ void mirror_note_remarks(struct mirror_run *run);
 /* accept.c: the differences of the selected topics by run->result, which is that of a check. They borrow from it and
  * from the view. */
 struct mirror_differences mirror_checked_differences(struct mirror_run *run);
+/* Those of a new check or, if that fails, the last known ones of run->status.view, which must be live. */
+struct mirror_differences mirror_latest_differences(struct mirror_run *run);
 /* Appends the list for a terminal; nothing if it is current and empty. */
 void mirror_append_differences(struct buffer *text, struct string link, const struct mirror_differences *list);
 /* Prints that to standard error. */

@@ -264,11 +264,11 @@ static int promote_mirrors(struct mirror_run *run)
         changes.items[i].timeout_ms = (int32_t)timeout_ms;
     }
     if (changes.count == 0 && !needs_seal(run)) { /* the command is repeated, and the source may be gone */
-        const struct mirror_differences *known = &run->status.view.links[0].differences;
+        const struct mirror_differences latest = mirror_latest_differences(run);
 
-        print_states(run, known);
-        mirror_note_differences(run, known);
-        return known->unaccepted == 0 ? EXIT_DONE : EXIT_FAILED;
+        print_states(run, &latest);
+        mirror_note_differences(run, &latest);
+        return latest.unaccepted == 0 ? EXIT_DONE : EXIT_FAILED;
     }
     if (!mirror_validate(run, "promote", changes.items, changes.count)) {
         return EXIT_FAILED;

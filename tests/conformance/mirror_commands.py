@@ -400,7 +400,7 @@ def a_stopped_partition_says_what_to_do(stack):
     target.link('old', stranger.port)
     await_equal('verdicts', {'orders': 'stopped'}, lambda: target.states('verdict'))
     target.link('old', source.port)
-    target.run('mirror check old')
+    target.refuses('mirror check old', '1 stopped mirror', code=0)
     for line in ('mirror status', 'doctor'):
         expect_in(line, 'mirror resume', target.run(line, code=1).stdout)
     target.refuses('mirror promote old', 'stopped')
@@ -632,7 +632,10 @@ def forgotten_acls_and_late_records_are_named(stack):
     target.refuses('mirror promote old', 'clerks: the group also reads other', code=0)
     target.refuses('mirror set old --acls', 'acl export', code=0)
     source.fill('orders', 1, 3)
+    target.refuses('mirror promote old', 'stranded:orders-0')
     target.run('mirror accept old stranded:*')
+    source.run('consume orders --group latecomers -c 1')
+    target.refuses('mirror check old', 'latecomers: only the source has', code=0)
     source.fill('orders', 4, 2)
     target.refuses('mirror rm old', 'orders-0 (2 from offset 4, after 3 accepted)')
 

@@ -1,6 +1,7 @@
 /* See notices.h. */
 #include "storage-node/mirror/agent/notices.h"
 
+#include "common/wire/error.h"
 #include "storage-node/mirror/agent/group_reader.h"
 
 static void notice_unmatched(struct round *round, struct string pattern, const char *kind)
@@ -63,6 +64,22 @@ static bool reads_a_mirrored_topic(const struct round *round, const struct group
     return false;
 }
 
+static void notice_late_group(struct round *round, const struct followed_group *group)
+{
+    const struct group_presence *source = &group->sides[SIDE_SOURCE];
+    const struct group_presence *local = &group->sides[SIDE_LOCAL];
+
+    for (size_t i = 0; !round->group_sync->incomplete && local->error == ERROR_NONE && i < source->count; i++) {
+        if (group_reader_find(local, &source->offsets[i]) == NULL &&
+            mirror_topic_state(round->image, source->offsets[i].topic) == MIRROR_PROMOTED) {
+            findings_add(&round->findings, FINDING_NOTICE, "group_left_behind", group->id,
+                         "only the source has its offsets on the promoted topic %.*s; set them here before the group "
+                         "moves, or it may skip records", STRING_ARGS(source->offsets[i].topic));
+            return;
+        }
+    }
+}
+
 void notice_groups(struct round *round)
 {
     const struct group_sync *sync = round->group_sync;
@@ -81,6 +98,7 @@ void notice_groups(struct round *round)
         const struct followed_group *group = &sync->groups[i];
         const struct group_presence *source = &group->sides[SIDE_SOURCE];
 
+        notice_late_group(round, group);
         if (group->share && source->count > 0) {
             findings_add(&round->findings, FINDING_NOTICE, "share_group", group->id,
                          "records after its start offsets are delivered again; after the cut-over, restore its "
