@@ -117,7 +117,7 @@ static bool matters_at_cut_over(const struct mirror_finding *finding)
     static const char *const NAMES[] = {"pattern_unmatched",  "group_behind",     "group_at_source",
                                         "group_topic_absent", "share_group",      "user_missing",
                                         "acls_unchecked",     "acl_denies_write", "acl_not_copied",
-                                        "topic_excluded"};
+                                        "topic_excluded",     "groups_excluded",  "no_groups"};
 
     for (size_t i = 0; i < ARRAY_COUNT(NAMES); i++) {
         if (string_is(finding->name, NAMES[i])) {

@@ -428,6 +428,8 @@ def a_changed_password_and_a_lost_source(stack):
     target.refuses('mirror add old orders --acls', 'Describe')
     target.run('mirror add old orders')
     target.await_copy(source, 'orders')
+    for words in ('neither copied nor compared', 'no group has offsets'):
+        target.refuses('mirror promote old --dry-run', words, code=0)
     source.run('topic create private -p 1')
     source.run('acl add mirror Describe,DescribeConfigs topic:private')
     await_equal('topics that cannot be read', ['private'], lambda: re.findall(
