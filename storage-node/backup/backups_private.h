@@ -18,6 +18,7 @@ struct copy_upload {
     struct topic_partition partition;
     int32_t leader_epoch;
     bool erase; /* remove the partition's copies instead */
+    bool accepts_loss; /* go on despite `lacks_records` */
     /* Called once, never inside copy_upload_start. CLOSED: the shard stops, or has lost the leadership. Otherwise
      * `task.call.problem` explains a failure. */
     void (*done)(struct copy_upload *upload, enum status status);
@@ -26,6 +27,7 @@ struct copy_upload {
 
     bool running;
     struct store_task task;
+    bool lacks_records;  /* the newest copy has records that the log has lost */
     bool cleanup_failed; /* the copy is stored, but older ones are not deleted; `task.call.problem` says why */
 
     /* Private. */

@@ -1,6 +1,7 @@
 /* Decides when the partitions that a shard leads are copied; see backups_private.h. */
 #include "common/base/backoff.h"
 #include "common/base/memory.h"
+#include "common/config/cluster/topic_config.h"
 #include "common/tier/copies.h"
 #include "common/tier/ownership.h"
 #include "common/trace/trace.h"
@@ -28,6 +29,8 @@ struct copy_target {
     bool finished; /* its last copy, or the erasing, has succeeded */
     bool failing;
     bool cleanup_failing;
+    bool loss_accepted; /* by a repair after `loss_ns`: an earlier one was meant for another loss */
+    uint64_t loss_ns;   /* when its log was found to lack records of its newest copy; 0: it was not */
     uint32_t skips;
     uint64_t pass;    /* the last one that saw it */
     uint64_t due_ns;
@@ -60,7 +63,7 @@ static struct copy_target *target_of(struct copy_schedule *schedule, const struc
 {
     const struct topic_partition key = {partition->topic->id, partition->index};
     const uint64_t hash = topic_partition_hash(key.topic_id, key.index);
-    const int32_t generation = tier_ownership_of(schedule->image).generation;
+    const struct tier_ownership ownership = tier_ownership_of(schedule->image);
     struct copy_target *target = map_find(&schedule->targets, hash, target_has_key, &key);
 
     if (target == NULL) {
@@ -69,11 +72,15 @@ static struct copy_target *target_of(struct copy_schedule *schedule, const struc
         map_insert(&schedule->targets, hash, target);
     }
     if (target->leader_epoch != partition->role.leader_epoch || target->erase != erase ||
-        target->generation != generation) {
+        target->generation != ownership.generation) {
+        const bool accepted =
+            target->loss_ns > 0 && target->generation != ownership.generation && ownership.accepts_loss;
+
         target_set_failing(schedule, target, false);
         *target = (struct copy_target){.key = key,
                                        .leader_epoch = partition->role.leader_epoch,
-                                       .generation = generation,
+                                       .generation = ownership.generation,
+                                       .loss_accepted = accepted,
                                        .erase = erase,
                                        .whole_ns = env_now_ns(schedule->backups->shard->env)};
     }
@@ -111,6 +118,10 @@ static void schedule_copied(struct copy_upload *upload, enum status status)
     struct env *env = upload->shard->env;
 
     target->finished = status == STATUS_OK;
+    if (upload->lacks_records && target->loss_ns == 0) {
+        target->loss_ns = env_now_ns(env);
+        target_set_failing(schedule, target, false); /* so that this is logged after another failure too */
+    }
     if (status == STATUS_OK) {
         target_set_failing(schedule, target, false);
         if (upload->cleanup_failed && !target->cleanup_failing) {
@@ -118,6 +129,8 @@ static void schedule_copied(struct copy_upload *upload, enum status status)
                        T_INT("partition", upload->partition.index), T_TEXT("why", upload->task.call.problem));
         }
         target->cleanup_failing = upload->cleanup_failed;
+        target->loss_accepted = false;
+        target->loss_ns = 0;
         target->skips = 0;
         target->backoff_ns = 0;
         target->whole_ns = target->begun_ns;
@@ -130,6 +143,18 @@ static void schedule_copied(struct copy_upload *upload, enum status status)
     if (!schedule->backups->stopping) {
         env_step_later(env, &schedule->step);
     }
+}
+
+/* Lost records stay in the store for as long as deleted ones. */
+static bool target_accepts_loss(const struct copy_target *target, const struct shard *shard, const char *topic)
+{
+    const struct topic_config_sources sources = {.image = shard->image,
+                                                 .config = shard->service->config,
+                                                 .broker_id = shard->node_id,
+                                                 .topic = string_of(topic)};
+    const int64_t waited_ms = (int64_t)((env_now_ns(shard->env) - target->loss_ns) / NS_PER_MS);
+
+    return target->loss_accepted || (target->loss_ns > 0 && waited_ms >= topic_config_undelete_ms(&sources));
 }
 
 /* Returns whether it has started a copy. */
@@ -162,6 +187,7 @@ static bool schedule_visit(struct copy_schedule *schedule, const struct partitio
                                             .partition = target->key,
                                             .leader_epoch = target->leader_epoch,
                                             .erase = erase,
+                                            .accepts_loss = target_accepts_loss(target, shard, partition->topic->name),
                                             .done = schedule_copied,
                                             .delayed = schedule_note_failure};
     copy_upload_start(&schedule->upload);

@@ -293,6 +293,26 @@ static enum status upload_no_work(struct store_task *task)
     return STATUS_OK;
 }
 
+static void upload_note_last_epoch(struct manifest *copy, const struct partition_log *log)
+{
+    const int32_t epoch = copy->objects.count > 0 ? partition_log_epoch_of(log, copy->end_offset - 1) : -1;
+
+    if (epoch >= 0) {
+        manifest_add_epoch(copy, epoch, copy->end_offset - 1);
+    }
+}
+
+/* Whether the log ends before the copy does, or a later leader has used the copy's last offset again. An earlier epoch
+ * shows nothing: a replica that has fetched a compacted log does not know where each epoch began. */
+static bool log_lacks_records_of(const struct partition_log *log, const struct manifest *copy)
+{
+    const int64_t last = copy->end_offset - 1;
+    const int32_t epoch = manifest_epoch_of(copy, last);
+
+    return copy->objects.count > 0 && last >= partition_log_start_offset(log) &&
+           (last >= partition_log_end_offset(log) || (epoch >= 0 && partition_log_epoch_of(log, last) > epoch));
+}
+
 static void upload_continue(void *context)
 {
     struct copy_upload *upload = context;
@@ -313,6 +333,7 @@ static void upload_continue(void *context)
         partition_read_wait(upload->shard->env, &upload->cold, upload_continue, upload);
     } else if (status == STATUS_END) {
         ASSERT(!upload->erase && upload->next.pages.count == 0 && upload->next.garbage_count == 0);
+        upload_note_last_epoch(&upload->next, partition->log);
         upload->next.written_ms = env_wall_ms(upload->shard->env);
         upload->name = upload_name(upload, STORE_KIND_MANIFEST, upload->next.sequence);
         upload_run(upload, upload_finish_work, upload_end);
@@ -329,6 +350,15 @@ static void upload_begun(struct store_task *task, enum status status)
 
     if (status != STATUS_OK || upload->erase || partition == NULL) {
         upload_end(task, partition == NULL ? STATUS_CLOSED : status);
+        return;
+    }
+    upload->lacks_records = log_lacks_records_of(partition->log, &upload->previous);
+    if (upload->lacks_records && !upload->accepts_loss) {
+        upload_end(task, store_fail(&task->call, STATUS_TRUNCATED,
+                                    "the log has lost records that its copy has, up to offset %lld, so no new copy is "
+                                    "made for remote.undelete.ms; get them back by an undelete or a restore from the "
+                                    "store, or give them up with millrace store repair --accept-loss",
+                                    (long long)upload->previous.end_offset - 1));
         return;
     }
     upload_rewind(upload, partition);
