@@ -247,8 +247,9 @@ static enum status work_run(struct store_task *task)
     if (work->kind == WORK_RECOVER && work->repair.accepts_loss) {
         return repair_run(&work->repair, task->store, &task->call);
     }
-    return store_fail(&task->call, status, "%s; run millrace store repair%s", task->call.problem,
-                      work->kind == WORK_RECOVER ? " --accept-loss" : "");
+    return store_fail(&task->call, status, "%s; %s", task->call.problem,
+                      work->kind == WORK_RECOVER ? "put the objects back, or run millrace store repair --accept-loss"
+                                                 : "run millrace store repair");
 }
 
 static void work_prepare_repair(struct tier_leader *leader)
@@ -368,6 +369,7 @@ void tier_work_start(struct tier_leader *leader, enum tier_work_kind kind, bool 
     revision->now_ms = env_wall_ms(tier->env);
     revision->base_name = remote->manifest;
     revision->base = remote->pointer;
+    revision->erasing = work_is_erasing(leader);
     revision->deleted = partition->role.log_start;
     revision->home = revision->key.location.cluster;
     if (!tier->owns) {

@@ -411,34 +411,6 @@ enum status revision_store(struct revision *revision, int32_t last_epoch, struct
 
 /* --- after a restore --- */
 
-static bool revision_add_size(void *sum, const struct store_entry *entry)
-{
-    *(uint64_t *)sum += entry->size;
-    return true;
-}
-
-/* For a partition without manifests. Usually its objects were erased in the history that is lost. If most of its data
- * is there, only a repair may decide: a sweep would delete what is given up here. */
-static enum status revision_accept_erasure(struct revision *revision, struct store *store, struct store_call *call,
-                                           const struct store_location *location)
-{
-    uint64_t bytes = 0;
-
-    revision_note_problem(revision, call, &revision->upload_failed);
-    const enum status status =
-        store_list(store, call, store_folder_of_kind(location, STORE_KIND_DATA).text, NULL, revision_add_size, &bytes);
-
-    if (status != STATUS_OK) {
-        return status;
-    }
-    if (revision->base.bytes > 0 && bytes > (uint64_t)revision->base.bytes / 2) {
-        revision->upload_failed = false;
-        return store_fail(call, STATUS_NOT_FOUND, "the store has the partition's data objects, but no manifest");
-    }
-    manifest_advance_start(&revision->manifest, revision->base.end_offset);
-    return STATUS_OK;
-}
-
 /* Loads the newest manifest, and makes it the base; or else the committed one, if there is one. */
 static enum status revision_load_newest(struct revision *revision, struct store *store, struct store_call *call)
 {
@@ -447,7 +419,6 @@ static enum status revision_load_newest(struct revision *revision, struct store 
                                         .topic = revision->key.location.topic,
                                         .partition = revision->key.location.partition};
     struct store_name newest;
-    struct store_key key;
     enum status status = tier_newest_manifest(store, call, &home, &newest, manifest);
 
     /* The lost history may have deleted and undeleted the topic. Its objects must not be taken for orphans. */
@@ -463,9 +434,10 @@ static enum status revision_load_newest(struct revision *revision, struct store 
         return status;
     }
     status = revision_load(revision, store, call);
-    if (status == STATUS_NOT_FOUND && store_name_parse(string_of(revision->base_name.text), &key) &&
-        uuid_equal(key.location.cluster, revision->home)) {
-        status = revision_accept_erasure(revision, store, call, &key.location);
+    /* The lost history may have erased other partitions too, but a bucket that is still being filled looks the same. */
+    if (status == STATUS_NOT_FOUND && revision->erasing) {
+        manifest_advance_start(manifest, revision->base.end_offset);
+        return STATUS_OK;
     }
     return status;
 }
