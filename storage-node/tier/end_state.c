@@ -1,6 +1,7 @@
 /* See end_state.h. */
 #include "storage-node/tier/end_state.h"
 
+#include "common/batch/control_record.h"
 #include "storage-node/log/producers/producer_snapshot.h"
 #include "storage-node/tier/repair.h"
 
@@ -92,5 +93,52 @@ enum status end_state_find(struct end_state_search *search, struct store *store,
         first -= more < first ? more : first;
         status = replay_from(search, first, store, call, manifest);
     }
+    return status;
+}
+
+/* A gap may have fewer offsets than there are open transactions. Only of aborted ones is it known where they end. */
+enum marker_need { MARKER_LOST, MARKER_MAYBE_LOST, MARKER_FOLLOWS, MARKER_NEED_COUNT };
+
+static enum marker_need marker_need(const struct open_transaction *open, const struct object_footer *footer,
+                                    int64_t gap_end)
+{
+    for (uint32_t i = 0; open->aborted && i < footer->aborted_count; i++) {
+        if (footer->aborted[i].producer_id == open->producer_id && footer->aborted[i].last_offset >= gap_end) {
+            return MARKER_FOLLOWS;
+        }
+    }
+    return open->aborted ? MARKER_LOST : MARKER_MAYBE_LOST;
+}
+
+/* A transaction that goes on after the gap becomes two with the same outcome. */
+enum status end_state_write_markers(struct end_state_search *search, struct store *store, struct store_call *call,
+                                    const struct manifest *manifest, int64_t gap_end, struct buffer *batches)
+{
+    const struct object_entry *last = &search->objects.entries[search->objects.count - 1];
+    struct manifest state = {.end_offset = last->end_offset};
+    struct object_footer footer = {0};
+    int64_t offset = last->end_offset;
+    enum status status = end_state_find(search, store, call, &state);
+
+    status = status == STATUS_OK && state.open_count > 0 ? object_footer_load(store, call, last, &footer) : status;
+    for (enum marker_need need = MARKER_LOST; need < MARKER_NEED_COUNT; need++) {
+        for (uint32_t i = 0; i < state.open_count && offset < gap_end; i++) {
+            const struct transaction_marker marker = {.commit = !state.open[i].aborted,
+                                                      .producer_id = state.open[i].producer_id,
+                                                      .producer_epoch = state.open[i].producer_epoch,
+                                                      .coordinator_epoch = -1,
+                                                      .timestamp = last->max_timestamp};
+            uint8_t batch[TRANSACTION_MARKER_SIZE];
+
+            if (marker_need(&state.open[i], &footer, gap_end) == need) {
+                transaction_marker_write(&marker, batch);
+                batch_assign((struct space){batch, sizeof(batch)}, offset, manifest_epoch_of(manifest, offset));
+                buffer_append(batches, batch, sizeof(batch));
+                offset++;
+            }
+        }
+    }
+    object_footer_deinit(&footer);
+    manifest_deinit(&state);
     return status;
 }

@@ -9,7 +9,7 @@
 #define END_STATE_PRODUCERS_BYTES_MAX ((size_t)1 << 20)
 
 struct end_state_search {
-    struct object_list objects; /* all of the manifest's that have records, also those in pages; borrowed */
+    struct object_list objects; /* the manifest's that have records, also those in pages; borrowed */
     int32_t open_count;         /* how many transactions are open; -1: unknown */
     bool producers;             /* they are wanted too */
     uint64_t downloaded_bytes;  /* output */
@@ -19,5 +19,11 @@ struct end_state_search {
  * last 256 MiB. A damaged object counts as a gap, across which no transaction stays open. */
 MUST_USE enum status end_state_find(struct end_state_search *search, struct store *store, struct store_call *call,
                                     struct manifest *manifest);
+
+/* Appends markers to `batches` that end the transactions which are open after the search's objects, at least one. They
+ * get the next offsets, below `gap_end`, and the leader epochs that `manifest` has for those. Blocks. */
+MUST_USE enum status end_state_write_markers(struct end_state_search *search, struct store *store,
+                                             struct store_call *call, const struct manifest *manifest, int64_t gap_end,
+                                             struct buffer *batches);
 
 #endif

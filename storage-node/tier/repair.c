@@ -323,15 +323,35 @@ static enum status salvage_judge(const struct salvage *salvage)
     return STATUS_OK;
 }
 
-/* Extends the manifest to `offset` without records: by a later start, or else by an empty object. A gap at the end
- * gets an empty batch, or readers would wait in front of it until another record is written. */
+/* Without these, a mirror would let each producer's next marker decide its transaction. */
+static enum status salvage_write_markers(const struct salvage *salvage, const struct manifest *manifest,
+                                         int64_t gap_end, struct buffer *markers)
+{
+    const struct object_list all = salvage_objects(salvage);
+    const uint32_t end = object_list_find(&all, manifest->end_offset);
+    uint32_t first = end - 1;
+
+    ASSERT(end > 0);
+    while (first > 0 && all.entries[first - 1].end_offset == all.entries[first].base_offset) {
+        first--;
+    }
+    struct end_state_search search = {.objects = {all.entries + first, end - first}, .open_count = -1};
+    const enum status status =
+        end_state_write_markers(&search, salvage->store, salvage->call, manifest, gap_end, markers);
+
+    salvage->repair->downloaded_bytes += search.downloaded_bytes;
+    return status;
+}
+
+/* Extends the manifest to `offset` without records: by a later start, or else by an object with only markers. A gap at
+ * the end gets an empty batch, or readers would wait in front of it until another record is written. */
 static enum status salvage_skip_to(const struct salvage *salvage, struct manifest *manifest, int64_t offset)
 {
     struct object_entry gap = {
         .base_offset = manifest->end_offset, .end_offset = offset, .uploaded_ms = salvage->revision->now_ms};
     struct object_builder builder = {0};
     struct batch_options options = batch_options_default();
-    enum status status = STATUS_OK;
+    struct buffer markers = {0};
     struct batch_builder last;
     struct store_body body;
 
@@ -342,11 +362,16 @@ static enum status salvage_skip_to(const struct salvage *salvage, struct manifes
     if (manifest->end_offset == offset) {
         return STATUS_OK;
     }
+    enum status status = salvage_write_markers(salvage, manifest, offset, &markers);
+
+    if (status == STATUS_OK) {
+        status = object_builder_add_bytes(&builder, buffer_bytes(&markers), INT64_MAX, OBJECT_BYTES_MAX);
+    }
     gap.name = revision_name(salvage->revision, STORE_KIND_DATA, gap.base_offset);
     options.base_offset = offset - 1;
     options.partition_leader_epoch = manifest_epoch_of(manifest, offset - 1);
     batch_builder_init(&last, &options);
-    if (offset == salvage->end) {
+    if (status == STATUS_OK && offset == salvage->end && builder.end_offset < offset) {
         batch_builder_extend(&last, offset - 1, TIMESTAMP_NONE);
         const struct space batch = batch_builder_finish(&last);
 
@@ -357,6 +382,7 @@ static enum status salvage_skip_to(const struct salvage *salvage, struct manifes
     manifest_append(manifest, &gap);
     object_builder_deinit(&builder);
     batch_builder_deinit(&last);
+    buffer_deinit(&markers);
     return status;
 }
 
