@@ -101,6 +101,10 @@ static void store_explain_refusal(const struct store_run *run, const struct tier
         cli_error("cannot %s: the controller cannot use it, or another cluster has claimed it", run->what);
         cli_hint("see why: millrace status --controllers HOST:PORT");
     }
+    if (run->operation == TIER_CLAIM || run->operation == TIER_FORCE_CLAIM) {
+        cli_hint("if the store is full (the controller logs store_claim_failed), raise its quota or delete the oldest "
+                 "of several backups in CLUSTER-ID/cluster/metadata/, and repeat this");
+    }
 }
 
 /* Waits for the next poll. Any node can report, so one that has stopped is replaced. */
@@ -282,13 +286,15 @@ int store_claim_command(struct cli *cli)
 int store_repair_command(struct cli *cli)
 {
     const bool forced = arguments_has(&cli->arguments, "accept-loss");
+    const char *question =
+        "give up for good all tiered records that the store lacks, and lost records that only a whole copy has";
     struct store_run run = {.cli = cli,
                             .node = cli_node(cli),
                             .operation = forced ? TIER_FORCE_REPAIR : TIER_REPAIR,
                             .what = "repair the store"};
 
-    return run.node != NULL && (!forced || confirm(cli, "give up for good all tiered records that the store lacks")) &&
-                   store_send(&run) && store_await_controller(&run) && store_await_leaders(&run)
+    return run.node != NULL && (!forced || confirm(cli, "%s", question)) && store_send(&run) &&
+                   store_await_controller(&run) && store_await_leaders(&run)
                ? EXIT_DONE
                : EXIT_FAILED;
 }

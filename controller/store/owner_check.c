@@ -116,8 +116,12 @@ static enum status check_put(struct owner_check *check, struct store *store, str
     const struct tier_ownership *ownership = &check->ownership;
     const enum status status = store_claim_put(store, call, folder, ownership->claim, &check->claims);
 
-    if (status != STATUS_NO_SPACE || ownership->role != TIER_OWNER) {
+    if (status != STATUS_NO_SPACE) {
         return status;
+    }
+    if (ownership->role != TIER_OWNER) {
+        return store_fail(call, status, "the store is full; make room for one small object, and repeat millrace store "
+                                        "claim: %s", call->problem);
     }
     check->full = check->proven || ownership->request == TIER_FORCE_CLAIM;
     return check->full ? store_claims_list(store, call, folder, ownership->claim, &check->claims)
