@@ -1,8 +1,10 @@
 /* Second clusters beside the owner of a folder in the store, takeovers, and repairs. */
 #include "common/metadata/restore.h"
 #include "common/store/inventory.h"
+#include "common/tier/copies.h"
 #include "common/tier/newest.h"
 #include "controller/store/backups.h"
+#include "storage-node/backup/backups.h"
 #include "tests/sim/tests/tiering_rig.h"
 #include "tests/sim/tier/twin.h"
 #include "tests/sim/world/disk.h"
@@ -416,6 +418,117 @@ static void a_restore_does_not_take_a_lost_manifest_for_a_purge(void **state)
     (void)expect_records(0, 12);
 }
 
+static void a_restore_gives_up_an_empty_folder_only_with_consent(void **state)
+{
+    const struct store_location location = home();
+
+    (void)state;
+    kill_all();
+    lose_folder(store_folder_of_partition(&location).text);
+    cluster_restore_at_start(site.cluster, 0, (struct bytes){0});
+    start_all();
+    assert_true(request(TIER_CLAIM));
+    assert_int_equal(pointer().start_offset, 0);
+    assert_non_null(strstr(progress().error, "--accept-loss"));
+    assert_true(request(TIER_FORCE_REPAIR));
+    expect_loss(12, 0, 12);
+    offload(4);
+    (void)expect_records(12, 16);
+}
+
+static void end_transaction(int64_t producer_id, bool commit)
+{
+    ask(&site.rig, to_transaction(), API_END_TXN, 3,
+        &(struct end_txn_request){.transactional_id = TRANSACTION, .producer_id = producer_id, .committed = commit},
+        end_txn_error);
+    wait_ns(SETTLE_NS);
+}
+
+/* The producer's next transaction has two records, and the opposite outcome. */
+static void lose_marker(bool commit)
+{
+    const int64_t producer_id = begin_transaction(&site.rig);
+
+    produce(&site.rig, 0, 1, producer_id);
+    send_records(7); /* the object is full before the marker */
+    end_transaction(producer_id, commit);
+    assert_int_equal(objects("data"), 5);
+    add_partition(&site.rig, producer_id);
+    produce_at(&site.rig, 0, 2, producer_id, 1);
+    end_transaction(producer_id, !commit);
+    lose_object(STORE_KIND_DATA, 4);
+    assert_true(request(TIER_FORCE_REPAIR));
+    assert_int_equal(pointer().lost_end, 21);
+    expect_mirrored(commit ? 1 : 2, commit ? 2 : 1);
+}
+
+static void a_mirror_gets_the_abort_marker_of_a_lost_object(void **state)
+{
+    (void)state;
+    lose_marker(false);
+}
+
+static void a_mirror_gets_the_commit_marker_of_a_lost_object(void **state)
+{
+    (void)state;
+    lose_marker(true);
+}
+
+/* Of the whole copy that a restore or an undelete would use. */
+static int64_t copy_end(void)
+{
+    struct store_location location = home();
+    struct whole_copy copy;
+
+    location.copy = true;
+    assert_int_equal(whole_copy_find(sim_store_of(site.store, NULL), &(struct store_call){0}, peek_image(site.cluster),
+                                     &location, true, &copy),
+                     STATUS_OK);
+    const int64_t end = copy.manifest.end_offset;
+
+    manifest_deinit(&copy.manifest);
+    return end;
+}
+
+/* A copy has four records. Then the metadata is restored, and the nodes are empty. */
+static int set_up_emptied(void **state)
+{
+    (void)set_up_local(state);
+    send_records(4);
+    configure(CONFIG_TOPIC, "remote.backup.enable", "true");
+    wait_ns(EXPOSED_NS);
+    kill_all();
+    for (unsigned i = 0; i < NODES; i++) {
+        sim_disk_replace(node(i));
+    }
+    cluster_restore_at_start(site.cluster, 0, (struct bytes){0});
+    start_all();
+    return 0;
+}
+
+static void an_empty_log_replaces_its_copy_only_with_consent(void **state)
+{
+    (void)state;
+    assert_true(request(TIER_CLAIM));
+    assert_true(request(TIER_REPAIR));
+    assert_int_equal(copy_end(), 4);
+    assert_true(backups_are_failing(leader_shard()->backups));
+    assert_true(request(TIER_FORCE_REPAIR));
+    assert_int_equal(copy_end(), 0);
+    assert_false(backups_are_failing(leader_shard()->backups));
+}
+
+static void a_log_with_other_records_replaces_its_copy_after_the_undelete_time(void **state)
+{
+    (void)state;
+    configure(CONFIG_TOPIC, "remote.undelete.ms", "30000");
+    send_records(6);
+    assert_true(request(TIER_CLAIM));
+    assert_int_equal(copy_end(), 4);
+    wait_ns(2 * EXPOSED_NS);
+    assert_int_equal(copy_end(), 6);
+}
+
 static void a_full_store_can_be_emptied(void **state)
 {
     struct delete_topics_request_topics topic = {.topic_id = site.id};
@@ -435,6 +548,22 @@ static void a_full_store_can_be_emptied(void **state)
     assert_int_equal(objects("data"), 3);
     assert_true(request(TIER_FORCE_CLAIM));
     assert_int_equal(objects(""), 0);
+}
+
+static void a_guest_is_told_how_to_claim_a_full_store(void **state)
+{
+    const char *line;
+    bool told = false;
+
+    (void)state;
+    sim_store_faults_set(site.store, &(struct sim_store_faults){.full = true});
+    assert_false(operator_requests(site.world, site.cluster, TIER_FORCE_CLAIM));
+    for (size_t i = 0; (line = narration_ring_line(&site.ring, i)) != NULL; i++) {
+        told |= strstr(line, "make room") != NULL;
+    }
+    assert_true(told);
+    set_store_down(false);
+    assert_true(request(TIER_CLAIM));
 }
 
 static void a_long_repair_outlasts_refused_requests(void **state)
@@ -541,6 +670,7 @@ static void a_copy_of_a_changed_quorum_is_a_guest_too(void **state)
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up_offloaded, tear_down_both)
+#define EMPTIED_TEST(name) cmocka_unit_test_setup_teardown(name, set_up_emptied, tear_down_both)
 
 int main(void)
 {
@@ -562,7 +692,13 @@ int main(void)
         TEST(readers_get_past_a_loss_at_the_end),
         TEST(a_guest_skips_only_what_the_owner_has_deleted),
         TEST(a_restore_does_not_take_a_lost_manifest_for_a_purge),
+        TEST(a_restore_gives_up_an_empty_folder_only_with_consent),
+        TEST(a_mirror_gets_the_abort_marker_of_a_lost_object),
+        TEST(a_mirror_gets_the_commit_marker_of_a_lost_object),
+        EMPTIED_TEST(an_empty_log_replaces_its_copy_only_with_consent),
+        EMPTIED_TEST(a_log_with_other_records_replaces_its_copy_after_the_undelete_time),
         TEST(a_full_store_can_be_emptied),
+        EMPTIED_TEST(a_guest_is_told_how_to_claim_a_full_store),
         TEST(a_long_repair_outlasts_refused_requests),
         TEST(tidying_looks_only_at_recent_claims),
         cmocka_unit_test_teardown(a_new_bucket_gets_the_whole_copies_at_once, tear_down_both),

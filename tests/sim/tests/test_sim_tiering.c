@@ -530,24 +530,6 @@ static bool has_uploaded(void *context)
     return pointer().end_offset > 0;
 }
 
-static void count_outcome(void *counts, const struct record *record, bool committed)
-{
-    (void)record;
-    ((int *)counts)[committed ? 1 : 0]++;
-}
-
-/* The topic has one record of a transaction. */
-static void expect_mirrored_outcome(bool commit)
-{
-    int counts[2] = {0};
-
-    site.mirror = (struct late_mirror){
-        .world = site.world, .source = site.cluster, .topic = TOPIC, .visit = count_outcome, .context = counts};
-    assert_true(late_mirror_read(&site.mirror));
-    assert_int_equal(counts[0], !commit);
-    assert_int_equal(counts[1], commit);
-}
-
 /* The first object is full before the transaction's marker, and the store is down from then on. */
 static void upload_without_marker(int64_t producer_id, bool commit)
 {
@@ -574,7 +556,7 @@ static void undelete_without_marker(bool commit)
     set_store_down(false);
     tier_change_request(&undeletion, &change);
     ask(&site.rig, to_any_node(), API_INCREMENTAL_ALTER_CONFIGS, TIER_REQUEST_VERSION, &undeletion, no_error);
-    expect_mirrored_outcome(commit);
+    expect_mirrored(commit, !commit);
     assert_true(was_logged("transaction_markers_restored"));
 }
 
@@ -610,7 +592,7 @@ static void lose_marker(bool commit)
     wait_ns(SETTLE_NS);
     assert_int_equal(pointer().end_offset, remote_end + 2);
     assert_int_equal(pointer().open_count, 0);
-    expect_mirrored_outcome(commit);
+    expect_mirrored(commit, !commit);
 }
 
 static void a_lost_commit_marker_is_written_before_any_record(void **state)

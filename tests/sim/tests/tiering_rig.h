@@ -344,6 +344,24 @@ static inline int64_t expect_records(int64_t from, int64_t end)
     return aborted;
 }
 
+static inline void count_outcome(void *counts, const struct record *record, bool committed)
+{
+    (void)record;
+    ((int *)counts)[committed ? 1 : 0]++;
+}
+
+/* The numbers of transactional records in a new mirror. */
+static inline void expect_mirrored(int committed, int aborted)
+{
+    int counts[2] = {0};
+
+    site.mirror = (struct late_mirror){
+        .world = site.world, .source = site.cluster, .topic = TOPIC, .visit = count_outcome, .context = counts};
+    assert_true(late_mirror_read(&site.mirror));
+    assert_int_equal(counts[0], aborted);
+    assert_int_equal(counts[1], committed);
+}
+
 static inline void delete_before(int64_t offset)
 {
     struct delete_records_request_topics_partitions wanted = {.offset = offset};
