@@ -449,6 +449,15 @@ def a_changed_password_and_a_lost_source(stack):
     target.await_copy(source, 'orders')
     target.await_health()
 
+    source.run('consume orders --group hidden -c 1')
+    await_equal('the copied offset', [1], lambda: target.committed('hidden'))
+    source.run('acl rm mirror Describe group:* --yes')
+    target.await_remark('hidden: .*Describe it there')
+    target.run('mirror failover old --yes')
+    source.run('acl rm mirror Read,DescribeConfigs topic:orders --yes')
+    wait_until('the notice', HANG_SECONDS,
+               lambda: 'orders: the source no longer shows' in target.run('mirror check old', code=None).stderr)
+
 
 def mirrors_move_while_they_copy_and_are_promoted(stack):
     source, target = Site(stack).up(), Site(stack).up('--nodes', '3', '--set', 'default.replication.factor=2',

@@ -134,6 +134,7 @@ static void list_topics(struct round *round)
     }
     qsort(result->topics, (size_t)result->topics_count, sizeof(*result->topics), compare_rows);
     notice_unmatched_topics(round);
+    notice_unwatched_topics(round);
     round_find_leftovers(round);
 }
 

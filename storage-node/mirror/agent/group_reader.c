@@ -493,8 +493,8 @@ static void take_coordinators(struct round *round, struct round_call *call)
         groups[i]->sides[SIDE_SOURCE] = found;
         if (found.error != ERROR_NONE) {
             findings_add(&round->findings, finding_kind_of(found.error), "offsets_unknown", groups[i]->id,
-                         "cannot ask the source whether it has deleted the group: %s; if this lasts, delete the group "
-                         "here or exclude it", round_call_text(call, found.error));
+                         "cannot ask the source whether it has deleted the group: %s; if this lasts, allow the link's "
+                         "user to Describe it there, or exclude it", round_call_text(call, found.error));
         }
     }
 }

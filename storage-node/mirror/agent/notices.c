@@ -50,6 +50,26 @@ void notice_unmatched_topics(struct round *round)
     }
 }
 
+void notice_unwatched_topics(struct round *round)
+{
+    bool *shown = round_alloc(round, round->topic_count, sizeof(*shown));
+
+    for (int32_t i = 0; i < round->metadata->topics_count; i++) {
+        const struct mirror_topic *topic = round_topic(round, round->metadata->topics[i].name);
+
+        if (topic != NULL) {
+            shown[topic - round->topics] = true;
+        }
+    }
+    for (size_t i = 0; i < round->topic_count; i++) {
+        if (!shown[i] && round->topics[i].state == MIRROR_PROMOTED) {
+            findings_add(&round->findings, FINDING_NOTICE, "topic_unwatched", round->topics[i].name,
+                         "the source no longer shows it; unless it was deleted, allow the link's user to Describe it, "
+                         "or stranded records go unnoticed");
+        }
+    }
+}
+
 /* Before the first copy, members at the source are the normal case. */
 static bool reads_a_mirrored_topic(const struct round *round, const struct group_presence *source)
 {
