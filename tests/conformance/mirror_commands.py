@@ -607,6 +607,8 @@ def a_former_source_keeps_what_was_never_copied(stack):
     first.run('consume bills --group both -c 1')
     second.run('mirror rm old bills')
     expect_in('a mirror without a pattern', 'group_not_copied:both', str(second.result('mirror check old', code=1)))
+    second.run('mirror accept old group_not_copied:both')
+    second.run('mirror promote old bills')  # although an ACL of the other topic is missing
 
     second.run('mirror failover old --yes')
     first.run('mirror reverse back orders --yes')

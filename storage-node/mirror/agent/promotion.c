@@ -82,10 +82,24 @@ static void close_groups(struct round *round)
     }
 }
 
+/* ACLs are compared for the whole link, but as in the command's check, the losses of other topics do not count. */
+static bool has_unaccepted_loss(struct round *round)
+{
+    (void)findings_apply_acceptances(&round->findings, &round->link);
+    for (size_t i = 0; i < round->findings.count; i++) {
+        const struct mirror_finding *row = &round->findings.items[i].row;
+
+        if (row->loss > 0 && row->error && (row->topic.size == 0 || round_topic(round, row->topic) != NULL)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void complete_promotions(struct round *round)
 {
     ASSERT(round->closing);
-    if (findings_apply_acceptances(&round->findings, &round->link) > 0) {
+    if (has_unaccepted_loss(round)) {
         return;
     }
     keep_drained_topics(round);
