@@ -689,6 +689,8 @@ def replicas_defaults_and_tiers_are_kept_or_named(stack):
     wait_until('records that are only in the store', HANG_SECONDS, lambda: check(large)[0]['bytes_needed'] < 7e6)
     expect('on one node', [1, 1, False], check(small)[1])
     small.refuses('mirror check old', 'config set cluster log.retention.ms=2592000000')
+    small.run('config set cluster log.retention.ms=-1')
+    small.refuses('mirror check old', 'other topics here at risk')
     small.run('config set cluster log.retention.ms=2592000000')
     small.refuses('mirror check old', 'factor is 2 at the source and 1 here')
     small.refuses('mirror add old history --replicas 2', 'nodes that take replicas is 1')

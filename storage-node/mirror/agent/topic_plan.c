@@ -233,12 +233,18 @@ static void compare_default(const struct planner *planner, struct string key, co
     const char *broker_key = topic_config_find(key)->synonyms[0].key;
 
     if (broker_key != NULL && setting_differs(key, source, &here)) {
+        const char *advice =
+            is_weaker(key, &here, source) /* NOLINT(readability-suspicious-call-argument): the other direction */
+                ? "name it in the tool's files, because the source's default would put other topics here at risk"
+                : arena_format(planner->arena, "run millrace config set cluster %s=%.*s", broker_key,
+                               STRING_ARGS(source->text)).data;
+
         report_difference(
             planner, setting_loss("default_differs", key, source, &here),
             arena_format(planner->arena,
                          "the default is %.*s at the source and %.*s here, which applies if a tool such as Strimzi or "
-                         "Terraform removes the mirrors' own setting; run millrace config set cluster %s=%.*s",
-                         STRING_ARGS(source->text), STRING_ARGS(here.text), broker_key, STRING_ARGS(source->text)));
+                         "Terraform removes the mirrors' own setting; %s",
+                         STRING_ARGS(source->text), STRING_ARGS(here.text), advice));
     }
 }
 
