@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import re
+import signal
 import subprocess
 import tempfile
 
@@ -658,6 +659,13 @@ def a_standby_is_no_loss_of_the_former_link(stack):
     first.link('back', second.port)
     second.run('mirror add old *')
     second.await_copy(first, 'orders')
+    node = int((first.home / '.local' / 'node-1.pid').read_text(encoding='utf-8').split()[0])
+    os.kill(node, signal.SIGSTOP)
+    try:
+        second.run('mirror set old --rate 1MB')  # outdates the comparison
+        second.run('mirror status --wait --timeout 1', code=1)
+    finally:
+        os.kill(node, signal.SIGCONT)
     second.run('mirror failover old --yes')
     second.run('topic create later -p 1')
     first.run('mirror reverse back --yes')
