@@ -306,6 +306,7 @@ static void links_accept(struct links *links, unsigned site, const struct mirror
         sim_say(links->pair->world, "accepts %.*s", STRING_ARGS(list->items[i].name));
     }
     if (list->unaccepted > 0) {
+        model_list(&links->accepted[site], list);
         (void)links_send(links, site, &change, 1);
     }
     arena_deinit(&arena);
@@ -363,6 +364,9 @@ bool links_compare(struct links *links, struct model_report *report)
     const struct mirror_differences list = mirror_differences_of(view, &view->links[0], &check, &arena);
     const bool passed = mirror_differences_pass(&list) && mirror_promotion_of(view) == MIRROR_PROMOTION_DONE;
 
+    if (list.state == MIRROR_COMPARISON_CURRENT && mirror_count_in_state(view, MIRROR_PROMOTED) == 0) {
+        report->accepted = NULL;
+    }
     model_list(report, &list);
     links_accept(links, site, &list);
     arena_deinit(&arena);

@@ -19,6 +19,7 @@ struct links {
     struct mirror_status_call status;
     uint64_t status_ns; /* when it was asked for */
     struct mirror_changes_call changes;
+    struct model_report accepted[SITES]; /* in any leg */
     struct uuid doomed_id; /* of a tiered topic that cannot be reversed, and is to be copied anew; zero: none */
     unsigned repairs; /* mirrors that were deleted and added again */
 };

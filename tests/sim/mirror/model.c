@@ -282,22 +282,31 @@ void model_list(struct model_report *report, const struct mirror_differences *li
     }
 }
 
+static bool report_lists(const struct model_report *report, enum model_kind kind, const char *subject, int64_t loss)
+{
+    for (size_t i = 0; i < report->listed_count; i++) {
+        const struct model_listed *row = &report->listed[i];
+
+        if (row->kind == kind && row->loss >= loss && strcmp(row->subject, subject) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void expect_listed(const struct model *model, const struct model_report *report, enum model_kind kind,
                           const char *subject, int64_t loss)
 {
     char situation[TALLY_NAME_SIZE];
 
-    for (size_t i = 0; i < report->listed_count; i++) {
-        const struct model_listed *row = &report->listed[i];
-
-        if (row->kind == kind && row->loss >= loss && strcmp(row->subject, subject) == 0) {
-            snprintf(situation, sizeof(situation), "mirror: %s lists %s", report->command, model_kinds[kind].text);
-            sim_reached(model->pair->world, situation);
-            return;
-        }
+    if (report_lists(report, kind, subject, loss)) {
+        snprintf(situation, sizeof(situation), "mirror: %s lists %s", report->command, model_kinds[kind].text);
+        sim_reached(model->pair->world, situation);
+    } else if (kind < MODEL_SETTING || report->accepted == NULL ||
+               !report_lists(report->accepted, kind, subject, loss)) {
+        sim_fail(model->pair->world, "M19: %s succeeds, and does not list a difference in %s: %s, of size %" PRId64,
+                 report->command, model_kinds[kind].text, subject, loss);
     }
-    sim_fail(model->pair->world, "M19: %s succeeds, and does not list a difference in %s: %s, of size %" PRId64,
-             report->command, model_kinds[kind].text, subject, loss);
 }
 
 void model_check(struct model *model, const struct model_report *report)
