@@ -53,6 +53,24 @@ const struct sim_inode *stored_segment_next(const struct sim_inode *log, int64_t
     return next;
 }
 
+bool stored_batch_next(struct bytes *rest, struct bytes *batch, int64_t next, int64_t start)
+{
+    const struct bytes all = *rest;
+    struct batch_header header;
+
+    if (batch_next(rest, batch) == STATUS_OK) {
+        return true;
+    }
+    for (size_t at = 1; next < start && at < all.size; at++) {
+        *rest = bytes_of(all.data + at, all.size - at);
+        if (batch_next(rest, batch) == STATUS_OK && batch_header_read(*batch, &header) == STATUS_OK &&
+            batch_crc_matches(*batch)) {
+            return header.base_offset >= next && header.base_offset <= start;
+        }
+    }
+    return false;
+}
+
 static bool walk_batch(const struct walk *walk, struct bytes batch)
 {
     struct record_iterator iterator;
@@ -84,9 +102,12 @@ static void walk_segment(const struct walk *walk, const struct sim_inode *segmen
     const size_t size = (size_t)segment->cached.size;
     uint8_t *bytes = sim_alloc(size + 1);
     struct bytes rest = bytes_of(bytes, content_read(&segment->cached, 0, bytes, size));
+    struct batch_header header;
     struct bytes batch;
+    int64_t next = base;
 
-    while (batch_next(&rest, &batch) == STATUS_OK) {
+    while (stored_batch_next(&rest, &batch, next, walk->replica->log->log_start)) {
+        next = batch_header_read(batch, &header) == STATUS_OK ? batch_last_offset(&header) + 1 : next;
         if (!walk_batch(walk, batch) && !walk->damaged) {
             sim_fail(walk->node->world, "%s-%d: segment %" PRId64 " on %s has a damaged batch",
                      walk->replica->topic->name, walk->replica->index, base, sim_process_name(walk->node));

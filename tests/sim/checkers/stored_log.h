@@ -11,6 +11,9 @@
 int64_t stored_segment_base(const char *name);
 /* The segment with the smallest base offset above *base, which becomes its own; NULL if there is none. */
 const struct sim_inode *stored_segment_next(const struct sim_inode *log, int64_t *base);
+/* Takes the next batch of a segment that has been read up to the offset `next`; false: there is none. Skips a hole
+ * that has held only records below the log's `start`, because no node repairs that. */
+bool stored_batch_next(struct bytes *rest, struct bytes *batch, int64_t next, int64_t start);
 
 /* One batch whose checksum matches. `records` is positioned before its first record. */
 typedef void (*stored_visit)(void *context, const struct batch_header *header, struct record_iterator *records);

@@ -485,7 +485,8 @@ static const char *inspect_batches(struct inspection *inspection, const struct s
     struct batch_header header;
     struct bytes batch;
 
-    while (inspection->next < inspection->end && batch_next(&rest, &batch) == STATUS_OK) {
+    while (inspection->next < inspection->end &&
+           stored_batch_next(&rest, &batch, inspection->next, inspection->start)) {
         const uint64_t position = (uint64_t)(batch.data - all.data);
 
         if (batch_header_read(batch, &header) != STATUS_OK || header.base_offset < inspection->next ||
