@@ -11,8 +11,11 @@ void mirror_enter_state(const struct decision *decision, struct mirror_topic *to
 {
     topic->state = (int8_t)state;
     topic->generation++;
-    topic->changed_ms = decision->now_ms;
-    topic->deadline_ms = state == MIRROR_PROMOTING ? topic->deadline_ms : -1;
+    /* A promotion keeps both times of its request: the agent waits for their difference, and clocks can jump. */
+    if (state != MIRROR_PROMOTING) {
+        topic->changed_ms = decision->now_ms;
+        topic->deadline_ms = -1;
+    }
     mirror_topic_store(decision->records, decision->image, topic);
 }
 
@@ -188,7 +191,8 @@ bool mirror_decide_promote(struct mirror_decision *step)
                            mirror_stop_remedy(stopped.stop));
     }
     /* Also if it is promoting already: what was drained before this request says nothing about later writes. */
-    topic->deadline_ms = step->decision.now_ms + timeout_ms;
+    topic->changed_ms = step->decision.now_ms;
+    topic->deadline_ms = topic->changed_ms + timeout_ms;
     mirror_enter_state(&step->decision, topic, MIRROR_PROMOTING);
     return true;
 }

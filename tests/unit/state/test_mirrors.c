@@ -306,7 +306,9 @@ static void only_the_current_attempt_promotes(void **state)
     grow = change_of(fixture, MIRROR_GROW, "a");
     grow.partition_count = 3;
     grow.source_epoch = 5000;
+    fixture->decision.now_ms -= 500; /* a clock that is set back must not extend the timeout */
     assert_int_equal(send_change(fixture, grow), ERROR_NONE);
+    assert_int_equal(stored(fixture, "a").deadline_ms - stored(fixture, "a").changed_ms, 1000);
     assert_int_equal(send_change(fixture, complete), ERROR_INVALID_UPDATE_VERSION);
     complete = change_of(fixture, MIRROR_COMPLETE, "a");
     assert_int_equal(send_change(fixture, complete), ERROR_NONE);
