@@ -593,6 +593,10 @@ def a_reversal_brings_back_no_right_or_group_in_silence(stack):
     second.run('mirror reverse old --yes')
     wait_until('an ACL from a link that was sealed', HANG_SECONDS, lambda: 'joiner' in second.run('acl ls').stdout)
 
+    second.run('acl add outdated Read topic:orders')
+    second.run('topic delete orders --yes')
+    second.refuses('mirror add old orders --acls', 'acl_only_here:User:outdated/Allow/Read/Topic/orders', code=0)
+
 
 def a_former_source_keeps_what_was_never_copied(stack):
     first, second = guarded_site(stack), guarded_site(stack)

@@ -19,6 +19,7 @@ struct acl_planner {
     struct acl_names wide_prefixes; /* of the source's grants on many topics that hold here; empty for all topics */
     struct buffer changes[ACL_STAGES];
     size_t confined_grants;
+    bool needs_origins;
     struct arena *arena;
     struct findings *findings;
 };
@@ -99,6 +100,38 @@ static bool acl_is_wanted(const struct acl_scope *scope, const struct acl *acl)
         return covers_many(acl) || mirror_link_selects_group(scope->link, acl->name);
     }
     return acl->resource_type == ACL_TRANSACTIONAL_ID;
+}
+
+/* Once the source has removed the topic's link, any cluster may have been the origin. */
+static bool may_come_from(const struct mirror_report *report, const struct mirror_topic *topic,
+                          struct string cluster_id)
+{
+    for (int32_t i = 0; i < report->links_count; i++) {
+        if (string_equal(report->links[i].name, topic->link)) {
+            return string_equal(report->links[i].source_cluster_id, cluster_id);
+        }
+    }
+    return true;
+}
+
+void acl_scope_add_returning(struct acl_scope *scope, const struct mirror_report *report, struct string cluster_id,
+                             struct arena *arena)
+{
+    struct acl_names taken = {.items = arena_need(arena, (size_t)report->topics_count + 1, sizeof(struct string))};
+    struct acl_names all = {.items = arena_need(arena, scope->mirrors.count + 1, sizeof(struct string))};
+
+    for (int32_t i = 0; i < report->topics_count; i++) {
+        if (may_come_from(report, &report->topics[i], cluster_id)) {
+            taken.items[taken.count++] = report->topics[i].name;
+        }
+    }
+    acl_names_sort(&taken);
+    for (size_t i = 0; i < scope->mirrors.count; i++) {
+        if (has_name(taken, scope->mirrors.items[i]) || has_name(scope->reversed, scope->mirrors.items[i])) {
+            all.items[all.count++] = scope->mirrors.items[i];
+        }
+    }
+    scope->reversed = all;
 }
 
 /* --- the source's ACLs --- */
@@ -347,6 +380,8 @@ static void plan_leftover(struct acl_planner *planner, const struct stored_acl *
     if ((linked || (reversed && !of_local_group)) && acl_is_wanted(scope, acl)) {
         findings_add_loss(planner->findings, acl_loss(planner, "acl_only_here", acl, 1),
                           "the source does not have this ACL; if it was deleted there, delete it here too");
+    } else if (!of_local_group && scope->mirrors.count > 0 && acl_is_wanted(scope, acl)) {
+        planner->needs_origins = true;
     }
 }
 
@@ -390,6 +425,7 @@ struct acl_plan agent_plan_acls(const struct describe_acls_response *source, con
     for (size_t i = 0; i < acl_set_count(scope->acls); i++) {
         review_local_acl(&planner, acl_set_at(scope->acls, i));
     }
+    plan.needs_origins = planner.needs_origins;
     for (int stage = 0; stage < ACL_STAGES; stage++) {
         struct buffer *changes = &planner.changes[stage];
 

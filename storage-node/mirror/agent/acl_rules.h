@@ -14,6 +14,7 @@ struct acl_plan {
     struct acl *changes[ACL_STAGES]; /* they borrow the strings of the source's response and of the scope */
     size_t counts[ACL_STAGES];
     int32_t wanted; /* the source's ACLs that the link copies */
+    bool needs_origins; /* a further ACL would be listed if all mirrors were among the scope's `reversed` */
 };
 
 /* Names of resources of one type, ascending. */
@@ -27,7 +28,7 @@ struct acl_scope {
     const struct mirror_link *link;
     const struct acl_set *acls;
     struct acl_names mirrors;  /* the link's unpromoted topics */
-    struct acl_names reversed; /* those of them that have been reversed */
+    struct acl_names reversed; /* those of them that have been reversed, or return to this cluster as new copies */
     struct acl_names promoted;
     struct acl_names local_topics; /* all others, except internal ones */
     struct acl_names local_groups; /* with offsets on those */
@@ -36,6 +37,10 @@ struct acl_scope {
 };
 
 void acl_names_sort(struct acl_names *names);
+/* Adds to scope->reversed the mirrors whose originals the source, by its `report`, has taken over from the cluster
+ * `cluster_id`. The ACLs of a topic that was deleted and added instead of reversed are just as outdated. */
+void acl_scope_add_returning(struct acl_scope *scope, const struct mirror_report *report, struct string cluster_id,
+                             struct arena *arena);
 /* No ACL that the plan creates covers a local topic or group, and it deletes only the link's ACLs. An ACL that would
  * cover one is confined: it is copied for each name of the link that it covers. */
 struct acl_plan agent_plan_acls(const struct describe_acls_response *source, const struct acl_scope *scope,

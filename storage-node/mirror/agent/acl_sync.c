@@ -7,9 +7,11 @@
 #include "common/sasl/client.h"
 #include "common/wire/error.h"
 #include "storage-node/mirror/agent/group_reader.h"
+#include "storage-node/server/shard/service.h"
 
 #include "wire/create_acls.h"
 #include "wire/delete_acls.h"
+#include "wire/describe_cluster.h"
 
 #define ACLS_PER_REQUEST THRESHOLD("mirror.acls_per_request", 1000, 1, 3)
 #define CREATE_ACLS_VERSION_WITH_TAGS 2
@@ -136,6 +138,24 @@ static void survey_groups(struct round *round)
     }
 }
 
+/* The second plan has the same changes, and only adds findings. */
+static void take_origins(struct round *round, struct round_call *call)
+{
+    const struct describe_cluster_response *response = call->call.response;
+    const int16_t error = (int16_t)(response != NULL ? response->error_code : kafka_call_error(&call->call));
+    struct acl_sync *sync = round->acl_sync;
+
+    if (error != ERROR_NONE && error != ERROR_UNSUPPORTED_VERSION) {
+        findings_add(&round->findings, finding_kind_of(error), "mirrors_unknown", STRING_NULL,
+                     "cannot ask the source whether its topics come from this cluster: %s",
+                     round_call_text(call, error));
+    } else if (response != NULL && response->mirror_report_count > 0) {
+        acl_scope_add_returning(&sync->scope, response->mirror_report,
+                                string_of(round->agents->shard->service->cluster_id), &round->arena);
+        sync->plan = agent_plan_acls(sync->source, &sync->scope, &round->arena, &round->findings);
+    }
+}
+
 static void plan_acls(struct round *round)
 {
     const struct group_sync *groups = round->group_sync;
@@ -158,6 +178,9 @@ static void plan_acls(struct round *round)
     }
     findings_init(&ignored);
     sync->plan = agent_plan_acls(sync->source, scope, &round->arena, copies_acls(round) ? &round->findings : &ignored);
+    if (sync->plan.needs_origins && copies_acls(round)) {
+        round_ask_source_mirrors(round, take_origins);
+    }
     findings_deinit(&ignored);
     if (!round->link.acls) {
         const struct sasl_identity *user = round->source->client.options.connection.identity;

@@ -201,14 +201,7 @@ static void ask_for_reversals(struct round *round)
         at++;
     }
     if (at < round->leftover_count) {
-        struct describe_cluster_request *request = round_alloc(round, 0, sizeof(*request));
-
-        describe_cluster_request_init(request);
-        request->mirror_query = round_alloc(round, 0, sizeof(*request->mirror_query));
-        request->mirror_query[request->mirror_query_count++] =
-            (struct mirror_query){.link = STRING(""), .topic = STRING(""), .stored = true};
-        round_send(round, &(struct round_call){.call = {.key = API_DESCRIBE_CLUSTER, .request = request},
-                                               .take = drop_reversed_topics});
+        round_ask_source_mirrors(round, drop_reversed_topics);
     }
 }
 

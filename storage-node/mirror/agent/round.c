@@ -8,6 +8,8 @@
 #include "storage-node/mirror/agent/agent_rules.h"
 #include "storage-node/server/shard/service.h"
 
+#include "wire/describe_cluster.h"
+
 #include <stdlib.h>
 
 #define CALLS_AT_ONCE THRESHOLD("mirror.calls_at_once", 16, 1, 3)
@@ -414,4 +416,15 @@ void round_ask_settings(struct round *round, const struct string *names, size_t 
         round_send(round, &(struct round_call){.call = {.key = API_DESCRIBE_CONFIGS, .request = request},
                                                .take = take_described});
     }
+}
+
+void round_ask_source_mirrors(struct round *round, void (*take)(struct round *round, struct round_call *call))
+{
+    struct describe_cluster_request *request = round_alloc(round, 0, sizeof(*request));
+
+    describe_cluster_request_init(request);
+    request->mirror_query = round_alloc(round, 0, sizeof(*request->mirror_query));
+    request->mirror_query[request->mirror_query_count++] =
+        (struct mirror_query){.link = STRING(""), .topic = STRING(""), .stored = true};
+    round_send(round, &(struct round_call){.call = {.key = API_DESCRIBE_CLUSTER, .request = request}, .take = take});
 }

@@ -146,6 +146,8 @@ void round_ask_metadata(struct round *round, struct metadata_request_topics *top
 /* Asks the source for the settings of topics. `take` gets each response; a request that fails becomes a finding. */
 void round_ask_settings(struct round *round, const struct string *names, size_t count,
                         void (*take)(struct round *round, const struct describe_configs_response *response));
+/* Asks the source for its own links and mirrors, by a DescribeCluster. Kafka's response has no report. */
+void round_ask_source_mirrors(struct round *round, void (*take)(struct round *round, struct round_call *call));
 
 /* --- lists of steps --- */
 

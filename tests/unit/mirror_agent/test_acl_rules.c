@@ -133,6 +133,26 @@ static void after_a_reversal_the_acls_that_the_source_lacks_are_listed(void **st
                 "acl_only_here a1;acl_only_here a*;acl_only_here theirs;");
 }
 
+static void a_topic_that_returns_as_a_new_copy_counts_as_reversed(void **state)
+{
+    struct mirror_link links[] = {{.name = STRING("far"), .source_cluster_id = STRING("third")},
+                                  {.name = STRING("home"), .source_cluster_id = STRING("ours")}};
+    struct mirror_topic topics[] = {{.name = STRING("b"), .link = STRING("home")},
+                                    {.name = STRING("c"), .link = STRING("far")},
+                                    {.name = STRING("d"), .link = STRING("")},
+                                    {.name = STRING("f"), .link = STRING("home")}};
+    const struct mirror_report report = {.links = links, .links_count = 2, .topics = topics, .topics_count = 4};
+    struct acl_scope scope = {.mirrors = NAMES(STRING("a"), STRING("b"), STRING("c"), STRING("d"), STRING("e")),
+                              .reversed = NAMES(STRING("a"))};
+    struct arena arena;
+
+    (void)state;
+    arena_init(&arena, SIZE_MAX / 2);
+    acl_scope_add_returning(&scope, &report, STRING("ours"), &arena);
+    assert_plan(scope, "", "+T:a +T:b +T:c +T:d +T:e +T:f", "acl_only_here a;acl_only_here b;acl_only_here d;");
+    arena_deinit(&arena);
+}
+
 static void a_wide_grant_comes_with_its_denials_for_topics_that_do_not_exist_yet(void **state)
 {
     struct acl_scope scope = {.mirrors = NAMES(STRING("a1"))};
@@ -202,6 +222,7 @@ int main(void)
         cmocka_unit_test(a_link_copies_the_acls_of_its_topics_and_deletes_only_its_own),
         cmocka_unit_test(an_acl_that_covers_a_local_resource_is_confined),
         cmocka_unit_test(after_a_reversal_the_acls_that_the_source_lacks_are_listed),
+        cmocka_unit_test(a_topic_that_returns_as_a_new_copy_counts_as_reversed),
         cmocka_unit_test(a_wide_grant_comes_with_its_denials_for_topics_that_do_not_exist_yet),
         cmocka_unit_test(a_user_of_a_promoted_topic_keeps_its_groups_and_transactional_ids),
         cmocka_unit_test(an_acl_that_is_not_valid_here_is_a_loss),
