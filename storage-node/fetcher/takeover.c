@@ -2,6 +2,7 @@
 #include "storage-node/fetcher/takeover.h"
 
 #include "common/base/ids.h"
+#include "common/base/integers.h"
 #include "common/metadata/features.h"
 #include "common/trace/trace.h"
 #include "storage-node/fetcher/replica_fetcher_private.h"
@@ -57,6 +58,17 @@ bool takeover_keeps_tail(struct fetch_state *follow, const struct fetch_response
     const uint64_t since_ns = continues ? follow->takeover.since_ns : now_ns;
 
     follow->takeover.active = false;
+    /* This may be the only intact copy. A damaged leader resigns by itself once the ISR has another member. */
+    if (result->source_verdict == SOURCE_DAMAGED && cut < partition->high_watermark &&
+        !partition_has_doomed_tail(partition) && !partition_log_head_is_doubtful(partition->log)) {
+        const int64_t matched = int64_min(partition->high_watermark, result->diverging_epoch.end_offset);
+
+        follow->takeover = (struct takeover){.since_ns = since_ns,
+                                             .matched_offset = matched >= required ? matched : -1,
+                                             .leader_epoch = follow->fetch_epoch,
+                                             .active = true};
+        return true;
+    }
     /* Records that the leader has committed beyond `cut` outrank those of this log. */
     if (required < 0 || result->high_watermark > cut || !is_possible(follow, cut)) {
         return false;

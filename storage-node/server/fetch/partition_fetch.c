@@ -119,6 +119,18 @@ static bool read_tail_is_unverifiable(const struct partition_fetch *read)
            position->last_fetched_epoch < partition_log_epoch_of(log, position->offset);
 }
 
+/* Whether damage borders on the epoch that was found instead of the follower's, which this log may then have had. */
+static bool damage_may_hide_epoch(const struct partition_fetch *read, struct epoch_end found)
+{
+    const struct partition_log *log = read->partition->log;
+    struct log_damage damage;
+
+    return found.epoch != read->position->last_fetched_epoch && partition_log_damage(log, &damage) &&
+           damage.from < found.offset &&
+           (damage.to >= found.offset || (partition_log_epoch_of(log, damage.from) < found.epoch &&
+                                          partition_log_epoch_of(log, damage.to) == found.epoch));
+}
+
 /* KIP-320: READ_REJECTED if the reader's log diverges from this one below its fetch offset. The result says where. */
 static enum read_status read_check_divergence(const struct partition_fetch *read, struct read_result *result)
 {
@@ -155,6 +167,9 @@ static enum read_status read_check_divergence(const struct partition_fetch *read
         result->high_watermark = leader->high_watermark; /* no takeover may replace the records below it */
         result->required_end = leader->high_watermark > epoch_start ? leader->high_watermark : epoch_start;
         result->unconfirmed = !partition_is_confirmed(leader);
+        if (damage_may_hide_epoch(read, end)) {
+            result->source_verdict = SOURCE_DAMAGED;
+        }
     }
     return READ_REJECTED;
 }

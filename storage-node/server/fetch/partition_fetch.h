@@ -86,7 +86,7 @@ struct read_result {
     bool joining;              /* for followers: followers_is_joining */
     int32_t first_batch_epoch; /* for followers: the slice's first epoch, if known to exceed the leader epoch; else 0 */
     int32_t preferred_replica;
-    int8_t source_verdict; /* for a damaged follower: enum source_verdict */
+    int8_t source_verdict; /* enum source_verdict: for a damaged follower, or if damage may explain diverging_epoch */
     int32_t aborted_count;
     int16_t error;
     bool unconfirmed; /* with required_end: the leader may have lost its tail, and yields to a longer log */

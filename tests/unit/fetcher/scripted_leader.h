@@ -40,6 +40,7 @@ struct told {
     int64_t purged_end;
     int32_t first_batch_epoch;
     bool joining;
+    bool damaged; /* with diverging_end, which a replica then needs to join the ISR */
 };
 
 extern struct leader leader;

@@ -172,6 +172,22 @@ static void what_the_leader_does_not_have_is_cut_by_a_worker(void **state)
     assert_int_equal(partition_log_epoch_of(follower()->log, 4), EPOCH + 2);
 }
 
+static void a_leader_whose_damage_hides_an_epoch_cuts_only_uncommitted_records(void **state)
+{
+    (void)state;
+    tell_five();
+    follow_under(OTHER_ID, EPOCH + 2);
+    greet();
+    tell(&(struct told){.diverging_epoch = EPOCH - 1, .diverging_end = 3, .damaged = true});
+    assert_int_equal(last_fetch_offset(), 3);
+    for (int64_t end = 3; end <= 4; end++) {
+        tell(&(struct told){.diverging_epoch = EPOCH - 2, .diverging_end = end, .damaged = true});
+        world_sleep(&leader.fixture->world, 100 * NS_PER_MS);
+        assert_int_equal(last_fetch_offset(), 3);
+        assert_int_equal(named()->matched_offset, end == 3 ? 3 : -1);
+    }
+}
+
 /* Compaction has left a gap at offsets 3 to 9. The truncation fills it with an empty batch, which has to be synced. */
 static void a_follower_fetches_again_after_truncating_to_a_gap(void **state)
 {
@@ -959,6 +975,7 @@ int main(void)
         FOLLOWS(who_is_in_sync_is_not_throttled),
         FOLLOWS(a_full_listing_adds_to_the_reconnection_time),
         FOLLOWS(a_new_session_lists_the_busy_partition_first),
+        FOLLOWS(a_leader_whose_damage_hides_an_epoch_cuts_only_uncommitted_records),
         FOLLOWS(a_throttle_names_replicas),
         FOLLOWS(a_follower_below_the_leaders_purged_end_copies_from_scratch),
         FOLLOWS(a_deleted_partition_is_not_followed),

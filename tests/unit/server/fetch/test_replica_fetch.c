@@ -1,6 +1,7 @@
 /* The leader's side of replication. */
 #include "tests/unit/server/fetch/follower_fixture.h"
 
+#include "storage-node/log/log_state.h"
 #include "storage-node/replica/replica_purge.h"
 #include "wire/list_offsets.h"
 
@@ -202,6 +203,31 @@ static void epochs_are_checked_before_offsets(void **state)
     assert_true(answered(fixture));
     assert_int_equal(told(fixture, 0)->error_code, ERROR_OFFSET_OUT_OF_RANGE);
     assert_int_equal(told(fixture, 0)->log_start_offset, 0);
+}
+
+/* Offsets 0 and 1 have epoch 1, offsets 2 and 3 have epoch 3, and the follower ends in epoch 4. */
+static void a_divergence_says_whether_damage_borders_on_its_epoch(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition_log *log = events(fixture, 0)->log;
+
+    for (int32_t epoch = 3; epoch <= 5; epoch += 2) {
+        store(fixture, 0);
+        store(fixture, 0);
+        lead(fixture, 0, epoch, 2);
+    }
+    log->integrity.met_damage = true;
+    for (int64_t offset = 0; offset < 4; offset++) {
+        segment_damage_add(&log->segments[0]->damage,
+                           (struct damaged_range){.from = offset, .to = offset + 1, .end_position = 1});
+        name(fixture, 0, 4)->current_leader_epoch = 5;
+        fixture->rows[0].last_fetched_epoch = 4;
+        send_fetch(fixture);
+        assert_true(answered(fixture));
+        assert_int_equal(told(fixture, 0)->diverging_epoch.epoch, 3);
+        assert_int_equal(told(fixture, 0)->source_verdict == SOURCE_DAMAGED, offset == 1 || offset == 3);
+        segment_damage_clear(&log->segments[0]->damage);
+    }
 }
 
 static void a_follower_that_knows_of_a_newer_epoch_waits_for_ours(void **state)
@@ -737,6 +763,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_a_throttled_replica_gets_is_paid_for_first, setup, teardown),
         cmocka_unit_test_setup_teardown(a_follower_learns_that_commits_wait_for_it, setup, teardown),
         cmocka_unit_test_setup_teardown(epochs_are_checked_before_offsets, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_divergence_says_whether_damage_borders_on_its_epoch, setup, teardown),
         cmocka_unit_test_setup_teardown(a_follower_that_knows_of_a_newer_epoch_waits_for_ours, setup, teardown),
         cmocka_unit_test_setup_teardown(a_new_replica_that_fetches_before_the_leader_knows_it_is_served, setup,
                                         teardown),
