@@ -34,6 +34,8 @@ struct history_log {
     int32_t partition;
     struct history_bounds bounds;
     int32_t own_epoch; /* of the last cut-over to this topic; 0: there was none */
+    int32_t newest_epoch;
+    int64_t newest_inherited; /* by the leader of that epoch */
     struct reading readings[CLUSTER_NODES_MAX];
 };
 
@@ -264,6 +266,13 @@ static void history_visit(struct history *history, const struct scene *site, uns
         *reading = (struct reading){.incarnation = incarnation, .leader_epoch = leader->role.leader_epoch, .end = -1};
         log->bounds.truncated |= inherited_end(leader) < log->bounds.end;
     }
+    if (leader->role.leader_epoch > log->newest_epoch) {
+        log->newest_epoch = leader->role.leader_epoch;
+        log->newest_inherited = inherited_end(leader);
+    }
+    /* A leader that is alone in its ISR commits on until it learns of an unclean election. */
+    log->bounds.truncated |=
+        leader->role.leader_epoch < log->newest_epoch && leader->high_watermark > log->newest_inherited;
     if (start == reading->start && leader->high_watermark == reading->end) {
         return;
     }
