@@ -306,8 +306,10 @@ static void only_the_current_attempt_promotes(void **state)
     grow = change_of(fixture, MIRROR_GROW, "a");
     grow.partition_count = 3;
     grow.source_epoch = 5000;
-    fixture->decision.now_ms -= 500; /* a clock that is set back must not extend the timeout */
-    assert_int_equal(send_change(fixture, grow), ERROR_NONE);
+    decide(fixture);
+    fixture->decision.now_ms += 60000; /* a clock that jumps must not change the timeout */
+    assert_int_equal(decide_changes(fixture, &grow, 1).mirror_results[0].error_code, ERROR_NONE);
+    commit(fixture);
     assert_int_equal(stored(fixture, "a").deadline_ms - stored(fixture, "a").changed_ms, 1000);
     assert_int_equal(send_change(fixture, complete), ERROR_INVALID_UPDATE_VERSION);
     complete = change_of(fixture, MIRROR_COMPLETE, "a");
