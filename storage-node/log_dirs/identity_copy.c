@@ -65,6 +65,10 @@ static size_t distance(const char *found, const char *expected)
     size_t count = strlen(found) != strlen(expected);
 
     for (; *found != '\0' && *expected != '\0'; found++, expected++) {
+        /* A character that has become a backslash forms one escape with the next. */
+        if (count == 1 && strlen(found) + 1 == strlen(expected) && strcmp(found + 1, expected + 2) == 0) {
+            break;
+        }
         count += *found != *expected;
     }
     return count;

@@ -64,6 +64,10 @@ static void meta_properties_repairs_itself(void **state)
     format(fixture);
     sweep(fixture, META, check_identity);
     sweep(fixture, "/a/.millrace_identity", check_identity);
+    write_file(fixture, META, "version=1\ncluster.id=clu\\ter-one\nnode.id=7\ndirectory.id=" ID_2 "\n");
+    must_open(fixture);
+    check_identity(fixture);
+    close_all(fixture);
     assert_int_equal(disk_remove(&fixture->disk.disk, META), STATUS_OK);
     must_open(fixture);
     check_identity(fixture);
