@@ -77,9 +77,12 @@ static struct heartbeat *row_add(struct heartbeat_table *table, int32_t broker_i
 
 static void row_end_silence(struct heartbeat_table *table, struct heartbeat *row, uint64_t now_ns)
 {
+    /* A node's pace begins at the response, so a distant node that is the only one heard leaves longer gaps. */
+    const uint64_t distance_ns = row->reconnect_ns < SUSPECT_NS ? row->reconnect_ns : SUSPECT_NS;
+
     row->silent = false;
     row->missed_count = 0;
-    if (now_ns - table->contact_ns > SUSPECT_NS) {
+    if (now_ns - table->contact_ns > SUSPECT_NS + distance_ns) {
         table->listening_ns = now_ns;
     }
     table->contact_ns = now_ns;

@@ -52,6 +52,7 @@ struct beats {
     unsigned reporting; /* find every other node silent */
     unsigned earlier;   /* run an earlier release */
     unsigned stalled;   /* report a stalled loop */
+    int32_t reconnect_ms;
 };
 
 /* Lets time pass in steps of 100 ms, with a heartbeat of each sending node. Returns a node to fence, or -1. */
@@ -64,6 +65,7 @@ static int32_t beat_for(struct fixture *fixture, unsigned duration_ms, struct be
         for (int32_t id = 1; id <= 4; id++) {
             const struct broker_heartbeat_request request = {
                 .broker_id = id,
+                .reconnect_ms = beats.reconnect_ms,
                 .probes = (beats.earlier & NODE(id)) == 0,
                 .silent_nodes = all,
                 .silent_nodes_count = (beats.reporting & NODE(id)) != 0 ? (int32_t)ARRAY_COUNT(all) : 0};
@@ -100,6 +102,18 @@ static void a_node_that_everybody_has_lost_is_fenced_early(void **state)
     assert_int_equal(beat_for(fixture, 1900, WITHOUT_3), -1);
     assert_int_equal(beat_for(fixture, 100, WITHOUT_3), 3);
     assert_int_equal(beat_for(fixture, 100, (struct beats){.sending = NODE(3)}), -1);
+}
+
+static void a_distant_node_can_be_the_only_witness(void **state)
+{
+    struct fixture *fixture = beating_nodes(state, 2, 0);
+    const struct beats distant = {.sending = NODE(1), .reporting = NODE(1), .reconnect_ms = 1800};
+
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(beat_for(fixture, 100, distant), -1);
+        assert_int_equal(beat_for(fixture, 700, (struct beats){0}), -1);
+    }
+    assert_int_equal(beat_for(fixture, 100, distant), 2);
 }
 
 static void one_witness_that_reaches_the_node_keeps_it(void **state)
@@ -169,6 +183,7 @@ int run_session_tests(void)
                                         fixture_teardown),
         cmocka_unit_test_setup_teardown(a_node_that_everybody_has_lost_is_fenced_early, fixture_setup,
                                         fixture_teardown),
+        cmocka_unit_test_setup_teardown(a_distant_node_can_be_the_only_witness, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(one_witness_that_reaches_the_node_keeps_it, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(a_node_of_an_earlier_release_is_no_suspect_and_confirms_nothing, fixture_setup,
                                         fixture_teardown),
