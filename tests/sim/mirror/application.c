@@ -228,6 +228,32 @@ void application_accept_loss(struct application *application, unsigned site)
     }
 }
 
+#define AUDIT_STEPS_MAX 1000
+
+struct audit_mark {
+    const struct auditor *auditor;
+    uint64_t records;
+};
+
+static bool audit_has_advanced(void *context)
+{
+    const struct audit_mark *mark = context;
+
+    return mark->auditor->verified || mark->auditor->records > mark->records;
+}
+
+/* Reading tiny chunks from a distance takes minutes, so the bound is on each step. */
+static bool await_audit(struct pair *pair, struct auditor *auditor)
+{
+    bool well = true;
+
+    for (int i = 0; well && !auditor->verified && i < AUDIT_STEPS_MAX; i++) {
+        well = pair_await(pair, audit_has_advanced, &(struct audit_mark){auditor, auditor->records},
+                          "no transaction stays open");
+    }
+    return well && pair_await(pair, auditor_has_verified, auditor, "no transaction stays open");
+}
+
 static bool application_audit_transactions(struct application *application)
 {
     struct pair *pair = application->pair;
@@ -238,7 +264,7 @@ static bool application_audit_transactions(struct application *application)
         well = pair_await(pair, transactor_is_at_rest, &application->transactors[i], "every transaction ends");
     }
     auditor_verify(&application->auditor);
-    well = well && pair_await(pair, auditor_has_verified, &application->auditor, "no transaction stays open");
+    well = well && await_audit(pair, &application->auditor);
     if (well && !application->torn) {
         transfers_audit(&application->transfers);
     }
