@@ -3,8 +3,6 @@
 
 #include "common/base/assert.h"
 #include "common/base/hash.h"
-#include "common/base/integers.h"
-#include "common/metadata/restore.h"
 #include "common/mirror/mirror.h"
 #include "storage-node/node/node_private.h"
 #include "tests/sim/checkers/stored_log.h"
@@ -60,7 +58,6 @@ struct visit {
     struct history_log *log;
     struct mirror_topic mirror;
     bool compacted;
-    int64_t forgotten_start; /* a restore may have undone the deletion below this offset, in the store only */
     bool damaged; /* this replica's files may lack records, which it must not serve as a gap */
     int64_t next; /* the offset after the last batch */
 };
@@ -206,8 +203,7 @@ static void visit_batch(void *context, const struct batch_header *header, struct
     const bool copied =
         mirror_is_read_only(visit->mirror.state) || header->partition_leader_epoch < visit->mirror.own_epoch;
 
-    if (copied && header->base_offset > int64_max(visit->next, visit->forgotten_start) && !visit->compacted &&
-        !visit->damaged) {
+    if (copied && header->base_offset > visit->next && !visit->compacted && !visit->damaged) {
         visit_fail(visit, "M2: the mirror lacks a record", visit->next);
     } else if (copied && header->base_offset > visit->next && visit->next >= bounds->copied_end) {
         sim_reached(visit->history->pair->world, "met: mirroring, compaction");
@@ -291,9 +287,6 @@ static void history_visit(struct history *history, const struct scene *site, uns
     (void)mirror_topic_find(image, string_of(name), &visit.mirror);
     if (visit.mirror.state != MIRROR_NONE && !uuid_equal(visit.mirror.id, leader->topic->id)) {
         return; /* the replica's topic is deleted, and another has its name */
-    }
-    if (image_restored_offset(image) >= 0 && partition_is_tiered(leader)) {
-        visit.forgotten_start = log->bounds.start;
     }
     visit_start(&visit, start);
     stored_range_walk(site->cluster, CLUSTER_NODE_ID_FIRST + (int32_t)node, leader, visit.next, leader->high_watermark,
