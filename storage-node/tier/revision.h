@@ -21,9 +21,9 @@ struct revision {
     int64_t now_ms;
     struct store_name base_name; /* of the committed manifest; empty: there is none */
     struct tier_pointer base;    /* the committed pointer, of which `manifest` is not used */
-    bool erasing;                /* for revision_recover: tiering is off, so the manifest may be gone */
     struct log_start deleted;    /* for revision_recover: what DeleteRecords has committed */
     bool loaded;                 /* `manifest` is a copy of the committed one; otherwise that is loaded */
+    bool erasing;                /* for revision_recover: tiering is off, so the manifest may be gone */
     struct manifest manifest;
     int64_t start_offset; /* the partition's; the records below it are deleted */
     /* Consecutive batches, whose files are borrowed. The first may begin above the remote end. */

@@ -119,8 +119,8 @@ struct tier_leader {
     bool cold_wait;
 
     /* leader.c */
-    uint64_t check_ns; /* when retention is due */
     bool check_due;
+    uint64_t check_ns; /* when retention is due */
     uint64_t sweep_ns;
     int64_t proposed_start; /* of tier_propose_start */
     struct list start_link;
@@ -129,9 +129,9 @@ struct tier_leader {
     struct tier_work *work; /* NULL: none */
     uint64_t retry_ns;
     uint32_t failures; /* in a row */
+    bool fenced;        /* the committed pointer is its own last proposal */
     char *error;        /* NULL: the last work has succeeded */
     int64_t number;     /* of the last manifest that it has tried to store */
-    bool fenced;        /* the committed pointer is its own last proposal */
     struct first_object {
         int64_t start_offset; /* of the pointer that this describes; -1: none */
         int64_t time_ms;
