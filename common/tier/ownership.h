@@ -54,4 +54,7 @@ static inline bool tier_has_claims(const struct image *image)
     return image_feature(image, STRING(FEATURE_STORE)) > 0;
 }
 
+/* The history of the metadata, as the names of its claims and backups have it. */
+int32_t tier_history(const struct image *image);
+
 #endif

@@ -131,6 +131,11 @@ struct tier_ownership tier_ownership_of(const struct image *image)
     return ownership;
 }
 
+int32_t tier_history(const struct image *image)
+{
+    return (int32_t)(image_history_id(image) & INT32_MAX);
+}
+
 struct string tier_owner_addresses(const struct image *image)
 {
     return get(image, cluster_resource(), KEY_ADDRESSES);

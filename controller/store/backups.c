@@ -46,11 +46,6 @@ static enum status backups_of(struct store *store, struct store_call *call, stru
     return status;
 }
 
-static int32_t backup_history(const struct backup *backup)
-{
-    return (int32_t)(image_history_id(backup->image) & INT32_MAX);
-}
-
 enum status store_backup_prune(struct store *store, struct store_call *call, const struct backup *backup)
 {
     struct store_inventory backups = {0};
@@ -60,8 +55,8 @@ enum status store_backup_prune(struct store *store, struct store_call *call, con
     for (size_t i = 0; i < backups.count && status == STATUS_OK; i++) {
         struct store_key key;
 
-        if (store_name_parse(string_of(backups.items[i].name.text), &key) && key.epoch == backup_history(backup) &&
-            ++seen > STORE_BACKUPS_KEPT) {
+        if (store_name_parse(string_of(backups.items[i].name.text), &key) &&
+            key.epoch == tier_history(backup->image) && ++seen > STORE_BACKUPS_KEPT) {
             status = store_remove(store, call, backups.items[i].name.text);
         }
     }
@@ -74,7 +69,7 @@ enum status store_backup_save(struct store *store, struct store_call *call, cons
 {
     const struct store_key key = {.location = {.cluster = backup->cluster_id},
                                   .kind = STORE_KIND_METADATA,
-                                  .epoch = backup_history(backup),
+                                  .epoch = tier_history(backup->image),
                                   .number = image_offset(backup->image) + tier_ownership_of(backup->image).backup_base,
                                   .random = random};
     struct buffer file = {0};

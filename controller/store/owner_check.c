@@ -20,11 +20,6 @@ void owner_check_deinit(struct owner_check *check)
     *check = (struct owner_check){0};
 }
 
-static int32_t check_history(const struct owner_check *check)
-{
-    return (int32_t)(image_history_id(check->image) & INT32_MAX);
-}
-
 /* A claim is stored only just after the marker was read, so it shows that this is the same store. Other objects may
  * have gone into a replaced bucket before their writers noticed, and count only if the operator asks for a repair. */
 static enum status check_marker(struct owner_check *check, struct store *store, struct store_call *call,
@@ -75,7 +70,8 @@ static bool check_visit(void *context, const struct store_entry *entry)
     }
     const struct topic_image *topic = image_topic_by_id(check->image, key.location.topic);
 
-    if (key.kind == STORE_KIND_METADATA && key.epoch == check_history(check) && key.number < BACKUP_NUMBER_MAX) {
+    if (key.kind == STORE_KIND_METADATA && key.epoch == tier_history(check->image) &&
+        key.number < BACKUP_NUMBER_MAX) {
         check->newest_backup = int64_max(check->newest_backup, key.number);
     } else if (topic != NULL && topic_image_partition(topic, key.location.partition, &row) &&
                key.epoch >= row.leader_epoch && key.epoch < USED_EPOCH_MAX) {
@@ -131,7 +127,7 @@ static enum status check_put(struct owner_check *check, struct store *store, str
 
 enum status owner_check_run(struct owner_check *check, struct store *store, struct store_call *call)
 {
-    const struct store_name folder = store_folder_of_claims(check->cluster_id, check_history(check));
+    const struct store_name folder = store_folder_of_claims(check->cluster_id, tier_history(check->image));
     const struct store_claim claim = check->ownership.claim;
     const bool stores = !check->suspect && check->ownership.role != TIER_GUEST && claim.number > 0;
     const bool unclaimed = check->ownership.role == TIER_OWNER && !check->proven &&

@@ -238,8 +238,7 @@ static void probe_start(struct rpc_request *request, const struct shard *shard)
     const struct store_name cluster = store_folder_of_cluster(probe->cluster_id);
 
     if (tier_has_claims(shard->image) && tier_store(shard) != NULL) {
-        probe->claims =
-            store_folder_of_claims(probe->cluster_id, (int32_t)(image_history_id(shard->image) & INT32_MAX));
+        probe->claims = store_folder_of_claims(probe->cluster_id, tier_history(shard->image));
         probe->claim = tier_ownership_of(shard->image).claim;
     }
     probe->folder = arena_format(&request->arena, "%scluster/probe/", cluster.text).data;
