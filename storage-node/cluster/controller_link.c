@@ -37,7 +37,7 @@
 /* A keep-alive may have to wait for forwarded requests that take long. */
 #define LINK_KEEPALIVE_TIMEOUT_MS 60000
 /* The limit of the heartbeat's lists of suspected, silent and stalled nodes. */
-#define LINK_SUSPECTS_MAX 16
+#define LINK_SUSPECTS_MAX 128
 
 struct controller_link {
     struct controller_link_options options;
@@ -674,6 +674,7 @@ static void link_heartbeat(struct controller_link *link)
     request.interval_ms = (int32_t)link->options.heartbeat_ms;
     request.reconnect_ms = link->reconnect_ms = rpc_client_reconnect_ms(link->control.client);
     request.probes = link->options.probes;
+    request.suspects_max = LINK_SUSPECTS_MAX;
     request.brief = link->brief;
     request.silent_nodes = silent;
     request.silent_nodes_count = link_probe_suspects(link, silent);

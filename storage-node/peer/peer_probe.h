@@ -17,7 +17,7 @@
 /* How often to ask about a suspected node. Asking less often delays the verdict. */
 #define PEER_PROBE_POLL_NS (100 * NS_PER_MS)
 
-#define PEER_SUSPECTS_MAX 16
+#define PEER_SUSPECTS_MAX 128
 
 struct peer_probes;
 

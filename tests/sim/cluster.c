@@ -59,7 +59,7 @@ struct cluster {
     const struct archive *archive;
     const struct damage *damage;
     struct member controllers[CLUSTER_CONTROLLERS_MAX];
-    struct member nodes[CLUSTER_NODES_MAX];
+    struct member nodes[];
 };
 
 struct settings {
@@ -384,10 +384,9 @@ static void member_init(struct cluster *cluster, struct member *member, bool con
 
 struct cluster *cluster_create(struct sim_world *world, const struct cluster_options *options)
 {
-    struct cluster *cluster = memory_alloc_zero(1, sizeof(*cluster));
+    struct cluster *cluster = memory_alloc_zero(1, sizeof(*cluster) + options->nodes * sizeof(struct member));
 
     ASSERT(options->controllers > 0 && options->controllers <= CLUSTER_CONTROLLERS_MAX);
-    ASSERT(options->nodes <= CLUSTER_NODES_MAX);
     /* The Raft library's blocks belong to who calls it, too. */
     quorum_use_memory();
     if (world->layout.distance_most_ns > 0 || world->layout.slow_sync_ns > 0) {

@@ -10,7 +10,7 @@
 #include "tests/sim/sim.h"
 
 #define CLUSTER_CONTROLLERS_MAX 5
-#define CLUSTER_NODES_MAX 8
+#define CLUSTER_NODES_MAX 8 /* of scenes and their checkers; a bare cluster may have more */
 #define CLUSTER_NODE_PORT 9092
 #define CLUSTER_CONTROLLER_PORT 9093
 #define CLUSTER_TENANT_PORT 9094

@@ -27,7 +27,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define SIM_PROCESSES_MAX 64
+#define SIM_PROCESSES_MAX 320
 #define SIM_LOOPS_MAX 8
 #define SIM_OBSERVERS_MAX 2
 /* The wall clock of an undisturbed process when the world begins: 2026-01-01T00:00:00Z. */

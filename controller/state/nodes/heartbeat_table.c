@@ -8,6 +8,8 @@
 #include "common/env/env.h"
 #include "wire/broker_heartbeat.h"
 
+#include <stdlib.h>
+
 /* How much later than promised a heartbeat comes before the network is suspected. */
 #define OVERDUE_NS (500 * NS_PER_MS)
 /* Without a heartbeat for this long, a node that keeps the pace is a suspect. */
@@ -186,12 +188,27 @@ static int32_t table_stalled(const struct heartbeat_table *table, int32_t *ids)
     return count;
 }
 
+static int compare_ids(const void *a, const void *b)
+{
+    return (*(const int32_t *)a > *(const int32_t *)b) - (*(const int32_t *)a < *(const int32_t *)b);
+}
+
+static bool row_misses(const struct heartbeat *row, int32_t broker_id)
+{
+    return bsearch(&broker_id, row->missed, (size_t)row->missed_count, sizeof(broker_id), compare_ids) != NULL;
+}
+
+/* A node of an earlier release rejects a response with longer lists than it knows. */
+static int32_t count_for(const struct broker_heartbeat_request *request, int32_t count)
+{
+    return request->suspects_max > 0 && request->suspects_max < count ? request->suspects_max : count;
+}
+
 /* Whether every witness reports the node as silent. A witness that does not probe never does. */
 static bool witnesses_miss(const struct heartbeat_table *table, const struct image *image, int32_t broker_id)
 {
     for (const struct heartbeat *row = table->rows; row < table->rows + table->count; row++) {
-        if (!ids_have(row->missed, row->missed_count, broker_id) && !row_is_suspect(table, row) &&
-            row_is_unfenced(row, image)) {
+        if (!row_misses(row, broker_id) && !row_is_suspect(table, row) && row_is_unfenced(row, image)) {
             return false;
         }
     }
@@ -212,9 +229,9 @@ bool heartbeat_table_witness(struct heartbeat_table *table, const struct image *
         return false;
     }
     response->suspects = arena_need(arena, HEARTBEAT_SUSPECTS_MAX, sizeof(*response->suspects));
-    response->suspects_count = table_suspects(table, image, response->suspects);
+    response->suspects_count = count_for(request, table_suspects(table, image, response->suspects));
     response->stalled_nodes = arena_need(arena, HEARTBEAT_SUSPECTS_MAX, sizeof(*response->stalled_nodes));
-    response->stalled_nodes_count = table_stalled(table, response->stalled_nodes);
+    response->stalled_nodes_count = count_for(request, table_stalled(table, response->stalled_nodes));
     response->pace_ms = response->suspects_count > 0 ? HEARTBEAT_PROBING_PACE_MS : HEARTBEAT_PACE_MS;
     witness->missed_count = 0;
     for (int32_t i = 0; i < response->suspects_count; i++) {

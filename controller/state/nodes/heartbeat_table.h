@@ -21,7 +21,7 @@ struct broker_heartbeat_response;
 /* The controller itself must have missed a node for this long. */
 #define HEARTBEAT_SILENCE_NS UINT64_C(2000000000)
 /* The limit of the heartbeat's lists. Further suspects wait until these are fenced or heard of. */
-#define HEARTBEAT_SUSPECTS_MAX 16
+#define HEARTBEAT_SUSPECTS_MAX 128
 
 struct heartbeat {
     int32_t broker_id;
@@ -41,7 +41,7 @@ struct heartbeat {
     bool paced;               /* it was asked to keep HEARTBEAT_PACE_MS */
     bool silent;              /* the controller and all witnesses have lost it, which has ended its session */
     int32_t missed_count;
-    int32_t missed[HEARTBEAT_SUSPECTS_MAX]; /* the nodes that its last heartbeat reported as silent */
+    int32_t missed[HEARTBEAT_SUSPECTS_MAX]; /* the nodes that its last heartbeat reported as silent, ascending */
 };
 
 struct heartbeat_table {
