@@ -1,6 +1,8 @@
 /* See controller_metrics.h. */
 #include "controller/controller_metrics.h"
 
+#include "common/http/stall_metrics.h"
+
 #include <stdio.h>
 
 /* The most bytes of the page that per-topic metrics may take. */
@@ -201,6 +203,7 @@ void controller_metrics_write(const struct controller_metrics *metrics, struct e
     write_elections(&metrics->tally, out);
     write_balancer(&metrics->balancer, out);
     write_raft(metrics, out);
+    stall_metrics_write(&metrics->stall, 1, out);
     if (metrics->has_store) {
         write_store(metrics, out);
     }

@@ -12,6 +12,7 @@ struct controller_metrics {
     bool known;          /* false: the loop has not delivered a snapshot yet */
     bool active;         /* this is the active controller */
     uint64_t now_ns;
+    struct env_stall stall;
     struct image *image; /* the committed metadata; a reference, or NULL */
     struct quorum_status quorum;
     struct machine_tally tally;

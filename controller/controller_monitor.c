@@ -52,6 +52,7 @@ static void monitor_gather(struct handoff *handoff)
     image_unref(metrics->image);
     metrics->known = true;
     metrics->now_ns = env_now_ns(monitor->env);
+    metrics->stall = env_longest_stall(monitor->env);
     metrics->active = controller_is_active(monitor->controller);
     metrics->image = image_ref(controller_image(monitor->controller));
     controller_quorum_status(monitor->controller, &metrics->quorum);

@@ -100,6 +100,12 @@ struct env_message {
     void (*deliver)(struct env_message *message);
 };
 
+/* The longest that one turn has kept a loop from other work. The two may be of different turns. */
+struct env_stall {
+    uint64_t elapsed_ns; /* includes blocking calls and waiting for a processor */
+    uint64_t cpu_ns;
+};
+
 struct env_ops {
     uint64_t (*now_ns)(struct env *env);
     int64_t (*wall_ms)(struct env *env);
@@ -110,6 +116,7 @@ struct env_ops {
     /* For measuring only; NULL where nothing is measured. */
     uint64_t (*clock_ns)(struct env *env);
     uint64_t (*idle_ns)(struct env *env);
+    struct env_stall (*longest_stall)(struct env *env);
     void (*give_way)(struct env *env); /* NULL: nobody ever waits for a processor */
 };
 
@@ -154,6 +161,12 @@ static inline uint64_t env_clock_ns(struct env *env)
 static inline uint64_t env_idle_ns(struct env *env)
 {
     return env->ops->idle_ns != NULL ? env->ops->idle_ns(env) : 0;
+}
+
+/* Of the turns that ended in this minute of the clock or the one before. */
+static inline struct env_stall env_longest_stall(struct env *env)
+{
+    return env->ops->longest_stall != NULL ? env->ops->longest_stall(env) : (struct env_stall){0};
 }
 
 /* Wall clock in milliseconds since 1970: record timestamps and retention, nothing else. It may jump from one turn to

@@ -76,6 +76,11 @@ static uint64_t loop_idle_ns(struct env *env)
     return loop_of_env(env)->idle_ns;
 }
 
+static struct env_stall loop_longest_stall(struct env *env)
+{
+    return stall_meter_longest(&loop_of_env(env)->stalls);
+}
+
 static const struct env_ops loop_env_ops = {
     .now_ns = loop_now_ns,
     .wall_ms = loop_wall_ms,
@@ -85,6 +90,7 @@ static const struct env_ops loop_env_ops = {
     .stop = loop_stop,
     .clock_ns = loop_clock_ns,
     .idle_ns = loop_idle_ns,
+    .longest_stall = loop_longest_stall,
     .give_way = workers_give_way,
 };
 
@@ -242,8 +248,10 @@ void runtime_loop_run(struct runtime_loop *loop)
     loop->running = true;
     loop->owner = pthread_self();
     loop->now_ns = uv_hrtime();
+    stall_meter_start(&loop->stalls, loop->now_ns, loop->idle_ns);
     while (!loop->stopping) {
         loop_wait(loop);
+        stall_meter_turn(&loop->stalls, loop->now_ns, loop->idle_ns);
         loop->wall_known = false;
         loop_work(loop, true);
     }

@@ -12,6 +12,7 @@
 #include "common/env/env.h"
 #include "common/env/net.h"
 #include "common/runtime/address.h"
+#include "common/runtime/stall_meter.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -75,6 +76,7 @@ struct runtime_loop {
     bool ring_refused;     /* the system does not offer io_uring */
 
     uint64_t idle_ns;      /* spent waiting for work */
+    struct stall_meter stalls;
     struct secure_desk *desk; /* NULL: no stream had TLS yet */
     size_t shake_steps;       /* of handshakes, that workers have */
 

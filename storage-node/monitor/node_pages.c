@@ -1,6 +1,8 @@
 /* A node's /metrics page; see node_pages.h. */
 #include "storage-node/monitor/node_pages.h"
 
+#include "common/base/memory.h"
+#include "common/http/stall_metrics.h"
 #include "storage-node/monitor/group_metrics.h"
 #include "storage-node/monitor/share_metrics.h"
 #include "storage-node/monitor/topic_metrics.h"
@@ -53,6 +55,7 @@ static void write_replicas(const struct node_sums *sums, struct exposition *out)
 /* The event loops stand for both of Kafka's thread pools: network threads and request handlers. */
 static void write_loops(const struct node_view *view, struct exposition *out)
 {
+    struct env_stall *stalls = memory_alloc_zero(view->shard_count, sizeof(*stalls));
     double idle = 0;
 
     exposition_family(out, METRIC_GAUGE, "millrace_loop_busy_ratio",
@@ -64,7 +67,10 @@ static void write_loops(const struct node_view *view, struct exposition *out)
 
         exposition_number(out, &loop, 1, 1 - view->idle[i]);
         idle += view->idle[i] / view->shard_count;
+        stalls[i] = view->shards[i]->stall;
     }
+    stall_metrics_write(stalls, view->shard_count, out);
+    memory_free(stalls);
     exposition_family(out, METRIC_GAUGE, "kafka_network_socketserver_networkprocessoravgidle_percent",
                       "Average fraction of time that the event loops are idle, from 0 to 1.");
     exposition_number(out, NULL, 0, idle);

@@ -102,6 +102,7 @@ static void snapshot_end(struct shard_metrics *metrics)
 
     report->now_ns = env_clock_ns(shard->env);
     report->idle_ns = env_idle_ns(shard->env);
+    report->stall = env_longest_stall(shard->env);
     report->producers = shard->replicas.producers.count;
     report->replicas = shard->replicas.host.tally;
     report->shares = shard->shares != NULL ? shard->shares->tally : (struct share_tally){0};

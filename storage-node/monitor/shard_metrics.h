@@ -58,6 +58,7 @@ struct shard_report {
     bool known;      /* false: the report has never been filled */
     uint64_t now_ns; /* this loop's clock when the report was completed */
     uint64_t idle_ns;
+    struct env_stall stall;
     struct rpc_server_stats server;
     struct rpc_counters *tallies; /* one for each route */
     size_t producers;
