@@ -267,6 +267,15 @@ static void salvage_choose(struct salvage *salvage)
 
 /* --- the new manifest --- */
 
+static void repair_add_loss(struct repair *repair, int64_t from, int64_t to)
+{
+    if (from < to) {
+        repair->lost_start = repair->lost_offsets == 0 ? from : repair->lost_start;
+        repair->lost_end = to;
+        repair->lost_offsets += to - from;
+    }
+}
+
 /* Sets the loss and the end, which is at the first missing offset that the local log has. */
 static void salvage_measure(struct salvage *salvage)
 {
@@ -280,17 +289,16 @@ static void salvage_measure(struct salvage *salvage)
         const int64_t from = int64_max(salvage->end, revision->start_offset);
         const int64_t to = int64_min(next, revision->local_start);
 
-        if (from < to) {
-            repair->lost_start = repair->lost_offsets == 0 ? from : repair->lost_start;
-            repair->lost_end = to;
-            repair->lost_offsets += to - from;
-        }
+        repair_add_loss(repair, from, to);
         salvage->end = int64_max(salvage->end, to);
         if (i == objects.count || salvage->end < next) {
             salvage->objects.size = i * sizeof(*objects.entries);
-            return;
+            break;
         }
         salvage->end = objects.entries[i].end_offset;
+    }
+    if (repair->stale && revision->local_start != INT64_MAX) {
+        repair_add_loss(repair, salvage->end, revision->local_start); /* the next upload covers this gap */
     }
 }
 

@@ -442,6 +442,20 @@ static enum status revision_load_newest(struct revision *revision, struct store 
     return status;
 }
 
+/* The lost history may have deleted the records between the manifest's end and the local log, but a bucket that lacks
+ * its newest objects looks the same. Leaves the revision ready for a repair. */
+static enum status revision_refuse_gap(struct revision *revision, struct store_call *call)
+{
+    const int64_t end = revision->manifest.end_offset;
+
+    revision->start_offset = revision->manifest.start_offset;
+    revision->loaded = false;
+    manifest_deinit(&revision->manifest);
+    return store_fail(call, STATUS_CORRUPT,
+                      "no manifest has the offsets from %" PRId64 " to %" PRId64 ", which were deleted or are lost",
+                      end, revision->local_start - 1);
+}
+
 /* The result is always a copy in the present epoch. That is newer than whatever a leader of the lost history may still
  * store, and outlasts the manifests of a former cluster, which deletes them if it still runs. */
 enum status revision_recover(struct revision *revision, struct store *store, struct store_call *call)
@@ -453,7 +467,6 @@ enum status revision_recover(struct revision *revision, struct store *store, str
         if (status != STATUS_OK) {
             return status;
         }
-        revision->phase = REVISION_SAVE;
         revision->changed = store_name_parse(string_of(revision->base_name.text), &key);
         revision->name = revision->base_name;
         if (revision->changed) {
@@ -461,9 +474,16 @@ enum status revision_recover(struct revision *revision, struct store *store, str
             if (revision->deleted.leader_epoch >= key.epoch) {
                 revision_delete_before(revision, revision->deleted.offset);
             }
-            revision->last_epoch = manifest_epoch_of(&revision->manifest, revision->manifest.end_offset - 1);
+            const int64_t end = revision->manifest.end_offset;
+
+            if (revision->manifest.start_offset < end && end < revision->local_start &&
+                revision->local_start != INT64_MAX) {
+                return revision_refuse_gap(revision, call);
+            }
+            revision->last_epoch = manifest_epoch_of(&revision->manifest, end - 1);
             revision_complete(revision);
         }
+        revision->phase = REVISION_SAVE;
     }
     return revision_save(revision, store, call);
 }

@@ -54,6 +54,7 @@ struct ledger_partition {
     int64_t deleted;             /* DeleteRecords has returned this start, in the life `deleted_life` */
     uint64_t deleted_life;
     int64_t delete_asked;        /* the highest offset of a DeleteRecords */
+    int64_t accepted_end;        /* of a gap of deleted records that the operator has accepted after a restore */
     int64_t acknowledged_end;
     int32_t leader;              /* newest known; -1: unknown */
     int32_t leader_epoch;

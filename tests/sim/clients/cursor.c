@@ -30,7 +30,8 @@ static bool cursor_take_records(struct cursor *cursor, const struct batch_header
         if (record.offset < cursor->offset) {
             continue;
         }
-        if (record.offset != cursor->offset && !ledger->rot && !cursor->topic->compacts) {
+        if (record.offset != cursor->offset && !ledger->rot && !cursor->topic->compacts &&
+            record.offset > cursor->topic->partitions[cursor->partition].accepted_end) {
             sim_fail(cursor->ledger->world, "%s-%d: offset %" PRId64 " follows %" PRId64, cursor->topic->name,
                      cursor->partition, record.offset, cursor->offset - 1);
             return false;

@@ -5,6 +5,7 @@
 #include "common/base/hash.h"
 #include "common/mirror/mirror.h"
 #include "storage-node/node/node_private.h"
+#include "storage-node/replica/remote_log.h"
 #include "tests/sim/checkers/stored_log.h"
 #include "tests/sim/clients/keyed.h"
 #include "tests/sim/damage/damage.h"
@@ -196,6 +197,15 @@ static void visit_records(const struct visit *visit, const struct batch_header *
     }
 }
 
+/* Whether the mirror had deleted the records before `end`, and the operator has since accepted their loss. */
+static bool gap_is_accepted(const struct visit *visit, int64_t end)
+{
+    const struct remote_log *remote = partition_remote(visit->leader);
+
+    return remote != NULL && remote->pointer.lost_start <= visit->next && end <= remote->pointer.lost_end &&
+           end <= visit->log->bounds.start;
+}
+
 static void visit_batch(void *context, const struct batch_header *header, struct record_iterator *records)
 {
     struct visit *visit = context;
@@ -203,7 +213,8 @@ static void visit_batch(void *context, const struct batch_header *header, struct
     const bool copied =
         mirror_is_read_only(visit->mirror.state) || header->partition_leader_epoch < visit->mirror.own_epoch;
 
-    if (copied && header->base_offset > visit->next && !visit->compacted && !visit->damaged) {
+    if (copied && header->base_offset > visit->next && !visit->compacted && !visit->damaged &&
+        !gap_is_accepted(visit, header->base_offset)) {
         visit_fail(visit, "M2: the mirror lacks a record", visit->next);
     } else if (copied && header->base_offset > visit->next && visit->next >= bounds->copied_end) {
         sim_reached(visit->history->pair->world, "met: mirroring, compaction");

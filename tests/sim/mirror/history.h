@@ -2,7 +2,7 @@
  *
  *     M1 a record that a mirror commits was committed by its source topic at that offset, with the same bytes,
  *        timestamp, producer and leader epoch
- *     M2 a mirror has no gap, unless the topic is compacted
+ *     M2 a mirror has no gap, unless the topic is compacted or the operator has accepted the loss
  *     M3 a mirror's log does not start after the source's, except where --from says in a partition that existed then
  *     M4 a mirror's own leader epoch is not below those of the copied batches */
 #ifndef SIM_HISTORY_H

@@ -13,6 +13,7 @@
 #include "tests/sim/mirror/history.h"
 #include "tests/sim/mirror/trial.h"
 #include "tests/sim/situations.h"
+#include "tests/sim/tier/gaps.h"
 #include "tests/sim/workloads/workload.h"
 #include "tests/sim/world/world.h"
 
@@ -80,7 +81,8 @@ static bool trial_restore(struct trial *trial, unsigned index)
         sim_process_crash(cluster_node(site->cluster, i), SIM_KILL);
     }
     forget_added_partitions(trial, &site->ledger);
-    return pair_await(&trial->pair, site_is_restored, site, "every restored partition has a leader");
+    return pair_await(&trial->pair, site_is_restored, site, "every restored partition has a leader") &&
+           operator_accepts_gaps(site, &trial->pair.ledger);
 }
 
 static bool trial_can_restore(const struct trial *trial)

@@ -16,6 +16,7 @@
 #include "tests/sim/damage/damage.h"
 #include "tests/sim/scene.h"
 #include "tests/sim/situations.h"
+#include "tests/sim/tier/gaps.h"
 #include "tests/sim/world/process.h"
 
 #include <inttypes.h>
@@ -337,7 +338,8 @@ static bool restore_end(struct scene *scene, void *state)
         sim_run_for(scene->world, sim_between(scene->world, 0, 2 * SETTLE_NS));
         restart_node(scene, (unsigned)(part->late_id - CLUSTER_NODE_ID_FIRST));
     }
-    if (!scene_wait(scene, restore_is_done, scene->cluster, "every restored partition has a leader")) {
+    if (!scene_wait(scene, restore_is_done, scene->cluster, "every restored partition has a leader") ||
+        !operator_accepts_gaps(scene, &scene->ledger)) {
         return false;
     }
     sim_run_for(scene->world, 2 * SETTLE_NS);

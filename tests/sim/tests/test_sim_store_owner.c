@@ -418,6 +418,27 @@ static void a_restore_does_not_take_a_lost_manifest_for_a_purge(void **state)
     (void)expect_records(0, 12);
 }
 
+static void a_restore_leaves_a_gap_only_with_consent(void **state)
+{
+    (void)state;
+    make_twin(TWIN_RESTORED);
+    set_store_down(true);
+    send_records(4);
+    delete_before(14);
+    wait_ns(EXPOSED_NS);
+    kill_all();
+    set_store_down(false);
+    sim_disk_replace(server(site.cluster, NODES));
+    cluster_restore_at_start(site.cluster, 0, buffer_bytes(&twin.backup));
+    start_all();
+    assert_non_null(strstr(progress().error, "from 12 to 13"));
+    assert_false(replica(leader_index())->role.leader);
+    assert_true(request(TIER_FORCE_REPAIR));
+    expect_loss(2, 12, 14);
+    (void)expect_records(0, 12);
+    (void)expect_records(14, 16);
+}
+
 static void a_restore_gives_up_an_empty_folder_only_with_consent(void **state)
 {
     const struct store_location location = home();
@@ -692,6 +713,7 @@ int main(void)
         TEST(readers_get_past_a_loss_at_the_end),
         TEST(a_guest_skips_only_what_the_owner_has_deleted),
         TEST(a_restore_does_not_take_a_lost_manifest_for_a_purge),
+        TEST(a_restore_leaves_a_gap_only_with_consent),
         TEST(a_restore_gives_up_an_empty_folder_only_with_consent),
         TEST(a_mirror_gets_the_abort_marker_of_a_lost_object),
         TEST(a_mirror_gets_the_commit_marker_of_a_lost_object),
