@@ -1,4 +1,4 @@
-"""Apache Kafka on loopback, in the shape of replicas.Fleet: three brokers and three controllers, each in its JVM."""
+"""Apache Kafka on loopback, in the shape of replicas.Fleet. Each JVM is a broker and a controller."""
 import importlib
 import signal
 import sys
@@ -9,10 +9,10 @@ import run
 sys.path.append(run.CONFORMANCE)  # last: it has files with the names of ours
 clients = importlib.import_module("clients")
 
-# The options and the broker's heap that kafka-server-start.sh sets. A controller of a few topics needs less.
+# The options and the heap that kafka-server-start.sh sets.
 JVM_OPTIONS = ["-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
                "-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15", "-Djava.awt.headless=true"]
-HEAPS = {"millrace-node": "1g", "millrace-controller": "256m"}
+HEAP = ["-Xms1g", "-Xmx1g"]
 # By default the files of a deleted topic stay for a minute, in which later runs would pay for writing them back.
 SETTINGS = ["log.segment.delete.delay.ms=100", "log.initial.task.delay.ms=100"]
 
@@ -30,8 +30,9 @@ class KafkaFleet(replicas.Fleet):
     name = "kafka"
     start_timeout_s = 180
 
-    def __init__(self, bench):
-        super().__init__(bench, SETTINGS, controllers=3)
+    def __init__(self, bench, brokers=replicas.NODES, keystore=None):
+        super().__init__(bench, [*SETTINGS, f"offsets.topic.replication.factor={brokers}"], brokers, brokers, keystore)
+        self.voters = []
         self.tools = None
 
     def start(self):
@@ -42,16 +43,23 @@ class KafkaFleet(replicas.Fleet):
             self.tools.stop()
 
     def spawn(self, program, name, lines):
-        # Without log.dirs a controller would also format /tmp/kafka-logs.
-        super().spawn(program, name, [*lines, f"log.dirs={self.directory}/{name}"])
+        """Keeps the settings of each controller for the JVM of a broker."""
+        settings = dict(line.split("=", 1) for line in lines)
+        if program == "millrace-controller":
+            self.voters.append(settings)
+            return
+        voter = self.voters.pop(0)
+        settings |= {"node.id": voter["node.id"], "process.roles": "broker,controller",
+                     "listeners": f"{settings['listeners']},{voter['listeners']}"}
+        super().spawn(program, name, [f"{key}={value}" for key, value in settings.items()])
 
-    def command(self, program, properties):
+    def command(self, _program, properties):
         """Formats the server's directory first, as Kafka requires."""
         code, output = self.tools.run("kafka.tools.StorageTool", "format", "--cluster-id", replicas.CLUSTER_ID,
                                       "--config", properties)
         if code != 0:
             raise RuntimeError(f"Kafka cannot format the directory of {properties}: {output}")
-        return [*java(), *JVM_OPTIONS, f"-Xms{HEAPS[program]}", f"-Xmx{HEAPS[program]}", "kafka.Kafka", properties]
+        return [*java(), *JVM_OPTIONS, *HEAP, "kafka.Kafka", properties]
 
     def stop(self):
         """A clean shutdown takes long, and the data is deleted anyway."""

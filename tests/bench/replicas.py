@@ -20,13 +20,14 @@ SHAPES = {"W14-16k": (15, 5), "W14-250k": (250, 2)}  # records of 1 KiB in a req
 
 
 class Fleet:
-    """Controllers and three nodes, for a `with`; all of them are measured together."""
+    """Controllers and nodes, for a `with`; all of them are measured together."""
     name = "fleet"
     start_timeout_s = PATIENCE_S
 
-    def __init__(self, bench, settings=None, controllers=1):
-        """`settings` are lines for the nodes' files, in place of those that the workloads of run.py need."""
-        self.bench = bench
+    def __init__(self, bench, settings=None, controllers=1, brokers=NODES, keystore=None):
+        """`settings` are lines for the nodes' files, in place of those that the workloads of run.py need. With
+        `keystore`, a PEM file, clients can also connect to `tls_bootstrap`."""
+        self.bench, self.brokers, self.keystore = bench, brokers, keystore
         self.settings = settings if settings is not None else [f"num.loops={bench.loops}",
                                                                "log.retention.check.interval.ms=100"]
         self.controllers = controllers
@@ -54,10 +55,10 @@ class Fleet:
             self.spawn("millrace-controller", f"controller-{number}", common + [
                 f"node.id={number}", "process.roles=controller", f"listeners=CONTROLLER://{address}",
                 f"metadata.log.dir={self.directory}/controller-{number}"])
-        for number in range(1, NODES + 1):
+        for number in range(1, self.brokers + 1):
             self.port = run.free_port()
             self.spawn("millrace-node", f"node-{number}", common + [
-                f"node.id={number}", "process.roles=broker", f"listeners=PLAINTEXT://127.0.0.1:{self.port}",
+                f"node.id={number}", "process.roles=broker", *self.listener_lines(),
                 f"log.dirs={self.directory}/node-{number}", *self.settings])
         self.bootstrap = f"127.0.0.1:{self.port}"
         # Only nodes that have registered get partitions, and a topic of three replicas needs them all.
@@ -66,6 +67,15 @@ class Fleet:
             self.check_running()
             time.sleep(0.3)
 
+    def listener_lines(self):
+        plain = f"listeners=PLAINTEXT://127.0.0.1:{self.port}"
+        if self.keystore is None:
+            return [plain]
+        self.tls_bootstrap = f"127.0.0.1:{run.free_port()}"
+        return [f"{plain},SSL://{self.tls_bootstrap}", f"ssl.keystore.location={self.keystore}",
+                "ssl.keystore.type=PEM",
+                "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT"]
+
     def check_running(self):
         for process in self.processes:
             if process.poll() is not None:
@@ -73,7 +83,7 @@ class Fleet:
 
     def create(self, topic, partitions, configs, check=True):
         words = [self.bench.program("millrace"), "topic", "create", topic, "--partitions", str(partitions),
-                 "--replicas", str(NODES), "--if-not-exists", "--bootstrap", self.bootstrap]
+                 "--replicas", str(self.brokers), "--if-not-exists", "--bootstrap", self.bootstrap]
         return subprocess.run(words + [word for config in configs for word in ("--config", config)],
                               capture_output=True, check=check)
 

@@ -24,6 +24,17 @@ FILL = 400_000_000  # so little that what is read more slowly stays in the page 
 HANDSHAKES_PER_S = 1000
 
 
+def make_certificate(path):
+    """Writes authority.pem for clients and server.pem for servers. `path` gives the path for a file's name."""
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                    "-subj", "/CN=bench", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", path("key.pem"),
+                    "-out", path("authority.pem")], check=True, stderr=subprocess.DEVNULL)
+    with open(path("server.pem"), "w") as server:
+        for name in ("key.pem", "authority.pem"):
+            with open(path(name)) as file:
+                server.write(file.read())
+
+
 class Listening(run.Ours):
     """A node with a plain listener and one with TLS."""
 
@@ -33,22 +44,13 @@ class Listening(run.Ours):
 
     def write_properties(self, role, name, lines):
         if role == "broker":
-            self.make_certificate()
+            make_certificate(self.path)
             listeners = f"PLAINTEXT://127.0.0.1:{self.port},SSL://127.0.0.1:{self.tls_port}"
             lines = [line for line in lines if "listeners=" not in line] + [
                 f"listeners={listeners}", f"advertised.listeners={listeners}",
                 "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT",
                 f"ssl.keystore.location={self.path('server.pem')}"]
         super().write_properties(role, name, lines)
-
-    def make_certificate(self):
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                        "-subj", "/CN=bench", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", self.path("key.pem"),
-                        "-out", self.path("authority.pem")], check=True, stderr=subprocess.DEVNULL)
-        with open(self.path("server.pem"), "w") as server:
-            for name in ("key.pem", "authority.pem"):
-                with open(self.path(name)) as file:
-                    server.write(file.read())
 
     def arguments(self, configs, tls=False):
         arguments = super().arguments(configs)

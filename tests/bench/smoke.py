@@ -54,8 +54,9 @@ def check_modes(programs, port, pid):
 def made_up_results():
     """Three rounds, in which every figure of a setup is 1, 4 and 2 times its base."""
     bases = {"millrace-default": 100, "kafka-flush": 0.125, "millrace-memory": 1234, "kafka-default": 50}
-    transfer = ("mb_per_s", "cpu_s_per_gb", "resident_mb")
-    workloads = {"produce-3": transfer, "produce-300": transfer, "latency": ("p50_ms", "p99_ms"), "catch-up": transfer}
+    transfer = ("mb_per_s", "cpu_us", "resident_mb")
+    latency = ("p50_ms", "p99_ms")
+    workloads = {"produce-1": transfer, "latency-1": latency, "produce-3": transfer, "latency-3": latency}
     rounds = {workload: [{setup: dict.fromkeys(measures, base * factor) for setup, base in bases.items()}
                          for factor in (1, 4, 2)] for workload, measures in workloads.items()}
     return {"kafka": "<4&3>", "machine": {"cores": 2}, "kafka_warmup_s": 150, "seconds": 30, "workloads": rounds}
@@ -69,7 +70,7 @@ def check_redraw(directory):
     table = subprocess.run([sys.executable, "-B", script, "--redraw", results, "--chart", chart],
                            stdout=subprocess.PIPE, text=True, check=True).stdout
     cells = "| 200 [100 - 400] | 0.25 [0.125 - 0.5] | 2,470 [1,230 - 4,940] | 100 [50 - 200] |\n"
-    check("the table has the median and range of each measure", table.count(cells) == 11 and "of 3 rounds" in table)
+    check("the table has the median and range of each measure", table.count(cells) == 10 and "of 3 rounds" in table)
     svg = ElementTree.parse(chart).getroot()
     labels = [text.text for text in svg.findall("{*}text")]
     check("text stays text in the chart", "<4&3>" in labels[0])

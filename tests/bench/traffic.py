@@ -2,15 +2,13 @@
 
     traffic.py await BOOTSTRAP BROKERS                  waits until the cluster has that many brokers
     traffic.py fill BOOTSTRAP TOPIC RECORDS             writes that many records to each partition
-    traffic.py produce BOOTSTRAP TOPIC RAMP SECONDS     writes keyed records at full speed
-    traffic.py consume BOOTSTRAP TOPIC RAMP SECONDS     reads the whole topic, over and over
+    traffic.py consume BOOTSTRAP TOPIC RAMP SECONDS [KEY=VALUE...]     reads the whole topic, over and over
     traffic.py share BOOTSTRAP TOPIC GROUP CONSUMERS RECORDS     accepts that many records as a share group
 
-produce and consume print the bytes acknowledged or read so far twice: after RAMP seconds, and SECONDS later.
+consume prints the bytes read so far twice: after RAMP seconds, and SECONDS later.
 share prints the records accepted so far twice: after the first, and at the end.
 """
 import contextlib
-import itertools
 import os
 import sys
 import threading
@@ -18,12 +16,9 @@ import time
 
 from confluent_kafka import Consumer, KafkaException, Producer, ShareConsumer, TopicPartition
 from end_to_end import SIZE
-from replicas import NODES
 
 TIMEOUT_S = 60
 STEP_RECORDS = 200
-KEYS = 30_000
-QUEUE_RECORDS = 100_000  # librdkafka's default
 
 
 def wait_for(what, probe):
@@ -39,14 +34,14 @@ def partitions_of(client, topic):
     """The partition numbers, once all replicas are in sync."""
     def probe():
         found = client.list_topics(timeout=TIMEOUT_S).topics.get(topic)
-        return found and all(len(one.isrs) == NODES for one in found.partitions.values()) and sorted(found.partitions)
+        partitions = found.partitions if found else {}
+        return all(len(one.isrs) == len(one.replicas) for one in partitions.values()) and sorted(partitions)
     return wait_for(f"topic {topic} with all replicas in sync", probe)
 
 
 class Writer:
     def __init__(self, bootstrap, topic):
         self.topic = topic
-        self.acknowledged = 0
         # Five requests in flight is the Java producer's default. With librdkafka's, a million, a run would begin with
         # thousands of tiny batches in the socket buffers, and a slow server would never get past them.
         self.producer = Producer({"bootstrap.servers": bootstrap, "acks": "all", "max.in.flight": 5,
@@ -55,12 +50,11 @@ class Writer:
     def on_delivery(self, error, _record):
         if error is not None:
             raise KafkaException(error)
-        self.acknowledged += SIZE
 
-    def write(self, value, key=None, partition=-1):
+    def write(self, value, partition):
         while True:
             try:
-                return self.producer.produce(self.topic, value, key, partition)
+                return self.producer.produce(self.topic, value, partition=partition)
             except BufferError:
                 self.producer.poll(0.01)
 
@@ -73,26 +67,13 @@ class Writer:
             raise SystemExit(f"{self.topic}: records are not acknowledged after {TIMEOUT_S} s")
 
 
-def produce(bootstrap, topic):
-    """Yields the bytes acknowledged so far. Without keys, librdkafka would write to one partition at a time."""
-    writer, value = Writer(bootstrap, topic), os.urandom(SIZE)
-    partitions_of(writer.producer, topic)
-    keys = itertools.cycle([b"%d" % number for number in range(KEYS)])
-    for written in itertools.count(STEP_RECORDS, STEP_RECORDS):
-        for key in itertools.islice(keys, STEP_RECORDS):
-            writer.write(value, key)
-        writer.producer.poll(0)
-        # A slow server gets larger batches as the queue fills, so the ramp begins only when it can be full.
-        if written >= QUEUE_RECORDS:
-            yield writer.acknowledged
-
-
-def consume(bootstrap, topic):
+def consume(bootstrap, topic, settings):
     """Yields the bytes read so far."""
     # By default the client would pause for a second when its queue is full, and for half a second at the log end.
     # A short queue keeps it from polling the log end, at the servers' cost, while the application works the queue off.
     consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": topic, "enable.auto.commit": False,
-                         "fetch.queue.backoff.ms": 1, "fetch.wait.max.ms": 5, "queued.min.messages": 10_000})
+                         "fetch.queue.backoff.ms": 1, "fetch.wait.max.ms": 5, "queued.min.messages": 10_000,
+                         **settings})
     starts = [TopicPartition(topic, number, 0) for number in partitions_of(consumer, topic)]
     backlog = sum(consumer.get_watermark_offsets(start, TIMEOUT_S)[1] for start in starts)
     consumer.assign(starts)
@@ -146,7 +127,6 @@ def report_windows(progress, durations):
         while done == before or time.monotonic() < until:
             done = next(progress)
         print(done, flush=True)
-    os._exit(0)  # an orderly exit would first deliver the queue, which is not counted
 
 
 def main(mode, bootstrap, *words):
@@ -155,10 +135,8 @@ def main(mode, bootstrap, *words):
         wait_for(f"{words[0]} brokers", lambda: len(client.list_topics(timeout=TIMEOUT_S).brokers) == int(words[0]))
     elif mode == "fill":
         Writer(bootstrap, words[0]).fill(int(words[1]))
-    elif mode == "produce":
-        report_windows(produce(bootstrap, words[0]), words[1:])
     elif mode == "consume":
-        report_windows(consume(bootstrap, words[0]), words[1:])
+        report_windows(consume(bootstrap, words[0], dict(word.split("=", 1) for word in words[3:])), words[1:3])
     elif mode == "share":
         share(bootstrap, words[0], words[1], int(words[2]), int(words[3]))
     else:

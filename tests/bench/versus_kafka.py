@@ -1,17 +1,15 @@
 #!/usr/bin/env python3
 """Runs the same clients against Millrace and Apache Kafka, prints a table, stores the results and draws a chart.
 
-    tests/bench/versus_kafka.py                             measures produce-300 and latency
-    tests/bench/versus_kafka.py produce-3 catch-up          measures these workloads
+    tests/bench/versus_kafka.py                             measures all workloads
+    tests/bench/versus_kafka.py produce-3 consume-tls-1     measures these; the number is that of the brokers
     tests/bench/versus_kafka.py --redraw RESULTS.json       prints the table and draws the chart of an earlier run
 
-Each system has three controllers and three brokers on this machine, with default settings; kafka_fleet.py has the
-exceptions. Only one system runs at a time. Topics have three replicas and min.insync.replicas=2, and producers use
-acks=all. The client is librdkafka: it needs less CPU time per record than the Java producer, which leaves more to the
-servers. Kafka comes from Maven Central and librdkafka from PyPI.
+Both systems run on this machine with default settings; kafka_fleet.py has the exceptions. Each round measures both, one
+after the other, while the other is idle. Topics have a replica on every broker. Kafka's Java producer writes at full
+speed with its defaults; librdkafka consumes and measures latency. Kafka comes from Maven Central, librdkafka from PyPI.
 
-A round of one workload takes about two and a half minutes, and Kafka's start and warm-up about two. The run needs a
-JDK, Maven, 6 GB of memory, and disk space for three replicas of one run: 10 GB for each 100 MB/s.
+All workloads take about 25 minutes. The run needs a JDK, Maven, 6 GB of memory, and 10 GB of disk space.
 """
 import argparse
 import datetime
@@ -30,22 +28,21 @@ import end_to_end
 import kafka_fleet
 import replicas
 import run
+import secure
 import versus_report
 
 TRAFFIC = os.path.join(os.path.dirname(os.path.abspath(__file__)), "traffic.py")
-# Partitions by workload.
-WORKLOADS = {"produce-3": 3, "produce-300": 300, "latency": end_to_end.PARTITIONS, "catch-up": 3}
-DEFAULT_WORKLOADS = ["produce-300", "latency"]
-# Topic configs by column of the table.
-MILLRACE_SETUPS = {"millrace-default": (), "millrace-memory": ("durability=memory",)}
-KAFKA_SETUPS = {"kafka-default": (), "kafka-flush": ("flush.messages=1",)}
+JAVA_TRAFFIC = os.path.join(os.path.dirname(TRAFFIC), "Traffic.java")
+# Topic configs by column of the table, in the order of the even rounds. The first two are the defaults.
+SETUPS = {"millrace-default": (), "kafka-default": (), "millrace-memory": ("durability=memory",),
+          "kafka-flush": ("flush.messages=1",)}
 RATE = 2000
 # With five requests in flight, as in traffic.py, a server that falls behind gets larger batches and catches up.
 LATENCY_PRODUCER = {"linger.ms": 0, "max.in.flight": 5}
 # A run begins once all servers together use less than this share of a core, or after the timeout.
 IDLE_CORES, IDLE_SAMPLE_S, IDLE_TIMEOUT_S = 0.25, 0.2, 1
-# Before that, the last run's files must be gone: the free space has grown by less than this in one sample.
-FREED_BYTES, FREED_SAMPLE_S = 1_000_000, 2
+# Before that, the disk must be rested: so many small syncs in a row each end in time.
+REST_SYNCS, REST_SYNC_S, REST_PAUSE_S, REST_TIMEOUT_S = 40, 0.02, 0.01, 120
 
 
 def cpu_seconds(processes):
@@ -58,31 +55,43 @@ def resident_mb(processes):
     return pages * os.sysconf("SC_PAGE_SIZE") / 1e6
 
 
+def rest_disk(directory):
+    """Writeback, and a file system that discards freed blocks, delay every sync for a while after a run."""
+    os.sync()
+    until, calm = time.monotonic() + REST_TIMEOUT_S, 0
+    with open(os.path.join(directory, "probe"), "wb", buffering=0) as probe:
+        while calm < REST_SYNCS:
+            began = time.monotonic()
+            if began > until:
+                raise SystemExit(f"the disk is still busy after {REST_TIMEOUT_S} s")
+            probe.write(bytes(4096))
+            os.fdatasync(probe)
+            calm = calm + 1 if time.monotonic() - began < REST_SYNC_S else 0
+            time.sleep(REST_PAUSE_S)
+
+
 class System:
-    """Runs the workloads on one cluster. Every run has a new topic, so that none pays for another's writeback."""
+    """Runs the workloads on one cluster. Every writer has a new topic, so that none pays for another's writeback."""
 
-    def __init__(self, options, python, fleet, setups, scratch):
-        self.options, self.python, self.fleet, self.setups, self.scratch = options, python, fleet, setups, scratch
+    def __init__(self, fleet, python, producer):
+        self.fleet, self.python, self.producer, self.options = fleet, python, producer, fleet.bench.options
+        self.authority = os.path.join(fleet.bench.scratch, "authority.pem")
         self.topic_numbers = itertools.count()
+        self.backlog = None
 
-    def client(self, mode, *words):
-        return [self.python, "-B", TRAFFIC, mode, self.fleet.bootstrap, *map(str, words)]
+    def client(self, *words):
+        return [self.python, "-B", TRAFFIC, *map(str, words)]
 
-    def create_topic(self, workload, setup):
-        topic, partitions = f"run{next(self.topic_numbers)}", WORKLOADS[workload]
-        self.fleet.create(topic, partitions, ["min.insync.replicas=2", *self.setups[setup]])
-        backlog = self.options.backlog_mb * 1_000_000 // end_to_end.SIZE // partitions
-        subprocess.run(self.client("fill", topic, backlog if workload == "catch-up" else 1), check=True)
+    def create_topic(self, setup, records):
+        topic = f"run{next(self.topic_numbers)}"
+        self.fleet.create(topic, end_to_end.PARTITIONS,
+                          [f"min.insync.replicas={min(2, self.fleet.brokers)}", *SETUPS[setup]])
+        subprocess.run(self.client("fill", self.fleet.bootstrap, topic, records), check=True)
         return topic
 
     def settle(self):
-        """Waits for the disk, and for what the servers still do after the last run, such as compiling. A file system
-        that discards freed blocks delays every sync while a topic is being deleted."""
-        free = 0
-        while shutil.disk_usage(self.scratch).free - free >= FREED_BYTES:
-            free = shutil.disk_usage(self.scratch).free
-            os.sync()
-            time.sleep(FREED_SAMPLE_S)
+        """Waits for the disk, and for what the servers still do, such as compiling."""
+        rest_disk(self.fleet.bench.scratch)
         until = time.monotonic() + IDLE_TIMEOUT_S
         while time.monotonic() < until:
             before = cpu_seconds(self.fleet.processes)
@@ -90,41 +99,58 @@ class System:
             if cpu_seconds(self.fleet.processes) - before < IDLE_CORES * IDLE_SAMPLE_S:
                 return
 
-    def transfer(self, mode, topic, seconds):
+    def sample(self, client):
         """Samples the servers at both ends of the client's window."""
-        with subprocess.Popen(self.client(mode, topic, self.options.warmup, seconds), stdout=subprocess.PIPE) as client:
-            samples = [(int(line), time.monotonic(), cpu_seconds(self.fleet.processes)) for line in client.stdout]
-        if client.returncode != 0:
-            raise SystemExit(f"{mode} failed on {self.fleet.name}")
+        samples = [(int(line), time.monotonic(), cpu_seconds(self.fleet.processes))
+                   for line in itertools.islice(client.stdout, 2)]
+        if len(samples) < 2:
+            raise SystemExit(f"the client failed on {self.fleet.name}")
         moved, elapsed, cpu = (end - begin for begin, end in zip(*samples, strict=True))
-        return {"mb_per_s": moved / 1e6 / elapsed, "cpu_s_per_gb": cpu / (moved / 1e9),
-                "resident_mb": resident_mb(self.fleet.processes)}
+        return {"mb_per_s": moved / 1e6 / elapsed, "cpu_us": cpu * 1e6 / (moved / end_to_end.SIZE)}
+
+    def produce(self, topic, tls, durations):
+        settings = [f"bootstrap.servers={self.fleet.tls_bootstrap if tls else self.fleet.bootstrap}"]
+        if tls:
+            settings += ["security.protocol=SSL", "ssl.truststore.type=PEM",
+                         f"ssl.truststore.location={self.authority}"]
+        print(topic, *durations, *settings, sep="\t", file=self.producer.stdin, flush=True)
+        result = self.sample(self.producer)
+        self.producer.stdout.readline()
+        return result if tls else {**result, "resident_mb": resident_mb(self.fleet.processes)}
+
+    def consume(self, setup, tls, durations):
+        records = self.options.backlog_mb * 1_000_000 // end_to_end.SIZE // end_to_end.PARTITIONS
+        self.backlog = self.backlog or self.create_topic(setup, records)
+        self.settle()
+        words = ["consume", self.fleet.tls_bootstrap if tls else self.fleet.bootstrap, self.backlog, *durations]
+        if tls:
+            words += ["security.protocol=SSL", f"ssl.ca.location={self.authority}"]
+        with subprocess.Popen(self.client(*words), stdout=subprocess.PIPE) as client:
+            return self.sample(client)
 
     def run_once(self, label, workload, setup, seconds):
-        began = time.monotonic()
-        topic = self.create_topic(workload, setup)
-        self.settle()
-        if workload == "latency":
-            result = end_to_end.run_clients(self.python, self.fleet, topic, LATENCY_PRODUCER, RATE,
-                                            (self.options.warmup, seconds))
+        began, tls, durations = time.monotonic(), "tls" in workload, (self.options.warmup, seconds)
+        if workload.startswith("consume"):
+            result = self.consume(setup, tls, durations)
         else:
-            result = self.transfer("consume" if workload == "catch-up" else "produce", topic, seconds)
-        self.fleet.delete(topic)
+            topic = self.create_topic(setup, 1)
+            self.settle()
+            result = (self.produce(topic, tls, durations) if workload.startswith("produce") else
+                      end_to_end.run_clients(self.python, self.fleet, topic, LATENCY_PRODUCER, RATE, durations))
+            self.fleet.delete(topic)
         self.fleet.check_running()
         figures = " ".join(f"{key}={versus_report.number(value)}" for key, value in result.items())
         run.say(f"{label}, {workload}, {setup} ({time.monotonic() - began:.1f} s): {figures}")
         return result
 
-    def run_all(self, workloads, warmup_s):
-        """Adds its setups to each round of `workloads`. `warmup_s` is shared among the workloads."""
-        subprocess.run(self.client("await", replicas.NODES), check=True)
-        setups = list(self.setups)
-        for workload in workloads if warmup_s > 0 else ():
-            self.run_once("warm-up", workload, setups[0], warmup_s / len(workloads))
-        for workload, rounds in workloads.items():
-            for number, results in enumerate(rounds):
-                for setup in setups if number % 2 == 0 else setups[::-1]:
-                    results[setup] = self.run_once(f"round {number + 1}", workload, setup, self.options.seconds)
+
+def run_rounds(options, systems, workload):
+    """The JVMs warm up with the same workload. TLS and consumers are measured with the default setups only."""
+    setups = list(SETUPS)[:2 if "tls" in workload or workload.startswith("consume") else None]
+    systems["kafka"].run_once("warm-up", workload, "kafka-default",
+                              options.kafka_warmup * systems["kafka"].fleet.brokers)
+    return [{setup: systems[setup.split("-")[0]].run_once(f"round {number + 1}", workload, setup, options.seconds)
+             for setup in (setups if number % 2 == 0 else setups[::-1])} for number in range(options.rounds)]
 
 
 def describe_machine():
@@ -135,15 +161,19 @@ def describe_machine():
 
 def compare(options):
     python = run.python_with_clients()
-    kafka_fleet.java()
+    java = [*kafka_fleet.java(), "-XX:+UseSerialGC", "-Xmx512m", JAVA_TRAFFIC]
     began = time.monotonic()
     bench = run.Bench(options)
-    workloads = {workload: [{} for _ in range(options.rounds)] for workload in options.workloads or DEFAULT_WORKLOADS}
+    secure.make_certificate(lambda name: os.path.join(bench.scratch, name))
+    keystore, workloads = os.path.join(bench.scratch, "server.pem"), {}
     run.say(f"the servers' logs are in {bench.scratch}")
-    with replicas.Fleet(bench, [], controllers=3) as fleet:
-        System(options, python, fleet, MILLRACE_SETUPS, bench.scratch).run_all(workloads, 0)
-    with kafka_fleet.KafkaFleet(bench) as fleet:
-        System(options, python, fleet, KAFKA_SETUPS, bench.scratch).run_all(workloads, options.kafka_warmup)
+    wanted = [name for name in versus_report.WORKLOADS if name in options.workloads or not options.workloads]
+    with subprocess.Popen(java, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as producer:
+        for brokers, names in itertools.groupby(wanted, lambda name: int(name[-1])):
+            with (replicas.Fleet(bench, [], brokers, brokers, keystore) as millrace,
+                  kafka_fleet.KafkaFleet(bench, brokers, keystore) as kafka):
+                systems = {"millrace": System(millrace, python, producer), "kafka": System(kafka, python, producer)}
+                workloads |= {name: run_rounds(options, systems, name) for name in names}
     shutil.rmtree(bench.scratch)  # after a failure the logs stay
     return {"date": datetime.date.today().isoformat(), "kafka": kafka_fleet.version(), "machine": describe_machine(),
             "seconds": options.seconds, "backlog_mb": options.backlog_mb, "kafka_warmup_s": options.kafka_warmup,
@@ -153,13 +183,14 @@ def compare(options):
 def parse():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
-    add("workloads", nargs="*", metavar="WORKLOAD", help=", ".join(WORKLOADS))
+    add("workloads", nargs="*", metavar="WORKLOAD", help=", ".join(versus_report.WORKLOADS))
     add("--build", default=os.path.join(run.ROOT, "build", "release"), help="default: build/release")
-    add("--rounds", type=int, default=3, help="default: %(default)s")
-    add("--seconds", type=float, default=30, help="counted of each run (default: %(default)s)")
+    add("--rounds", type=int, default=5, help="default: %(default)s")
+    add("--seconds", type=float, default=5, help="counted of each run (default: %(default)s)")
     add("--ramp", dest="warmup", type=float, default=1, metavar="SECONDS",
         help="not counted at the start of each run (default: %(default)s)")
-    add("--kafka-warmup", type=float, default=60, metavar="SECONDS", help="default: %(default)s")
+    add("--kafka-warmup", type=float, default=20, metavar="SECONDS",
+        help="for each workload and broker (default: %(default)s)")
     add("--backlog-mb", type=int, default=200, help="the data that the consumer reads (default: %(default)s)")
     add("--scratch", help="directory for the data (default: build/bench)")
     add("--json", default=os.path.join(run.ROOT, "build", "bench", "versus-kafka.json"),
@@ -169,10 +200,10 @@ def parse():
     add("--redraw", metavar="RESULTS.json", help="measure nothing")
     parser.set_defaults(loops=None)
     options = parser.parse_args()
-    if unknown := set(options.workloads) - set(WORKLOADS):
-        parser.error(f"unknown workload {min(unknown)}: choose from {', '.join(WORKLOADS)}")
-    if min(options.rounds, options.seconds, options.backlog_mb) <= 0:
-        parser.error("--rounds, --seconds and --backlog-mb must be positive")
+    if unknown := set(options.workloads) - set(versus_report.WORKLOADS):
+        parser.error(f"unknown workload {min(unknown)}: choose from {', '.join(versus_report.WORKLOADS)}")
+    if min(options.rounds, options.seconds, options.backlog_mb, options.kafka_warmup) <= 0:
+        parser.error("--rounds, --seconds, --backlog-mb and --kafka-warmup must be positive")
     return options
 
 

@@ -5,18 +5,20 @@ import statistics
 # The setups that sync before they acknowledge come first.
 SETUPS = {"millrace-default": "Millrace, default (fsync)", "kafka-flush": "Kafka, flush.messages=1",
           "millrace-memory": "Millrace, durability=memory", "kafka-default": "Kafka, default (no sync)"}
-WORKLOADS = {"produce-3": "produce at full speed, 3 partitions", "produce-300": "produce at full speed, 300 partitions",
-             "latency": "end to end at 2,000 records/s", "catch-up": "a consumer catches up"}
-MEASURES = {"mb_per_s": "MB/s", "cpu_s_per_gb": "server CPU, s/GB", "p50_ms": "p50, ms", "p99_ms": "p99, ms",
-            "resident_mb": "resident memory, MB"}
-PANELS = (("produce-3", "mb_per_s", "Produce, 3 partitions", "MB/s, higher is better"),
-          ("produce-300", "mb_per_s", "Produce, 300 partitions", "MB/s, higher is better"),
-          ("produce-300", "cpu_s_per_gb", "Server CPU, produce to 300 partitions", "seconds per GB, lower is better"),
-          ("latency", "p50_ms", "End-to-end latency, p50", "ms at 2,000 records/s, lower is better"),
-          ("latency", "p99_ms", "End-to-end latency, p99", "ms at 2,000 records/s, lower is better"),
-          ("catch-up", "mb_per_s", "A consumer catches up", "MB/s, higher is better"),
-          ("catch-up", "cpu_s_per_gb", "Server CPU, consumer", "seconds per GB, lower is better"),
-          ("produce-300", "resident_mb", "Resident memory of all six servers", "MB under that load, lower is better"))
+# A name ends with the number of brokers.
+WORKLOADS = {"produce-1": "one broker: produce", "produce-tls-1": "one broker: produce with TLS",
+             "consume-1": "one broker: consume", "consume-tls-1": "one broker: consume with TLS",
+             "latency-1": "one broker: end to end", "produce-3": "three replicas: produce",
+             "produce-tls-3": "three replicas: produce with TLS", "latency-3": "three replicas: end to end"}
+MEASURES = {"mb_per_s": "MB/s", "cpu_us": "CPU per record, µs", "p50_ms": "p50, ms", "p99_ms": "p99, ms",
+            "resident_mb": "memory, MB"}
+PANELS = [(f"{workload}-{brokers}", measure, f"{title}, {shape}", unit)
+          for workload, measure, title, unit in (
+              ("produce", "mb_per_s", "Produce", "MB/s, higher is better"),
+              ("produce", "cpu_us", "Server CPU time", "µs per record, lower is better"),
+              ("latency", "p99_ms", "End-to-end latency", "p99 in ms at 2,000 records/s, lower is better"),
+              ("produce", "resident_mb", "Resident memory", "MB at full speed, lower is better"))
+          for brokers, shape in ((1, "one broker"), (3, "three replicas"))]
 
 # The chart has its own background, because an image cannot know the colour of the page around it.
 STYLE = """text{font:13px system-ui,sans-serif;fill:#1f2328}.title{font-size:18px}.title,.head{font-weight:600}
@@ -45,13 +47,14 @@ def rounds(results):
 
 
 def cell(results, workload, setup, measure):
+    if setup not in results["workloads"][workload][0]:
+        return ""
     median, least, most = map(number, summary(results, workload, setup, measure))
     return median if len(results["workloads"][workload]) == 1 else f"{median} [{least} - {most}]"
 
 
 def conditions(results):
-    return (f"Three brokers and three controllers each, on {results['machine']['cores']} cores shared with the "
-            "clients (librdkafka). Three replicas, acks=all, records of 1 KiB.")
+    return f"Servers and clients share {results['machine']['cores']} cores. acks=all, records of 1 KiB."
 
 
 def table(results):
@@ -63,7 +66,7 @@ def table(results):
             lines.append("| " + " | ".join(["" if row else WORKLOADS[workload], MEASURES[measure], *cells]) + " |")
     lines += ["", conditions(results),
               f"Median [minimum - maximum] of {rounds(results)}. "
-              f"Kafka {results['kafka']} warmed up for {results['kafka_warmup_s']:.0f} s."]
+              f"Kafka {results['kafka']} warmed up for {results['kafka_warmup_s']:.0f} s per workload and broker."]
     return "\n".join(lines)
 
 
@@ -97,7 +100,7 @@ def chart(results):
              text(MARGIN, 32, title, "title"), text(MARGIN, 52, conditions(results), "note"),
              text(MARGIN, 68, f"Bars are medians of {rounds(results)}, lines their range. In each panel "
                   "the upper pair syncs before it acknowledges; the lower pair does not.", "note"),
-             text(MARGIN, 84, "Six JVMs that share few cores are at a disadvantage: expect smaller differences on "
+             text(MARGIN, 84, "Three JVMs that share few cores are at a disadvantage: expect smaller differences on "
                   "larger servers.", "note")]
     for index, one in enumerate(panels):
         parts += panel(results, MARGIN + index % 2 * PANEL_WIDTH, HEADER + index // 2 * PANEL_HEIGHT, *one)

@@ -32,6 +32,7 @@ def needs(program, package):
 def fetched(stamp, text, fetch):
     """Runs `fetch` unless the stamp file says that exactly this was fetched."""
     path = os.path.join(BUILD, stamp + '.stamp')
+    os.makedirs(BUILD, exist_ok=True)
     with open(path, 'a+', encoding='utf-8') as file:
         fcntl.flock(file, fcntl.LOCK_EX)  # another lane may be fetching the same
         file.seek(0)
