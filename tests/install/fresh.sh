@@ -1,9 +1,9 @@
 #!/bin/sh
-# Installs Millrace as the README says, on a fresh Debian that knows nothing of this checkout, and types the README's
+# Installs Millrace as the manual says, on a fresh Debian that knows nothing of this checkout, and types the manual's
 # first five minutes there.
 #
 #   tests/install/fresh.sh packages FOLDER     from the Debian packages in FOLDER
-#   tests/install/fresh.sh clone URL           from a clone of URL, built by the README's commands
+#   tests/install/fresh.sh clone URL           from a clone of URL, built by the manual's commands
 #
 # SUITE (bookworm) is the release of Debian; its empty system is kept in build/fresh for the next time. Needs root, the
 # package mmdebstrap and a mirror of Debian.
@@ -25,12 +25,12 @@ trap 'rm -rf --one-file-system "$root"' EXIT
 tar -x -f "$base" -C "$root"
 cp /etc/resolv.conf "$root/etc/"
 
-# The commands below a heading of the README, up to the next one: a file for each block, numbered.
+# The commands below a heading of a page, up to the next one: a file for each block, numbered.
 blocks() {
     awk -v heading="## $1" -v folder="$2" '
         /^## / { within = $0 == heading }
         within && /^```/ { open = !open; if (open) file = sprintf("%s/%02d", folder, ++count); next }
-        within && open { print >file }' README.md
+        within && open { print >file }' "$3"
 }
 
 # In the fresh system, with processes and mounts of its own. Network: "host", or "own", where all ports are free.
@@ -51,9 +51,9 @@ within() {
 }
 
 mkdir -p "$root/readme/install" "$root/readme/minutes"
-blocks Install "$root/readme/install"
-blocks "The first five minutes" "$root/readme/minutes"
-# Before the README's last block stops the cluster: records of all sizes, each to a partition that has been quiet.
+blocks Install "$root/readme/install" docs/installation.md
+blocks "The first five minutes" "$root/readme/minutes" docs/local-cluster.md
+# Before the manual's last block stops the cluster: records of all sizes, each to a partition that has been quiet.
 last=$(find "$root/readme/minutes" -type f | sort | tail -n 1)
 mv "$last" "$last.b"
 cat >"$last.a" <<'END'
@@ -122,8 +122,8 @@ echo "fresh: installed from $what in $(($(date +%s) - begin)) s"
 within host apt-get install -q --no-install-recommends kcat >/dev/null 2>&1
 within host useradd --create-home somebody
 within own su - somebody -c 'sh /readme/run /readme/minutes/*' >"$root/readme/log" 2>&1 ||
-    { cat "$root/readme/log"; echo "fresh: the README's first five minutes do not work"; exit 1; }
+    { cat "$root/readme/log"; echo "fresh: the manual's first five minutes do not work"; exit 1; }
 cat "$root/readme/log"
 # All 3000 orders, though a node was killed meanwhile.
 grep -qx 3000 "$root/readme/log" || { echo "fresh: orders are missing"; exit 1; }
-echo "fresh: the README's first five minutes work on a fresh $suite"
+echo "fresh: the manual's first five minutes work on a fresh $suite"

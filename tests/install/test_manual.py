@@ -143,10 +143,11 @@ class Packages(unittest.TestCase):
                 return file.read()
 
         script = " ".join(re.findall(r'(?m)^build="(?:\$build )?(.*)"$', read("deploy/packages.sh"))).split()
-        readme = re.search(r"sudo apt install (gcc (?:.*\\\n)*.*)", read("README.md"))[1].replace("\\\n", "").split()
+        page = read("docs/installation.md")
+        manual = re.search(r"sudo apt install (gcc (?:.*\\\n)*.*)", page)[1].replace("\\\n", "").split()
         control = re.findall(r"(?m)^ ([a-z0-9-]+).*,?$", read("deploy/debian/control").split("Standards-Version")[0])
         # cmake's own default is make; a Debian package's build has gcc and make anyway.
-        self.assertEqual(set(script) - {"ninja-build"}, set(readme))
+        self.assertEqual(set(script) - {"ninja-build"}, set(manual))
         self.assertEqual(set(script) - {"gcc", "g++", "make"}, set(control) - {"debhelper-compat"})
 
 

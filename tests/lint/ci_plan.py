@@ -25,7 +25,7 @@ INPUTS = {
     "sweeps": ("tests/support/*_disk.c", "tests/unit/log/test_faults.c", "tests/unit/log/test_wal_sweeps.c"),
     "install": (*BUILD, "deploy/CMakeLists.txt", "deploy/deb*", "deploy/manual/*", "deploy/python/*",
                 "deploy/systemd/*", "deploy/config/*", "deploy/units.cmake", "tests/install/*", "cli/main.c"),
-    "debian13": (*BUILD, "README.md", "tests/install/fresh.sh"),
+    "debian13": (*BUILD, "docs/installation.md", "docs/local-cluster.md", "tests/install/fresh.sh"),
     "arm64": (*BUILD, "tests/install/arm64.sh"),
     "container": ("deploy/container/*", "deploy/compose/*", "cli/server/*", "tests/container/*"),
     "upgrade": ("common/wire/schema/*_records.kmsg", "controller/state/feature_table.*", "controller/quorum/edge*",

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Checks the section "Features against each other" of docs/testing.md, and prints each violation.
+"""Checks feature_pairs.md, beside this file, and prints each violation.
 
     tests/lint/feature_pairs.py [ROOT]
 
-The section has two tables: the features, and one row for each pair of them. A pair's cell is `cannot meet: REASON`, or
+The page has two tables: the features, and one row for each pair of them. A pair's cell is `cannot meet: REASON`, or
 references separated by semicolons, optionally after `refused: `. A reference is one of
 
     situation `NAME`         which a SITUATIONS list in tests/sim has
@@ -14,8 +14,8 @@ import pathlib
 import re
 import sys
 
-PAGE = 'docs/testing.md'
-HEADING = '## Features against each other'
+PAGE = 'tests/lint/feature_pairs.md'
+HEADING = '# Features against each other'
 SITUATION = re.compile(r'situation `([^`]+)`')
 TEST = re.compile(r'test `(\w+)` in `([^`]+)`')
 

@@ -13,7 +13,8 @@ import tools
 
 class Choice(unittest.TestCase):
     def test_changed_inputs_select_their_parts(self):
-        self.assertEqual(ci_plan.choose(["cli/server/launcher.c", "README.md"], "0"), ["debian13", "container"])
+        changed = ["cli/server/launcher.c", "docs/installation.md"]
+        self.assertEqual(ci_plan.choose(changed, "0"), ["debian13", "container"])
 
     def test_other_changes_rotate_through_all_parts(self):
         changed = ["storage-node/replica/partition.c", "storage-node/replica/CMakeLists.txt"]
