@@ -438,7 +438,7 @@ static const struct option profile_use_options[] = {{"none", 0, NULL, "select no
 static const struct option profile_rm_options[] = {YES_OPTION, NO_OPTION};
 
 static const struct option store_claim_options[] = {
-    {"force", 0, NULL, "take the folder from a cluster that still runs"},
+    {"force", 0, NULL, "depose a running owner, and skip or end the grace period"},
     YES_OPTION,
     NO_OPTION,
 };
@@ -882,8 +882,8 @@ const struct command command_table[] = {
      "no longer join the cluster.",
      upgrade_options, upgrade_examples, upgrade_command},
     {"store claim", "", 0, 0, "Make a restored or copied cluster the owner of its folder in the store",
-     "The cluster then deletes all that it does not need there, so never run this in a drill. It is refused\n"
-     "while the owner runs, which takes up to 30 seconds to tell.",
+     "It is refused while the owner runs, which takes up to 30 seconds to tell. After a grace period of\n"
+     "log.remote.undelete.ms, the cluster deletes all that it does not need there: never run this in a drill.",
      store_claim_options, NULL, store_claim_command},
     {"store repair", "", 0, 0, "Rebuild the store's marker and manifests, and list the records that are lost",
      "Missing records that a leader still has are uploaded again. The exit code is 1 if others are missing\n"

@@ -7,6 +7,7 @@
 #include "common/env/disk.h"
 #include "common/metadata/restore.h"
 #include "common/runtime/download.h"
+#include "common/runtime/file_system.h"
 #include "common/runtime/runtime.h"
 #include "common/runtime/schema/process.h"
 #include "common/runtime/service.h"
@@ -122,6 +123,7 @@ static int serve(struct program *program, struct controller_options *options, st
 
     runtime_fill_random(options->secret, sizeof(options->secret));
     options->download = runtime_download;
+    options->birth_ns = file_system_birth_ns;
     options->fatal = on_fatal;
     if (descriptors < DESCRIPTORS_MIN) {
         return complain("the open file limit is below 256: raise it (ulimit -n, LimitNOFILE)", EXIT_FAILURE);

@@ -90,8 +90,8 @@ static void store_explain_refusal(const struct store_run *run, const struct tier
     if (run->operation == TIER_CLAIM && report->store_error.data == NULL) {
         cli_error("cannot %s: the cluster that owns the folder still runs, or the store refuses the controller",
                   run->what);
-        cli_hint("in a drill, nothing; to replace that cluster, stop it or add --force: either way it loses records "
-                 "that it has in the store");
+        cli_hint("in a drill, nothing; to replace that cluster, stop it, or add --force, which at once deletes the "
+                 "records that only it has in the store");
     } else if (run->operation == TIER_REPAIR) {
         cli_error("cannot %s: it has nothing of this cluster, or refuses the controller", run->what);
         cli_hint("check the settings and the mount with millrace doctor; into a new store, copy the old one's "
@@ -275,7 +275,9 @@ int store_claim_command(struct cli *cli)
                             .operation = arguments_has(&cli->arguments, "force") ? TIER_FORCE_CLAIM : TIER_CLAIM,
                             .what = "claim the store"};
 
-    if (run.node == NULL || !confirm(cli, "claim the store, and delete there what only the former owner needs") ||
+    if (run.node == NULL ||
+        !confirm(cli, "claim the store, and delete there %s what only the former owner needs",
+                 run.operation == TIER_FORCE_CLAIM ? "at once" : "after log.remote.undelete.ms") ||
         !store_send(&run) || !store_await_controller(&run)) {
         return EXIT_FAILED;
     }

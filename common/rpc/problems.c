@@ -4,6 +4,7 @@
 #include "common/config/cluster/cluster_acls.h"
 #include "common/config/members.h"
 #include "common/metadata/restore.h"
+#include "common/tier/ownership.h"
 #include "wire/describe_cluster.h"
 
 #include <stdarg.h>
@@ -49,7 +50,8 @@ void problems_add(struct problems *problems, enum problem_severity severity, con
 static const char *explain_old_cluster(const struct image *image)
 {
     if (image_old_cluster_is_declared_gone(image)) {
-        return RESTORE_GONE_KEY " has no effect until the old cluster has made no claim in the store for 21 s";
+        return RESTORE_GONE_KEY " has no effect until the old cluster has left the store alone for "
+                                "log.remote.undelete.ms, and at least 21 s";
     }
     if (image_old_cluster_was_found(image, RESTORE_FOUND_RUNNING)) {
         return RESTORE_GONE_KEY " had no effect and was unset, because the old cluster was still running: unless this "
@@ -61,10 +63,19 @@ static const char *explain_old_cluster(const struct image *image)
 
 void problems_add_restore(struct problems *problems, const struct image *image)
 {
+    const struct tier_ownership ownership = tier_ownership_of(image);
+
     if (image_deletion_is_paused(image)) {
         problems_add(problems, PROBLEM_NOTICE, "deletion_paused", RESTORE_PAUSE_NOTICE);
     }
-    if (!uuid_is_zero(image_former_cluster_at(image, 0)) && !image_old_cluster_is_gone(image)) {
+    if (ownership.grace_ms != 0) {
+        problems_add(problems, PROBLEM_NOTICE, "old_cluster_kept",
+                     "%s; to delete what only that cluster needs: millrace store claim --force",
+                     ownership.contested ? "the store's former owner has run since the claim, so its objects are kept "
+                                           "and purges wait"
+                                         : "the objects of the store's former owner are kept, and purges wait, for "
+                                           "log.remote.undelete.ms after the claim");
+    } else if (!uuid_is_zero(image_former_cluster_at(image, 0)) && !image_old_cluster_is_gone(image)) {
         problems_add(problems, PROBLEM_NOTICE, "old_cluster_kept", "%s", explain_old_cluster(image));
     }
 }

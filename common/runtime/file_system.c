@@ -1,10 +1,14 @@
 /* See file_system.h. */
 #include "common/runtime/file_system.h"
 
+#include "common/env/env.h"
+
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <sys/utsname.h>
 #include <sys/vfs.h>
 
@@ -61,4 +65,15 @@ enum status file_system_of_path(struct disk *disk, const char *path, struct file
     }
     *file_system = file_system_classify((uint32_t)facts.f_type, kernel.release);
     return STATUS_OK;
+}
+
+uint64_t file_system_birth_ns(struct disk *disk, const char *path)
+{
+    struct statx facts = {0};
+
+    (void)disk;
+    if (statx(AT_FDCWD, path, 0, STATX_BTIME, &facts) != 0 || (facts.stx_mask & STATX_BTIME) == 0) {
+        return 0;
+    }
+    return ((uint64_t)facts.stx_btime.tv_sec * NS_PER_SECOND) + facts.stx_btime.tv_nsec;
 }

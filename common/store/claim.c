@@ -3,9 +3,13 @@
 
 #include "common/base/assert.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #define CLAIM_CONTENTS "A running Millrace cluster owns this folder.\n"
+#define CONTEST_CONTENTS "A former owner of this folder has run after a takeover.\n"
+#define CONTEST_NAME_SIZE (STORE_NAME_MAX + 32)
 #define CLAIM_NUMBER_MAX (INT64_MAX / 2)
 /* Every so many claims, those that failed removals and late puts have left are removed too. */
 #define CLAIMS_TIDY_EVERY INT64_C(256)
@@ -27,12 +31,30 @@ bool store_claim_parse(const char *text, struct store_claim *claim)
            strcmp(store_name_of_claim(&(struct store_name){""}, claim->number, claim->nonce).text, text) == 0;
 }
 
+/* It sorts after all claims, so each listing ends with it. */
+static const char *contest_name(const struct store_name *folder, struct store_claim claim, char text[CONTEST_NAME_SIZE])
+{
+    (void)snprintf(text, CONTEST_NAME_SIZE, "%scontested-%" PRId64, folder->text, claim.number / CLAIM_SERIES);
+    return text;
+}
+
+enum status store_claim_contest(struct store *store, struct store_call *call, const struct store_name *folder,
+                                struct store_claim claim)
+{
+    char name[CONTEST_NAME_SIZE];
+
+    return store_put_bytes(store, call, contest_name(folder, claim, name),
+                           bytes_of(CONTEST_CONTENTS, strlen(CONTEST_CONTENTS)));
+}
+
 static bool claim_visit(void *context, const struct store_entry *entry)
 {
     struct claim_listing *listing = context;
     struct store_claim claim;
     struct store_name name;
+    char contest[CONTEST_NAME_SIZE];
 
+    listing->found.contested |= strcmp(entry->name, contest_name(listing->folder, listing->found.newest, contest)) == 0;
     if (!store_name_set(&name, string_of(entry->name)) ||
         !string_starts_with(string_of(name.text), string_of(listing->folder->text)) ||
         !store_claim_parse(name.text + strlen(listing->folder->text), &claim)) {

@@ -5,6 +5,9 @@
 
 #include "common/store/name.h"
 
+/* A takeover continues at a multiple of this number, which the former owner cannot reach before it notices. */
+#define CLAIM_SERIES (INT64_C(1) << 20)
+
 struct store_claim {
     int64_t number; /* 0: there is no claim */
     int64_t nonce;  /* random, and not negative */
@@ -13,8 +16,9 @@ struct store_claim {
 /* What a listing has shown, compared with the caller's own claim. */
 struct store_claims {
     struct store_claim newest;
-    bool own;     /* the caller's claim is there */
-    bool foreign; /* so is another one with the same or a higher number */
+    bool own;       /* the caller's claim is there */
+    bool foreign;   /* so is another one with the same or a higher number */
+    bool contested; /* the series of the newest claim is */
 };
 
 /* False unless `text` is the last component of a claim's name. */
@@ -26,5 +30,8 @@ MUST_USE enum status store_claims_list(struct store *store, struct store_call *c
  * remove the claim before its own, and now and then those that were left recently. May be repeated. */
 MUST_USE enum status store_claim_put(struct store *store, struct store_call *call, const struct store_name *folder,
                                      struct store_claim own, struct store_claims *found);
+/* Tells the owner that has made this claim that a cluster from before its takeover still runs. */
+MUST_USE enum status store_claim_contest(struct store *store, struct store_call *call, const struct store_name *folder,
+                                         struct store_claim claim);
 
 #endif

@@ -1,6 +1,6 @@
 /* Whether the cluster owns its folder in the store, as the metadata records it (docs/decisions/0075-one-owner.md).
  *
- *     OWNER --a foreign claim, or other addresses--> GUEST --millrace store claim--> TAKING --> OWNER
+ *     OWNER --a foreign claim, a copy or a move--> GUEST --millrace store claim--> TAKING --> OWNER
  *     RESTORED --> GUEST, or OWNER if no cluster has used the folder
  *
  * controller/store/owner.h makes these steps. */
@@ -39,6 +39,10 @@ struct tier_ownership {
     int8_t request;      /* the enum tier_operation that the active controller is carrying out; 0: none */
     bool refused;        /* the last request was */
     int64_t backup_base; /* added to the offset in a backup's name, so that it follows those of the former owner */
+    /* The wall-clock time of a takeover whose grace period has not ended; 0: none. In that period a leader deletes only
+     * what it has written in its present epoch, so the former owner can claim the folder back. */
+    int64_t grace_ms;
+    bool contested; /* the former owner has run in that period, which now ends only by TIER_FORCE_CLAIM */
 };
 
 struct tier_ownership tier_ownership_of(const struct image *image);

@@ -128,6 +128,8 @@ struct tier_ownership tier_ownership_of(const struct image *image)
     ownership.request = (int8_t)take_number(&value);
     ownership.refused = take_number(&value) != 0;
     ownership.backup_base = take_number(&value);
+    ownership.grace_ms = take_number(&value);
+    ownership.contested = take_number(&value) != 0;
     return ownership;
 }
 
@@ -350,11 +352,12 @@ void tier_ownership_store(struct record_list *records, const struct image *image
     char folder[UUID_TEXT_SIZE + 1];
 
     put(records, image, cluster_resource(), KEY_OWNERSHIP,
-        arena_format(records->arena, "%s %d %" PRId64 " %" PRId64 " %" PRId64 " %" PRId32 " %d %d %d %" PRId64,
+        arena_format(records->arena,
+                     "%s %d %" PRId64 " %" PRId64 " %" PRId64 " %" PRId32 " %d %d %d %" PRId64 " %" PRId64 " %d",
                      uuid_is_zero(ownership->guest_folder) ? NO_WORD : uuid_format(ownership->guest_folder, folder),
                      (int)ownership->role, ownership->claim.number, ownership->claim.nonce,
                      ownership->confirmed_offset, ownership->generation, ownership->accepts_loss, ownership->request,
-                     ownership->refused, ownership->backup_base));
+                     ownership->refused, ownership->backup_base, ownership->grace_ms, ownership->contested));
 }
 
 void tier_owner_addresses_store(struct record_list *records, const struct image *image, struct string addresses)

@@ -14,7 +14,7 @@
 #include "controller/store/owner.h"
 
 #define KEEPER_TICK_NS (100 * NS_PER_MS)
-#define KEEPER_WATCH_NS (2 * NS_PER_SECOND)
+#define KEEPER_WATCH_NS (4 * NS_PER_SECOND)
 /* A change by an administrator is backed up after this part of the interval. */
 #define KEEPER_EARLY_DIVISOR 10
 
@@ -188,17 +188,6 @@ static bool marker_is_wanted(const struct store_keeper *keeper, const struct ima
            (uuid_is_zero(id) || (uuid_equal(id, keeper->missing) && !tier_store_is_needed(image)));
 }
 
-static void marker_recorded(struct machine_write *write, enum status status)
-{
-    struct store_keeper *keeper = write->context;
-
-    keeper->writing = false;
-    if (status == STATUS_OK) {
-        trace_info("store_marker_written", T_TEXT("store", keeper->store->url), T_UUID("id", keeper->marker));
-    }
-    keeper_rest(keeper, status);
-}
-
 static enum status marker_write_work(struct store_task *task)
 {
     const struct store_keeper *keeper = CONTAINER_OF(task, struct store_keeper, task);
@@ -206,12 +195,16 @@ static enum status marker_write_work(struct store_task *task)
     return store_marker_write(task->store, &task->call, keeper->cluster_id, keeper->marker);
 }
 
+static void marker_decide(struct store_keeper *keeper, const struct decision *decision)
+{
+    trace_info("store_marker_written", T_TEXT("store", keeper->store->url), T_UUID("id", keeper->marker));
+    tier_store_id_store(decision->records, decision->image, keeper->marker);
+    keeper->proposed = UUID_ZERO; /* an id that may have been recorded is never written again */
+}
+
 static void marker_written(struct store_task *task, enum status status)
 {
     struct store_keeper *keeper = CONTAINER_OF(task, struct store_keeper, task);
-    struct record_list records;
-    struct decision decision;
-    struct arena arena;
 
     marker_note(keeper, status);
     if (status != STATUS_OK || !marker_is_wanted(keeper, machine_newest(keeper->machine))) {
@@ -219,14 +212,7 @@ static void marker_written(struct store_task *task, enum status status)
         keeper_rest(keeper, status);
         return;
     }
-    arena_init(&arena, SIZE_MAX / 2);
-    machine_begin(keeper->machine, &arena, &records, &decision);
-    tier_store_id_store(&records, decision.image, keeper->marker);
-    keeper->proposed = UUID_ZERO; /* an id that may have been recorded is never written again */
-    keeper->writing = true;
-    keeper->write = (struct machine_write){.done = marker_recorded, .context = keeper};
-    machine_propose(keeper->machine, &decision, &keeper->write);
-    arena_deinit(&arena);
+    keeper_decide(keeper, marker_decide);
 }
 
 static uint64_t keeper_random(void *env)
@@ -366,8 +352,8 @@ static void backup_start(struct store_keeper *keeper)
     keeper->backup = (struct backup){
         .cluster_id = keeper->cluster_id, .taken_ms = env_wall_ms(machine->env), .image = image_ref(machine->image)};
     keeper->random = env_random(machine->env);
-    keeper->erasing =
-        !keeper->erased && image_old_cluster_is_gone(machine->image) && !image_deletion_is_paused(machine->image);
+    keeper->erasing = !keeper->erased && image_old_cluster_is_gone(machine->image) &&
+                      !image_deletion_is_paused(machine->image) && tier_ownership_of(machine->image).grace_ms == 0;
     keeper_start(keeper, backup_work, backup_done);
 }
 
@@ -480,7 +466,8 @@ static void keeper_tick(void *context)
     }
 }
 
-struct store_keeper *store_keeper_create(struct machine *machine, struct store *store, struct uuid cluster_id)
+struct store_keeper *store_keeper_create(struct machine *machine, struct store *store, struct uuid cluster_id,
+                                         struct birthmark birthmark)
 {
     if (store == NULL) {
         return NULL;
@@ -492,7 +479,7 @@ struct store_keeper *store_keeper_create(struct machine *machine, struct store *
     keeper->cluster_id = cluster_id;
     keeper->interval_ns = (uint64_t)config_int32(machine->options.config, "remote.backup.interval.ms") * NS_PER_MS;
     keeper->saved_ns = keeper_now(keeper);
-    keeper->owner = store_owner_create(machine, store, cluster_id, keeper->interval_ns);
+    keeper->owner = store_owner_create(machine, store, cluster_id, keeper->interval_ns, birthmark);
     env_timer_init(&keeper->timer, keeper_tick, keeper);
     keeper_rest(keeper, STATUS_OK);
     return keeper;

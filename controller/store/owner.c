@@ -7,6 +7,7 @@
 #include "common/base/assert.h"
 #include "common/base/integers.h"
 #include "common/base/memory.h"
+#include "common/config/cluster/topic_config.h"
 #include "common/metadata/restore.h"
 #include "common/store/task.h"
 #include "common/tier/stored.h"
@@ -17,8 +18,6 @@
 #include <stdio.h>
 
 #define OWNER_TICK_NS (100 * NS_PER_MS)
-/* A takeover continues at a multiple of this number, which the former owner cannot reach before it notices. */
-#define TAKEOVER_JUMP (INT64_C(1) << 20)
 #define ADDRESS_SIZE (NET_HOST_MAX + 32)
 
 struct store_owner {
@@ -30,6 +29,10 @@ struct store_owner {
     uint64_t created_ns;
     struct env_timer timer;
     uint32_t failures; /* in a row */
+
+    struct birthmark birthmark;
+    bool copied;          /* its directory is a copy, and so the whole cluster may be */
+    int64_t copied_claim; /* the number of the claim with which it has caught up; -1: it has not */
 
     struct store_task task;
     struct owner_check check;
@@ -116,6 +119,34 @@ static bool owner_has_moved(const struct store_owner *owner)
     return known;
 }
 
+/* A copied controller makes no claim in a used folder. So a new claim shows that only this one has been moved. */
+static void owner_review_copy(struct store_owner *owner, const struct tier_ownership *ownership)
+{
+    struct quorum_status status = {0};
+
+    if (owner->copied && owner->machine->quorum != NULL) {
+        quorum_status_get(owner->machine->quorum, &status);
+    }
+    if (!status.has_caught_up) {
+        return;
+    }
+    if (owner->copied_claim < 0) {
+        owner->copied_claim = ownership->claim.number;
+    }
+    if (ownership->role == TIER_GUEST || ownership->claim.number > owner->copied_claim) {
+        owner->copied = false;
+        birthmark_renew(&owner->birthmark);
+    }
+}
+
+bool store_grace_has_passed(const struct decision *decision, int64_t since_ms)
+{
+    const struct topic_config_sources sources = {
+        .image = decision->image, .config = decision->config, .broker_id = -1, .topic = STRING("")};
+
+    return decision->now_ms - topic_config_undelete_ms(&sources) >= since_ms;
+}
+
 static bool nodes_await_confirmation(const struct image *image, const struct tier_ownership *ownership)
 {
     bool waiting = false;
@@ -170,7 +201,7 @@ static void step_become_guest(struct owner_step *step)
     struct store_owner *owner = step->owner;
     struct tier_ownership *next = &step->next;
     const char *why = next->role == TIER_RESTORED ? "the metadata was restored"
-                      : owner->check.suspect      ? "all controllers have new addresses"
+                      : owner->check.suspect      ? "the controllers were copied, or all have new addresses"
                                                   : "another cluster has made a claim or a backup";
 
     if (uuid_is_zero(next->guest_folder)) {
@@ -182,6 +213,8 @@ static void step_become_guest(struct owner_step *step)
         step_refuse(step);
     }
     next->role = TIER_GUEST;
+    next->grace_ms = 0;
+    next->contested = false;
     next->generation++;
     next->accepts_loss = false;
     owner->term = (struct owner_term){.number = owner->term.number};
@@ -234,6 +267,7 @@ static void step_take_over(struct owner_step *step)
             record_list_add_partition(decision->records, used[i].partition.topic_id, used[i].partition.index, &row);
         }
     }
+    step->next.grace_ms = decision->now_ms;
     step_become_owner(step);
 }
 
@@ -257,10 +291,23 @@ static void step_as_guest(struct owner_step *step)
     term->watched_on_request = next->request == TIER_CLAIM;
     if (next->request == TIER_FORCE_CLAIM || (next->request == TIER_CLAIM && silent)) {
         next->role = TIER_TAKING;
-        next->claim.number = ((int64_max(newest.number, next->claim.number) / TAKEOVER_JUMP + 2) * TAKEOVER_JUMP) - 1;
+        next->claim.number = ((int64_max(newest.number, next->claim.number) / CLAIM_SERIES + 2) * CLAIM_SERIES) - 1;
         term->takeover_ns = silent ? owner_now(owner) : 0;
         term->trusted_ns = 0;
         step_claim(step);
+    }
+}
+
+static void step_review_grace(struct owner_step *step)
+{
+    struct tier_ownership *next = &step->next;
+
+    ASSERT(next->role == TIER_OWNER);
+    next->contested |= next->grace_ms != 0 && step->owner->check.claims.contested;
+    if (next->request == TIER_FORCE_CLAIM ||
+        (next->grace_ms != 0 && !next->contested && store_grace_has_passed(&step->decision, next->grace_ms))) {
+        next->grace_ms = 0;
+        next->contested = false;
     }
 }
 
@@ -283,6 +330,7 @@ static void step_without_rival(struct owner_step *step)
     }
     if (next->role == TIER_OWNER) {
         term->confirmed = term->proven = true;
+        step_review_grace(step);
         next->request = 0;
         if (check->full || nodes_await_confirmation(check->image, next)) {
             next->confirmed_offset = image_offset(check->image);
@@ -413,7 +461,7 @@ static void owner_start_check(struct store_owner *owner, const struct tier_owner
     struct owner_term *term = &owner->term;
     const bool fresh = ownership->claim.number > 0 && claims_equal(ownership->claim, term->drawn);
     const bool moved = !fresh && ownership->role != TIER_GUEST && tier_has_claims(owner->machine->image) &&
-                       owner_has_moved(owner);
+                       (owner->copied || owner_has_moved(owner));
 
     term->check_ns = owner_now(owner);
     owner->check = (struct owner_check){
@@ -442,6 +490,7 @@ static void owner_tick(void *context)
                          (now_ns >= term->trusted_ns && nodes_await_confirmation(image, &ownership));
 
     owner_check_deinit(&owner->check);
+    owner_review_copy(owner, &ownership);
     if (current && now_ns >= term->due_ns && renews) {
         owner_decide(owner, step_claim);
     } else if (current && (now_ns >= term->due_ns || awaited)) {
@@ -454,7 +503,7 @@ static void owner_tick(void *context)
 /* --- life cycle --- */
 
 struct store_owner *store_owner_create(struct machine *machine, struct store *store, struct uuid cluster_id,
-                                       uint64_t backup_interval_ns)
+                                       uint64_t backup_interval_ns, struct birthmark birthmark)
 {
     struct store_owner *owner = memory_alloc_zero(1, sizeof(*owner));
 
@@ -464,6 +513,9 @@ struct store_owner *store_owner_create(struct machine *machine, struct store *st
     owner->period_ns = backup_interval_ns / 2 < OWNER_PERIOD_MAX_NS ? backup_interval_ns / 2 : OWNER_PERIOD_MAX_NS;
     owner->silence_ns = OWNER_SILENCE_NS(owner->period_ns);
     owner->created_ns = owner_now(owner);
+    owner->birthmark = birthmark;
+    owner->copied = birthmark_shows_copy(&birthmark);
+    owner->copied_claim = -1;
     env_timer_init(&owner->timer, owner_tick, owner);
     store_owner_activate(owner);
     owner_rest(owner, OWNER_TICK_NS);

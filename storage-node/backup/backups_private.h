@@ -42,6 +42,7 @@ struct copy_upload {
     struct object_entry entry; /* ... this object */
     bool damaged;              /* the slice has bad bytes, or cannot be read */
     bool last;                 /* the slice reaches the high watermark */
+    bool in_grace;             /* of a takeover: see struct tier_ownership */
     struct store_name name;    /* of `next` */
 };
 

@@ -8,6 +8,7 @@
 #include "common/env/disk.h"
 #include "common/metadata/restore.h"
 #include "common/tier/copies.h"
+#include "common/tier/ownership.h"
 #include "storage-node/backup/backups_private.h"
 #include "storage-node/log/log_damage.h"
 #include "storage-node/tier/tier.h"
@@ -75,6 +76,15 @@ static enum status upload_find_copies(struct copy_upload *upload, struct whole_c
     return status == STATUS_END ? STATUS_OK : status;
 }
 
+static void keep_earlier_epochs(const struct store_inventory *inventory, bool *kept, int32_t epoch)
+{
+    for (size_t i = 0; i < inventory->count; i++) {
+        struct store_key key;
+
+        kept[i] |= store_name_parse(string_of(inventory->items[i].name.text), &key) && key.epoch < epoch;
+    }
+}
+
 static enum status upload_erase_inherited(struct copy_upload *upload)
 {
     const struct store_name *folders = (const void *)upload->inherited.data;
@@ -101,6 +111,9 @@ static enum status upload_prune(struct copy_upload *upload, int64_t *sequence)
     status = status == STATUS_OK ? upload_check_epochs(upload, &inventory, sequence) : status;
     if (status == STATUS_OK && !upload->erase) {
         status = upload_find_copies(upload, &search, kept);
+    }
+    if (upload->in_grace) {
+        keep_earlier_epochs(&inventory, kept, upload->leader_epoch);
     }
     const struct inventory_item *own = store_inventory_find(&inventory, upload->name.text);
     const bool stored = own != NULL && kept[own - inventory.items];
@@ -369,7 +382,7 @@ bool copies_may_be_erased(const struct image *image, struct uuid topic_id)
 {
     /* Those of a deleted topic belong to its tombstone. */
     return image_topic_by_id(image, topic_id) != NULL && tier_kept_copies_expiry(image, topic_id) < 0 &&
-           !image_deletion_is_paused(image);
+           !image_deletion_is_paused(image) && tier_ownership_of(image).grace_ms == 0;
 }
 
 static void upload_find_inherited(struct copy_upload *upload)
@@ -396,6 +409,7 @@ void copy_upload_start(struct copy_upload *upload)
                                                .topic = upload->partition.topic_id,
                                                .partition = upload->partition.index,
                                                .copy = true};
+    upload->in_grace = tier_ownership_of(upload->shard->image).grace_ms != 0;
     upload_find_inherited(upload);
     upload_run(upload, upload_begin_work, upload_begun);
 }

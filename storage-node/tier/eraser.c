@@ -145,7 +145,7 @@ static void eraser_begin_step(struct tier_eraser *eraser, struct erasure *erasur
     }
     if (!tombstone.erasing || erasure->sweeps >= ERASER_SWEEPS) {
         eraser_send(eraser, erasure, tombstone.erasing ? TIER_ERASED : TIER_ERASE);
-    } else if (tier_is_usable(tier)) {
+    } else if (tier_is_usable(tier) && tier->ownership.grace_ms == 0) {
         eraser_mark_busy(erasure);
         erasure->task = (struct store_task){.work = eraser_work, .done = eraser_swept, .attempts_max = STORE_ATTEMPTS};
         erasure->sweep = (struct sweep){0};

@@ -104,7 +104,7 @@ static enum tier_work_kind leader_choose(struct tier_leader *leader, bool *uploa
         return WORK_NONE; /* its log is about to restart */
     }
     if (leader->tier->owns && env_now_ns(leader->tier->env) >= leader->sweep_ns &&
-        !partition->topic->log.deletion_paused) {
+        !partition->topic->log.deletion_paused && leader->tier->ownership.grace_ms == 0) {
         return leader->fenced ? WORK_SWEEP : WORK_FENCE;
     }
     if (!leader->enabled) {

@@ -298,6 +298,7 @@ static void work_prepare_revision(struct tier_leader *leader)
         config->deletion_paused || !tier->owns || !leader->check_due ? -1 : tier->settings.delete_delay_ms;
     revision->former_gone = image_old_cluster_is_gone(tier->shard->image);
     leader->check_due = false;
+    revision->kept_below_epoch = tier->ownership.grace_ms != 0 ? leader->epoch : 0;
     if (revision->start_offset < revision->base.end_offset && revision->local_start > revision->base.end_offset &&
         !partition->role.mirror.active && leader->error == NULL) {
         trace_error("records_lost_before_upload", T_TEXT("topic", partition->topic->name),

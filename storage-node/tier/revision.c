@@ -67,7 +67,7 @@ static void revision_collect(struct revision *revision, struct store *store, str
         if (!garbage_is_due(garbage->since_ms, revision->delete_delay_ms, revision->now_ms)) {
             break;
         }
-        if (store_name_parse(string_of(garbage->name.text), &key) &&
+        if (store_name_parse(string_of(garbage->name.text), &key) && key.epoch >= revision->kept_below_epoch &&
             (revision->former_gone || uuid_equal(key.location.cluster, revision->key.location.cluster))) {
             names[count++] = garbage->name.text;
         }

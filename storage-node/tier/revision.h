@@ -37,6 +37,7 @@ struct revision {
     bool flush; /* the last object may be small */
     /* Retention; -1: no limit. */
     bool retain;
+    int32_t kept_below_epoch; /* garbage of earlier leader epochs is left to a later sweep */
     bool former_gone; /* objects of other clusters may be deleted; otherwise they are left to a later sweep */
     int64_t retention_ms;
     int64_t retention_bytes;

@@ -149,7 +149,8 @@ def restore(node, ends):
 
 def purge(node):
     address, objects = f"127.0.0.1:{node.port}", node.store.data_objects
-    mirror.millrace(node.bench, address, "config", "set", "cluster", "remote.old.cluster.gone=true", "--yes")
+    mirror.millrace(node.bench, address, "config", "set", "cluster", "remote.old.cluster.gone=true",
+                    "log.remote.undelete.ms=0", "--yes")
     mirror.millrace(node.bench, address, "config", "unset", "cluster", "log.deletion.paused", "--yes")
     time.sleep(30)  # the controller watches the old cluster's claims for 21 s
     begin = time.monotonic()

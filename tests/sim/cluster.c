@@ -12,6 +12,7 @@
 #include "controller/quorum/quorum.h"
 #include "storage-node/node/node.h"
 #include "tests/sim/thresholds.h"
+#include "tests/sim/world/file_system.h"
 #include "tests/sim/world/process.h"
 #include "tests/sim/world/store.h"
 #include "tests/sim/world/world.h"
@@ -238,6 +239,7 @@ static enum status start_controller(struct member_run *run)
         /* Small files: they roll often, and are read fast. */
         options.segment_bytes = SEGMENT_BYTES;
         options.store = member_store(run->member);
+        options.birth_ns = sim_birth_ns;
         options.fatal = controller_failed;
         options.context = run;
         status = run->member->restores ? restore_controller(run, &options, &problem) : STATUS_OK;

@@ -8,6 +8,7 @@
 #include "tests/sim/tests/tiering_rig.h"
 #include "tests/sim/tier/twin.h"
 #include "tests/sim/world/disk.h"
+#include "tests/sim/world/file_system.h"
 #include "tests/sim/world/names.h"
 #include "tests/sim/world/process.h"
 #include "wire/add_raft_voter.h"
@@ -63,11 +64,16 @@ static struct sim_process *server(const struct cluster *cluster, unsigned index)
     return index < NODES ? cluster_node(cluster, index) : cluster_controller(cluster, 0);
 }
 
-static void kill_all(void)
+static void kill_cluster(const struct cluster *cluster)
 {
     for (unsigned i = 0; i <= NODES; i++) {
-        sim_process_crash(server(site.cluster, i), SIM_KILL);
+        sim_process_crash(server(cluster, i), SIM_KILL);
     }
+}
+
+static void kill_all(void)
+{
+    kill_cluster(site.cluster);
 }
 
 /* The caches are empty afterwards. */
@@ -183,17 +189,95 @@ static void a_clone_that_starts_at_once_leaves_the_live_cluster_alone(void **sta
     expect_harmless(TWIN_CLONED);
 }
 
-static void a_copy_elsewhere_is_a_guest_while_the_original_is_stopped(void **state)
+static void expect_guest_of_stopped_original(enum twin_kind kind)
 {
-    (void)state;
     kill_all();
-    make_twin(TWIN_MOVED);
+    make_twin(kind);
+    set_store_down(true); /* a restart before the first check must not forget the evidence */
+    cluster_start(twin.cluster);
+    wait_ns(SETTLE_NS);
+    kill_cluster(twin.cluster);
+    set_store_down(false);
     cluster_start(twin.cluster);
     wait_ns(EXPOSED_NS);
     assert_true(cluster_is_guest(twin.cluster));
     start_all();
     offload(4);
     expect_starts(0, 16);
+}
+
+static void a_copy_elsewhere_is_a_guest_while_the_original_is_stopped(void **state)
+{
+    (void)state;
+    expect_guest_of_stopped_original(TWIN_MOVED);
+}
+
+static void a_copy_with_the_same_addresses_is_a_guest_too(void **state)
+{
+    (void)state;
+    expect_guest_of_stopped_original(TWIN_COPIED);
+}
+
+static void copied_files_need_only_one_claim(void **state)
+{
+    (void)state;
+    kill_all();
+    disk_file_system_of(cluster_controller(site.cluster, 0)->disk)->copies++;
+    start_all();
+    assert_true(cluster_is_guest(site.cluster));
+    assert_true(request(TIER_CLAIM));
+    kill_all();
+    start_all();
+    assert_int_equal(ownership_of(site.cluster).role, TIER_OWNER);
+}
+
+static void expect_claim_back(int64_t end)
+{
+    kill_cluster(twin.cluster);
+    assert_true(cluster_is_guest(site.cluster));
+    assert_true(request(TIER_CLAIM));
+    expect_loss(0, 0, 0);
+    expect_starts(0, end);
+    (void)expect_records(0, end);
+    expect_restorable();
+}
+
+static void the_original_gets_all_back_from_a_clone_that_passed_for_it(void **state)
+{
+    struct store_name manifest;
+
+    (void)state;
+    send_records(2);
+    assert_true(store_name_set(&manifest, pointer().manifest));
+    kill_all();
+    make_twin(TWIN_CLONED);
+    sim_store_protect(site.store, NULL);
+    cluster_start(twin.cluster);
+    wait_ns(2 * EXPOSED_NS);
+    assert_int_equal(ownership_of(twin.cluster).role, TIER_OWNER);
+    assert_null(sim_store_object(site.store, manifest.text).data);
+    start_all();
+    expect_claim_back(14);
+}
+
+static void an_owner_that_is_deposed_while_it_hangs_loses_nothing(void **state)
+{
+    (void)state;
+    configure(CONFIG_BROKER, "log.remote.undelete.ms", "120000");
+    make_twin(TWIN_MOVED);
+    offload(4); /* an orphan to the twin, to which the others are garbage */
+    sim_store_protect(site.store, NULL);
+    sim_store_faults_set(site.store, &(struct sim_store_faults){.cut_off = cluster_controller(site.cluster, 0)});
+    cluster_start(twin.cluster);
+    wait_ns(EXPOSED_NS);
+    assert_true(operator_requests(site.world, twin.cluster, TIER_CLAIM));
+    operator_allows_deletion(site.world, twin.cluster);
+    wait_ns(EXPOSED_NS);
+    assert_false(cluster_is_contested(twin.cluster));
+    set_store_down(false);
+    wait_ns(4 * EXPOSED_NS);
+    assert_true(cluster_is_contested(twin.cluster));
+    expect_claim_back(16);
 }
 
 static void a_forced_claim_makes_the_running_owner_a_guest(void **state)
@@ -263,6 +347,9 @@ static void a_copy_that_is_put_back_serves_and_takes_over(void **state)
     expect_starts(0, 15);
     (void)expect_records(0, 15);
     expect_restorable();
+    assert_int_equal(objects("data"), 6);
+    configure(CONFIG_BROKER, "log.remote.undelete.ms", "30000");
+    wait_ns(EXPOSED_NS);
     assert_int_equal(objects("data"), 3);
 }
 
@@ -550,6 +637,29 @@ static void a_log_with_other_records_replaces_its_copy_after_the_undelete_time(v
     assert_int_equal(copy_end(), 6);
 }
 
+static void whole_copies_outlast_pruning_and_a_purge_in_the_grace_period(void **state)
+{
+    struct delete_topics_request_topics topic = {.topic_id = site.id};
+    struct store_location location = home();
+
+    (void)state;
+    location.copy = true;
+    const struct store_name data = store_folder_of_kind(&location, STORE_KIND_DATA);
+
+    configure(CONFIG_BROKER, RESTORE_PAUSE_KEY, "false");
+    assert_true(request(TIER_CLAIM));
+    for (int i = 0; i < 3; i++) { /* each makes a copy of the empty log */
+        assert_true(request(TIER_FORCE_REPAIR));
+    }
+    ask(&site.rig, to_any_node(), API_DELETE_TOPICS, 6,
+        &(struct delete_topics_request){.topics = &topic, .topics_count = 1, .timeout_ms = PATIENCE_MS, .purge = true},
+        delete_topics_error);
+    wait_ns(SETTLE_NS);
+    assert_true(sim_store_count(site.store, data.text) > 0);
+    assert_true(request(TIER_FORCE_CLAIM));
+    assert_int_equal(sim_store_count(site.store, data.text), 0);
+}
+
 static void a_full_store_can_be_emptied(void **state)
 {
     struct delete_topics_request_topics topic = {.topic_id = site.id};
@@ -655,6 +765,30 @@ static void without_claims_a_newer_backup_exposes_a_copy(void **state)
     (void)expect_records(0, 16);
 }
 
+static void change_to_second_controller(void)
+{
+    ask(&site.rig, to_any_node(), API_ADD_RAFT_VOTER, 1,
+        &(struct add_raft_voter_request){.timeout_ms = PATIENCE_MS, .voter_id = 2, .ack_when_committed = true},
+        add_raft_voter_error);
+    ask(&site.rig, to_any_node(), API_REMOVE_RAFT_VOTER, 0, &(struct remove_raft_voter_request){.voter_id = 1},
+        remove_raft_voter_error);
+    wait_ns(SETTLE_NS);
+    sim_process_crash(cluster_controller(site.cluster, 0), SIM_KILL);
+    wait_ns(2 * EXPOSED_NS);
+}
+
+static void copying_one_controller_of_a_running_quorum_keeps_the_owner(void **state)
+{
+    (void)state;
+    set_up_site(2);
+    sim_process_crash(cluster_controller(site.cluster, 1), SIM_KILL);
+    disk_file_system_of(cluster_controller(site.cluster, 1)->disk)->copies++;
+    sim_process_start(cluster_controller(site.cluster, 1));
+    wait_ns(SETTLE_NS);
+    change_to_second_controller();
+    assert_int_equal(ownership_of(site.cluster).role, TIER_OWNER);
+}
+
 static void replacing_the_controller_during_an_outage_keeps_the_owner(void **state)
 {
     (void)state;
@@ -666,14 +800,7 @@ static void replacing_the_controller_during_an_outage_keeps_the_owner(void **sta
     wait_ns(SETTLE_NS);
     sim_process_start(cluster_controller(site.cluster, 1));
     wait_ns(SETTLE_NS);
-    ask(&site.rig, to_any_node(), API_ADD_RAFT_VOTER, 1,
-        &(struct add_raft_voter_request){.timeout_ms = PATIENCE_MS, .voter_id = 2, .ack_when_committed = true},
-        add_raft_voter_error);
-    ask(&site.rig, to_any_node(), API_REMOVE_RAFT_VOTER, 0, &(struct remove_raft_voter_request){.voter_id = 1},
-        remove_raft_voter_error);
-    wait_ns(SETTLE_NS);
-    sim_process_crash(cluster_controller(site.cluster, 0), SIM_KILL);
-    wait_ns(2 * EXPOSED_NS);
+    change_to_second_controller();
     set_store_down(false);
     wait_ns(EXPOSED_NS);
     offload(4);
@@ -699,6 +826,10 @@ int main(void)
         TEST(a_drill_with_a_backup_leaves_the_live_cluster_alone),
         TEST(a_clone_that_starts_at_once_leaves_the_live_cluster_alone),
         TEST(a_copy_elsewhere_is_a_guest_while_the_original_is_stopped),
+        TEST(a_copy_with_the_same_addresses_is_a_guest_too),
+        TEST(copied_files_need_only_one_claim),
+        TEST(the_original_gets_all_back_from_a_clone_that_passed_for_it),
+        TEST(an_owner_that_is_deposed_while_it_hangs_loses_nothing),
         TEST(a_forced_claim_makes_the_running_owner_a_guest),
         TEST(a_refused_claim_does_not_take_effect_later),
         TEST(nodes_stop_uploading_when_the_claim_is_not_renewed),
@@ -719,6 +850,7 @@ int main(void)
         TEST(a_mirror_gets_the_commit_marker_of_a_lost_object),
         EMPTIED_TEST(an_empty_log_replaces_its_copy_only_with_consent),
         EMPTIED_TEST(a_log_with_other_records_replaces_its_copy_after_the_undelete_time),
+        EMPTIED_TEST(whole_copies_outlast_pruning_and_a_purge_in_the_grace_period),
         TEST(a_full_store_can_be_emptied),
         EMPTIED_TEST(a_guest_is_told_how_to_claim_a_full_store),
         TEST(a_long_repair_outlasts_refused_requests),
@@ -726,6 +858,7 @@ int main(void)
         cmocka_unit_test_teardown(a_new_bucket_gets_the_whole_copies_at_once, tear_down_both),
         cmocka_unit_test_teardown(without_claims_a_newer_backup_exposes_a_copy, tear_down_both),
         cmocka_unit_test_teardown(replacing_the_controller_during_an_outage_keeps_the_owner, tear_down_both),
+        cmocka_unit_test_teardown(copying_one_controller_of_a_running_quorum_keeps_the_owner, tear_down_both),
         cmocka_unit_test_teardown(a_copy_of_a_changed_quorum_is_a_guest_too, tear_down_both),
     };
 

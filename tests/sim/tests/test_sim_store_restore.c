@@ -27,6 +27,7 @@
 #define SETTLE_NS (4 * NS_PER_SECOND)
 /* Long enough to find that the old cluster makes no claims. */
 #define SILENCE_NS (30 * NS_PER_SECOND)
+#define GRACE "log.remote.undelete.ms"
 #define TIERED "remote.storage.enable"
 #define COPIED "remote.backup.enable"
 
@@ -344,6 +345,7 @@ static void a_cluster_returns_on_fewer_nodes_with_capped_offsets(void **state)
     expect_log(restored, "tiered", 2, 0, 8);
     assert_int_equal(committed(restored, "tiered"), -1);
     assert_int_equal(sim_store_count(site->store, CLUSTER_ID "/"), old_objects);
+    configure(restored, CONFIG_BROKER, "", GRACE, "10000");
     configure(restored, CONFIG_BROKER, "", RESTORE_GONE_KEY, "true");
     sim_run_for(site->world, SILENCE_NS);
     assert_int_equal(sim_store_count(site->store, CLUSTER_ID "/cluster/"), 0);
@@ -763,6 +765,7 @@ static void a_restored_cluster_knows_deleted_records_and_undeletes_old_copies(vo
     await_service(restored);
     add_client(restored, "client-b");
     configure(restored, CONFIG_BROKER, "", RESTORE_PAUSE_KEY, "false");
+    configure(restored, CONFIG_BROKER, "", GRACE, "10000");
     configure(restored, CONFIG_BROKER, "", RESTORE_GONE_KEY, "true");
     sim_run_for(site->world, SILENCE_NS);
     assert_int_equal(sim_store_count(site->store, CLUSTER_ID "/cluster/metadata/"), 0);
@@ -796,6 +799,20 @@ static void a_drill_cannot_declare_the_live_cluster_gone(void **state)
     lose_cluster(&site->old); /* which may be a mere outage */
     sim_run_for(site->world, 2 * SILENCE_NS);
     assert_int_equal(sim_store_count(site->store, folder.text), 2);
+    configure(drill, CONFIG_BROKER, "", RESTORE_GONE_KEY, "true");
+    sim_run_for(site->world, 2 * SILENCE_NS);
+    assert_int_equal(sim_store_count(site->store, folder.text), 2);
+
+    /* It returns for a moment in the grace period, while nobody watches. */
+    sim_process_crash(cluster_controller(drill->scene.cluster, 0), SIM_KILL);
+    cluster_start(site->old.scene.cluster);
+    sim_run_for(site->world, SILENCE_NS);
+    lose_cluster(&site->old);
+    sim_process_start(cluster_controller(drill->scene.cluster, 0));
+    sim_run_for(site->world, SILENCE_NS);
+    assert_true(reports(drill, "old_cluster_kept", RESTORE_GONE_KEY " had no effect"));
+
+    configure(drill, CONFIG_BROKER, "", GRACE, "10000");
     configure(drill, CONFIG_BROKER, "", RESTORE_GONE_KEY, "true");
     sim_run_for(site->world, 2 * SILENCE_NS);
     assert_int_equal(sim_store_count(site->store, CLUSTER_ID "/"), 0);

@@ -642,7 +642,7 @@ static void a_restore_of_the_metadata_keeps_the_later_uploads(void **state)
     wait_ns(SETTLE_NS);
     assert_int_equal(objects(""), count);
     configure(CONFIG_BROKER, RESTORE_PAUSE_KEY, "false");
-    assert_true(operator_requests(site.world, site.cluster, TIER_CLAIM));
+    assert_true(operator_requests(site.world, site.cluster, TIER_FORCE_CLAIM));
     wait_ns(SETTLE_NS);
     assert_int_equal(objects(""), 1);
     buffer_deinit(&file);

@@ -27,7 +27,8 @@ WORKLOAD_SITUATIONS("tier", "tier: undeleted with its offsets", "tier: undelete 
                     "tier: restored from the store", "tier: compacted topic restored from a whole copy",
                     "tier: read after a restore of the metadata", "tier: undeleted from a whole copy",
                     "tier: retry after an undelete", "tier: retry after a restore", "tier: retry on a lossy topic",
-                    "tier: twin from a backup", "tier: twin moved", "tier: twin cloned", "tier: manifests repaired");
+                    "tier: twin from a backup", "tier: twin moved", "tier: twin cloned", "tier: twin copied",
+                    "tier: folder claimed back", "tier: manifests repaired");
 
 static void process_restart(struct sim_process *process)
 {
@@ -390,9 +391,52 @@ bool ending_after_restore(struct scene *scene, struct tier_part *part)
 
 /* --- a second cluster --- */
 
+static void controllers_kill(const struct cluster *cluster)
+{
+    for (unsigned i = 0; i < cluster_controller_count(cluster); i++) {
+        sim_process_crash(cluster_controller(cluster, i), SIM_KILL);
+    }
+}
+
+/* The twin starts, and claims the folder, while the live controllers are stopped. The archive checks each deletion. */
+static bool twin_claims_by_mistake(struct scene *scene, struct tier_part *part)
+{
+    struct sim_world *world = scene->world;
+    struct cluster *twin = part->twin.cluster;
+
+    clients_stop(scene, part);
+    controllers_kill(scene->cluster);
+    cluster_start(twin);
+    operator_allows_deletion(world, twin);
+    if (!scene_wait(scene, cluster_is_guest, twin, "T2: the twin becomes a guest")) {
+        return false;
+    }
+    sim_store_protect(part->bucket.store, NULL);
+    if (!operator_requests(world, twin, TIER_CLAIM)) {
+        sim_fail(world, "T3: the folder of a silent cluster cannot be claimed");
+    }
+    sim_run_for(world, 2 * RESUMED_NS);
+    for (unsigned i = 0; i < scene->shape.controllers; i++) {
+        sim_process_start(cluster_controller(scene->cluster, i));
+    }
+    if (!scene_wait(scene, cluster_is_contested, twin, "T3: the twin learns that the former owner runs")) {
+        return false;
+    }
+    controllers_kill(twin);
+    for (unsigned i = 0; i < scene->shape.nodes; i++) {
+        sim_process_crash(cluster_node(twin, i), SIM_KILL);
+    }
+    if (!operator_requests(world, scene->cluster, TIER_CLAIM)) {
+        sim_fail(world, "T3: the folder cannot be claimed back");
+    }
+    sim_reached(world, "tier: folder claimed back");
+    return historian_sweep(&part->historian);
+}
+
 bool ending_twin(struct scene *scene, struct tier_part *part)
 {
-    static const char *const KINDS[] = {"tier: twin from a backup", "tier: twin moved", "tier: twin cloned"};
+    static const char *const KINDS[] = {"tier: twin from a backup", "tier: twin moved", "tier: twin cloned",
+                                        "tier: twin copied"};
     struct sim_world *world = scene->world;
     struct prng *prng = sim_prng(world);
     struct twin *twin = &part->twin;
@@ -403,6 +447,9 @@ bool ending_twin(struct scene *scene, struct tier_part *part)
     sim_reached(world, KINDS[twin->kind]);
     if (prng_below(prng, 2) == 0) {
         sim_run_for(world, prng_below(prng, RESUMED_NS));
+    }
+    if (twin->kind != TWIN_CLONED && prng_below(prng, 2) == 0) {
+        return twin_claims_by_mistake(scene, part);
     }
     /* Only the live cluster's next claim exposes a clone, so that must not be held up. */
     if (twin->kind != TWIN_CLONED) {

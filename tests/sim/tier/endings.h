@@ -32,7 +32,7 @@ bool ending_undelete(struct scene *scene, struct tier_part *part);
 bool ending_undelete_copied(struct scene *scene, struct tier_part *part);
 bool ending_retry_lossy(struct scene *scene, struct tier_part *part);
 bool ending_lose_all_disks(struct scene *scene, struct tier_part *part);
-/* Starts a twin beside the cluster, and continues with ending_lose_all_disks. */
+/* Starts a twin beside the cluster, and continues with a mistaken claim or with ending_lose_all_disks. */
 bool ending_twin(struct scene *scene, struct tier_part *part);
 bool ending_repair(struct scene *scene, struct tier_part *part);
 /* After the ending of part `restore`. */

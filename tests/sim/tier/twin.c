@@ -8,6 +8,7 @@
 #include "controller/state/tier/tier_table.h"
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/world/disk.h"
+#include "tests/sim/world/file_system.h"
 #include "tests/sim/world/names.h"
 #include "tests/sim/world/process.h"
 #include "tests/sim/world/store.h"
@@ -20,6 +21,9 @@ static void twin_add(const struct twin *twin, struct sim_process *copy, const st
     copy->alias = twin->kind != TWIN_MOVED ? original->name : NULL;
     if (twin->kind == TWIN_RESTORED) {
         return;
+    }
+    if (twin->kind == TWIN_COPIED) {
+        disk_file_system_of(copy->disk)->copies++;
     }
     LIST_EACH(link, &disk_root(original->disk)->cached_names)
     {
@@ -77,6 +81,11 @@ struct tier_ownership ownership_of(const struct cluster *cluster)
 bool cluster_is_guest(void *cluster)
 {
     return ownership_of(cluster).role == TIER_GUEST;
+}
+
+bool cluster_is_contested(void *cluster)
+{
+    return ownership_of(cluster).contested;
 }
 
 static bool order_finds_controller(void *context)

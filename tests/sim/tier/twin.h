@@ -1,7 +1,8 @@
 /* A second cluster that is made from a live one, and has its id and its store. Its network is its own.
  *
  *     T1 it neither writes nor deletes an object of the live cluster's topics or backups
- *     T2 it becomes a guest, and the live cluster stays the owner, also when the twin asks for the folder */
+ *     T2 it becomes a guest, and the live cluster stays the owner, also when the twin asks for the folder
+ *     T3 if it claims the folder while the live cluster is silent, that one loses nothing and can claim it back */
 #ifndef SIM_TIER_TWIN_H
 #define SIM_TIER_TWIN_H
 
@@ -13,6 +14,7 @@ enum twin_kind {
     TWIN_RESTORED, /* from a backup of the metadata, with empty nodes */
     TWIN_MOVED,    /* from copies of all disks, with other addresses */
     TWIN_CLONED,   /* likewise with the same addresses, so that its start looks like a restart */
+    TWIN_COPIED,   /* likewise, but file by file */
     TWIN_KIND_COUNT
 };
 
@@ -33,6 +35,8 @@ void twin_destroy(struct twin *twin);
 struct tier_ownership ownership_of(const struct cluster *cluster);
 /* Whether it is a guest, as sim_run_until takes it. */
 bool cluster_is_guest(void *cluster);
+/* Whether it knows that the former owner has run since its takeover, likewise. */
+bool cluster_is_contested(void *cluster);
 /* Has the active controller record the request, and runs the world until it is carried out.
  * False: it was refused, or the world has failed. */
 bool operator_requests(struct sim_world *world, struct cluster *cluster, enum tier_operation operation);
