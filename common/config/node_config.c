@@ -41,8 +41,8 @@ static const struct config_definition rows[] = {
                  "Interval between checkpoints of the recovery points. After a crash, only the log after its recovery "
                  "point is scanned."),
     CONFIG_INT64("log.wal.file.bytes", BYTES, OWN, "67108864", 0, 1 << 30,
-                 "Size at which a file of the write-ahead log is retired. Each event loop has two files in each log "
-                 "directory. 0 turns the log off: every partition of class fsync then syncs its own segment."),
+                 "Size at which a file of the write-ahead log is retired. A log has two files, and serves up to 16 "
+                 "event loops. 0 turns the log off: every partition of class fsync then syncs its own segment."),
     CONFIG_INT32("num.recovery.threads.per.data.dir", PLAIN, NONE, "2", 1, 64,
                  "Number of threads per log directory that load its partitions at startup."),
     CONFIG_BOOLEAN("log.end.marker.enable", CONFIG_FLAG_OWN, "true",

@@ -125,10 +125,8 @@ void log_wal_note_write(struct partition_log *log, const struct bytes *parts, si
     entry.partition = string_of(slash != NULL ? slash + 1 : log->files.directory);
     entry.permit = log->wal.permit;
     ASSERT(entry.permit.segment == log_active(log)->base_offset);
-    shared_wal_add(log->wal.shared, &log->wal.client, log_active(log)->pinned, end, &entry, parts, count);
-    if (log_writes_aside(log)) {
-        shared_wal_note_slow_disk(log->wal.shared);
-    }
+    shared_wal_add(log->wal.shared, &log->wal.client, log_active(log)->pinned, end, &entry, parts, count,
+                   log_writes_aside(log));
     log->wal.unsynced = true;
     log_note_dirty(log, &entry);
 }

@@ -24,7 +24,6 @@
 #include "storage-node/cluster/stall_watch.h"
 #include "storage-node/fetcher/replica_fetcher.h"
 #include "storage-node/log/directory/log_directory.h"
-#include "storage-node/log/directory/space_reserve.h"
 #include "storage-node/node/components.h"
 #include "storage-node/node/node_private.h"
 #include "storage-node/peer/peer_probe.h"
@@ -387,12 +386,8 @@ void shard_create_replicas(struct shard *shard)
 
     replica_set_init(&shard->replicas, &options);
     for (size_t i = 0; i < directories_count(node->service.directories); i++) {
-        const char *path = directories_path(node->service.directories, i);
-        const uint64_t wal_bytes = (uint64_t)config_int64(config, "log.wal.file.bytes");
-
-        replica_set_add_wal(&shard->replicas, (uint16_t)i, path,
-                            space_reserve_limit_wal(shard->env->disk, path, wal_bytes, shard->count));
-        replica_set_keep_reserve(&shard->replicas, (uint16_t)i, path);
+        sync_method_add_wal(shard, i);
+        replica_set_keep_reserve(&shard->replicas, (uint16_t)i, directories_path(node->service.directories, i));
     }
 }
 

@@ -4,11 +4,27 @@
 #include "common/metadata/features.h"
 #include "common/rpc/server/auth/authorizer.h"
 #include "common/trace/trace.h"
+#include "storage-node/log/directory/space_reserve.h"
 #include "storage-node/node/node_private.h"
 
 #include "wire/describe_cluster.h"
 
 #define REASON_USED "syncfs is known to work there"
+/* So few loops have a write-ahead log each: sharing would save few syncs, and make each loop wait for the other's. */
+#define UNSHARED_LOOPS_MAX THRESHOLD("wal.unshared_loops", 2U, 1, 1)
+
+void sync_method_add_wal(struct shard *shard, size_t directory)
+{
+    const struct service *service = shard->service;
+    const char *path = directories_path(service->directories, directory);
+    const uint64_t file_bytes = (uint64_t)config_int64(service->config, "log.wal.file.bytes");
+    const uint32_t logs =
+        shard->count <= UNSHARED_LOOPS_MAX ? shard->count : 1 + (shard->count - 1) / SHARED_WAL_LOOPS_MAX;
+
+    replica_set_add_wal(&shard->replicas, (uint16_t)directory, path,
+                        space_reserve_limit_wal(shard->env->disk, path, file_bytes, logs),
+                        shard->index >= logs ? &service->shards[shard->index - logs].replicas : NULL);
+}
 
 /* Why the directory cannot use the write-ahead log until the next start; NULL: it can. */
 static const char *obstacle(const struct node *node, size_t directory)

@@ -110,7 +110,9 @@ def has_open_files(pid):
 
 
 def nothing_acknowledged_is_lost(cluster):
-    cluster.dev('up', '--port', str(cluster_port()), '--set', 'log.flush.offset.checkpoint.interval.ms=200')
+    # Four loops share a write-ahead log.
+    cluster.dev('up', '--port', str(cluster_port()), '--set', 'log.flush.offset.checkpoint.interval.ms=200',
+                '--set', 'num.loops=4')
     topic_id, acknowledged = fail_power(cluster)
     for node in cluster.data:
         lost = lose_page_cache(node)

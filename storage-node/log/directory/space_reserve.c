@@ -12,8 +12,8 @@
 #define DISK_FRACTION 32
 /* The number of the file that holds what retention has left of a piece. It is released first. */
 #define REMAINDER SPACE_RESERVE_PIECES
-/* A loop has two files, and each may reach twice its limit. */
-#define WAL_SIZES_PER_LOOP 4
+/* A write-ahead log has two files, and each may reach twice its limit. */
+#define WAL_SIZES_PER_LOG 4
 #define WAL_FILE_BYTES_MIN (UINT64_C(256) << 10)
 
 struct wal_measure {
@@ -65,7 +65,7 @@ enum status space_reserve_fill(struct disk *disk, const char *log_directory, uin
     return status;
 }
 
-uint64_t space_reserve_limit_wal(struct disk *disk, const char *log_directory, uint64_t file_bytes, uint32_t loops)
+uint64_t space_reserve_limit_wal(struct disk *disk, const char *log_directory, uint64_t file_bytes, uint32_t logs)
 {
     struct disk_space space;
     uint64_t limit;
@@ -73,7 +73,7 @@ uint64_t space_reserve_limit_wal(struct disk *disk, const char *log_directory, u
     if (disk_space(disk, log_directory, &space) != STATUS_OK || space.total == 0) {
         return file_bytes;
     }
-    limit = space.total / DISK_FRACTION / WAL_SIZES_PER_LOOP / loops;
+    limit = space.total / DISK_FRACTION / WAL_SIZES_PER_LOG / logs;
     limit = limit > WAL_FILE_BYTES_MIN ? limit : WAL_FILE_BYTES_MIN;
     return file_bytes < limit ? file_bytes : limit;
 }

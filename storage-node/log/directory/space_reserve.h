@@ -30,8 +30,8 @@ struct disk;
  * allocating a piece would leave less than its size free. */
 MUST_USE enum status space_reserve_fill(struct disk *disk, const char *log_directory, uint64_t *piece_bytes);
 /* Lowers `file_bytes` (log.wal.file.bytes) on a small file system, so that the reserve covers a replay of the
- * write-ahead logs of all `loops`. */
-uint64_t space_reserve_limit_wal(struct disk *disk, const char *log_directory, uint64_t file_bytes, uint32_t loops);
+ * directory's write-ahead logs, which number `logs`. */
+uint64_t space_reserve_limit_wal(struct disk *disk, const char *log_directory, uint64_t file_bytes, uint32_t logs);
 /* Deletes one piece. False: none is left. */
 bool space_reserve_release(struct disk *disk, const char *log_directory);
 /* The same for the log directory that contains `partition_directory`. */

@@ -120,6 +120,14 @@ void wal_pins_begin_checkpoint(struct wal_pins *pins)
     }
 }
 
+void wal_pins_move_covered(struct wal_pins *to, struct wal_pins *from)
+{
+    if (to != from && wal_pins_left(from) > 0) {
+        buffer_append(&to->covered, from->covered.data, from->covered.size);
+        buffer_clear(&from->covered);
+    }
+}
+
 enum status wal_pins_sync_one(struct wal_pins *pins)
 {
     struct file *segment = pins_take_covered(pins);

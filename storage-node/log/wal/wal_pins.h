@@ -48,6 +48,8 @@ void wal_pin_drop(struct wal_pin_owner *owner);
 
 /* A checkpoint takes these three steps. The first notes which segments it covers, ... */
 void wal_pins_begin_checkpoint(struct wal_pins *pins);
+/* ... (a checkpoint of several loops moves them to one loop's pins, and takes the second step only there) ... */
+void wal_pins_move_covered(struct wal_pins *to, struct wal_pins *from);
 /* ... the second makes them durable. Its calls block, and may run on a worker. Any number of segments are first synced
  * one at a time, while wal_pins_left is not 0. IO ends the checkpoint. ... */
 size_t wal_pins_left(const struct wal_pins *pins);

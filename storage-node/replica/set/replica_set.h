@@ -301,7 +301,8 @@ bool replica_set_compact(struct replica_set *set, struct partition *partition, i
 void replica_set_end_care(struct replica_set *set);
 /* replica_wal.c. Gives the set a write-ahead log in the log directory at `path`, before any partition is opened.
  * Directories must be added in the order of their indexes, from 0. */
-void replica_set_add_wal(struct replica_set *set, uint16_t directory, const char *path, uint64_t file_bytes);
+void replica_set_add_wal(struct replica_set *set, uint16_t directory, const char *path, uint64_t file_bytes,
+                         const struct replica_set *join); /* whose log it shares; NULL: a new one */
 /* Calls `call`, a function of shared_wal.h, for each of them. */
 void replica_set_each_wal(const struct replica_set *set, void (*call)(struct shared_wal *wal));
 void replica_set_enable_wals(struct replica_set *set, bool enabled);

@@ -1,4 +1,4 @@
-/* The write-ahead logs of a loop, one for each log directory. */
+/* The write-ahead logs that a loop uses, one for each log directory. */
 #include "storage-node/replica/set/replica_set.h"
 
 #include "common/trace/trace.h"
@@ -18,9 +18,13 @@ static void wal_saw_foreign_error(void *context, uint16_t drive)
                              "log were synced one by one and are intact"));
 }
 
-void replica_set_add_wal(struct replica_set *set, uint16_t directory, const char *path, uint64_t file_bytes)
+void replica_set_add_wal(struct replica_set *set, uint16_t directory, const char *path, uint64_t file_bytes,
+                         const struct replica_set *join)
 {
+    const struct shared_wal *joined = join != NULL ? join->wals[directory] : NULL;
+
     set->wals[directory] = shared_wal_create(&(struct shared_wal_options){.env = set->env,
+                                                                          .join = joined,
                                                                           .directory = path,
                                                                           .drive = replica_drive(directory),
                                                                           .file_bytes = file_bytes,

@@ -51,13 +51,13 @@ static void append_round(struct run *run)
 {
     for (int i = 0; i < APPENDS_PER_ROUND * ROLES && !process_ended(run); i++) {
         wal_append(run->node, &run->node->partitions[i % ROLES], 20 + (size_t)prng_below(&run->prng, 60));
-        for (uint64_t steps = prng_below(&run->prng, 6); steps > 0; steps--) {
+        for (uint64_t steps = prng_below(&run->prng, 4 + 2 * run->node->loops); steps > 0; steps--) {
             wal_world_step(run->node, prng_next(&run->prng));
         }
     }
 }
 
-/* False: the node cannot start. */
+/* Starts it with another number of loops. False: the node cannot start. */
 static bool restart(struct run *run, enum event event)
 {
     struct wal_world *node = run->node;
@@ -69,6 +69,7 @@ static bool restart(struct run *run, enum event event)
         wal_world_crash(node, event == KILL ? MEMORY_CRASH_KILLS : MEMORY_CRASH_LOSES);
     }
     run->inherited_files += event == KILL ? wal_world_files(node, WAL_DIRECTORY_PATHS[0], WAL_FILE_PREFIX, NULL) : 0;
+    node->loops = node->loops % ROLES + 1;
     started = wal_world_start(node);
     run->replayed_bytes += node->replayed.bytes;
     assert_false(node->replayed.damaged);
@@ -118,6 +119,7 @@ static void run_script(struct run *run, uint64_t seed)
     bool running;
 
     prng_init(&run->prng, seed);
+    run->node->loops = 2 + seed % 2;
     run->node->file_bytes = seed % 2 == 0 ? FILE_BYTES : 100 * FILE_BYTES;
     run->node->partitions[RETAINED].config.retention_bytes = SEGMENT_BYTES / 2;
     compacted->compact = true;

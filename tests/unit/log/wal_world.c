@@ -133,11 +133,17 @@ static struct env_job *take_job(struct list *jobs, bool last)
 void wal_world_step(struct wal_world *node, uint64_t choice)
 {
     const bool last = choice % 4 == 3;
+    struct list *messages = &node->world->messages;
     struct env_job *job;
 
     env_run_hooks(&node->world->env);
-    job = choice / 4 % 2 == 0 ? take_job(&node->worked, last) : NULL;
-    if (job != NULL) {
+    if (node->loops > 1 && choice / 8 % 2 == 0 && !list_empty(messages)) {
+        struct env_message *message = LIST_ENTRY(last ? messages->previous : messages->next, struct env_message, link);
+
+        list_remove(&message->link);
+        message->deliver(message);
+    } else if (choice / 4 % 2 == 0 && !list_empty(&node->worked)) {
+        job = take_job(&node->worked, last);
         job->done(job);
     } else {
         job = take_job(&node->world->jobs, last);
@@ -154,7 +160,8 @@ void wal_world_step(struct wal_world *node, uint64_t choice)
 
 static bool has_work(const struct wal_world *node)
 {
-    return !list_empty(&node->worked) || !list_empty(&node->world->jobs);
+    return !list_empty(&node->worked) || !list_empty(&node->world->jobs) ||
+           (node->loops > 1 && !list_empty(&node->world->messages));
 }
 
 void wal_world_work(struct wal_world *node)
@@ -247,8 +254,10 @@ static void on_foreign_error(void *context, uint16_t drive)
 
 static void attach(struct wal_world *node, struct wal_partition *partition)
 {
+    const size_t loop = (size_t)partition->index % node->loops;
+
     partition_log_attach(partition->log, &node->world->env, node->world->cache, NULL, NULL);
-    partition_log_share_wal(partition->log, node->wals[partition->directory]);
+    partition_log_share_wal(partition->log, node->wals[loop * WAL_DIRECTORIES + partition->directory]);
     if (node->world->pace != NULL) {
         partition_log_write_aside(partition->log, node->world->pace, on_written);
     }
@@ -341,18 +350,22 @@ bool wal_world_start(struct wal_world *node)
     bool good = true;
 
     node->replayed = (struct wal_replay_result){0};
-    for (uint16_t i = 0; i < WAL_DIRECTORIES; i++) {
-        struct wal_replay_result result = {0};
+    for (size_t i = 0; i < node->loops * WAL_DIRECTORIES; i++) {
+        const uint16_t drive = i % WAL_DIRECTORIES;
 
         node->wals[i] = shared_wal_create(&(struct shared_wal_options){.env = &world->env,
-                                                                       .directory = WAL_DIRECTORY_PATHS[i],
-                                                                       .drive = i,
+                                                                       .join = node->wals[drive],
+                                                                       .directory = WAL_DIRECTORY_PATHS[drive],
+                                                                       .drive = drive,
                                                                        .file_bytes = node->file_bytes,
                                                                        .files = world->cache,
                                                                        .counts = &node->counts,
                                                                        .failed = on_wal_failed,
                                                                        .foreign_error = on_foreign_error,
                                                                        .context = node});
+    }
+    for (size_t i = 0; i < WAL_DIRECTORIES; i++) {
+        struct wal_replay_result result = {0};
         const char *const others[] = {WAL_DIRECTORY_PATHS[i ^ 1U], NULL};
 
         good = good && wal_replay(&world->faults.disk, WAL_DIRECTORY_PATHS[i], others, &result) == STATUS_OK;
@@ -360,7 +373,7 @@ bool wal_world_start(struct wal_world *node)
         node->replayed.bytes += result.bytes;
         node->replayed.damaged |= result.damaged;
     }
-    for (size_t i = 0; i < WAL_DIRECTORIES && good; i++) {
+    for (size_t i = 0; i < node->loops * WAL_DIRECTORIES && good; i++) {
         shared_wal_enable(node->wals[i], true);
         shared_wal_use_witnesses(node->wals[i]);
     }
@@ -381,7 +394,7 @@ void wal_world_crash(struct wal_world *node, enum memory_crash how)
     node->kept = node->kept && how == MEMORY_CRASH_KILLS;
     /* Jobs in flight have not happened, but their memory must be freed. */
     world->faults.stopped = true;
-    for (size_t i = 0; i < WAL_DIRECTORIES && node->wals[i] != NULL; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(node->wals) && node->wals[i] != NULL; i++) {
         shared_wal_stop(node->wals[i]);
     }
     for (size_t i = 0; i < node->count; i++) {
@@ -399,7 +412,7 @@ void wal_world_crash(struct wal_world *node, enum memory_crash how)
         }
     }
     world_work(world);
-    for (size_t i = 0; i < WAL_DIRECTORIES && node->wals[i] != NULL; i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(node->wals) && node->wals[i] != NULL; i++) {
         shared_wal_destroy(node->wals[i]);
         node->wals[i] = NULL;
     }
@@ -411,7 +424,7 @@ void wal_world_stop(struct wal_world *node)
 {
     bool clean = true;
 
-    for (size_t i = 0; i < WAL_DIRECTORIES; i++) {
+    for (size_t i = 0; i < node->loops * WAL_DIRECTORIES; i++) {
         shared_wal_stop(node->wals[i]);
     }
     wal_world_work(node);
@@ -424,7 +437,7 @@ void wal_world_stop(struct wal_world *node)
             close_detached(partition);
         }
     }
-    for (size_t i = 0; i < WAL_DIRECTORIES; i++) {
+    for (size_t i = 0; i < node->loops * WAL_DIRECTORIES; i++) {
         assert_true(shared_wal_idle(node->wals[i]));
         clean = shared_wal_shutdown(node->wals[i]) == STATUS_OK && clean;
     }
@@ -441,6 +454,7 @@ struct wal_world *wal_world_create(size_t count, uint32_t segment_bytes)
     node->world = state;
     node->world->cache = file_cache_create(&node->world->faults.disk, (size_t)4 * WAL_PARTITIONS_MAX);
     node->file_bytes = 1 << 20;
+    node->loops = 1;
     node->count = count;
     list_init(&node->worked);
     for (size_t i = 0; i < count; i++) {

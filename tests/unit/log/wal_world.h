@@ -8,6 +8,7 @@
 #include "tests/unit/log/world.h"
 
 #define WAL_DIRECTORIES 2
+#define WAL_LOOPS_MAX 4
 #define WAL_PARTITIONS_MAX 50
 #define WAL_OFFSETS_MAX 256
 #define WAL_FILE_PREFIX ".millrace_wal."
@@ -37,7 +38,9 @@ struct wal_partition {
 
 struct wal_world {
     struct world *world;
-    struct shared_wal *wals[WAL_DIRECTORIES];
+    struct shared_wal *wals[WAL_LOOPS_MAX * WAL_DIRECTORIES]; /* those of the first loop come first */
+    /* For the next start; 1 at first. The partitions are assigned to them in turn. All use the same env. */
+    size_t loops;
     struct shared_wal_counts counts;
     struct wal_replay_result replayed; /* the sums of the last start */
     uint64_t file_bytes;               /* for the next start */
@@ -62,7 +65,7 @@ void wal_world_crash(struct wal_world *node, enum memory_crash how);
 /* A clean shutdown, unless the disk fails. */
 void wal_world_stop(struct wal_world *node);
 
-/* Ends the turn, and runs either the work or the completion of one job, which `choice` selects. */
+/* Ends the turn, and runs a message between loops, or the work or the completion of a job, which `choice` selects. */
 void wal_world_step(struct wal_world *node, uint64_t choice);
 /* Runs all jobs. */
 void wal_world_work(struct wal_world *node);

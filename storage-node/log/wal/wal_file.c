@@ -1,0 +1,121 @@
+/* See wal_file.h. */
+#include "storage-node/log/wal/wal_file.h"
+
+#define ZEROS_MAX (256U << 10)
+
+/* Not const, so that it takes no room in the program file. */
+static _Alignas(WAL_BLOCK) uint8_t zeros[ZEROS_MAX];
+
+static enum status wal_path(const struct wal_file *file, char path[DISK_PATH_MAX])
+{
+    char name[SEGMENT_NAME_ROOM];
+
+    wal_file_name(file->id, name);
+    return path_join(file->directory, name, path);
+}
+
+/* False: a witness may remain, so the file must stay as it is. */
+static bool file_remove_witness(struct wal_file *file)
+{
+    file->witness.size = 0;
+    return !file->witnessed || file->end == 0 ||
+           wal_witness_remove(file->disk, file->directory, file->id) == STATUS_OK;
+}
+
+/* A file that remains does no harm (wal_format.h), unless an earlier release uses the directory next. */
+void wal_file_remove(struct wal_file *file)
+{
+    char path[DISK_PATH_MAX];
+
+    if (file->file != NULL) {
+        file_unref(file->file);
+        if (file_remove_witness(file) && wal_path(file, path) == STATUS_OK &&
+            disk_remove(file->disk, path) == STATUS_OK) {
+            (void)!disk_sync_directory(file->disk, file->directory);
+        }
+    }
+    *file = (struct wal_file){.disk = file->disk, .directory = file->directory};
+}
+
+static enum status file_write_header(struct wal_file *file, uint64_t salt)
+{
+    _Alignas(WAL_BLOCK) uint8_t block[WAL_BLOCK];
+    const struct bytes part = {block, sizeof(block)};
+
+    wal_header_write(block, salt);
+    file->salt = salt;
+    return file_write(file->file, 0, &part, 1);
+}
+
+static enum status file_create(struct wal_file *file)
+{
+    char path[DISK_PATH_MAX];
+    enum status status = wal_path(file, path);
+
+    if (status == STATUS_OK) {
+        status = disk_open(file->disk, path, FILE_WRITE | FILE_CREATE | FILE_DIRECT, &file->file);
+    }
+    return status == STATUS_OK ? file_write_header(file, file->salt) : status;
+}
+
+static enum status file_append(struct wal_file *file, struct bytes frame, bool zeros_ahead)
+{
+    const uint64_t start = file->end > 0 ? file->end : WAL_BLOCK;
+    const uint64_t end = start + frame.size;
+    const size_t most = end < ZEROS_MAX ? (size_t)end : ZEROS_MAX;
+    const size_t ahead = end > file->size && zeros_ahead ? most : 0;
+    const struct bytes parts[] = {frame, {zeros, ahead}};
+    enum status status = file_write(file->file, start, parts, ARRAY_COUNT(parts));
+
+    if (status == STATUS_OK && file_sync(file->file) != STATUS_OK) {
+        status = STATUS_IO;
+    }
+    if (status == STATUS_OK && file->end == 0) {
+        status = disk_sync_directory(file->disk, file->directory);
+    }
+    if (status == STATUS_OK) {
+        file->end = end;
+        file->size = end + ahead > file->size ? end + ahead : file->size;
+    }
+    return status;
+}
+
+enum status wal_file_append(struct wal_file *file, struct bytes frame, bool zeros_ahead)
+{
+    enum status status = file->end == 0 ? file_create(file) : STATUS_OK;
+
+    if (status == STATUS_OK) {
+        status = file_append(file, frame, zeros_ahead);
+    }
+    if (file->end == 0) {
+        wal_file_remove(file);
+    }
+    return status;
+}
+
+bool wal_file_update_witness(struct wal_file *file)
+{
+    if (!file->witnessed || file->witness.size >= file->size) {
+        return false;
+    }
+    /* Without zeros ahead every frame extends the file, and the next one commits the file system's journal. */
+    const bool needs_sync = file->witness.size == 0 || file->end < file->size;
+
+    wal_witness_update(file->disk, file->directory, &file->witness,
+                       (struct wal_witness){.id = file->id, .salt = file->salt, .size = file->size});
+    return needs_sync;
+}
+
+void wal_file_reuse(struct wal_file *file, uint64_t salt)
+{
+    /* The new salt is synced before a frame is overwritten, or a replay would take the old frames for damaged. */
+    if (!file_remove_witness(file) || file_write_header(file, salt) != STATUS_OK ||
+        file_sync(file->file) != STATUS_OK) {
+        wal_file_remove(file);
+        return;
+    }
+    file->end = WAL_BLOCK;
+    if (wal_file_update_witness(file)) {
+        (void)!disk_sync_directory(file->disk, file->directory); /* a missing witness raises no alarm */
+    }
+}
