@@ -236,6 +236,9 @@ static void loop_work(struct runtime_loop *loop, bool timers)
     }
     env_run_hooks(&loop->env);
     worked |= loop_run_events(&loop->flush);
+    /* Streams that could not send in this turn go before those that could. */
+    list_move_all(&loop->deferred, &loop->flush);
+    list_move_all(&loop->flush, &loop->deferred);
     if (worked) {
         loop->lively = loop->now_ns - loop->worked_ns <= LIVELY_GAP_NS && loop->busy_poll_ns > 0;
         loop->worked_ns = loop->now_ns;
@@ -343,6 +346,8 @@ struct runtime_loop *runtime_loop_create(const struct runtime_options *options)
     prng_init(&loop->prng, runtime_seed());
     list_init(&loop->ready);
     list_init(&loop->flush);
+    list_init(&loop->deferred);
+    list_init(&loop->hellos);
     list_init(&loop->streams);
     list_init(&loop->listeners);
     list_init(&loop->signals);

@@ -58,8 +58,10 @@ struct runtime_loop {
     struct prng prng;
 
     struct env_budget received; /* bytes in this turn, of all streams */
+    struct env_budget sent;     /* likewise */
     struct list ready;     /* turn events: for the handlers' phase of the next turn */
     struct list flush;     /* turn events: for the sending phase of this turn */
+    struct list deferred;  /* turn events: the first of the next sending phase */
     struct list streams;   /* all of this loop, for drain */
     struct list listeners;
     struct list signals;
@@ -78,7 +80,9 @@ struct runtime_loop {
     uint64_t idle_ns;      /* spent waiting for work */
     struct stall_meter stalls;
     struct secure_desk *desk; /* NULL: no stream had TLS yet */
-    size_t shake_steps;       /* of handshakes, that workers have */
+    size_t shake_steps;       /* of handshakes, that workers have or that are in `hellos` */
+    struct list hellos;       /* accepted TLS streams whose first step waits for a worker, oldest first */
+    size_t first_steps;       /* taken from `hellos`, and still at a worker */
 
     uint64_t busy_poll_ns;
     uint64_t worked_ns;    /* time of the last turn that had work */
@@ -144,6 +148,10 @@ bool message_deliver_all(struct runtime_loop *loop);
 void workers_submit(struct env *env, enum env_lane lane, struct env_job *job);
 /* Hands a job that is submitted already to a thread of its lane. */
 void workers_queue(struct runtime_loop *loop, enum env_lane lane, struct env_job *job);
+/* Whether fewer jobs wait in the lane of no drive than it may have threads. */
+bool workers_have_room(struct runtime_workers *workers, enum env_lane lane);
+/* How many threads each lane may have by default. */
+void workers_default_threads(unsigned processors, unsigned threads[ENV_LANE_COUNT]);
 void workers_give_way(struct env *env);
 /* What the lookup workers have resolved; lives as long as `workers`. */
 struct host_cache *workers_host_cache(struct runtime_workers *workers);

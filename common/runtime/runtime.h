@@ -38,9 +38,9 @@ struct runtime_options {
 };
 
 /* The worker threads of a process: at most threads[lane] per lane, started when there is work for them. NULL gives the
- * defaults: SYNC 4, the others 2. */
+ * defaults, which grow with runtime_processors. */
 struct runtime_workers *runtime_workers_create(const unsigned threads[ENV_LANE_COUNT]);
-/* Changes how many threads a lane may have, 1 to 64, before it has had any work. */
+/* Changes how many threads a lane may have, 1 to 128, before it has had any work. */
 void runtime_workers_limit(struct runtime_workers *workers, enum env_lane lane, unsigned threads_max);
 /* Gives the drives 1 to `count` (env_submit_to) lanes of their own, with the limits that the others have now. Once,
  * before there is a loop that submits to them. */

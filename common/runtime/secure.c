@@ -7,15 +7,18 @@
  *                        its remainder: `left`
  *
  * Handshakes: a worker owns the socket for one step, up to a millisecond; meanwhile the loop neither polls nor
- * closes it. */
+ * closes it. A client's first step uses the private key. It waits in the loop's `hellos` until the workers have room,
+ * so later steps and outgoing connections never wait behind more than a few of them. */
 #include "common/runtime/secure.h"
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/env/admission.h"
 #include "common/tls/session.h"
 #include "common/trace/trace.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <unistd.h>
 
 /* The most plaintext that is encrypted at once. */
@@ -26,8 +29,10 @@
 #define LEFT_BYTES_MAX (2 * PIECE_BYTES)
 /* The most bytes that a worker prefetches into the page cache at once. */
 #define PREFETCH_BYTES ((size_t)1024 * 1024)
-/* For a handshake, from the first byte to the last. */
+/* For a client's first byte, and again for a handshake from its first step. Waiting in `hellos` does not count. */
 #define HANDSHAKE_TIMEOUT_NS (10 * NS_PER_SECOND)
+/* How often a client in `hellos` is checked for having disconnected. */
+#define HELLO_CHECK_NS NS_PER_SECOND
 /* While a loop has fewer handshake steps in flight, each first yields the CPU, so that the loop does not wait for a
  * series of them. With more they do not yield: beside a loop that never sleeps, that costs a whole time slice. */
 #define YIELDING_STEPS_MAX 128
@@ -55,6 +60,9 @@ struct secure {
     struct tls *tls;
     struct tls_session *session; /* NULL before the handshake */
     struct env_job job;          /* the handshake's next step */
+    struct list hello_link;      /* in the loop's `hellos` */
+    uint64_t hello_ns;           /* since when */
+    bool first_step;             /* counted in the loop's `first_steps` */
     bool busy;                   /* a worker has the socket */
     bool yields;                 /* that worker yields the CPU first */
     enum tls_progress progress;
@@ -128,10 +136,26 @@ static void secure_discard_input(struct secure *secure)
     }
 }
 
+/* Also while the client's bytes are still unread. */
+static bool secure_peer_has_left(const struct secure *secure)
+{
+    struct pollfd watched = {.fd = secure->stream->descriptor, .events = POLLRDHUP};
+
+    return poll(&watched, 1, 0) > 0;
+}
+
 static void secure_timed_out(void *context)
 {
     struct secure *secure = context;
 
+    if (!list_empty(&secure->hello_link)) {
+        if (secure_peer_has_left(secure)) {
+            stream_shut(secure->stream, STATUS_END);
+        } else {
+            env_timer_start(&secure->stream->loop->env, &secure->timer, HELLO_CHECK_NS);
+        }
+        return;
+    }
     if (secure->refusal != STATUS_OK) {
         stream_shut(secure->stream, secure->refusal);
         return;
@@ -156,6 +180,38 @@ static void secure_step(struct env_job *job)
     secure->progress = secure->session != NULL ? tls_session_handshake(secure->session) : TLS_FAILED;
 }
 
+static void secure_start_step(struct secure *secure)
+{
+    struct runtime_loop *loop = secure->stream->loop;
+
+    secure->busy = true;
+    secure->yields = loop->shake_steps <= YIELDING_STEPS_MAX;
+    env_submit(&loop->env, ENV_LANE_HANDSHAKE, &secure->job);
+}
+
+/* Starts first steps while the workers have room. One is in flight even if other loops fill the lane, because only the
+ * end of a step calls this again. */
+static void secure_admit(struct runtime_loop *loop)
+{
+    while (!list_empty(&loop->hellos) &&
+           (loop->first_steps == 0 || workers_have_room(loop->workers, ENV_LANE_HANDSHAKE))) {
+        struct secure *secure = LIST_ENTRY(loop->hellos.next, struct secure, hello_link);
+
+        if (admission_is_overloaded(&loop->env, secure->hello_ns)) {
+            secure = LIST_ENTRY(loop->hellos.previous, struct secure, hello_link);
+            if (secure_peer_has_left(secure)) {
+                stream_shut(secure->stream, STATUS_END);
+                continue;
+            }
+        }
+        list_remove(&secure->hello_link);
+        secure->first_step = true;
+        loop->first_steps++;
+        env_timer_start(&loop->env, &secure->timer, HANDSHAKE_TIMEOUT_NS);
+        secure_start_step(secure);
+    }
+}
+
 static void secure_stepped(struct env_job *job)
 {
     struct secure *secure = CONTAINER_OF(job, struct secure, job);
@@ -163,6 +219,9 @@ static void secure_stepped(struct env_job *job)
 
     secure->busy = false;
     stream->loop->shake_steps--;
+    stream->loop->first_steps -= secure->first_step ? 1 : 0;
+    secure->first_step = false;
+    secure_admit(stream->loop);
     if (stream->state == STREAM_CLOSING) {
         stream_unbind(stream);
         return;
@@ -190,15 +249,23 @@ static void secure_stepped(struct env_job *job)
 static void secure_submit(struct secure *secure)
 {
     struct tcp_stream *stream = secure->stream;
+    struct runtime_loop *loop = stream->loop;
 
-    secure->busy = true;
-    secure->yields = stream->loop->shake_steps++ < YIELDING_STEPS_MAX;
+    loop->shake_steps++;
     stream->reading = false;
     stream->waiting = false;
     stream_watch(stream);
     secure->job.work = secure_step;
     secure->job.done = secure_stepped;
-    env_submit(&stream->loop->env, ENV_LANE_HANDSHAKE, &secure->job);
+    if (secure->host[0] != '\0' || secure->session != NULL) {
+        secure_start_step(secure);
+        return;
+    }
+    ASSERT(list_empty(&secure->hello_link));
+    secure->hello_ns = env_now_ns(&loop->env);
+    list_append(&loop->hellos, &secure->hello_link);
+    env_timer_start(&loop->env, &secure->timer, HELLO_CHECK_NS);
+    secure_admit(loop);
 }
 
 void secure_attach(struct tcp_stream *stream, struct tls *tls, const char *host)
@@ -210,6 +277,7 @@ void secure_attach(struct tcp_stream *stream, struct tls *tls, const char *host)
     secure->tls = tls;
     memcpy(secure->host, host != NULL ? host : "", size);
     env_timer_init(&secure->timer, secure_timed_out, secure);
+    list_init(&secure->hello_link);
     list_init(&secure->sent);
     stream->secure = secure;
 }
@@ -272,6 +340,10 @@ void secure_stop(struct tcp_stream *stream)
     struct secure *secure = stream->secure;
 
     env_timer_stop(&stream->loop->env, &secure->timer);
+    if (!list_empty(&secure->hello_link)) {
+        list_remove(&secure->hello_link);
+        stream->loop->shake_steps--;
+    }
     if (secure->busy) {
         turn_event_cancel(&stream->event);
         (void)shutdown(stream->descriptor, SHUT_RDWR);

@@ -37,6 +37,8 @@
 /* A stream that had more in its last turn brings much. */
 #define RECEIVE_BYTES_LITTLE ((size_t)16 * 1024)
 #define SEND_BYTES_PER_TURN ((size_t)1024 * 1024)
+/* When all streams together have sent this much, those with more than their share unsent wait for the next turn. */
+#define SEND_BYTES_OF_ALL ((uint32_t)4 * 1024 * 1024)
 /* A call takes as long as so many bytes of it: an answer about thousands of partitions has thousands of parts. */
 #define SEND_BYTES_OF_CALL ((size_t)16 * 1024)
 #define SEND_VECTORS_MAX 256
@@ -361,6 +363,12 @@ static size_t stream_gather(const struct tcp_stream *stream, struct iovec *vecto
             }
             /* iovec serves reading too, so it has no const; sendmsg does not write. */
             vectors[count] = (struct iovec){.iov_base = (void *)(uintptr_t)part->data, .iov_len = part->size};
+            if (part->size > 2 * SEND_BYTES_PER_TURN) {
+                /* While the peer keeps reading, one call would copy all of it. */
+                vectors[count].iov_len = SEND_BYTES_PER_TURN;
+                *size += SEND_BYTES_PER_TURN;
+                return count + 1;
+            }
             *size += part->size;
             count++;
         }
@@ -454,6 +462,8 @@ static enum write_result stream_write(struct tcp_stream *stream, struct list *ta
 static void stream_flush(struct turn_event *event)
 {
     struct tcp_stream *stream = CONTAINER_OF(event, struct tcp_stream, flush);
+    struct runtime_loop *loop = stream->loop;
+    const size_t unsent = stream->unsent;
     struct list taken;
     struct list *link;
     enum write_result result;
@@ -461,9 +471,14 @@ static void stream_flush(struct turn_event *event)
     bool drained;
 
     ASSERT(stream->state == STREAM_OPEN);
+    if (unsent > SEND_BYTES_PER_TURN && env_spent(&loop->env, &loop->sent) >= SEND_BYTES_OF_ALL) {
+        turn_event_queue(&loop->deferred, &stream->flush);
+        return;
+    }
     list_init(&taken);
     result = stream_write(stream, &taken);
     error = errno;
+    env_spend(&loop->env, &loop->sent, (uint32_t)(unsent - stream->unsent));
     if (result == WRITE_WAITS) {
         stream->waiting = true;
         stream->waited = true;

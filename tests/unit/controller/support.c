@@ -170,6 +170,7 @@ struct cluster *cluster_open(int count)
     uint16_t ports[CLUSTER_MAX];
 
     cluster->workers = runtime_workers_create(NULL);
+    runtime_workers_limit(cluster->workers, ENV_LANE_REQUESTS, 1); /* so that one job of a test can hold the lane */
     cluster->loop = runtime_loop_create(&(struct runtime_options){.workers = cluster->workers});
     assert_non_null(cluster->loop);
     cluster->env = runtime_loop_env(cluster->loop);
