@@ -47,13 +47,15 @@
 enum rpc_work {
     RPC_WORK_BEGIN, /* a large request */
     RPC_WORK_GO_ON,
+    RPC_WORK_BEGIN_RECORDS, /* the same two for requests that write or read records */
+    RPC_WORK_GO_ON_RECORDS,
     RPC_WORK_PROVE, /* a login that takes microseconds */
     RPC_WORK_HASH,  /* one that takes milliseconds */
     RPC_WORK_KINDS
 };
 
-/* Who does it: large requests wait for each other, and nobody who signs in waits for them. */
-enum rpc_worker { RPC_WORKER_REQUESTS, RPC_WORKER_PROVES, RPC_WORKER_HASHES, RPC_WORKERS };
+/* Who does it: large requests wait for each other, but neither records nor logins wait for the other APIs. */
+enum rpc_worker { RPC_WORKER_REQUESTS, RPC_WORKER_RECORDS, RPC_WORKER_PROVES, RPC_WORKER_HASHES, RPC_WORKERS };
 
 /* A connection's requests that want a worker for the same. */
 struct rpc_works {

@@ -1,4 +1,4 @@
-/* Requests at a worker, one of each server's at a time; logins have workers of their own.
+/* Requests at a worker, one of each server's at a time; records and logins have workers of their own.
  *
  *     works[BEGIN]     7: [request]     11: [request] [request]     a queue for each connection and kind of work,
  *     works[GO_ON]     9: [request]                                 the lowest turn is next if there is room
@@ -7,6 +7,7 @@
 #include "common/rpc/server/connection.h"
 
 #include "common/base/assert.h"
+#include "common/env/admission.h"
 
 /* What is behind the request goes on at the end of this turn, unless something holds it back until then. */
 static void rpc_request_let_pass(struct rpc_request *request)
@@ -65,37 +66,71 @@ static void rpc_request_come_back(struct rpc_request *request)
     request->away = false;
 }
 
+/* Whether a producer, a consumer or a follower makes no progress while it waits for this API. */
+static bool rpc_api_moves_records(int16_t key)
+{
+    return key == API_PRODUCE || key == API_FETCH || key == API_SHARE_FETCH || key == API_SHARE_ACKNOWLEDGE ||
+           key == API_LIST_OFFSETS || key == API_OFFSET_FOR_LEADER_EPOCH || key == API_WRITE_TXN_MARKERS;
+}
+
 static enum rpc_work rpc_request_wants(const struct rpc_request *request)
 {
     if (request->login != RPC_LOGIN_NONE) {
         return request->login == RPC_LOGIN_HASHES ? RPC_WORK_HASH : RPC_WORK_PROVE;
     }
+    if (rpc_api_moves_records(request->api->key)) {
+        return request->large && !request->begun ? RPC_WORK_BEGIN_RECORDS : RPC_WORK_GO_ON_RECORDS;
+    }
     return request->large && !request->begun ? RPC_WORK_BEGIN : RPC_WORK_GO_ON;
 }
 
-static enum rpc_worker rpc_worker_for(enum rpc_work kind)
+static const enum rpc_worker WORKER_OF[RPC_WORK_KINDS] = {
+    [RPC_WORK_BEGIN] = RPC_WORKER_REQUESTS,        [RPC_WORK_GO_ON] = RPC_WORKER_REQUESTS,
+    [RPC_WORK_BEGIN_RECORDS] = RPC_WORKER_RECORDS, [RPC_WORK_GO_ON_RECORDS] = RPC_WORKER_RECORDS,
+    [RPC_WORK_PROVE] = RPC_WORKER_PROVES,          [RPC_WORK_HASH] = RPC_WORKER_HASHES,
+};
+
+static bool rpc_work_begins(enum rpc_work kind)
 {
-    return kind == RPC_WORK_HASH ? RPC_WORKER_HASHES : kind == RPC_WORK_PROVE ? RPC_WORKER_PROVES : RPC_WORKER_REQUESTS;
+    return kind == RPC_WORK_BEGIN || kind == RPC_WORK_BEGIN_RECORDS;
+}
+
+static bool rpc_work_is_login(enum rpc_work kind)
+{
+    return kind == RPC_WORK_PROVE || kind == RPC_WORK_HASH;
 }
 
 /* Whether there is memory for what the worker would make of such a request. What holds it goes by itself: clients take
  * their answers, or are closed; large requests that were begun are finished before others are. */
 static bool rpc_server_has_room(const struct rpc_server *server, enum rpc_work kind)
 {
-    if (kind == RPC_WORK_BEGIN) {
+    if (rpc_work_begins(kind)) {
         return server->large_count == 0 || server->held_bytes <= server->options.held_bytes_max;
     }
-    return kind != RPC_WORK_GO_ON || server->answer_bytes <= server->options.held_bytes_max;
+    return rpc_work_is_login(kind) || server->answer_bytes <= server->options.held_bytes_max;
 }
 
-static struct rpc_works *rpc_server_next_works(const struct rpc_server *server, enum rpc_worker worker)
+/* The next of a kind of work for which at least one connection waits. */
+static struct rpc_works *rpc_server_next_of_kind(const struct rpc_server *server, enum rpc_work kind)
+{
+    struct rpc_works *first = LIST_ENTRY(server->works[kind].next, struct rpc_works, link);
+    const struct rpc_request *request = LIST_ENTRY(first->requests.next, struct rpc_request, work_link);
+
+    if (rpc_work_is_login(kind) && !request->worked && admission_is_overloaded(server->env, request->received_ns)) {
+        return LIST_ENTRY(server->works[kind].previous, struct rpc_works, link);
+    }
+    return first;
+}
+
+/* Over all free workers, because they compete for the same memory. */
+static struct rpc_works *rpc_server_next_works(const struct rpc_server *server)
 {
     struct rpc_works *next = NULL;
 
     for (int kind = 0; kind < RPC_WORK_KINDS; kind++) {
-        if (rpc_worker_for((enum rpc_work)kind) == worker && !list_empty(&server->works[kind]) &&
+        if (!list_empty(&server->works[kind]) && server->working[WORKER_OF[kind]] == NULL &&
             rpc_server_has_room(server, (enum rpc_work)kind)) {
-            struct rpc_works *works = LIST_ENTRY(server->works[kind].next, struct rpc_works, link);
+            struct rpc_works *works = rpc_server_next_of_kind(server, (enum rpc_work)kind);
 
             next = next == NULL || works->turn < next->turn ? works : next;
         }
@@ -110,33 +145,29 @@ static void rpc_works_line_up(struct rpc_server *server, struct rpc_works *works
     list_append(&server->works[kind], &works->link);
 }
 
-static void rpc_server_employ(struct rpc_server *server, enum rpc_worker worker)
+static void rpc_server_employ(struct rpc_server *server, struct rpc_works *works)
 {
-    struct rpc_works *works = server->working[worker] == NULL ? rpc_server_next_works(server, worker) : NULL;
-    struct rpc_request *next;
-    enum rpc_work kind;
+    struct rpc_request *next = LIST_ENTRY(list_take_first(&works->requests), struct rpc_request, work_link);
+    const enum rpc_work kind = rpc_request_wants(next);
 
-    if (works == NULL) {
-        return;
-    }
-    next = LIST_ENTRY(list_take_first(&works->requests), struct rpc_request, work_link);
-    kind = rpc_request_wants(next);
-    server->working[worker] = next;
+    server->working[WORKER_OF[kind]] = next;
     list_remove(&works->link);
     if (!list_empty(&works->requests)) {
         rpc_works_line_up(server, works, kind);
     }
-    if (kind == RPC_WORK_BEGIN) {
+    if (rpc_work_begins(kind)) {
         next->begun = true;
         server->large_count++;
     }
-    env_submit(server->env, worker == RPC_WORKER_REQUESTS ? ENV_LANE_REQUESTS : ENV_LANE_COMPUTE, &next->job);
+    env_submit(server->env, rpc_work_is_login(kind) ? ENV_LANE_COMPUTE : ENV_LANE_REQUESTS, &next->job);
 }
 
 void rpc_server_work(struct rpc_server *server)
 {
-    for (int worker = 0; worker < RPC_WORKERS; worker++) {
-        rpc_server_employ(server, (enum rpc_worker)worker);
+    struct rpc_works *works;
+
+    while ((works = rpc_server_next_works(server)) != NULL) {
+        rpc_server_employ(server, works);
     }
 }
 
@@ -225,6 +256,11 @@ void rpc_request_run_aside(struct rpc_request *request, void (*run)(struct rpc_r
     list_init(&request->work_link);
     if (list_empty(&works->requests)) {
         rpc_works_line_up(server, works, kind);
+    }
+    if (request->worked && rpc_work_is_login(kind)) {
+        /* A login that has begun goes before all new ones. */
+        list_remove(&works->link);
+        list_prepend(&server->works[kind], &works->link);
     }
     /* What was begun is finished first: its memory is needed for what comes behind it. */
     if (request->worked) {

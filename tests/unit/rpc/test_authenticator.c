@@ -540,6 +540,87 @@ static void members_may_go_on_in_the_other_protocol(void **state)
     assert_int_equal(fixture->upgraded.size, 5);
 }
 
+#define SCRAM_FIRST STRING("n,,n=node,r=0123456789abcdef")
+
+/* A client whose first message waits for the held workers. Its output is empty. */
+static struct fake_stream *queue_login(struct fixture *fixture, const char *mechanism, struct string message)
+{
+    struct fake_stream *stream = arrive(fixture);
+    struct sasl_authenticate_response response;
+    size_t at = 0;
+
+    fixture->world.hold_jobs = true;
+    assert_int_equal(handshake(fixture, stream, mechanism, 1, &at), ERROR_NONE);
+    assert_int_equal(authenticate(fixture, stream, message, &at, &response), -1);
+    buffer_clear(&stream->out);
+    return stream;
+}
+
+static void run_jobs(struct fixture *fixture, int count)
+{
+    for (int i = 0; i < count; i++) {
+        assert_false(list_empty(&fixture->world.loops[1].jobs));
+        struct env_job *job = LIST_ENTRY(list_take_first(&fixture->world.loops[1].jobs), struct env_job, link);
+
+        job->work(job);
+        job->done(job);
+        world_run(&fixture->world);
+    }
+}
+
+/* A real stream finds its end only by reading. */
+static bool sees_disconnect(const struct fake_stream *stream)
+{
+    return stream->handler->space(stream->context).size > 0;
+}
+
+static void a_storm_of_logins_serves_the_newest_and_none_that_has_left(void **state)
+{
+    struct fixture *fixture = *state;
+    struct fake_stream *streams[6];
+
+    for (size_t i = 0; i < ARRAY_COUNT(streams); i++) {
+        streams[i] = queue_login(fixture, "PLAIN", CAROL);
+    }
+    run_jobs(fixture, 1);
+    assert_true(sees_disconnect(streams[5]));
+    stream_end(streams[5]);
+    world_sleep(&fixture->world, NS_PER_SECOND);
+    assert_true(fixture->gone);
+    run_jobs(fixture, 2);
+    for (size_t i = 0; i < 5; i++) {
+        assert_int_equal(streams[i]->out.size > 0, i < 2 || i == 4);
+    }
+    /* A request that follows the login at once is not lost when its client closes. */
+    push_number(fixture, streams[2]);
+    assert_false(sees_disconnect(streams[2]));
+    run_jobs(fixture, 2);
+    assert_string_equal(fixture->principal, "User:carol");
+    assert_true(list_empty(&fixture->world.loops[1].jobs));
+}
+
+static void the_second_message_of_scram_passes_new_logins(void **state)
+{
+    const struct sasl_authenticate_request wrong_proof = {.auth_bytes = bytes_of("c=biws", 6)};
+    struct fixture *fixture = *state;
+    struct fake_stream *begun = queue_login(fixture, "SCRAM-SHA-512", SCRAM_FIRST);
+
+    run_jobs(fixture, 1);
+    assert_true(begun->out.size > 0);
+    for (int i = 0; i < 6; i++) {
+        if (i == 3) {
+            push(fixture, begun, API_SASL_AUTHENTICATE, 1, &wrong_proof);
+        }
+        (void)queue_login(fixture, "SCRAM-SHA-512", SCRAM_FIRST);
+    }
+    world_sleep(&fixture->world, NS_PER_SECOND);
+    assert_false(fixture->gone);
+    run_jobs(fixture, 2);
+    world_sleep(&fixture->world, DELAY_NS);
+    fixture->world.hold_jobs = false;
+    assert_true(fixture->gone);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -547,6 +628,8 @@ int main(void)
         TEST(clients_sign_in),
         TEST(each_message_of_a_login_has_its_own_timeout),
         TEST(a_client_may_go_while_it_signs_in),
+        TEST(a_storm_of_logins_serves_the_newest_and_none_that_has_left),
+        TEST(the_second_message_of_scram_passes_new_logins),
         TEST(nothing_is_answered_before),
         TEST(failures_are_answered_late_and_end_the_connection),
         TEST(messages_may_come_without_headers),

@@ -614,6 +614,28 @@ static void a_client_that_goes_leaves_the_image(void **state)
     assert_int_equal(stats_of(fixture).connections, 0);
 }
 
+static void records_do_not_wait_for_listings(void **state)
+{
+    struct fixture *fixture = *state;
+    struct env_job *listing;
+
+    start_look(fixture);
+    for (int i = 0; i < 10; i++) {
+        push_number(connect_to(fixture), 1000, 0);
+    }
+    world_run(&fixture->world);
+    listing = take_job(fixture);
+    push_many(connect_to(fixture), 1, 0);
+    end_jobs(fixture);
+    assert_int_equal(fixture->held_count, 1);
+    assert_int_equal(fixture->handled, 1);
+    listing->work(listing);
+    listing->done(listing);
+    complete_all(fixture);
+    assert_int_equal(fixture->handled, 11);
+    image_unref(looked_at);
+}
+
 int run_aside_tests(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -638,6 +660,7 @@ int run_aside_tests(void)
         TEST(nothing_waits_for_a_request_that_is_gone),
         TEST(little_is_looked_up_at_once_and_much_aside),
         TEST(a_client_that_goes_leaves_the_image),
+        TEST(records_do_not_wait_for_listings),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

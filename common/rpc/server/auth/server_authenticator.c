@@ -399,5 +399,6 @@ void rpc_handle_sasl_authenticate(struct rpc_request *request)
     login->image = image_ref(request->connection->server->options.image(request->service));
     request->aside = login;
     request->login = sasl_server_will_hash(&login->exchange) ? RPC_LOGIN_HASHES : RPC_LOGIN_PROVES;
+    request->worked = login->exchange.challenged; /* the second message of SCRAM continues the work on the first */
     rpc_request_run_aside(request, step);
 }
