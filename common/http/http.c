@@ -201,6 +201,9 @@ static void count_connection(void *context, struct MHD_Connection *connection, v
     if (code == MHD_CONNECTION_NOTIFY_STARTED) {
         const int descriptor = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
 
+        if (server->options.tls != NULL) {
+            http_slots_shed_if_late(server->slots, descriptor);
+        }
         *state = http_slot_take(server->slots, descriptor, string_of(client_address(connection, address)));
     } else {
         http_slot_release(server->slots, *state); /* the library closes the descriptor afterwards */

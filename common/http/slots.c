@@ -5,6 +5,8 @@
 #include "common/base/memory.h"
 #include "common/env/env.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <pthread.h>
 #include <sys/socket.h>
@@ -14,6 +16,9 @@
 #define GRACE_NS (250 * NS_PER_MS)
 /* The same if the client has sent bytes that the listener has not read, because it is writing a large page. */
 #define UNREAD_GRACE_NS (2 * NS_PER_SECOND)
+/* For how long one client that timed out in the accept queue shows that the queue is too long. */
+#define SHED_NS (5 * NS_PER_SECOND)
+#define HELLO_BYTES 4096
 /* If more connections outlast their grace in this time than there are slots, there is no grace for the same time.
  * Otherwise a client that reconnects at once would keep the kernel's accept queue full. */
 #define FLOOD_NS NS_PER_SECOND
@@ -27,6 +32,7 @@ struct http_slot {
     struct list link;
     uint64_t address; /* a fair_user_id */
     uint64_t since_ns;
+    uint64_t unread_ns; /* when it was last seen to wait for the listener; 0: never */
     int descriptor;
     enum http_slot_phase phase;
     bool closing;
@@ -42,6 +48,7 @@ struct http_slots {
     struct fair_limit waiting; /* the slots that wait for their client, by address */
     uint32_t overdue;          /* connections closed after their grace, since `counted_ns` */
     uint64_t counted_ns;
+    uint64_t shed_until_ns; /* belongs to the listener's thread */
     uint64_t flood_until_ns;
     bool ending;
     /* The listener's thread's: */
@@ -101,10 +108,11 @@ static void close_slowest(struct http_slots *slots)
         struct http_slot *slot = LIST_ENTRY(link, struct http_slot, link);
         const uint64_t waited_ns = now - slot->since_ns;
 
-        if (waited_ns < GRACE_NS && now >= slots->flood_until_ns) {
-            return;
-        }
-        if (slot->phase != HTTP_SLOT_HEAD || waited_ns >= UNREAD_GRACE_NS || !is_readable(slot->descriptor)) {
+        /* The grace begins again when the listener gets to the client. Otherwise a connection that has waited behind
+         * many TLS handshakes would be closed just when its own has been computed. */
+        if (slot->phase == HTTP_SLOT_HEAD && waited_ns < UNREAD_GRACE_NS && is_readable(slot->descriptor)) {
+            slot->unread_ns = now;
+        } else if ((waited_ns >= GRACE_NS && now - slot->unread_ns >= GRACE_NS) || now < slots->flood_until_ns) {
             if (waited_ns >= GRACE_NS) {
                 count_overdue(slots, now);
             }
@@ -191,6 +199,27 @@ struct http_slot *http_slot_take(struct http_slots *slots, int descriptor, struc
     }
     pthread_mutex_unlock(&slots->lock);
     return slot;
+}
+
+void http_slots_shed_if_late(struct http_slots *slots, int descriptor)
+{
+    struct tcp_info info;
+    socklen_t size = sizeof(info);
+
+    if (getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &size) != 0 ||
+        info.tcpi_last_data_recv * NS_PER_MS < GRACE_NS) {
+        return;
+    }
+    if (info.tcpi_state != TCP_ESTABLISHED) {
+        slots->shed_until_ns = now_ns() + SHED_NS;
+    } else if (now_ns() >= slots->shed_until_ns || !is_readable(slots->listener)) {
+        return;
+    }
+    uint8_t hello[HELLO_BYTES];
+
+    /* A shutdown alone would leave the hello for the library to read. */
+    (void)!recv(descriptor, hello, sizeof(hello), MSG_DONTWAIT);
+    (void)shutdown(descriptor, SHUT_RDWR);
 }
 
 void http_slot_release(struct http_slots *slots, struct http_slot *slot)

@@ -24,6 +24,10 @@ void http_slots_destroy(struct http_slots *slots);
 /* For an accepted connection, in HTTP_SLOT_HEAD. Borrows `descriptor` until http_slot_release, and closes the
  * connection only by shutting the descriptor down. */
 struct http_slot *http_slot_take(struct http_slots *slots, int descriptor, struct string address);
+/* For the listener's thread, before the TLS handshake of an accepted connection. Shuts it down if its client has timed
+ * out in the kernel's accept queue. For a while after that, it also shuts down those that have waited long while others
+ * wait: the queue cannot be reordered, and they would time out during their handshakes. */
+void http_slots_shed_if_late(struct http_slots *slots, int descriptor);
 void http_slot_release(struct http_slots *slots, struct http_slot *slot);
 void http_slot_enter(struct http_slots *slots, struct http_slot *slot, enum http_slot_phase phase);
 

@@ -8,6 +8,7 @@
 
 #include "common/base/buffer.h"
 #include "common/http/http.h"
+#include "common/http/slots.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -156,12 +157,47 @@ static void a_stop_does_not_wait_for_idle_connections_at_the_limit(void **state)
     close(peers[1]);
 }
 
+static void late_handshakes_are_shed_only_after_a_client_has_timed_out(void **state)
+{
+    /* Only the second client leaves. Nobody waits after the last. */
+    static const bool shed[] = {false, true, true, false};
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    const int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    struct http_slots *slots = http_slots_create(listener, 4);
+    socklen_t size = sizeof(address);
+    int peers[ARRAY_COUNT(shed)];
+
+    (void)state;
+    assert_int_equal(bind(listener, (const struct sockaddr *)&address, size), 0);
+    assert_int_equal(listen(listener, 8), 0);
+    assert_int_equal(getsockname(listener, (struct sockaddr *)&address, &size), 0);
+    for (size_t i = 0; i < ARRAY_COUNT(peers); i++) {
+        peers[i] = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        assert_int_equal(connect(peers[i], (const struct sockaddr *)&address, size), 0);
+        assert_int_equal(send(peers[i], "hello", 5, MSG_NOSIGNAL), 5);
+    }
+    assert_int_equal(shutdown(peers[1], SHUT_WR), 0);
+    usleep(400000); /* longer than the grace */
+    for (size_t i = 0; i < ARRAY_COUNT(peers); i++) {
+        const int accepted = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
+        char hello[8];
+
+        http_slots_shed_if_late(slots, accepted);
+        assert_int_equal(recv(accepted, hello, sizeof(hello), 0), shed[i] ? 0 : 5);
+        close(accepted);
+        close(peers[i]);
+    }
+    http_slots_destroy(slots);
+    close(listener);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(pages_are_answered),
         cmocka_unit_test(an_ipv4_client_of_an_ipv6_socket_has_an_ipv4_address),
         cmocka_unit_test(nothing_can_be_sent),
+        cmocka_unit_test(late_handshakes_are_shed_only_after_a_client_has_timed_out),
         cmocka_unit_test(a_taken_port_is_told),
         cmocka_unit_test(a_stop_does_not_wait_for_idle_connections_at_the_limit),
     };
