@@ -6,6 +6,7 @@
 #include "common/base/endian.h"
 #include "common/base/memory.h"
 #include "common/base/varint.h"
+#include "common/wire/encoded_array.h"
 
 #define SPLICE_CAPACITY_MIN 8
 
@@ -144,19 +145,34 @@ static void splice_append(struct writer *writer, struct records records)
     writer->spliced_size += records.size;
 }
 
+static void splice_or_copy(struct writer *writer, struct records value)
+{
+    if (value.file != NULL || value.size >= WRITER_SPLICE_MIN) {
+        splice_append(writer, value);
+    } else {
+        buffer_append(&writer->buffer, value.data, value.size);
+    }
+}
+
 void write_records(struct writer *writer, struct records value, bool flexible)
 {
     const bool null = value.data == NULL && value.file == NULL;
 
     ASSERT(!null || value.size == 0);
     put_size(writer, null, value.size, flexible);
-    if (value.size == 0) {
-        return;
+    if (value.size > 0) {
+        splice_or_copy(writer, value);
     }
-    if (value.file != NULL || value.size >= WRITER_SPLICE_MIN) {
-        splice_append(writer, value);
-    } else {
-        buffer_append(&writer->buffer, value.data, value.size);
+}
+
+void write_encoded_array(struct writer *writer, const struct encoded_array *array, bool flexible)
+{
+    write_array_count(writer, array->count, flexible);
+    for (size_t i = 0; i < array->part_count; i++) {
+        splice_or_copy(writer, (struct records){.data = array->parts[i].data, .size = array->parts[i].size});
+    }
+    if (writer->error == 0) {
+        writer->error = array->error;
     }
 }
 

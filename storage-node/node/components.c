@@ -15,6 +15,7 @@
 #include "storage-node/schemas/schema_reader.h"
 #include "storage-node/schemas/schema_view.h"
 #include "storage-node/scrub/scrub.h"
+#include "storage-node/server/admin/topic_listing.h"
 #include "storage-node/server/fetch/fetch_session.h"
 #include "storage-node/server/fetch/wakeups.h"
 #include "storage-node/server/produce/conversion.h"
@@ -28,7 +29,7 @@
 /* Each hook has the contract of the function of components.h that calls it. */
 struct component {
     void (*create)(struct shard *shard);
-    void (*stop)(struct shard *shard);
+    void (*stop)(struct shard *shard); /* may be NULL */
     void (*destroy)(struct shard *shard);
     /* The remaining hooks may be NULL. */
     bool (*idle)(const struct shard *shard);
@@ -380,6 +381,7 @@ static const struct component COMPONENTS[] = {
     {schema_view_create, schema_view_stop, schema_view_destroy, schema_view_idle, schema_view_on_image, NULL},
     {produce_create, produce_stop, produce_destroy, produce_idle, produce_on_image, NULL},
     {fetch_create, fetch_stop, fetch_destroy, NULL, NULL, NULL},
+    {topic_listings_create, NULL, topic_listings_destroy, NULL, NULL, NULL},
     {tier_create, tier_stop, tier_destroy, tier_idle, tier_on_image, tiering_on_partition},
     {tier_cache_create, tier_cache_stop, tier_cache_destroy, tier_cache_idle, NULL, NULL},
     {share_service_create, share_service_stop, share_service_destroy, share_service_idle, share_service_on_image, NULL},
@@ -400,7 +402,9 @@ void shard_components_create(struct shard *shard)
 void shard_components_stop(struct shard *shard)
 {
     for (size_t i = 0; i < ARRAY_COUNT(COMPONENTS); i++) {
-        COMPONENTS[i].stop(shard);
+        if (COMPONENTS[i].stop != NULL) {
+            COMPONENTS[i].stop(shard);
+        }
     }
 }
 

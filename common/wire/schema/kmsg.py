@@ -28,7 +28,7 @@ class Field:
     def __init__(self, name, kind, array, place):
         self.name, self.kind, self.array, self.place = name, kind, array, place
         self.versions = self.nullable = self.tag = None
-        self.ignorable = self.secret = False
+        self.ignorable = self.secret = self.reusable = False
         self.max = 'READER_ARRAY_MAX'
         self.default = None
         self.fields = []
@@ -117,6 +117,7 @@ def parse_field(line, place, message, parent_versions):
     field.max = attributes.pop('max', field.max)
     field.ignorable = attributes.pop('ignorable', False)
     field.secret = attributes.pop('secret', False)
+    field.reusable = attributes.pop('reusable', False)
     field.same = attributes.pop('as', None)
     if attributes:
         raise SchemaError(f'{place}: unknown attributes {" ".join(attributes)}')

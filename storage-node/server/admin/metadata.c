@@ -6,6 +6,7 @@
 #include "common/rpc/server/connection_usage.h"
 #include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
+#include "storage-node/server/admin/topic_listing.h"
 #include "storage-node/server/shard/auto_topic_creation.h"
 #include "storage-node/server/shard/describe.h"
 #include "storage-node/server/shard/service.h"
@@ -43,63 +44,6 @@ static void metadata_brokers(struct rpc_request *request, const struct image *im
         /* Clients may send administration to any node: as in Kafka some live one is named. */
         if (in_service && (response->controller_id < 0 || broker->id == shard->node_id)) {
             response->controller_id = broker->id;
-        }
-    }
-}
-
-static void metadata_partitions(struct rpc_request *request, const struct image *image, const struct topic_image *topic,
-                                struct metadata_response_topics *answer)
-{
-    const int32_t count = topic_image_partition_count(topic);
-
-    answer->partitions_count = count;
-    answer->partitions = arena_need(&request->arena, (size_t)count, sizeof(*answer->partitions));
-    for (int32_t i = 0; i < count; i++) {
-        struct metadata_response_topics_partitions *partition = &answer->partitions[i];
-        struct partition_image row;
-
-        metadata_response_topics_partitions_init(partition);
-        if (!topic_image_partition(topic, i, &row)) {
-            continue;
-        }
-        partition->partition_index = i;
-        partition->leader_epoch = row.leader_epoch;
-        partition->error_code =
-            describe_leader(shard_of_request(request), image, &row, request->listener, &partition->leader_id);
-        partition->replica_nodes_count = row.replica_count;
-        partition->replica_nodes = (int32_t *)(uintptr_t)row.replicas;
-        partition->isr_nodes_count = row.isr_count;
-        partition->isr_nodes = (int32_t *)(uintptr_t)row.isr;
-        partition->offline_replicas_count = describe_offline(shard_of_request(request), image, &request->arena, &row,
-                                                             request->listener, &partition->offline_replicas);
-    }
-}
-
-static void metadata_topic(struct rpc_request *request, const struct image *image, const struct topic_image *topic,
-                           struct metadata_response_topics *answer)
-{
-    const struct metadata_request *body = request->body;
-
-    metadata_response_topics_init(answer);
-    answer->name = topic_image_name(topic);
-    answer->topic_id = topic_image_id(topic);
-    answer->is_internal = topic_name_internal(answer->name);
-    if (body->include_topic_authorized_operations) {
-        answer->topic_authorized_operations = rpc_authorized_operations(request, ACL_TOPIC, answer->name);
-    }
-    metadata_partitions(request, image, topic, answer);
-}
-
-static void metadata_all_topics(struct rpc_request *request, const struct image *image)
-{
-    struct metadata_response *response = request->response;
-    const size_t count = image_topic_count(image);
-    const uint8_t *describable = rpc_describable_topics(request, image);
-
-    response->topics = arena_need(&request->arena, count, sizeof(*response->topics));
-    for (size_t i = 0; i < count; i++) {
-        if (describable == NULL || ((describable[i / 8] >> (i % 8)) & 1) != 0) {
-            metadata_topic(request, image, image_topic_at(image, i), &response->topics[response->topics_count++]);
         }
     }
 }
@@ -199,7 +143,7 @@ static void metadata_named_topics(struct rpc_request *request, const struct imag
                                           : !by_id && !rpc_authorize(request, ACL_DESCRIBE, ACL_TOPIC, wanted->name);
 
         if (topic != NULL && !denied) {
-            metadata_topic(request, image, topic, answer);
+            topic_listing_describe(request, image, topic, answer);
             continue;
         }
         metadata_response_topics_init(answer);
@@ -230,15 +174,15 @@ static void metadata_look(struct rpc_request *request, const struct image *image
     struct metadata_response *response = request->response;
     struct metadata_wishes *wishes = arena_need(&request->arena, 1, sizeof(*wishes));
 
-    describe_hold_image(image, request);
     metadata_brokers(request, image);
     response->cluster_id = string_of(shard_of_request(request)->service->cluster_id);
     if (body->include_cluster_authorized_operations) {
         response->cluster_authorized_operations = rpc_authorized_operations(request, ACL_CLUSTER, ACL_CLUSTER_NAME);
     }
     if (metadata_wants_all(request)) {
-        metadata_all_topics(request, image);
+        topic_listing_describe_all(request, image);
     } else {
+        describe_hold_image(image, request);
         metadata_named_topics(request, image, wishes);
     }
     /* With a handler_state, this is the second pass of a request that has waited for its topics. */

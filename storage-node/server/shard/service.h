@@ -17,6 +17,7 @@ struct controller_link;
 struct directories;
 struct problems;
 struct store;
+struct topic_listings;
 
 struct service {
     /* For every loop. */
@@ -40,6 +41,7 @@ struct service {
     struct throttle download_throttle; /* remote.log.manager.fetch.max.bytes.per.second */
     struct compaction_limits compaction;
     struct disconnected_nodes lost;
+    struct topic_listings *listings; /* for Metadata responses */
     struct peer_suspects suspects;
     _Atomic uint64_t controller_heard_ns; /* when a heartbeat was last accepted; 0: never */
     _Atomic uint64_t outdated_directories; /* a directory_bit for each that was an older copy at the start */

@@ -13,6 +13,7 @@
 #include "storage-node/log_dirs/directories.h"
 #include "storage-node/replica/topic_log.h"
 #include "storage-node/hot_keys/key_sampler.h"
+#include "storage-node/server/admin/topic_listing.h"
 #include "storage-node/server/fetch/fetch_session.h"
 #include "storage-node/server/fetch/wakeups.h"
 #include "storage-node/server/produce/conversion.h"
@@ -136,6 +137,7 @@ static void box_init_shard(struct box *box, uint32_t index)
     shard->share_state = share_state_client_create(
         &(struct share_state_client_options){.env = env, .node_id = BOX_NODE, .network = &box->service.network});
     share_coordinators_init(&shard->share_coordinators, box->config, env, &shard->replicas, &shard->image);
+    topic_listings_create(shard);
     group_service_init(&shard->groups, box->config, env, &shard->replicas, &shard->image, shard->share_state);
     shard->markers = marker_sender_create(env, BOX_NODE, &(struct peer_settings){0});
     markers = marker_sender_sink(shard->markers);
@@ -244,6 +246,7 @@ void box_deinit(struct box *box)
         transaction_verifier_deinit(&shard->gate);
         produce_relay_deinit(shard->relay);
         memory_free(shard->relay);
+        topic_listings_destroy(shard);
         replica_set_deinit(&shard->replicas);
         image_unref(shard->image);
     }

@@ -480,6 +480,9 @@ void rpc_throttle_end(struct rpc_request *request)
         if (request->api->key == API_FETCH && fetched == 0) {
             note_wait(request, QUOTA_FETCH, delay_ns);
         }
+        if (request->api->key == API_METADATA) {
+            busy_ns += request->writer.spliced_size / BYTES_PER_NS; /* cached topics, which are not in its arena */
+        }
         busy_ns += (request->frame_size + fetched + arena_used(&request->arena)) / BYTES_PER_NS;
         request_ns = charge(request, QUOTA_REQUEST, (double)busy_ns);
     }
