@@ -113,6 +113,7 @@ struct env_ops {
     void (*submit)(struct env *env, enum env_lane lane, struct env_job *job);
     void (*post)(struct env *env, struct env_message *message);
     void (*stop)(struct env *env);
+    bool (*is_asleep)(struct env *env); /* NULL: it never is */
     /* For measuring only; NULL where nothing is measured. */
     uint64_t (*clock_ns)(struct env *env);
     uint64_t (*idle_ns)(struct env *env);
@@ -248,6 +249,12 @@ static inline void env_give_way(struct env *env)
 static inline void env_post(struct env *env, struct env_message *message)
 {
     env->ops->post(env, message);
+}
+
+/* May be called from any thread of the process: whether the loop waits for work at this moment. */
+static inline bool env_is_asleep(struct env *env)
+{
+    return env->ops->is_asleep != NULL && env->ops->is_asleep(env);
 }
 
 /* The loop ends after this turn. */

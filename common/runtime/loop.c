@@ -65,6 +65,11 @@ static void loop_stop(struct env *env)
     loop->stopping = true;
 }
 
+static bool loop_is_asleep(struct env *env)
+{
+    return atomic_load(&loop_of_env(env)->sleeping);
+}
+
 static uint64_t loop_clock_ns(struct env *env)
 {
     (void)env;
@@ -88,6 +93,7 @@ static const struct env_ops loop_env_ops = {
     .submit = workers_submit,
     .post = message_post,
     .stop = loop_stop,
+    .is_asleep = loop_is_asleep,
     .clock_ns = loop_clock_ns,
     .idle_ns = loop_idle_ns,
     .longest_stall = loop_longest_stall,

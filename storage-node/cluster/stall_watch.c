@@ -162,7 +162,7 @@ static void stall_tick(void *context)
         struct stall_beat *beat = &watch->beats[i];
         const uint64_t stalled_ms = (uint64_t)beat->missed * STALL_TICK_MS;
 
-        if (atomic_exchange(&beat->pending, true)) {
+        if (atomic_load(&beat->pending)) {
             beat->missed++;
             stalled = true;
             continue;
@@ -170,10 +170,13 @@ static void stall_tick(void *context)
         if (stalled_ms >= STALL_LOGGED_MS) {
             trace_warn("loop_stalled", T_UINT("loop", i), T_UINT("ms", stalled_ms));
         }
+        beat->missed = 0;
         if (i == 0) {
             stall_take_target(watch);
+        } else if (env_is_asleep(beat->env)) {
+            continue; /* it would take the message at once */
         }
-        beat->missed = 0;
+        atomic_store(&beat->pending, true);
         beat->message.deliver = i == 0 ? stall_first_beat_arrived : stall_beat_arrived;
         env_post(beat->env, &beat->message);
     }

@@ -1,9 +1,10 @@
 /* Tells the active controller that the node is running while one of its loops stands still (decision 60).
  *
  * A saturated file system can block any call of a loop for seconds. The loop then sends no heartbeat and answers no
- * probe, as if the node were silent. The watch runs on a loop that never uses a disk, and sends each watched loop a
- * message at short intervals. While one of them is undelivered, it sends the controller heartbeats with `stalled` set,
- * on a connection of its own. These renew no session, so the ordinary timeouts still apply to a loop that hangs.
+ * probe, as if the node were silent. The watch runs on a loop that never uses a disk, and sends a message at short
+ * intervals to the first loop and to each other one that is awake. While one of them is undelivered, it sends the
+ * controller heartbeats with `stalled` set, on a connection of its own. These renew no session, so the ordinary
+ * timeouts still apply to a loop that hangs.
  *
  * Unless stated otherwise, functions belong to the first of the watched loops. */
 #ifndef CLUSTER_STALL_WATCH_H

@@ -72,6 +72,13 @@ static void loop_stop(struct env *env)
     loop->stopped = true;
 }
 
+static bool loop_is_asleep(struct env *env)
+{
+    const struct sim_loop *loop = loop_of_env(env);
+
+    return loop->busy_until_ns <= loop->process->world->now_ns && !loop_has_work(loop);
+}
+
 static void loop_post(struct env *env, struct env_message *message)
 {
     struct sim_loop *loop = loop_of_env(env);
@@ -98,6 +105,7 @@ static const struct env_ops loop_env_ops = {
     .submit = lane_submit,
     .post = loop_post,
     .stop = loop_stop,
+    .is_asleep = loop_is_asleep,
     .clock_ns = loop_clock_ns,
 };
 
