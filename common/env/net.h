@@ -91,6 +91,7 @@ struct net_ops {
     void (*close)(struct stream *stream);
     const char *(*peer)(const struct stream *stream);
     const char *(*subject)(const struct stream *stream); /* NULL: a world without TLS */
+    struct net_accepted *(*release)(struct stream *stream); /* NULL: connections stay on their loops */
 };
 
 struct net {
@@ -192,6 +193,14 @@ static inline void stream_resume(struct stream *stream)
 static inline void stream_close(struct stream *stream)
 {
     stream->net->ops->close(stream);
+}
+
+/* Takes the connection, with its TLS session and unread bytes, out of an adopted stream, so that another loop can adopt
+ * it. The stream ends as by stream_close, but the peer notices nothing. NULL: the stream is unchanged, because it is
+ * not open or has unsent bytes. */
+static inline struct net_accepted *stream_release(struct stream *stream)
+{
+    return stream->net->ops->release != NULL ? stream->net->ops->release(stream) : NULL;
 }
 
 /* "address:port" of the peer, borrowed as long as the stream lives. */

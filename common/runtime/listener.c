@@ -5,6 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/tls/session.h"
 #include "common/trace/trace.h"
 
 #include <errno.h>
@@ -268,6 +269,7 @@ void accepted_peer_text(const struct net_accepted *accepted, char text[NET_ADDRE
 
 void accepted_refuse(struct net_accepted *accepted)
 {
+    tls_session_free(accepted->session);
     (void)close(accepted->descriptor);
     memory_free(accepted);
 }

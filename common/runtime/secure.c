@@ -384,6 +384,27 @@ void secure_detach(struct tcp_stream *stream)
     stream->secure = NULL;
 }
 
+/* --- moving to another loop --- */
+
+struct tls_session *secure_take_session(struct tcp_stream *stream)
+{
+    struct tls_session *session = stream->secure->session;
+
+    ASSERT(stream->secure->left == NULL && list_empty(&stream->secure->sent));
+    stream->secure->session = NULL;
+    secure_detach(stream);
+    return session;
+}
+
+void secure_resume(struct tcp_stream *stream, struct tls_session *session)
+{
+    secure_attach(stream, NULL, NULL);
+    stream->secure->session = session;
+    stream->secure->more = true;
+    stream_open(stream, false);
+    secure_read_more(stream);
+}
+
 /* --- receiving --- */
 
 /* Queues messages that TLS itself produced during a read; they are sent before the next encrypted data. */

@@ -24,6 +24,10 @@ void secure_end(struct tcp_stream *stream);
 void secure_requeue_sends(struct tcp_stream *stream);
 /* Frees the stream's TLS state. */
 void secure_detach(struct tcp_stream *stream);
+/* The same for an OPEN stream without unsent bytes, except that the session is returned. */
+struct tls_session *secure_take_session(struct tcp_stream *stream);
+/* Opens a new stream on the socket of such a session, and takes the session. */
+void secure_resume(struct tcp_stream *stream, struct tls_session *session);
 
 /* Like recv. After a TLS error it closes the stream and fails with EAGAIN. */
 ssize_t secure_receive(struct tcp_stream *stream, void *into, size_t size);

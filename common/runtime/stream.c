@@ -100,7 +100,9 @@ void stream_unbind(struct tcp_stream *stream)
     turn_event_cancel(&stream->flush);
     /* In this order: libuv takes the descriptor out of epoll before its number can be used again. */
     uv_close((uv_handle_t *)&stream->poll, stream_unbound);
-    (void)close(stream->descriptor);
+    if (stream->descriptor >= 0) {
+        (void)close(stream->descriptor);
+    }
     stream->descriptor = -1;
 }
 
@@ -573,7 +575,9 @@ static struct stream *stream_adopt(struct net *net, struct net_accepted *accepte
         accepted_refuse(accepted);
         return NULL;
     }
-    if (accepted->tls != NULL) {
+    if (accepted->session != NULL) {
+        secure_resume(stream, accepted->session);
+    } else if (accepted->tls != NULL) {
         secure_attach(stream, accepted->tls, NULL);
         secure_begin(stream);
     } else {
@@ -581,6 +585,21 @@ static struct stream *stream_adopt(struct net *net, struct net_accepted *accepte
     }
     memory_free(accepted);
     return &stream->base;
+}
+
+static struct net_accepted *stream_give_up(struct stream *base)
+{
+    struct tcp_stream *stream = tcp_stream_of(base);
+    struct net_accepted accepted = {.descriptor = stream->descriptor, .peer.size = sizeof(accepted.peer.as)};
+
+    if (stream->state != STREAM_OPEN || !list_empty(&stream->sends) || stream_unsent_bytes(base) > 0 ||
+        getpeername(stream->descriptor, &accepted.peer.as.any, &accepted.peer.size) != 0) {
+        return NULL;
+    }
+    accepted.session = stream->secure != NULL ? secure_take_session(stream) : NULL;
+    stream->descriptor = -1; /* it leaves this loop's epoll set in the next call, but stays open */
+    stream_dismiss(base);
+    return memory_copy(&accepted, sizeof(accepted));
 }
 
 static const char *stream_subject_text(const struct stream *base)
@@ -613,4 +632,5 @@ const struct net_ops runtime_net_ops = {
     .close = stream_dismiss,
     .peer = stream_peer_text,
     .subject = stream_subject_text,
+    .release = stream_give_up,
 };

@@ -34,6 +34,7 @@ enum stream_state {
 
 struct connect_plan;
 struct secure;
+struct tls_session;
 
 struct tcp_stream {
     struct stream base;
@@ -110,6 +111,7 @@ struct net_accepted {
     int descriptor;
     struct address peer;
     struct tls *tls; /* of the listener */
+    struct tls_session *session; /* owned; NULL unless the handshake was done before stream_release */
 };
 
 enum status listener_open(struct net *net, const char *host, uint16_t port,

@@ -13,6 +13,8 @@
 
 #define RECEIVES_PER_TURN 16
 #define SHORT_PER_MILLION 100000
+/* So that followers are also served across loops, as they are between nodes with different numbers of loops. */
+#define STAYS_PER_MILLION 250000
 #define FILE_CHUNK 65536
 
 enum stream_state { STREAM_CONNECTING, STREAM_OPEN, STREAM_CLOSING };
@@ -86,7 +88,9 @@ static void stream_shut(struct sim_stream *stream, enum status why)
     stream->socket = NULL;
     list_remove(&stream->flush.link);
     list_init(&stream->flush.link);
-    socket_close(socket);
+    if (socket != NULL) {
+        socket_close(socket);
+    }
     stream_notice(stream);
 }
 
@@ -371,6 +375,24 @@ static struct stream *stream_adopt(struct net *net, struct net_accepted *accepte
     return &stream->base;
 }
 
+static struct net_accepted *stream_give_up(struct stream *base)
+{
+    struct sim_stream *stream = stream_from(base);
+    struct sim_process *process = stream->loop->process;
+    struct net_accepted *accepted;
+
+    if (stream->state != STREAM_OPEN || !list_empty(&stream->sends) || sim_chance(process->world, STAYS_PER_MILLION)) {
+        return NULL;
+    }
+    accepted = sim_alloc(sizeof(*accepted));
+    accepted->socket = stream->socket;
+    accepted->socket->stream = NULL;
+    list_append(&process->accepted, &accepted->link);
+    stream->socket = NULL;
+    stream_dismiss(base);
+    return accepted;
+}
+
 static struct stream *stream_connect(struct net *net, const char *host, uint16_t port,
                                      const struct stream_handler *handler, void *context)
 {
@@ -447,4 +469,5 @@ const struct net_ops sim_net_ops = {
     .resume = stream_go_on,
     .close = stream_dismiss,
     .peer = stream_peer_text,
+    .release = stream_give_up,
 };

@@ -174,7 +174,20 @@ static const char *fake_peer(const struct stream *base)
     return fake_of(base)->address;
 }
 
+static struct net_accepted *fake_release(struct stream *base)
+{
+    const struct fake_stream *stream = fake_of(base);
+
+    if (!stream->loop->world->releases) {
+        return NULL;
+    }
+    ASSERT(list_empty(&stream->sends) && stream->peer == NULL);
+    fake_close(base);
+    return world_accept_from(stream->loop->world, stream->address);
+}
+
 static const struct net_ops FAKE_NET_OPS = {
+    .release = fake_release,
     .adopt = fake_adopt,
     .refuse = fake_refuse,
     .accepted_peer = fake_accepted_peer,

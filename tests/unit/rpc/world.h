@@ -58,6 +58,7 @@ struct world {
     void (*on_connect)(struct world *world, struct fake_stream *stream);
     void *context;
     bool refuse_adopt;
+    bool releases; /* stream_release succeeds; the test goes on with `adopted` */
     bool hold_jobs; /* workers are busy with something else */
     bool newest_first; /* of the jobs that wait together the newest is done first */
 };

@@ -883,6 +883,39 @@ static void a_refused_connection_ends(void **state)
     end_deinit(&client);
 }
 
+static void a_released_connection_goes_on_with_its_unread_bytes(void **state)
+{
+    struct world *world = *state;
+    struct net_accepted *accepted;
+    struct pair pair;
+    struct end next;
+
+    pair_open(&pair, world, 10);
+    pair.server.into_size = pair.server.stop_at = 4;
+    end_send(&pair.client, "0123456789", 10);
+    world_run(world);
+    end_send(&pair.server, "<", 1);
+    assert_null(stream_release(pair.server.stream));
+    pair.client.stop_at = 1;
+    world_run(world);
+    accepted = stream_release(pair.server.stream);
+    assert_non_null(accepted);
+    while (pair.server.stream != NULL) {
+        world_run_for(world, NS_PER_MS);
+    }
+    end_init(&next, world, 10);
+    next.echo = true;
+    accept_end(&next, accepted);
+    pair.client.stop_at = 7;
+    world_run(world);
+    assert_memory_equal(pair.client.into, "<456789", 7);
+    net_refuse(world->env->net, stream_release(next.stream));
+    pair.client.stop_when_closed = true;
+    world_run(world);
+    pair_close(&pair, world);
+    end_deinit(&next);
+}
+
 int main(void)
 {
 /* Who uses a stream cannot tell whether it has TLS. */
@@ -918,6 +951,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_process_out_of_descriptors_rests_and_accepts_later, world_open, world_close),
         cmocka_unit_test_setup_teardown(an_accepted_connection_can_move_to_another_loop, world_open, world_close),
         cmocka_unit_test_setup_teardown(a_refused_connection_ends, world_open, world_close),
+        BOTH(a_released_connection_goes_on_with_its_unread_bytes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
