@@ -87,7 +87,8 @@ static const struct config_definition rows[] = {
                  "Maximum bytes in a replica fetch response, over all its partitions. Each event loop fetches "
                  "separately."),
     CONFIG_INT32("replica.fetch.wait.max.ms", MS, NONE, "500", 1, 30000,
-                 "Maximum time that a replica fetch waits at the leader for new records."),
+                 "Maximum time that a replica fetch waits at the leader for new records. If not set, an idle follower "
+                 "waits for half of replica.socket.timeout.ms."),
     CONFIG_INT32("replica.fetch.backoff.ms", MS, NONE, "1000", 1, 3600000,
                  "Maximum backoff before a follower fetches again after an error."),
     CONFIG_INT32("replica.socket.timeout.ms", MS, NONE, "30000", 1, 3600000,

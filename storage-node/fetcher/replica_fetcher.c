@@ -3,6 +3,7 @@
 
 #include "common/base/arena.h"
 #include "common/base/assert.h"
+#include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/metadata/topic_partition.h"
@@ -35,6 +36,9 @@
 /* A partition may ask for as much as it copies in this many round trips. More would use the link better, but the other
  * partitions' responses wait behind its records. */
 #define FETCHER_WINDOW_ROUND_TRIPS 4
+/* An idle fetch waits for this fraction of replica.socket.timeout.ms. Its deadline is that of any fetch, so a dead
+ * connection is noticed no later. */
+#define FETCHER_IDLE_DIVISOR 2
 
 /* A fetch request, and then its response until all of that is stored. */
 struct fetcher_call {
@@ -382,6 +386,13 @@ static void fetch_add_partitions(struct replica_fetcher *fetcher, struct arena *
     }
 }
 
+static void fetcher_forget(struct replica_fetcher *fetcher, const struct fetch_state *follow)
+{
+    const struct topic_partition forgotten = {follow->partition->topic->id, follow->partition->index};
+
+    buffer_append(&fetcher->forgotten, &forgotten, sizeof(forgotten));
+}
+
 static void fetch_add_forgotten(struct replica_fetcher *fetcher, struct arena *arena, struct fetch_request *request)
 {
     const struct topic_partition *forgotten = (const void *)fetcher->forgotten.data;
@@ -431,6 +442,23 @@ static int32_t fetcher_reconnect_ms(const struct replica_fetcher *fetcher)
            (int32_t)(((2 * fetcher->last_sync_ns) + (listings * listing_ns)) / NS_PER_MS);
 }
 
+/* The leader responds as soon as it has anything new, and decides nothing by an empty fetch, so that can wait long. But
+ * it must end before the SASL session is renewed, which holds back later fetches until then. */
+static int32_t fetcher_wait_ms(const struct replica_fetcher *fetcher, const struct fetch_request *request)
+{
+    const struct replica_fetchers_options *options = &fetcher->fetchers->options;
+
+    if (fetcher->session_id == 0) {
+        return 0; /* until the first response arrives, the partitions that are not listed count as disconnected */
+    }
+    if (options->wait_fixed || request->topics_count > 0 || fetcher->unanswered > 0) {
+        return (int32_t)options->wait_ms;
+    }
+    const int64_t session_ms = (int64_t)(rpc_client_session_left_ns(fetcher->channel.client) / NS_PER_MS);
+
+    return (int32_t)int64_max(options->wait_ms, int64_min(options->timeout_ms / FETCHER_IDLE_DIVISOR, session_ms));
+}
+
 static void fetcher_fetch(struct replica_fetcher *fetcher)
 {
     const struct replica_fetchers_options *options = &fetcher->fetchers->options;
@@ -448,15 +476,18 @@ static void fetcher_fetch(struct replica_fetcher *fetcher)
     fetch_request_init(&request);
     request.replica_state.replica_id = options->node_id;
     request.replica_state.replica_epoch = own->epoch;
-    /* Until the first response arrives, the leader considers the partitions that are not listed here disconnected. */
-    request.max_wait_ms = fetcher->session_id != 0 ? (int32_t)options->wait_ms : 0;
     request.reconnect_ms = fetcher_reconnect_ms(fetcher);
     request.min_bytes = 1;
     request.session_id = fetcher->session_id;
     request.session_epoch = fetcher->session_epoch;
     fetcher->session_epoch = fetcher->session_epoch == INT32_MAX ? 1 : fetcher->session_epoch + 1;
     fetch_add_partitions(fetcher, &arena, &request);
+    if (fetcher->session_id == 0 && request.topics_count == 0 && !list_empty(&fetcher->others)) {
+        /* The leader chooses the connection's loop by the first fetch. A new session has nothing to forget. */
+        fetcher_forget(fetcher, LIST_ENTRY(fetcher->others.next, struct fetch_state, link));
+    }
     fetch_add_forgotten(fetcher, &arena, &request);
+    request.max_wait_ms = fetcher_wait_ms(fetcher, &request);
     request.max_bytes = fetcher_bytes_max(fetcher);
     call = memory_alloc_zero(1, sizeof(*call));
     call->fetcher = fetcher;
@@ -608,9 +639,7 @@ void fetcher_leave(struct fetch_state *follow)
         return;
     }
     if (fetcher->session_id != 0) {
-        const struct topic_partition forgotten = {follow->partition->topic->id, follow->partition->index};
-
-        buffer_append(&fetcher->forgotten, &forgotten, sizeof(forgotten));
+        fetcher_forget(fetcher, follow);
     }
     /* In any state a response may be pending: a partition that reports a new log start offset is requested again before
      * the previous fetch has been answered. */

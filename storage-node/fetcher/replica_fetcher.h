@@ -37,6 +37,7 @@ struct replica_fetchers_options {
     struct uuid incarnation_id;      /* of this process; fetching starts once the metadata has its registration */
     struct peer_settings network;
     uint32_t wait_ms;                /* replica.fetch.wait.max.ms */
+    bool wait_fixed;                 /* the operator has set it, so it also holds for an idle fetcher */
     uint32_t timeout_ms;             /* replica.socket.timeout.ms */
     uint32_t backoff_ms;             /* replica.fetch.backoff.ms: the longest back-off */
     int32_t partition_bytes_max;     /* replica.fetch.max.bytes */

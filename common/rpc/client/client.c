@@ -113,6 +113,11 @@ uint64_t rpc_client_round_trip_ns(const struct rpc_client *client)
     return client->round_trip_ns;
 }
 
+uint64_t rpc_client_session_left_ns(const struct rpc_client *client)
+{
+    return list_empty(&client->held) ? rpc_session_left_ns(client->stream) : 0;
+}
+
 /* A fast response shows that a slow opening was not due to the link, but for example to a peer that was starting. */
 int32_t rpc_client_reconnect_ms(const struct rpc_client *client)
 {
@@ -335,7 +340,7 @@ static void rpc_client_transmit(struct rpc_client *client, struct rpc_call *call
     out->send.part_count = 1;
     out->send.sent = rpc_client_sent;
     out->call = call->unanswered ? call : NULL;
-    if (list_empty(&client->held) && !rpc_session_is_due(client->stream)) {
+    if (rpc_client_session_left_ns(client) > 0) {
         rpc_client_give(client, out);
     } else {
         list_append(&client->held, &out->send.link);

@@ -49,6 +49,9 @@ int16_t rpc_client_version(const struct rpc_client *client, int16_t key, int16_t
 uint64_t rpc_client_progress_ns(const struct rpc_client *client);
 /* The round-trip time of an open client: the shortest time that any response has taken. */
 uint64_t rpc_client_round_trip_ns(const struct rpc_client *client);
+/* The time until the SASL session is due for renewal; UINT64_MAX: never. From then on a request is sent only when all
+ * earlier ones have their responses. */
+uint64_t rpc_client_session_left_ns(const struct rpc_client *client);
 /* How long the peer of an open client may have to wait for a request on a new connection if this one closes. */
 int32_t rpc_client_reconnect_ms(const struct rpc_client *client);
 /* "address:port" as connected, borrowed. */

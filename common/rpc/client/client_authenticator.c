@@ -360,12 +360,17 @@ uint64_t rpc_connect_progress_ns(const struct stream *stream)
     return stream->net == &USER_NET ? authenticator_of(stream)->progress_ns : 0;
 }
 
-bool rpc_session_is_due(const struct stream *stream)
+uint64_t rpc_session_left_ns(const struct stream *stream)
 {
     const struct authenticator *auth = stream->net == &USER_NET ? authenticator_of(stream) : NULL;
 
+    if (auth == NULL || auth->renewal_ns == 0) {
+        return UINT64_MAX;
+    }
     /* Not the loop's cached time, which is stale in a command that was blocked on its output. */
-    return auth != NULL && auth->renewal_ns != 0 && env_clock_ns(auth->env) >= auth->renewal_ns;
+    const uint64_t now_ns = env_clock_ns(auth->env);
+
+    return auth->renewal_ns > now_ns ? auth->renewal_ns - now_ns : 0;
 }
 
 void rpc_reauthenticate(struct stream *stream)

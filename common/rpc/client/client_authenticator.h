@@ -17,9 +17,9 @@ struct stream *rpc_connect(struct env *env, const char *host, uint16_t port, str
  * identity. */
 uint64_t rpc_connect_progress_ns(const struct stream *stream);
 
-/* KIP-368: whether the session of a stream from rpc_connect is so old that it must be renewed before anything more is
- * sent. Always false without an identity, or if the server named no lifetime. */
-bool rpc_session_is_due(const struct stream *stream);
+/* KIP-368: the time until the session of a stream from rpc_connect is due for renewal. 0: it must be renewed before
+ * anything more is sent. UINT64_MAX without an identity, or if the server named no lifetime. */
+uint64_t rpc_session_left_ns(const struct stream *stream);
 /* Authenticates again on such a stream; `opened` comes once more when that is done, or `closed`. No response may be
  * outstanding, and the user sends nothing meanwhile. Servers accept this after the session has expired, too. */
 void rpc_reauthenticate(struct stream *stream);

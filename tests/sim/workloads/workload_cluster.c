@@ -117,8 +117,8 @@ static void scene_draw_shape(struct scene *scene)
                                                 "log.cleaner.io.max.bytes.per.second=200000",
                                                 NULL};
     static const char *const quick_node_settings[] = {
-        "broker.heartbeat.interval.ms=300", "replica.fetch.backoff.ms=50", "replica.fetch.wait.max.ms=200",
-        "log.retention.check.interval.ms=1500", NULL};
+        "broker.heartbeat.interval.ms=300", "replica.fetch.backoff.ms=50", "log.retention.check.interval.ms=1500",
+        NULL};
     struct prng *prng = sim_prng(scene->world);
     struct cluster_options *options = &scene->shape;
 
