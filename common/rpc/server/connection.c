@@ -62,8 +62,8 @@ static void rpc_connection_resume_later(void *context)
     rpc_connection_resume(context);
 }
 
-void rpc_connection_open(struct rpc_server *server, struct net_accepted *accepted, uint32_t listener,
-                         struct rpc_place *place)
+struct rpc_connection *rpc_connection_open(struct rpc_server *server, struct net_accepted *accepted, uint32_t listener,
+                                           struct rpc_place *place)
 {
     struct rpc_connection *connection = memory_alloc_zero(1, sizeof(*connection));
 
@@ -95,18 +95,20 @@ void rpc_connection_open(struct rpc_server *server, struct net_accepted *accepte
         rpc_place_leave(place, server->env);
         rpc_authenticator_destroy(connection->login);
         memory_free(connection);
-        return;
+        return NULL;
     }
     snprintf(connection->address, sizeof(connection->address), "%.*s",
              STRING_ARGS(ip_address_of_peer(stream_peer(connection->stream))));
     list_append(&server->connections, &connection->link);
     server->stats.connections++;
     server->stats.by_listener[rpc_listener_place(listener)]++;
-    connection->serial = ++server->stats.connections_total;
+    server->stats.connections_total++;
+    connection->serial = ++server->last_serial;
     connection->usage.opened_ns = connection->active_ns;
     rpc_throttle_init(connection);
     rpc_throttle_mute(connection, rpc_place_delay_ns(place));
     rpc_crowding_identify(connection);
+    return connection;
 }
 
 bool rpc_connection_sign_in(struct rpc_connection *connection, struct string principal)
@@ -549,7 +551,8 @@ static void rpc_connection_frame(struct rpc_connection *connection, const uint8_
 
     request->arena.limit = limit < RPC_ARENA_MAX ? limit : RPC_ARENA_MAX;
     request->frame_size = size + 4;
-    reader_init(&reader, bytes_of(rpc_request_keep(request, at, size), size), &request->arena);
+    request->frame = rpc_request_keep(request, at, size);
+    reader_init(&reader, bytes_of(request->frame, size), &request->arena);
     if (!rpc_request_identify(request, &reader) || !rpc_request_unwrap(request, &reader)) {
         rpc_request_release(request);
         return;

@@ -90,6 +90,7 @@ struct rpc_server {
     const struct rpc_route *route_of_key[API_KEY_MAX + 1]; /* NULL: not offered */
     struct rpc_counters *tallies; /* one for each route */
     struct rpc_server_stats stats; /* but for `receive_bytes`, which `blocks` counts */
+    uint64_t last_serial;
     struct env_timer idle_timer;
     struct env_timer stall_timer; /* runs while connections starve */
     struct env_timer retry_timer; /* some starve after others were resumed */
@@ -114,6 +115,7 @@ struct rpc_server {
     void (*stopped)(void *context);
     void *stopped_context;
     bool stopping;
+    struct loop_loan held_loan;   /* adjusts options.held_bytes_max */
     size_t held_by[RPC_HOLDERS];  /* `held_bytes` by holder */
 };
 
@@ -196,8 +198,8 @@ static inline uint64_t rpc_connection_muted_ns(const struct rpc_connection *conn
 bool rpc_connection_sign_in(struct rpc_connection *connection, struct string principal);
 
 /* For server.c. */
-void rpc_connection_open(struct rpc_server *server, struct net_accepted *accepted, uint32_t listener,
-                         struct rpc_place *place);
+struct rpc_connection *rpc_connection_open(struct rpc_server *server, struct net_accepted *accepted, uint32_t listener,
+                                           struct rpc_place *place);
 void rpc_connection_close(struct rpc_connection *connection);
 /* Takes the principal from the peer's certificate, if it has shown one. False if the listener's mapping rules refuse
  * the certificate, which has been logged. */

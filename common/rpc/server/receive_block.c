@@ -93,24 +93,31 @@ bool rpc_block_pool_trim(struct rpc_block_pool *pool)
     return pool->large_bytes > 0;
 }
 
-static bool rpc_block_pool_has(const struct rpc_block_pool *pool, size_t capacity)
+static size_t rpc_block_pool_limit(struct rpc_block_pool *pool)
+{
+    return loop_loan_update(&pool->loan, pool->bytes, pool->bytes_max);
+}
+
+static bool rpc_block_pool_has(struct rpc_block_pool *pool, size_t capacity)
 {
     const size_t limit =
-        capacity > RPC_BLOCK_SIZE ? pool->bytes_max - pool->bytes_max / RPC_BLOCKS_SMALL_PART : pool->bytes_max;
+        rpc_block_pool_limit(pool) - (capacity > RPC_BLOCK_SIZE ? pool->bytes_max / RPC_BLOCKS_SMALL_PART : 0);
 
     return pool->bytes == 0 || (pool->bytes < limit && capacity <= limit - pool->bytes);
 }
 
-static bool rpc_block_reserve_has(const struct rpc_block_pool *pool, uint32_t holder, size_t capacity)
+static bool rpc_block_reserve_has(struct rpc_block_pool *pool, uint32_t holder, size_t capacity)
 {
     const size_t reserve = pool->bytes_max / RPC_RESERVE_PART;
 
-    return pool->bytes_by[holder] + capacity <= reserve / 2 && pool->bytes + capacity <= pool->bytes_max + reserve;
+    return pool->bytes_by[holder] + capacity <= reserve / 2 &&
+           pool->bytes + capacity <= rpc_block_pool_limit(pool) + reserve;
 }
 
-size_t rpc_block_pool_room(const struct rpc_block_pool *pool)
+size_t rpc_block_pool_room(struct rpc_block_pool *pool)
 {
-    const size_t left = pool->bytes < pool->bytes_max ? pool->bytes_max - pool->bytes : 0;
+    const size_t limit = rpc_block_pool_limit(pool);
+    const size_t left = pool->bytes < limit ? limit - pool->bytes : 0;
 
     return left < RPC_BLOCK_SIZE ? 1 : left / RPC_BLOCK_SIZE;
 }
@@ -131,6 +138,7 @@ static struct rpc_block *rpc_block_take(struct rpc_block_pool *pool, uint32_t ho
     block->holder = holder;
     pool->bytes += capacity;
     pool->bytes_by[holder] += capacity;
+    (void)rpc_block_pool_limit(pool);
     return block;
 }
 
@@ -206,6 +214,7 @@ bool rpc_block_unref(struct rpc_block *block)
     } else {
         pool->bytes -= block->capacity;
         pool->bytes_by[block->holder] -= block->capacity;
+        (void)rpc_block_pool_limit(pool);
     }
     if (block->overdraft) {
         pool->overdrawn = false;

@@ -4,6 +4,7 @@
 #define RPC_RECEIVE_BLOCK_H
 
 #include "common/base/list.h"
+#include "common/base/loop_budget.h"
 #include "common/rpc/server/quota/connection_limiter.h"
 
 #include <stdbool.h>
@@ -37,7 +38,8 @@ struct rpc_block_pool {
     size_t large_bytes; /* free ones of the others */
     size_t large_least; /* the least of that since the last trim */
     size_t bytes;       /* of all blocks in use */
-    size_t bytes_max;
+    size_t bytes_max;   /* the loop's even share, from which the parts above are computed */
+    struct loop_loan loan; /* raises or lowers the limit */
     bool overdrawn;     /* one block is there beyond the limit */
     size_t lent;        /* blocks beyond it that do not count */
     size_t spare_bytes; /* of spare blocks, which do not count either */
@@ -63,7 +65,7 @@ void rpc_block_pool_deinit(struct rpc_block_pool *pool);
 /* Gives back large blocks that nobody needed since the last call. True if some are left: call again in a while. */
 bool rpc_block_pool_trim(struct rpc_block_pool *pool);
 /* How many blocks of RPC_BLOCK_SIZE the pool would give now, 1 at least. */
-size_t rpc_block_pool_room(const struct rpc_block_pool *pool);
+size_t rpc_block_pool_room(struct rpc_block_pool *pool);
 /* A block with one reference and at least `capacity` bytes, or NULL if the pool's limit would be passed and the
  * reserve is not for `holder`. A pool that is empty always gives one, so that no limit can stop everything. */
 struct rpc_block *rpc_block_acquire(struct rpc_block_pool *pool, uint32_t holder, size_t capacity);

@@ -97,6 +97,12 @@ static void rpc_request_recycle(struct rpc_server *server, struct rpc_request *r
     server->requests_free_count++;
 }
 
+static void rpc_server_update_held_limit(struct rpc_server *server)
+{
+    server->options.held_bytes_max =
+        loop_loan_update(&server->held_loan, server->held_bytes, server->options.held_bytes_max);
+}
+
 static void rpc_request_uncount(struct rpc_request *request)
 {
     struct rpc_server *server = request->connection->server;
@@ -138,6 +144,7 @@ void rpc_request_count(struct rpc_request *request)
     server->held_bytes += request->held;
     server->held_by[request->holder] += request->held;
     server->answer_bytes += request->answering ? request->held : 0;
+    rpc_server_update_held_limit(server);
     if (server->held_bytes > server->options.held_bytes_max && !env_timer_active(&server->retry_timer)) {
         env_timer_start(server->env, &server->retry_timer, RPC_RETRY_NS);
     }
@@ -199,6 +206,7 @@ void rpc_request_release(struct rpc_request *request)
     struct rpc_server *server = request->connection->server;
 
     rpc_request_uncount(request);
+    rpc_server_update_held_limit(server);
     server->large_count -= request->begun;
     rpc_server_work(server);
     if (request->release != NULL) {

@@ -489,6 +489,8 @@ struct rpc_server *rpc_server_create(struct env *env, const struct rpc_server_op
             options->receive_bytes_max > RPC_HELD_MIN ? options->receive_bytes_max : RPC_HELD_MIN;
     }
     rpc_block_pool_init(&server->blocks, options->receive_bytes_max);
+    server->blocks.loan.budget = options->receive_budget;
+    server->held_loan.budget = options->held_budget;
     list_init(&server->connections);
     list_init(&server->starved);
     list_init(&server->postponed);
@@ -552,18 +554,18 @@ void rpc_server_destroy(struct rpc_server *server)
     memory_free(server);
 }
 
-void rpc_server_adopt(struct rpc_server *server, struct net_accepted *accepted, uint32_t listener,
-                      struct rpc_place *place)
+struct rpc_connection *rpc_server_adopt(struct rpc_server *server, struct net_accepted *accepted, uint32_t listener,
+                                        struct rpc_place *place)
 {
     if (server->stopping) {
         net_refuse(server->env->net, accepted);
         rpc_place_leave(place, server->env);
-        return;
+        return NULL;
     }
-    rpc_connection_open(server, accepted, listener, place);
     if (server->options.idle_ns_max > 0 && !env_timer_active(&server->idle_timer)) {
         env_timer_start(server->env, &server->idle_timer, server->options.idle_ns_max / RPC_IDLE_CHECKS);
     }
+    return rpc_connection_open(server, accepted, listener, place);
 }
 
 void rpc_connection_reap(struct rpc_connection *connection)

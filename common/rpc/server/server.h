@@ -34,6 +34,7 @@ struct rpc_block;
 struct rpc_rights;
 struct audit_log;
 struct image;
+struct loop_budget;
 struct quota_ledger;
 struct sasl_rules;
 
@@ -108,6 +109,7 @@ struct rpc_request {
     bool worked;    /* it was at a worker before */
     struct rpc_connection *connection;
     struct rpc_block *block;
+    const uint8_t *frame; /* after its size; in `block` or `arena` */
     struct writer writer;
     struct send send;
     bool holds_back; /* what comes behind it, until it is answered */
@@ -167,6 +169,9 @@ struct rpc_server_options {
     uint32_t requests_in_flight_max; /* per connection */
     size_t receive_bytes_max;        /* of all connections' blocks together */
     size_t held_bytes_max;           /* of requests that wait, beside blocks; 0: as the blocks, but 32 MiB at least */
+    /* With these, the servers of a process share the two limits above; borrowed. May be NULL. */
+    struct loop_budget *receive_budget;
+    struct loop_budget *held_budget;
     uint64_t idle_ns_max;            /* connections.max.idle.ms; 0: never */
     /* The order in the APIs' rows does not apply, and a request at a worker does not hold back what comes behind it. */
     bool side_by_side;
@@ -181,9 +186,10 @@ void rpc_server_stop(struct rpc_server *server, void (*done)(void *context), voi
 /* After `done`. */
 void rpc_server_destroy(struct rpc_server *server);
 /* Makes an accepted connection one of this server's; on the server's loop. `listener`: the number that its requests
- * will carry. Takes `place`, and leaves it when the connection is gone; NULL: the connection is not counted. */
-void rpc_server_adopt(struct rpc_server *server, struct net_accepted *accepted, uint32_t listener,
-                      struct rpc_place *place);
+ * will carry. Takes `place`, and leaves it when the connection is gone; NULL: the connection is not counted. Returns
+ * NULL if the connection was refused. */
+struct rpc_connection *rpc_server_adopt(struct rpc_server *server, struct net_accepted *accepted, uint32_t listener,
+                                        struct rpc_place *place);
 
 /* All places are taken (rpc_gate_wants_room): closes some connections that have been idle for ten seconds, and from
  * then on those that must give way to a connection on trial. Kafka lets a newcomer wait instead (KIP-402). */

@@ -126,6 +126,17 @@ void fetch_session_cache_stop(struct fetch_session_cache *cache)
     }
 }
 
+/* Also fits the loans to what the cache holds. */
+static bool fetch_session_cache_has(struct fetch_session_cache *cache, size_t sessions, int64_t partitions)
+{
+    const size_t sessions_max = loop_loan_update(&cache->slot_loan, cache->sessions.count, cache->count_max);
+    const size_t partitions_max =
+        loop_loan_update(&cache->partition_loan, cache->partition_count, FETCH_SESSION_PARTITIONS_MAX);
+
+    return (sessions == 0 || cache->sessions.count + sessions <= sessions_max) &&
+           (int64_t)cache->partition_count + partitions <= (int64_t)partitions_max;
+}
+
 static void fetch_session_take_out(struct fetch_session_cache *cache, struct fetch_session *session)
 {
     if (session->news != NULL) {
@@ -138,6 +149,7 @@ static void fetch_session_take_out(struct fetch_session_cache *cache, struct fet
                       &session->owner_link);
     map_remove(&cache->sessions, hash_u64((uint32_t)session->id), session);
     list_remove(&session->link);
+    (void)fetch_session_cache_has(cache, 0, 0);
 }
 
 static void fetch_session_remove(struct fetch_session_cache *cache, struct fetch_session *session)
@@ -162,12 +174,6 @@ void fetch_session_cache_deinit(struct fetch_session_cache *cache)
     }
     map_deinit(&cache->sessions);
     fair_limit_deinit(&cache->parts);
-}
-
-static bool fetch_session_cache_has(const struct fetch_session_cache *cache, size_t sessions, int64_t partitions)
-{
-    return cache->sessions.count + sessions <= cache->count_max &&
-           (int64_t)cache->partition_count + partitions <= FETCH_SESSION_PARTITIONS_MAX;
 }
 
 /* Ends the oldest session without a running request of the principal that must give way to `owner`, if there is one. */

@@ -5,6 +5,7 @@
 #define SERVER_FETCH_SESSION_H
 
 #include "common/base/fair_limit.h"
+#include "common/base/loop_budget.h"
 #include "common/base/prng.h"
 #include "common/base/threshold.h"
 #include "storage-node/server/fetch/partition_fetch.h"
@@ -70,6 +71,8 @@ struct fetch_session_cache {
     size_t count_max; /* max.incremental.fetch.session.cache.slots of this loop */
     size_t partition_count; /* of all sessions */
     struct fair_limit parts; /* by owner, in partitions; a session counts as its slot's part of all partitions more */
+    struct loop_loan slot_loan;      /* raises or lowers `count_max` ... */
+    struct loop_loan partition_loan; /* ... and FETCH_SESSION_PARTITIONS_MAX */
     struct prng prng;
 };
 

@@ -5,10 +5,14 @@
  *     owning loops   fetch_subscription.c: apply the positions and report what is new
  *     home loop      the first result completes the waiting fetch; later ones are queued for the next fetch
  *
+ * Nodes with the same number of loops give a partition the same loop. The connection then moves there with its first
+ * fetch, and no message crosses loops.
+ *
  * A fetch names only the partitions that have changed, and its cost depends only on those. It does not wait for other
  * requests of its connection. Two fetches may wait at a time; a third completes the oldest with what is available. */
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/rpc/server/migration.h"
 #include "common/wire/error.h"
 #include "storage-node/server/fetch/fetch_handlers.h"
 #include "storage-node/server/fetch/fetch_subscriber.h"
@@ -197,6 +201,35 @@ static int16_t find_session(struct rpc_request *request, struct replica_session 
     return ERROR_NONE;
 }
 
+/* The shard that owns more than half of the partitions that the request names, or else the request's own. A follower
+ * with another number of loops names partitions of many shards, and its connections stay spread evenly. */
+static struct shard *main_owner(struct rpc_request *request)
+{
+    const struct fetch_request *body = request->body;
+    struct shard *home = shard_of_request(request);
+    uint32_t *counts = arena_need(&request->arena, home->count, sizeof(*counts));
+    uint32_t total = 0;
+
+    for (int32_t i = 0; i < body->topics_count; i++) {
+        for (int32_t j = 0; j < body->topics[i].partitions_count; j++, total++) {
+            counts[shard_of(home, body->topics[i].topic_id, body->topics[i].partitions[j].partition)]++;
+        }
+    }
+    for (int32_t i = 0; i < body->forgotten_topics_data_count; i++) {
+        const struct fetch_request_forgotten_topics_data *topic = &body->forgotten_topics_data[i];
+
+        for (int32_t j = 0; j < topic->partitions_count; j++, total++) {
+            counts[shard_of(home, topic->topic_id, topic->partitions[j])]++;
+        }
+    }
+    for (uint32_t i = 0; i < home->count; i++) {
+        if (counts[i] > total / 2) {
+            return shard_at(home, i);
+        }
+    }
+    return home;
+}
+
 void handle_replica_fetch(struct rpc_request *request)
 {
     const struct fetch_request *body = request->body;
@@ -204,6 +237,13 @@ void handle_replica_fetch(struct rpc_request *request)
     const int32_t wait_ms = body->max_wait_ms < REPLICA_WAIT_MAX_MS ? body->max_wait_ms : REPLICA_WAIT_MAX_MS;
     struct replica_session *session = NULL;
 
+    if (body->session_epoch == 0) {
+        const struct shard *owner = main_owner(request);
+
+        if (owner != shard_of_request(request) && rpc_request_migrate(request, owner->server)) {
+            return;
+        }
+    }
     response->error_code = check_follower(request);
     if (response->error_code == ERROR_NONE) {
         response->error_code = find_session(request, &session);

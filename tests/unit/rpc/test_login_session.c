@@ -10,6 +10,7 @@
 #include "common/rpc/server/auth/access.h"
 #include "common/rpc/server/auth/login_session.h"
 #include "common/rpc/server/auth/server_authenticator.h"
+#include "common/rpc/server/migration.h"
 #include "common/rpc/server/quota/throttling.h"
 #include "common/sasl/token.h"
 #include "common/wire/error.h"
@@ -30,6 +31,8 @@
 struct fixture {
     struct world world;
     struct rpc_server *server;
+    struct rpc_server *second; /* on the other loop */
+    bool migrates;             /* the next ordinary request goes there */
     struct image_maker maker;
     struct sasl_rules rules;
     const struct sasl_rules *logins[1];
@@ -55,6 +58,11 @@ static void handle_ordinary(struct rpc_request *request)
     struct fixture *fixture = request->service;
 
     assert_true(string_is(request->principal, "User:node"));
+    if (fixture->migrates) {
+        fixture->migrates = false;
+        assert_true(rpc_request_migrate(request, fixture->second));
+        return;
+    }
     fixture->role = request->role;
     fixture->by_token = request->by_token;
     rpc_request_complete(request);
@@ -103,6 +111,7 @@ static int setup(void **state)
     fixture->logins[0] = &fixture->rules;
     fixture->ledger = options.quotas;
     fixture->server = rpc_server_create(world_env(&fixture->world, 0), &options);
+    fixture->second = rpc_server_create(world_env(&fixture->world, 1), &options);
     *state = fixture;
     return 0;
 }
@@ -117,8 +126,10 @@ static int teardown(void **state)
     struct fixture *fixture = *state;
 
     rpc_server_stop(fixture->server, ignore, NULL);
+    rpc_server_stop(fixture->second, ignore, NULL);
     world_run(&fixture->world);
     rpc_server_destroy(fixture->server);
+    rpc_server_destroy(fixture->second);
     quota_ledger_destroy(fixture->ledger);
     image_maker_deinit(&fixture->maker);
     arena_deinit(&fixture->arena);
@@ -384,6 +395,63 @@ static void a_session_follows_its_tokens_expiry(void **state)
     assert_false(use_token(fixture, KEY, STRING("id"), ",tokenauth=true"));
 }
 
+/* Leaves a member's connection on its way to the second server. */
+static void begin_migration(struct fixture *fixture)
+{
+    set_password(fixture, "node", "secret");
+    begin_scram(fixture, STRING("node"), STRING("secret"), "");
+    assert_true(finish_scram(fixture));
+    fixture->migrates = fixture->world.releases = true;
+    frame_request(&fixture->stream->in, API_INIT_PRODUCER_ID, 1, 7,
+                  &(struct init_producer_id_request){.producer_id = -1, .producer_epoch = -1});
+    world_turn(&fixture->world, 0);
+    assert_false(fixture->migrates);
+}
+
+static uint64_t connections_of_second(struct fixture *fixture)
+{
+    struct rpc_server_stats stats;
+
+    world_run(&fixture->world);
+    rpc_server_stats_get(fixture->second, &stats);
+    assert_int_equal(stats.connections_total, 0);
+    return stats.connections;
+}
+
+static void a_session_moves_with_its_connection(void **state)
+{
+    struct fixture *fixture = *state;
+
+    begin_migration(fixture);
+    assert_int_equal(connections_of_second(fixture), 1);
+    assert_int_equal(fixture->role, CALLER_MEMBER);
+    assert_int_not_equal(fixture->world.adopted->out.size, 0);
+    delete_user(fixture, "node");
+    rpc_login_sessions_review(fixture->second);
+    assert_int_equal(connections_of_second(fixture), 0);
+}
+
+static void a_move_does_not_escape_a_revocation(void **state)
+{
+    struct fixture *fixture = *state;
+
+    begin_migration(fixture);
+    delete_user(fixture, "node");
+    rpc_login_sessions_review(fixture->second);
+    assert_int_equal(connections_of_second(fixture), 0);
+    assert_int_not_equal(fixture->role, CALLER_MEMBER);
+}
+
+static void a_stopped_server_closes_a_connection_that_moves_to_it(void **state)
+{
+    struct fixture *fixture = *state;
+
+    begin_migration(fixture);
+    rpc_server_stop(fixture->second, ignore, NULL);
+    assert_int_equal(connections_of_second(fixture), 0);
+    assert_int_equal(fixture->world.loops[0].refused, 1);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -396,6 +464,9 @@ int main(void)
         TEST(an_exchange_does_not_outlast_its_credential),
         TEST(a_token_authenticates_its_owner_as_a_client),
         TEST(a_session_follows_its_tokens_expiry),
+        TEST(a_session_moves_with_its_connection),
+        TEST(a_move_does_not_escape_a_revocation),
+        TEST(a_stopped_server_closes_a_connection_that_moves_to_it),
     };
 
     return cmocka_run_group_tests_name("login sessions", tests, NULL, NULL);

@@ -145,6 +145,26 @@ static void a_holder_that_has_taken_all_leaves_a_reserve_to_others(void **state)
     }
 }
 
+static void one_of_many_loops_borrows_and_returns_memory(void **state)
+{
+    struct rpc_block_pool *pool = *state;
+    struct loop_budget budget;
+    struct rpc_block *blocks[65];
+
+    loop_budget_init(&budget, 256 * MIB, 64);
+    pool->bytes_max = 4 * MIB;
+    pool->loan.budget = &budget;
+    for (size_t i = 0; i < 65; i++) {
+        blocks[i] = rpc_block_acquire(pool, 0, MIB);
+        assert_non_null(blocks[i]);
+    }
+    assert_null(rpc_block_acquire(pool, 0, MIB));
+    for (size_t i = 0; i < 65; i++) {
+        assert_true(rpc_block_unref(blocks[i]));
+    }
+    assert_int_equal(budget.free, 128 * MIB);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -156,6 +176,7 @@ int main(void)
         TEST(the_bound_holds_and_leaves_room_for_small_blocks),
         TEST(a_lent_block_does_not_count),
         TEST(a_holder_that_has_taken_all_leaves_a_reserve_to_others),
+        TEST(one_of_many_loops_borrows_and_returns_memory),
     };
 
     return cmocka_run_group_tests_name("block", tests, NULL, NULL);

@@ -119,6 +119,11 @@ static void check(void *context)
                     (uint64_t)(life_ms < TOKEN_CHECK_MS ? life_ms + 1 : TOKEN_CHECK_MS) * NS_PER_MS);
 }
 
+void rpc_login_session_check(struct rpc_connection *connection)
+{
+    check(connection);
+}
+
 void rpc_login_sessions_review(struct rpc_server *server)
 {
     const int64_t mark = image_revocation_mark(image_of(server));

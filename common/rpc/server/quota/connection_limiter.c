@@ -34,6 +34,7 @@ void rpc_gate_init(struct rpc_gate *gate, struct env *env, uint32_t places_max, 
 {
     *gate = (struct rpc_gate){.env = env,
                               .places_max = places_max,
+                              .reserved_max = RPC_PLACES_RESERVED,
                               .places_limit = "max.connections",
                               .places_per_address_max = places_per_address_max};
     map_init(&gate->addresses);
@@ -169,7 +170,7 @@ struct rpc_place *rpc_gate_enter(struct rpc_gate *gate, const struct net_accepte
     struct rpc_place *place;
     const char *exceeded;
 
-    if (full && (expected ? gate->reserved >= RPC_PLACES_RESERVED
+    if (full && (expected ? gate->reserved >= gate->reserved_max
                           : gate->places - gate->reserved - gate->places_max >= trials_max(gate))) {
         return gate_refuse(gate, accepted, gate->places_limit);
     }

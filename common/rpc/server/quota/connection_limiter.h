@@ -45,6 +45,7 @@ struct rpc_gate {
     struct image *const *image;      /* with `quotas`: where the gate's loop keeps the current metadata */
     uint32_t creation_rate;          /* with `quotas`: connections per second; 0: no limit */
     uint32_t reserved;               /* of `places`: those that were given beyond the limit to expected connections */
+    uint32_t reserved_max;           /* RPC_PLACES_RESERVED unless the owner raises it */
     /* Atomic. None of them counts reserved places. */
     uint32_t on_trial;
     uint32_t settled; /* not on trial; above `places_max` until a holder has given way */

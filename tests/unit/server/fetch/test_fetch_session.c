@@ -450,6 +450,21 @@ static void the_principal_with_most_sessions_gives_way(void **state)
     assert_false(opens_session(*state, "User:d"));
 }
 
+static void one_of_many_loops_borrows_slots(void **state)
+{
+    static struct loop_budget budget;
+    struct fixture *fixture = *state;
+
+    loop_budget_init(&budget, 256, 64);
+    fixture->cache.slot_loan.budget = &budget;
+    for (int i = 0; i < 100; i++) {
+        ask(fixture, 0, 0);
+        add(fixture, STRING("t"), 0, 0, 1, 0);
+        assert_int_equal(begin(fixture, 12), ERROR_NONE);
+    }
+    assert_int_equal(fixture->cache.sessions.count, 2 + 64);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -467,6 +482,7 @@ int main(void)
         TEST(partitions_of_all_sessions_are_bounded),
         TEST(no_slots_no_sessions),
         TEST(the_principal_with_most_sessions_gives_way),
+        TEST(one_of_many_loops_borrows_slots),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -752,6 +752,52 @@ static void a_partition_that_is_forgotten_and_named_at_once_is_served(void **sta
     assert_true(records_of(fixture, 0) > 0);
 }
 
+/* Returns the loop that has the connection after its first fetch. */
+static size_t loop_after_fetch(struct fixture *fixture)
+{
+    struct world *world = &fixture->box.world;
+
+    world->releases = true;
+    world->adopted = fixture->follower;
+    send_fetch(fixture);
+    fixture->follower = world->adopted;
+    return (size_t)(fixture->follower->loop - world->loops);
+}
+
+static void a_connection_moves_to_the_loop_of_its_partitions(void **state)
+{
+    struct fixture *fixture = *state;
+    const int32_t index = shard_of(&fixture->box.shards[0], maker_topic_id(1), 0) == 1 ? 0 : 1;
+
+    store(fixture, index);
+    (void)name(fixture, index, 0);
+    assert_int_equal(loop_after_fetch(fixture), 1);
+    assert_true(answered(fixture));
+    assert_int_not_equal(records_of(fixture, index), 0);
+    (void)name(fixture, index, 1);
+    send_fetch(fixture);
+    assert_int_equal(events(fixture, index)->high_watermark, 1);
+}
+
+static void a_forgotten_partition_chooses_the_loop_too(void **state)
+{
+    struct fixture *fixture = *state;
+
+    while (shard_of(&fixture->box.shards[0], maker_topic_id(fixture->topic), 0) != 1) {
+        fixture->topic++;
+    }
+    fixture->forgets = true;
+    assert_int_equal(loop_after_fetch(fixture), 1);
+}
+
+static void a_connection_for_several_loops_stays(void **state)
+{
+    for (int32_t i = 0; i < PARTITIONS; i++) {
+        (void)name(*state, i, 0);
+    }
+    assert_int_equal(loop_after_fetch(*state), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -788,6 +834,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_late_request_of_an_older_connection_takes_nothing_back, setup, teardown),
         cmocka_unit_test_setup_teardown(the_position_that_arrived_last_counts, setup, teardown),
         cmocka_unit_test_setup_teardown(a_partition_that_is_forgotten_and_named_at_once_is_served, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_connection_moves_to_the_loop_of_its_partitions, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_forgotten_partition_chooses_the_loop_too, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_connection_for_several_loops_stays, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
