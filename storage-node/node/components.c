@@ -52,6 +52,7 @@ static void replication_create(struct shard *shard)
         .incarnation_id = node_of_shard(shard)->incarnation.registration.incarnation_id,
         .network = shard->service->network,
         .wait_ms = (uint32_t)config_int32(config, "replica.fetch.wait.max.ms"),
+        .wait_fixed = config_is_given(config, "replica.fetch.wait.max.ms"),
         .timeout_ms = (uint32_t)config_int32(config, "replica.socket.timeout.ms"),
         .backoff_ms = (uint32_t)config_int32(config, "replica.fetch.backoff.ms"),
         .partition_bytes_max = config_int32(config, "replica.fetch.max.bytes"),
@@ -315,6 +316,8 @@ static void fetch_create(struct shard *shard)
     wakes_init(shard->wakes, shard->env);
     shard->sessions = memory_alloc_zero(1, sizeof(*shard->sessions));
     fetch_session_cache_init(shard->sessions, shard->env, slots / shard->count, env_random(shard->env));
+    shard->sessions->slot_loan.budget = &shard->service->budgets.session_slots;
+    shard->sessions->partition_loan.budget = &shard->service->budgets.session_partitions;
 }
 
 static void fetch_stop(struct shard *shard)

@@ -234,6 +234,7 @@ static void node_set_limits(struct node *node, const struct image *image)
     compaction_limits_set(&service->compaction, &sources, service->shard_count);
     node_tune_gate(node, node_config_number(&sources, "max.connections"),
                    node_config_number(&sources, "max.connections.per.ip"));
+    node_reserve_connections(node, image);
 }
 
 /* Notes the nodes that `image` fences, before any loop serves by it. */

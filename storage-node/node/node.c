@@ -39,8 +39,6 @@ _Static_assert(NODE_LOG_DIRS_MAX <= DIRECTORIES_MAX, "the node must be able to o
 
 /* Descriptors kept for sockets and the like; the rest may hold segment files. */
 #define NODE_DESCRIPTORS_FOR_FILES_PERCENT 40
-/* What is left is for connections of our own, directories, and files that are open for a moment. */
-#define NODE_DESCRIPTORS_FOR_CLIENTS_PERCENT 50
 #define NODE_REQUESTS_IN_FLIGHT THRESHOLD("node.requests_in_flight", 128, 4, 8)
 #define NODE_CONNECTIONS_WAITING_MAX 1024
 /* How long a clean stop waits for the controllers' leave. */
@@ -377,6 +375,7 @@ void shard_create_replicas(struct shard *shard)
         .moved = shard_replica_moved,
         .move_throttle = &shard->service->move_throttle,
         .producers_max = replica_producers_max(node->options.memory_limit, shard->count),
+        .producer_budget = &shard->service->budgets.producers,
         .directory_failed = shard_directory_failed,
         .opened = shard_partition_opened,
         .name_taken = shard_name_taken,
@@ -420,6 +419,8 @@ static struct rpc_server *node_create_server(struct node *node, struct shard *sh
         .frame_size_max = (uint32_t)config_int64(config, "socket.request.max.bytes"),
         .requests_in_flight_max = NODE_REQUESTS_IN_FLIGHT,
         .receive_bytes_max = (size_t)config_int64(config, "queued.max.request.bytes") / shard->count,
+        .receive_budget = &node->service.budgets.received,
+        .held_budget = &node->service.budgets.held,
         .idle_ns_max = idle_ms > 0 ? (uint64_t)idle_ms * NS_PER_MS : 0,
     };
 
@@ -475,17 +476,6 @@ static enum status node_open_directories(struct node *node, char problem[NODE_PR
         directories_close(node->service.directories);
     }
     return status;
-}
-
-void node_tune_gate(struct node *node, int64_t connections, int64_t connections_per_address)
-{
-    const int64_t allowed = (int64_t)(node->options.descriptor_limit * NODE_DESCRIPTORS_FOR_CLIENTS_PERCENT / 100);
-
-    node->gate.places_max = (uint32_t)(connections < allowed ? connections : allowed);
-    node->gate.places_limit =
-        connections <= allowed ? "max.connections" : "half of the open file limit (ulimit -n, LimitNOFILE)";
-    node->gate.places_per_address_max =
-        connections_per_address >= INT32_MAX ? UINT32_MAX : (uint32_t)connections_per_address;
 }
 
 static enum status node_read_credentials(struct node *node, char problem[NODE_PROBLEM_MAX])
@@ -563,6 +553,7 @@ enum status node_create(const struct node_options *options, struct node **out, c
     }
     node->gate.quotas = quota_ledger_create();
     node->gate.image = &node->image;
+    node_init_budgets(node);
     node->service.shards = memory_alloc_zero(node->service.shard_count, sizeof(*node->service.shards));
     for (uint32_t i = 0; i < node->service.shard_count; i++) {
         node_create_shard(node, i);

@@ -107,9 +107,15 @@ void shard_create_replicas(struct shard *shard);
 /* Every loop serves by this image. The first one that has the node among those that are in service ends the
  * start. */
 void node_published(struct node *node, const struct image *image);
+
+/* limits.c */
 /* Connections that clients may open from now on, in all and from one address; INT32_MAX: as many as there can be, which
  * leaves enough descriptors to the logs. Who came before addresses were counted is not counted. */
 void node_tune_gate(struct node *node, int64_t connections, int64_t connections_per_address);
+/* After that: reserves as many connections as the other nodes of `image` can open, as far as descriptors allow. */
+void node_reserve_connections(struct node *node, const struct image *image);
+/* Before the shards are created. */
+void node_init_budgets(struct node *node);
 
 /* metadata_publisher.c */
 void node_publish_init(struct node *node);

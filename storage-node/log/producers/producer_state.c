@@ -25,6 +25,12 @@ void producer_state_init(struct producer_state *state)
     map_init(&state->producers);
 }
 
+static void room_set_count(struct producer_room *room, size_t count)
+{
+    room->count = count;
+    room->max = loop_loan_update(&room->loan, count, room->max);
+}
+
 static void producer_leave_reserve(struct producer_state *state, struct producer *producer)
 {
     if (producer->reserve_user != 0) {
@@ -44,7 +50,7 @@ void producer_state_clear(struct producer_state *state)
         memory_free(producer);
     }
     if (state->room != NULL) {
-        state->room->count -= state->producers.count;
+        room_set_count(state->room, state->room->count - state->producers.count);
     }
     map_deinit(&state->producers);
     state->first_open = NULL;
@@ -59,11 +65,11 @@ void producer_state_use_room(struct producer_state *state, struct producer_room 
         producer_leave_reserve(state, map_next(&state->producers, &at));
     }
     if (state->room != NULL) {
-        state->room->count -= state->producers.count;
+        room_set_count(state->room, state->room->count - state->producers.count);
     }
     state->room = room;
     if (room != NULL) {
-        room->count += state->producers.count;
+        room_set_count(room, room->count + state->producers.count);
     }
 }
 
@@ -90,8 +96,11 @@ static struct producer *producer_find(const struct producer_state *state, int64_
     return map_find(&state->producers, producer_hash(id), producer_has_id, &id);
 }
 
-static bool room_admits(const struct producer_room *room)
+static bool room_admits(struct producer_room *room)
 {
+    if (room != NULL) {
+        room_set_count(room, room->count); /* other loops may have returned their loans */
+    }
     return room == NULL || room->count < room->max ||
            (room->sender.data != NULL &&
             fair_limit_reserve_admits(&room->reserve, fair_user_id(room->sender), room->reserve_size));
@@ -101,11 +110,12 @@ static void producer_enter_room(struct producer_state *state, struct producer *p
 {
     struct producer_room *room = state->room;
 
-    if (room->count++ >= room->max && room->sender.data != NULL) {
+    if (room->count >= room->max && room->sender.data != NULL) {
         producer->reserve_user = fair_user_id(room->sender);
         fair_limit_add(&room->reserve, producer->reserve_user, 1, NULL);
         state->reserved++;
     }
+    room_set_count(room, room->count + 1);
 }
 
 static struct producer *producer_add(struct producer_state *state, int64_t id)
@@ -161,7 +171,7 @@ static void producer_remove(struct producer_state *state, struct producer *produ
     ASSERT(found);
     producer_leave_reserve(state, producer);
     if (state->room != NULL) {
-        state->room->count--;
+        room_set_count(state->room, state->room->count - 1);
     }
     memory_free(producer);
 }

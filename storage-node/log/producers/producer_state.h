@@ -6,6 +6,7 @@
 #define LOG_PRODUCER_STATE_H
 
 #include "common/base/fair_limit.h"
+#include "common/base/loop_budget.h"
 #include "common/base/map.h"
 #include "common/batch/control_record.h"
 #include "common/batch/record_batch.h"
@@ -63,6 +64,7 @@ struct completed_transaction {
 struct producer_room {
     size_t count;
     size_t max;
+    struct loop_loan loan; /* adjusts `max` */
     size_t reserve_size;
     struct fair_limit reserve; /* the producers that were admitted while `count` was at `max` or above */
     struct string sender;      /* the principal whose batch is being appended; null: the batch is not a client's */

@@ -1,8 +1,22 @@
 /* Schedules log compaction. A loop compacts one log at a time. Logs that are due wait in a first-in, first-out queue,
- * and the end of one compaction starts the next. The checks of replica_last_record.h use the same queue. */
+ * and the end of one compaction starts the next. The checks of replica_last_record.h use the same queue.
+ *
+ * Only a few loops compact at a time, because they share the memory for keys, and a log is rewritten once for each map
+ * that its keys fill. A loop passes its permit on after each log, round-robin. */
+#include "common/base/memory.h"
 #include "common/trace/trace.h"
 #include "storage-node/replica/set/replica_last_record.h"
 #include "storage-node/replica/set/replica_set.h"
+
+#include <stdatomic.h>
+
+#define PERMITS THRESHOLD("compaction.permits", 4U, 1, 2)
+
+/* A permit on its way to another loop. */
+struct compaction_permit {
+    struct env_message message;
+    struct replica_set *set;
+};
 
 static void replica_set_compacted(struct compaction_slot *place, const struct compaction_result *result)
 {
@@ -41,6 +55,64 @@ static enum compaction_need partition_compaction_need(struct partition *partitio
     return partition_log_compaction_need(partition->log, now_ms, partition->high_watermark);
 }
 
+static void replica_set_compact_next(struct replica_set *set);
+static void permit_arrived(struct env_message *message);
+
+/* False: the loop waits for one. If the last holder misses that, the next maintenance round tries again. */
+static bool permit_take(struct replica_set *set)
+{
+    struct compaction_limits *limits = set->options.compaction;
+    uint32_t taken = atomic_load(&limits->permits_taken);
+
+    while (!set->compaction_permit && taken < PERMITS) {
+        set->compaction_permit = atomic_compare_exchange_weak(&limits->permits_taken, &taken, taken + 1);
+    }
+    atomic_store(&limits->waiting[set->options.index], set->compaction_permit ? NULL : set);
+    return set->compaction_permit;
+}
+
+static void permit_pass_on(const struct replica_set *set)
+{
+    struct compaction_limits *limits = set->options.compaction;
+
+    /* The loops stop together, and one that has stopped must get no message. */
+    for (uint32_t i = 1; i < REPLICA_LOOPS_MAX && !set->stopping; i++) {
+        struct replica_set *next =
+            atomic_exchange(&limits->waiting[(set->options.index + i) % REPLICA_LOOPS_MAX], NULL);
+
+        if (next != NULL) {
+            struct compaction_permit *permit = memory_alloc(sizeof(*permit));
+
+            *permit = (struct compaction_permit){.message.deliver = permit_arrived, .set = next};
+            env_post(next->env, &permit->message);
+            return;
+        }
+    }
+    atomic_fetch_sub(&limits->permits_taken, 1);
+}
+
+static void permit_return_unused(struct replica_set *set)
+{
+    if (set->compaction_permit && !set->compaction.taken) {
+        set->compaction_permit = false;
+        permit_pass_on(set);
+    }
+}
+
+static void permit_arrived(struct env_message *message)
+{
+    struct compaction_permit *permit = CONTAINER_OF(message, struct compaction_permit, message);
+    struct replica_set *set = permit->set;
+
+    memory_free(permit);
+    if (set->compaction_permit || set->stopping) {
+        permit_pass_on(set);
+    } else {
+        set->compaction_permit = true;
+        replica_set_compact_next(set);
+    }
+}
+
 /* Starts the first log of the queue that is still due. If the throttle forbids that, the next maintenance round tries
  * again: queued partitions stay active. */
 static void replica_set_compact_next(struct replica_set *set)
@@ -49,7 +121,7 @@ static void replica_set_compact_next(struct replica_set *set)
     const int64_t now_ms = env_wall_ms(set->env);
 
     while (!set->compaction.taken && !set->stopping && !list_empty(&set->compaction_queue) &&
-           throttle_wait(&limits->throttle, env_now_ns(set->env)) == 0) {
+           throttle_wait(&limits->throttle, env_now_ns(set->env)) == 0 && permit_take(set)) {
         struct partition *partition =
             LIST_ENTRY(list_take_first(&set->compaction_queue), struct partition, compaction_link);
 
@@ -61,6 +133,7 @@ static void replica_set_compact_next(struct replica_set *set)
             partition_check_last_record(partition);
         }
     }
+    permit_return_unused(set);
 }
 
 static void replica_set_compaction_released(struct compaction_slot *place, uint64_t moved)
@@ -68,6 +141,7 @@ static void replica_set_compaction_released(struct compaction_slot *place, uint6
     struct replica_set *set = CONTAINER_OF(place, struct replica_set, compaction);
 
     throttle_take(&set->options.compaction->throttle, moved, env_now_ns(set->env));
+    permit_return_unused(set);
     replica_set_compact_next(set);
 }
 
@@ -81,7 +155,8 @@ void replica_set_init_compaction(struct replica_set *set)
 void compaction_limits_set(struct compaction_limits *limits, const struct topic_config_sources *sources,
                            uint32_t loops)
 {
-    const size_t map_size = (size_t)node_config_number(sources, "log.cleaner.dedupe.buffer.size") / loops;
+    const size_t map_size =
+        (size_t)node_config_number(sources, "log.cleaner.dedupe.buffer.size") / (loops < PERMITS ? loops : PERMITS);
 
     throttle_set(&limits->throttle, node_config_number(sources, "log.cleaner.io.max.bytes.per.second"));
     __atomic_store_n(&limits->map_size, map_size, __ATOMIC_RELAXED);

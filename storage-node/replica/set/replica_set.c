@@ -36,6 +36,7 @@ void replica_set_init(struct replica_set *set, const struct replica_set_options 
         .activate = replica_set_activate, .reopen = replica_set_reopen, .role_changed_in_gap = replica_set_look_at_gap};
     set->files = file_cache_create(set->env->disk, options->files_open_max);
     set->producers.max = options->producers_max > 0 ? options->producers_max : REPLICA_PRODUCERS_MAX;
+    set->producers.loan.budget = options->producer_budget;
     set->producers.reserve_size = set->producers.max / 8;
     fair_limit_init(&set->producers.reserve);
     map_init(&set->partitions);

@@ -18,8 +18,9 @@
 #include "storage-node/replica/throttle.h"
 
 #define REPLICA_DIRECTORIES_MAX 64
-/* Idempotent producers that the partitions of a loop remember together at least, one that writes to several counted in
- * each: some 60 MB. */
+#define REPLICA_LOOPS_MAX 64
+/* Idempotent producers that a node with one loop remembers at least, one that writes to several partitions counted in
+ * each: some 60 MB. A node with more loops remembers twice as many. */
 #define REPLICA_PRODUCERS_MAX (1U << 18)
 /* After so long a partition waits `late` for the name of its directory. */
 #define REPLICA_NAME_LATE_NS (5 * NS_PER_SECOND)
@@ -27,8 +28,11 @@
 /* What compaction may take. The first loop sets it, all read it. */
 struct compaction_limits {
     struct throttle throttle; /* log.cleaner.io.max.bytes.per.second, of all loops together */
-    size_t map_size;          /* atomic: a loop's share of log.cleaner.dedupe.buffer.size */
+    size_t map_size;          /* atomic: one compaction's share of log.cleaner.dedupe.buffer.size */
     int64_t pause_ms;         /* atomic: log.cleaner.backoff.ms */
+    /* Only a loop that has a permit compacts. All loops write these. */
+    _Atomic uint32_t permits_taken;
+    struct replica_set *_Atomic waiting[REPLICA_LOOPS_MAX]; /* by loop; NULL: it does not wait for a permit */
 };
 
 struct replica_set_options {
@@ -41,6 +45,7 @@ struct replica_set_options {
     uint64_t replica_lag_ns;        /* replica.lag.time.max.ms */
     bool no_end_markers;            /* log.end.marker.enable is false */
     size_t producers_max;           /* idempotent ones to remember; 0: REPLICA_PRODUCERS_MAX */
+    struct loop_budget *producer_budget; /* shared by the node's loops; may be NULL */
     /* A directory's disk failed under partition `partition`; called once or more. */
     void (*directory_failed)(void *context, uint16_t directory, enum status status);
     /* A partition came online or could not be opened (state PARTITION_OFFLINE). */
@@ -116,6 +121,7 @@ struct replica_set {
         int64_t producers_swept_ms; /* wall clock: when the idle ones were last told to make room */
     } care;
     struct compaction_slot compaction; /* replica_compaction.c, which lends it to one job at a time */
+    bool compaction_permit;
     struct list compaction_queue;      /* ... partitions that are due for compaction, longest waiting first */
     struct map topics;                 /* replica_topics.c: struct topic_state by id */
     size_t validating_topics;          /* ... how many of them have schema validation */

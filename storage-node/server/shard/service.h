@@ -3,6 +3,7 @@
 #ifndef SERVER_SERVICE_H
 #define SERVER_SERVICE_H
 
+#include "common/base/loop_budget.h"
 #include "common/base/map.h"
 #include "common/config/config.h"
 #include "storage-node/peer/disconnected_nodes.h"
@@ -40,6 +41,14 @@ struct service {
     struct throttle upload_throttle;   /* remote.log.manager.copy.max.bytes.per.second */
     struct throttle download_throttle; /* remote.log.manager.fetch.max.bytes.per.second */
     struct compaction_limits compaction;
+    struct service_budgets {
+        struct loop_budget received;           /* bytes of requests that are read or handled */
+        struct loop_budget held;               /* bytes of waiting requests, and of responses in transit */
+        struct loop_budget session_slots;      /* consumers' fetch sessions ... */
+        struct loop_budget session_partitions; /* ... and their partitions */
+        struct loop_budget producers;          /* pairs of idempotent producer and partition */
+        struct loop_budget remote_cache;       /* bytes of downloaded chunks */
+    } budgets;
     struct disconnected_nodes lost;
     struct topic_listings *listings; /* for Metadata responses */
     struct peer_suspects suspects;

@@ -130,6 +130,13 @@ static bool download_may_move(enum download_state from, enum download_state to)
     return to == DOWNLOAD_FAILED || from == DOWNLOAD_QUEUED || from == DOWNLOAD_AHEAD;
 }
 
+static void downloads_update_limit(struct downloads *downloads)
+{
+    const uint64_t limit = loop_loan_update(&downloads->loan, downloads->chunks.bytes, downloads->shard_bytes);
+
+    downloads->chunks.bytes_max = downloads->cramped && limit > CHUNK_CRAMPED_MAX ? CHUNK_CRAMPED_MAX : limit;
+}
+
 /* Moves the download to the end of its new state's list, and keeps the pool's sums. */
 static void download_move(struct download *download, enum download_state state)
 {
@@ -154,6 +161,7 @@ static void download_move(struct download *download, enum download_state state)
         pool->loads += state == DOWNLOAD_LOADING ? 1 : 0;
         pool->count++;
     }
+    downloads_update_limit(download->downloads);
     download->state = state;
     list_remove(&download->link);
     list_append(lists[state], &download->link);
@@ -317,8 +325,8 @@ static void downloads_vacate(const struct list *list, uint16_t drive)
 /* After a chunk was meant for the disk. `cramped`: it had to stay in memory. */
 static void downloads_note_disk(struct downloads *downloads, uint16_t drive, bool cramped)
 {
-    downloads->chunks.bytes_max =
-        cramped && downloads->shard_bytes > CHUNK_CRAMPED_MAX ? CHUNK_CRAMPED_MAX : downloads->shard_bytes;
+    downloads->cramped = cramped;
+    downloads_update_limit(downloads);
     if (cramped) {
         downloads_vacate(&downloads->chunks.ready, drive);
         downloads_vacate(&downloads->chunks.spent, drive);
@@ -841,6 +849,7 @@ void downloads_init(struct downloads *downloads, struct shard *shard)
 {
     *downloads = (struct downloads){
         .shard = shard,
+        .loan.budget = &shard->service->budgets.remote_cache,
         .shard_bytes = (uint64_t)config_int64(shard->service->config, "remote.cache.bytes") / shard->count};
     pool_init(&downloads->chunks, downloads->shard_bytes, CHUNK_FILES_MAX, CHUNK_HOLD_NS);
     pool_init(&downloads->footers, FOOTER_BYTES_MAX, UINT32_MAX, FOOTER_HOLD_NS);

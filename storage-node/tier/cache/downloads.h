@@ -10,6 +10,7 @@
 #ifndef TIER_CACHE_DOWNLOADS_H
 #define TIER_CACHE_DOWNLOADS_H
 
+#include "common/base/loop_budget.h"
 #include "common/store/object.h"
 #include "storage-node/tier/cache/cache.h"
 #include "storage-node/tier/cache/chunk.h"
@@ -57,7 +58,9 @@ struct downloads {
 
     /* Private. */
     struct download_pool footers;
-    uint64_t shard_bytes; /* the shard's part of remote.cache.bytes */
+    uint64_t shard_bytes; /* the shard's even share of remote.cache.bytes */
+    struct loop_loan loan; /* raises or lowers the limit of the chunks */
+    bool cramped;         /* the last chunk that was meant for the disk had to stay in memory */
     struct map all;
     struct list failed;
     struct env_hook hook;

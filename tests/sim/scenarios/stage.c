@@ -368,6 +368,7 @@ struct stage *stage_create(const struct stage_options *options)
     const struct cluster_options cluster_options = {.controllers = options->controllers,
                                                     .nodes = options->nodes,
                                                     .loops = options->loops,
+                                                    .watch_loop = options->watch_loop,
                                                     .controller_settings = options->controller_settings,
                                                     .node_settings = options->node_settings};
 

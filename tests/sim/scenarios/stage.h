@@ -22,6 +22,7 @@ struct stage_options {
     unsigned controllers;
     unsigned nodes;
     unsigned loops;
+    bool watch_loop;
     const char *const *controller_settings; /* as struct cluster_options */
     const char *const *node_settings;
     /* Takes each line, without newline; `ms` after stage_begin. */

@@ -248,6 +248,36 @@ static void a_leader_appends_one_marker_to_a_log_that_lacks_its_last_record(void
     assert_int_equal(lead_log_with_record_at(*state, 3, -1), 3);
 }
 
+static void a_loop_waits_for_a_permit_and_is_handed_one(void **state)
+{
+    struct fixture *loops[2] = {*state};
+    struct compaction_limits *limits = loops[0]->set.options.compaction;
+    struct partition *partitions[2];
+    void *second;
+
+    (void)setup_compacted(&second);
+    loops[1] = second;
+    loops[1]->set.options.index = 1;
+    limits->permits_taken = 3;
+    for (size_t i = 0; i < 2; i++) {
+        partitions[i] = open_numbered(loops[i], 0);
+        write_pair(loops[i], partitions[i]);
+        assert_int_equal(log_roll(partitions[i]->log, 0), STATUS_OK);
+        world_run(&loops[i]->world);
+        loops[i]->world.hold_jobs = true;
+        world_sleep(&loops[i]->world, NS_PER_SECOND);
+        assert_int_equal(loops[i]->set.compaction.taken, i == 0);
+    }
+    for (size_t i = 0; i < 2; i++) {
+        loops[i]->world.hold_jobs = false;
+        world_run(&loops[i]->world);
+        assert_int_equal(partitions[i]->log->compacted.state.compacted_end, 2);
+    }
+    assert_int_equal(limits->permits_taken, 3);
+    limits->permits_taken = 0;
+    (void)teardown(&second);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup_compacted, teardown)
 
 int main(void)
@@ -261,6 +291,7 @@ int main(void)
         TEST(the_replicated_end_follows_the_slowest_assigned_replica),
         TEST(a_leader_appends_one_marker_to_a_log_that_lacks_its_last_record),
         TEST(a_copy_continues_only_from_the_leader_that_it_began_with),
+        TEST(a_loop_waits_for_a_permit_and_is_handed_one),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -766,6 +766,7 @@ static void a_machine_with_memory_remembers_more_producers(void **state)
 {
     (void)state;
     assert_int_equal(replica_producers_max(0, 2), REPLICA_PRODUCERS_MAX);
+    assert_int_equal(64 * replica_producers_max(0, 64), 2 * REPLICA_PRODUCERS_MAX);
     /* A thousand that write to 600 partitions each. */
     assert_true(2 * replica_producers_max(UINT64_C(1) << 30, 2) > 1000 * 600);
 }
