@@ -14,7 +14,7 @@
 /* A manifest with this many objects of its own should be sealed. */
 #define MANIFEST_PAGE_OBJECTS THRESHOLD("store.page_objects", 1000U, 2, 6)
 /* Of an encoded manifest or page: about 400,000 names. One limit thus covers the index of every entry. */
-#define MANIFEST_BYTES_MAX OBJECT_FOOTER_BYTES_MAX
+#define MANIFEST_BYTES_MAX (192U << 20) /* room for the largest producer snapshot */
 
 /* Entries in the order of their offsets. It is also the contents of a page. */
 struct object_list {

@@ -79,7 +79,7 @@ static bool list_is_valid(const struct object_list *list, bool of_pages, int64_t
             (entry->base_offset > *end_offset && entry->base_offset > start_offset) ||
             entry->end_offset <= entry->base_offset || entry->object_count == 0 ||
             (!of_pages && entry->object_count > 1) || entry->bytes > OBJECT_BYTES_MAX * entry->object_count ||
-            entry->index_size < ENVELOPE_OVERHEAD || entry->index_size > MANIFEST_BYTES_MAX ||
+            entry->index_size < ENVELOPE_OVERHEAD || entry->index_size > OBJECT_FOOTER_BYTES_MAX ||
             !store_name_is_valid(string_of(entry->name.text))) {
             return false;
         }

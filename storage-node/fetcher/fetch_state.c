@@ -528,6 +528,7 @@ static void fetch_state_repair(struct fetch_state *follow, const struct fetch_re
 
     if (follow->repair_offset >= 0 && result->error_code == ERROR_NONE) {
         /* DeleteRecords waits for this replica too, and may delete the damaged records. */
+        partition_log_keep_producers(partition->log, result->tiered);
         follow->leader_start = result->log_start_offset;
         fetch_state_move_start(follow);
     }
@@ -571,6 +572,7 @@ void fetch_state_on_response(struct fetch_state *follow, const struct fetch_resp
         return;
     }
     follow->leader_start = result->log_start_offset;
+    partition_log_keep_producers(partition->log, result->tiered);
     if (result->producers.size > 0) {
         fetch_state_adopt_producers(follow, result->producers);
         return;

@@ -10,6 +10,7 @@
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/fetcher/replica_fetcher_private.h"
+#include "storage-node/log/producers/producer_snapshot.h"
 #include "wire/fetch.h"
 
 #define FETCHER_CONNECT_TIMEOUT_MS 3000
@@ -293,8 +294,6 @@ static int32_t fetch_next_window(struct fetch_state *follow)
 
 static void fetch_add_partition(struct fetch_state *follow, struct fetch_request_topics_partitions *partition)
 {
-    const struct replica_fetchers_options *options = &follow->fetchers->options;
-
     follow->fetch_epoch = follow->leader_epoch;
     partition->current_leader_epoch = follow->fetch_epoch;
     follow->sent_offset = fetch_state_offset(follow);
@@ -314,7 +313,7 @@ static void fetch_add_partition(struct fetch_state *follow, struct fetch_request
     if (follow->repair_offset >= 0) {
         partition->last_fetched_epoch = -1;
     } else if (fetch_state_wants_producers(follow)) {
-        partition->producers_max_bytes = (int32_t)options->batch_bytes_max;
+        partition->producers_max_bytes = (int32_t)PRODUCER_SNAPSHOT_SIZE_MAX;
     }
     partition->partition_max_bytes = fetch_next_window(follow);
 }
@@ -580,7 +579,8 @@ static struct replica_fetcher *fetcher_create(struct replica_fetchers *fetchers,
     const struct rpc_channel_options channel = {
         .client_id = FETCHER_CLIENT_ID,
         .connect_timeout_ms = FETCHER_CONNECT_TIMEOUT_MS,
-        .response_size_max = (uint32_t)fetchers->options.response_bytes_max + fetchers->options.batch_bytes_max,
+        .response_size_max = (uint32_t)fetchers->options.response_bytes_max +
+                             (uint32_t)int64_max(fetchers->options.batch_bytes_max, PRODUCER_SNAPSHOT_SIZE_MAX),
         .backoff_min_ns = FETCHER_RETRY_MIN_MS * NS_PER_MS,
         .backoff_max_ns = fetchers->options.backoff_ms * NS_PER_MS,
         .first_retry_at_once = true,

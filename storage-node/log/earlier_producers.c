@@ -4,12 +4,18 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/env/disk.h"
+#include "storage-node/log/directory/space_reserve.h"
 #include "storage-node/log/log_state.h"
 #include "storage-node/log/producers/producer_snapshot.h"
 
 bool partition_log_lacks_producers(const struct partition_log *log)
 {
     return log->earlier.missing && log->segment_count == 1 && log->segments[0]->base_offset == log->log_end;
+}
+
+void partition_log_keep_producers(struct partition_log *log, bool keep)
+{
+    log->earlier.kept = keep;
 }
 
 void partition_log_encode_earlier_producers(const struct partition_log *log, int64_t offset, size_t size_max,
@@ -22,11 +28,21 @@ void partition_log_encode_earlier_producers(const struct partition_log *log, int
 enum status log_write_earlier_producers(struct partition_log *log, int64_t offset)
 {
     struct buffer contents;
+    bool released = false;
 
     buffer_init(&contents);
     partition_log_encode_earlier_producers(log, offset, SIZE_MAX, &contents);
-    const enum status status = segment_write_part(&log->files, offset, SEGMENT_PRODUCERS, buffer_bytes(&contents));
+    enum status status = segment_write_part(&log->files, offset, SEGMENT_PRODUCERS, buffer_bytes(&contents));
 
+    /* Deleting is what frees a full disk, and it waits for this file. */
+    while (status == STATUS_NO_SPACE && partition_log_producer_count(log) > 0 &&
+           space_reserve_release_for(log->files.disk, log->files.directory)) {
+        released = true;
+        status = segment_write_part(&log->files, offset, SEGMENT_PRODUCERS, buffer_bytes(&contents));
+    }
+    if (released) {
+        space_reserve_reclaim(log->files.disk, log->files.directory);
+    }
     buffer_deinit(&contents);
     log->earlier.missing = false; /* the log has had records, and may know more than a later leader */
     return status;

@@ -19,6 +19,8 @@ struct partition_log;
 
 /* Whether the log is empty, starts above offset 0, and has no record of the producers before that. */
 bool partition_log_lacks_producers(const struct partition_log *log);
+/* With `keep` the log writes that file even if its config is not tiered: a follower's metadata may be behind. */
+void partition_log_keep_producers(struct partition_log *log, bool keep);
 /* Appends at most `size_max` bytes for a follower whose log starts at `offset`. If more would be needed, the oldest
  * batches are left out. The cost is linear in the number of producers. */
 void partition_log_encode_earlier_producers(const struct partition_log *log, int64_t offset, size_t size_max,

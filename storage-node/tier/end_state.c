@@ -70,7 +70,7 @@ static enum status replay_from(struct end_state_search *search, uint32_t first, 
     }
     if (search->producers && producers.producers.count > 0) {
         buffer_clear(&manifest->producers);
-        producer_snapshot_encode_before(&producers, manifest->end_offset, END_STATE_PRODUCERS_BYTES_MAX,
+        producer_snapshot_encode_before(&producers, manifest->end_offset, PRODUCER_SNAPSHOT_SIZE_MAX,
                                         &manifest->producers);
     }
     producer_state_deinit(&producers);
@@ -84,6 +84,12 @@ enum status end_state_find(struct end_state_search *search, struct store *store,
 
     for (uint64_t bytes = 0; first > 0 && bytes < REPLAY_BYTES && (search->producers || search->open_count < 0);) {
         bytes += search->objects.entries[--first].bytes;
+    }
+    /* The times need not ascend, as in a copied bucket. */
+    for (uint32_t i = 0; search->producers && i < first; i++) {
+        if (search->objects.entries[i].uploaded_ms >= search->expired_ms) {
+            first = i;
+        }
     }
     enum status status = replay_from(search, first, store, call, manifest);
 

@@ -5,18 +5,17 @@
 
 #include "common/store/manifest.h"
 
-/* Of the producers in a manifest: about 22,000 batches. Every upload stores them again. */
-#define END_STATE_PRODUCERS_BYTES_MAX ((size_t)1 << 20)
-
 struct end_state_search {
     struct object_list objects; /* the manifest's that have records, also those in pages; borrowed */
     int32_t open_count;         /* how many transactions are open; -1: unknown */
     bool producers;             /* they are wanted too */
+    int64_t expired_ms;         /* wall clock: producers that have written nothing since then are not wanted */
     uint64_t downloaded_bytes;  /* output */
 };
 
-/* Blocks. Reads back until `open_count` transactions are found. If that is unknown, and for the producers, it reads the
- * last 256 MiB. A damaged object counts as a gap, across which no transaction stays open. */
+/* Blocks. Reads back until `open_count` transactions are found. If that is unknown, it reads the last 256 MiB.
+ * For the producers it reads those, and all that was uploaded since `expired_ms`. A damaged object counts as a gap,
+ * across which no transaction stays open. */
 MUST_USE enum status end_state_find(struct end_state_search *search, struct store *store, struct store_call *call,
                                     struct manifest *manifest);
 

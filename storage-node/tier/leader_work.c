@@ -275,6 +275,7 @@ static void work_prepare_repair(struct tier_leader *leader)
         remote_producers_capture(tier->shard, partition, &work->revision.producers);
     } else if (work->repair.stale || work->revision.base.has_producers) {
         work->repair.finds_producers = remote_producers_are_kept(tier->shard, partition);
+        work->repair.expired_ms = work->revision.now_ms - partition->topic->log.producer_expiry_ms;
     }
 }
 

@@ -4,7 +4,6 @@
 #include "common/metadata/features.h"
 #include "storage-node/log/earlier_producers.h"
 #include "storage-node/log/producers/producer_snapshot.h"
-#include "storage-node/tier/end_state.h"
 #include "storage-node/tier/tier.h"
 
 bool remote_producers_are_kept(const struct shard *shard, const struct partition *partition)
@@ -17,8 +16,7 @@ void remote_producers_capture(const struct shard *shard, const struct partition 
 {
     if (remote_producers_are_kept(shard, partition) && partition_log_producer_count(partition->log) > 0) {
         /* Up to the log end, because only the worker learns where the upload ends. */
-        partition_log_encode_earlier_producers(partition->log, partition_log_end_offset(partition->log),
-                                               END_STATE_PRODUCERS_BYTES_MAX, out);
+        partition_log_encode_earlier_producers(partition->log, partition_log_end_offset(partition->log), SIZE_MAX, out);
     }
 }
 

@@ -424,7 +424,8 @@ static enum status salvage_find_end_state(const struct salvage *salvage, struct 
     const bool counted = salvage->end == revision->base.end_offset && salvage->repair->lost_offsets == 0;
     struct end_state_search search = {.objects = salvage_objects(salvage),
                                       .open_count = counted ? revision->base.open_count : -1,
-                                      .producers = salvage->repair->finds_producers};
+                                      .producers = salvage->repair->finds_producers,
+                                      .expired_ms = salvage->repair->expired_ms};
 
     manifest_set_producers(manifest, buffer_bytes(&revision->producers));
     const enum status status = end_state_find(&search, salvage->store, salvage->call, manifest);

@@ -18,6 +18,7 @@ struct repair {
     bool accepts_later_start; /* the oldest records may go without that, if the owner's manifest has dropped them */
     bool stale;               /* the pointer is from before a restore, so objects after its end count too */
     bool finds_producers;     /* in the data objects; otherwise a rebuilt manifest gets the revision's */
+    int64_t expired_ms;       /* as in struct end_state_search */
 
     /* Output, beside the revision's. */
     uint64_t downloaded_bytes;

@@ -84,6 +84,7 @@ struct read_result {
     int64_t required_end;  /* with diverging_epoch, for followers: what a replica needs to join the ISR */
     int32_t diverging_epoch;
     bool joining;              /* for followers: followers_is_joining */
+    bool tiered;               /* for followers; else false */
     int32_t first_batch_epoch; /* for followers: the slice's first epoch, if known to exceed the leader epoch; else 0 */
     int32_t preferred_replica;
     int8_t source_verdict; /* enum source_verdict: for a damaged follower, or if damage may explain diverging_epoch */

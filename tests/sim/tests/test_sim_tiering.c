@@ -2,6 +2,7 @@
 #include "common/metadata/restore.h"
 #include "common/store/inventory.h"
 #include "common/store/marker.h"
+#include "storage-node/log/log_state.h"
 #include "tests/sim/tests/tiering_rig.h"
 #include "tests/sim/tier/twin.h"
 
@@ -160,6 +161,7 @@ static void uploads_keep_to_the_rate_limit(void **state)
     (void)state;
     configure(CONFIG_BROKER, "remote.log.manager.copy.max.bytes.per.second", "100");
     send_records(20);
+    configure(CONFIG_TOPIC, "remote.storage.enable", "true"); /* only now, so that the first upload sees them all */
     wait_ns(4 * NS_PER_SECOND);
     const int64_t end = pointer().end_offset;
 
@@ -354,6 +356,12 @@ static void a_follower_with_metadata_from_before_tiering_restarts_with_the_produ
     assert_int_equal(partition_log_start_offset(replica(stale)->log), 1);
     assert_int_equal(partition_log_end_offset(replica(stale)->log), 2);
     assert_int_equal(partition_log_producer_count(replica(stale)->log), 1);
+
+    configure(CONFIG_TOPIC, "local.retention.ms", "1"); /* it saves them before it deletes a segment, too */
+    wait_ns(2 * SETTLE_NS);
+    assert_int_equal(
+        disk_file_size(sim_disk(node(stale)), "/data/events-0/00000000000000000002.producers", &(uint64_t){0}),
+        STATUS_OK);
     sim_heal(site.world);
 }
 
@@ -494,6 +502,34 @@ static void a_leader_that_restarts_at_the_remote_end_recognizes_a_retry(void **s
     wait_ns(6 * FAILOVER_NS);
     assert_int_equal(send_record(7, 0), 0);
     assert_int_equal(send_record(7, 1), 1);
+}
+
+#define MANY_PRODUCERS 25000
+
+/* As if each had written the first batch: sending that many would take too long. */
+static void add_many_producers(void *log)
+{
+    struct producer producer = {.seen_ms = PRODUCER_UNSEEN, .txn_first_offset = OFFSET_NONE, .batch_count = 1};
+
+    for (producer.id = 1; producer.id <= MANY_PRODUCERS; producer.id++) {
+        producer_state_restore(&((struct partition_log *)log)->producers, &producer);
+    }
+}
+
+static void a_manifest_has_all_of_many_producers(void **state)
+{
+    (void)state;
+    const unsigned behind = leave_one_behind();
+
+    send_records(1);
+    sim_process_run(node(leader_index()), leader_shard()->index, add_many_producers, replica(leader_index())->log);
+    send_records(1);
+    wait_ns(SETTLE_NS);
+    elect_without_store(behind);
+    set_store_down(false);
+    wait_ns(FAILOVER_NS);
+    assert_int_equal(partition_log_producer_count(replica(behind)->log), MANY_PRODUCERS);
+    assert_int_equal(send_record(1, 0), 0);
 }
 
 static void a_producer_continues_on_a_replica_that_has_only_its_marker(void **state)
@@ -761,7 +797,7 @@ int main(int count, char **arguments)
         TEST(the_uploads_of_a_deposed_leader_do_not_stay),
         TEST(records_stay_local_while_the_store_is_down),
         TEST(a_store_without_the_marker_is_not_used),
-        TEST(uploads_keep_to_the_rate_limit),
+        LOCAL_TEST(uploads_keep_to_the_rate_limit),
         TEST(delete_records_needs_no_store),
         TEST(a_deletion_that_is_not_committed_deletes_nothing),
         LOCAL_TEST(a_follower_that_restarts_inside_a_batch_raises_no_alarm),
@@ -774,6 +810,7 @@ int main(int count, char **arguments)
         TEST(a_new_replica_knows_open_transactions_and_recent_batches),
         TEST(the_store_wins_an_unclean_election),
         TEST(a_leader_that_restarts_at_the_remote_end_recognizes_a_retry),
+        TEST(a_manifest_has_all_of_many_producers),
         TEST(a_producer_continues_on_a_replica_that_has_only_its_marker),
         TEST(a_mirror_of_an_undeleted_topic_gets_the_lost_commit_marker),
         TEST(a_mirror_of_an_undeleted_topic_gets_the_lost_abort_marker),

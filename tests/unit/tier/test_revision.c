@@ -9,6 +9,7 @@
 #include "common/base/endian.h"
 #include "common/base/memory.h"
 #include "storage-node/tier/arrivals.h"
+#include "storage-node/tier/end_state.h"
 #include "storage-node/tier/revision.h"
 #include "storage-node/tier/sweep.h"
 #include "tests/sim/world/store.h"
@@ -582,6 +583,22 @@ static void arrival_times_err_on_the_safe_side(void **state)
     assert_int_equal(arrivals_aged_end(&arrivals, 6000, 300, 5300), 5000);
 }
 
+static void the_search_for_producers_goes_back_to_their_expiry(void **state)
+{
+    (void)state;
+    upload(0, 4);
+    struct manifest *manifest = &world.revision.manifest;
+    struct object_entry entries[] = {manifest->objects.entries[0], manifest->objects.entries[1]};
+
+    entries[1].bytes = UINT64_C(1) << 30; /* more than is read in any case */
+    for (int late = 0; late < 2; late++) {
+        struct end_state_search search = {.objects = {entries, 2}, .producers = true, .expired_ms = NOW_MS + late};
+
+        assert_int_equal(end_state_find(&search, &world.store, &world.call, manifest), STATUS_OK);
+        assert_int_equal(search.downloaded_bytes - entries[1].bytes, late > 0 ? 0 : entries[0].bytes);
+    }
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -604,6 +621,7 @@ int main(void)
         TEST(a_restored_pointer_gives_way_to_the_newest_whole_manifest),
         TEST(a_restored_topic_finds_its_objects_after_a_lost_undelete),
         TEST(a_former_cluster_keeps_its_objects_until_it_is_gone),
+        TEST(the_search_for_producers_goes_back_to_their_expiry),
         cmocka_unit_test(arrival_times_err_on_the_safe_side),
     };
 
