@@ -2,6 +2,7 @@
 #include "cli/topic/deleted_topics.h"
 
 #include "cli/client/cluster.h"
+#include "cli/client/tier_status.h"
 #include "cli/text/times.h"
 #include "cli/topic/topic_commands.h"
 #include "common/tier/tier.h"
@@ -12,6 +13,7 @@
 #include <inttypes.h>
 
 #define ENDPOINT_NODES 1
+#define COPIES_POLL_MS 200
 
 /* NULL after an error line. A server of an earlier release has no tiered topics, and responds with the count -1. */
 static const struct describe_cluster_response *ask_deleted(struct server *server, struct reply *reply)
@@ -133,8 +135,72 @@ static const struct tier_tombstone *choose_deleted(const struct describe_cluster
     return count == 1 ? chosen : NULL;
 }
 
+/* Waits until the controller has looked up the copy of each partition. NULL after --timeout without progress. */
+static const struct tier_report *await_copies(struct session *session, struct uuid topic_id, struct reply *reply)
+{
+    const uint32_t timeout_ms = session->cli->timeout_ms;
+    uint64_t progress_ns = env_now_ns(session->env);
+    int32_t pending = INT32_MAX;
+    struct server *node;
+
+    while (!session->interrupted && env_now_ns(session->env) - progress_ns < timeout_ms * NS_PER_MS &&
+           (node = session_find_node(session)) != NULL) {
+        reply_deinit(reply);
+        const struct tier_report *report =
+            tier_status_ask(node, (struct tier_query){.undeleted = topic_id}, timeout_ms, reply);
+
+        if (report != NULL && report->copies_pending == 0) {
+            return report;
+        }
+        if (report != NULL && report->copies_pending > 0 && report->copies_pending < pending) {
+            pending = report->copies_pending;
+            progress_ns = env_now_ns(session->env);
+        }
+        session_sleep(session, COPIES_POLL_MS);
+    }
+    return NULL;
+}
+
+/* False after an error line, unless every partition is known to have a copy. */
+static bool check_copies(struct string name, const struct tier_report *copies)
+{
+    struct buffer list = {0};
+
+    if (copies == NULL) {
+        cli_error("topic %.*s exists again, but whether the store has its records is not known yet", STRING_ARGS(name));
+        cli_hint("the controller keeps looking; see millrace status, and millrace topic describe %.*s --offsets",
+                 STRING_ARGS(name));
+        return false;
+    }
+    if (copies->without_copy_count <= 0) {
+        return true;
+    }
+    for (int32_t i = 0; i < copies->without_copy_count; i++) {
+        buffer_append_format(&list, "%s%" PRId32, i > 0 ? ", " : "", copies->without_copy[i]);
+    }
+    cli_error("topic %.*s exists again, but these partitions have no complete copy and are empty: %.*s",
+              STRING_ARGS(name), (int)list.size, (const char *)list.data);
+    buffer_deinit(&list);
+    return false;
+}
+
+static void without_copy_json(struct json_writer *json, const struct tier_report *copies)
+{
+    json_name(json, "partitions_without_copy");
+    if (copies == NULL) {
+        json_null(json);
+        return;
+    }
+    json_begin_array(json);
+    for (int32_t i = 0; i < copies->without_copy_count; i++) {
+        json_number(json, copies->without_copy[i]);
+    }
+    json_end_array(json);
+}
+
+/* `copies` is NULL if they are unknown, and for a tiered topic. */
 static void print_undeleted(struct cli *cli, const struct tier_tombstone *topic,
-                            const struct tier_change_result *result)
+                            const struct tier_change_result *result, const struct tier_report *copies)
 {
     const bool dry = arguments_has(&cli->arguments, "dry-run");
     char text[SIZE_TEXT_MAX];
@@ -149,15 +215,20 @@ static void print_undeleted(struct cli *cli, const struct tier_tombstone *topic,
         json_member_known(json, "records", topic->records);
         json_member_known(json, "bytes", topic->bytes);
         json_member_known(json, "max_timestamp", topic->max_timestamp);
+        without_copy_json(json, copies);
         cli_json_end(cli);
         return;
     }
     if (topic->records < 0) {
-        cli_note("%.*s %s from its newest whole copy; each partition gets a leader when its copy is downloaded",
-                 STRING_ARGS(result->name), dry ? "can be undeleted" : "undeleted");
-        cli_note("records that are newer than the copy are missing, and new records take their offsets");
-        cli_note("a partition without a complete copy returns empty; check: millrace topic describe %.*s --offsets",
-                 STRING_ARGS(result->name));
+        if (dry) {
+            cli_note("%.*s can be undeleted; a dry run does not look for its copies", STRING_ARGS(result->name));
+        } else if (copies != NULL && copies->without_copy_count < topic->partition_count) {
+            cli_note("%.*s: %" PRId32 " of %" PRId32 " partitions undeleted from their newest whole copies; each gets "
+                     "a leader when its copy is downloaded",
+                     STRING_ARGS(result->name), topic->partition_count - copies->without_copy_count,
+                     topic->partition_count);
+            cli_note("records that are newer than the copies are missing, and new records take their offsets");
+        }
         return;
     }
     cli_note("%.*s %s: %" PRId32 " partition%s, %" PRId64 " record%s%s%s", STRING_ARGS(result->name),
@@ -179,17 +250,24 @@ static int undelete_topic(struct server *server, const struct tier_tombstone *to
     const void *body = send_tier_change(server, change, dry, &reply);
     const struct tier_change_result result =
         body != NULL ? tier_change_result_of(body) : (struct tier_change_result){.error_code = ERROR_NETWORK_EXCEPTION};
+    bool complete = false;
 
-    if (result.error_code == ERROR_NONE) {
+    if (result.error_code == ERROR_NONE && dry) {
+        print_undeleted(cli, topic, &result, NULL);
+        complete = true;
+    } else if (result.error_code == ERROR_NONE) {
         const char *name = change.new_name.size > 0 ? change.new_name.data : cli->arguments.values[0];
+        const bool copied = topic->records < 0;
+        struct reply lookup = {0};
+        const struct tier_report *copies = copied ? await_copies(cli->session, result.topic_id, &lookup) : NULL;
 
-        print_undeleted(cli, topic, &result);
-        if (!dry) {
-            if (!cli->json) {
-                cli_note("restart idempotent producers that have kept running: they can fail if records are missing");
-            }
-            cluster_settle(cli->session, &name, 1, true);
+        print_undeleted(cli, topic, &result, copies);
+        if (!cli->json) {
+            cli_note("restart idempotent producers that have kept running: they can fail if records are missing");
         }
+        complete = !copied || check_copies(result.name, copies);
+        reply_deinit(&lookup);
+        cluster_settle(cli->session, &name, 1, true);
     } else if (result.error_code == ERROR_TOPIC_ALREADY_EXISTS) {
         cli_error("cannot undelete topic %.*s: %.*s", STRING_ARGS(topic->name), STRING_ARGS(result.error_message));
         cli_hint("choose another name with --as, or first stop the clients that create the topic, and delete it");
@@ -203,7 +281,7 @@ static int undelete_topic(struct server *server, const struct tier_tombstone *to
         cli_topic_error("undelete", topic->name, server->name, result.error_code, result.error_message);
     }
     reply_deinit(&reply);
-    return result.error_code == ERROR_NONE ? EXIT_DONE : EXIT_FAILED;
+    return complete ? EXIT_DONE : EXIT_FAILED;
 }
 
 int topic_undelete_command(struct cli *cli)

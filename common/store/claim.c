@@ -92,6 +92,34 @@ enum status store_claims_list(struct store *store, struct store_call *call, cons
     return status;
 }
 
+enum status store_claim_find(struct store *store, struct store_call *call, const struct store_name *folder,
+                             struct store_claim committed, bool *current)
+{
+    const struct store_name name = store_name_of_claim(folder, committed.number, committed.nonce);
+    struct buffer first_byte = {0};
+
+    /* A download costs a tenth of a listing. */
+    *current = store_get(store, call, name.text, 0, 1, &first_byte) == STATUS_OK;
+    buffer_deinit(&first_byte);
+    if (*current) {
+        return STATUS_OK;
+    }
+    /* One listing may miss both a claim and the one that is replacing it. */
+    for (int i = 0; i < 2; i++) {
+        struct store_claims found;
+        const enum status status = store_claims_list(store, call, folder, committed, &found);
+
+        if (status != STATUS_OK || found.newest.number > 0 || committed.number == 1) {
+            *current = found.own || found.newest.number > committed.number;
+            return status;
+        }
+    }
+    return store_fail(call, STATUS_NOT_FOUND,
+                      "%s lacks the active controller's recent claims, so the two use different copies of the store: "
+                      "compare their remote.storage.* settings",
+                      store->url);
+}
+
 enum status store_claim_put(struct store *store, struct store_call *call, const struct store_name *folder,
                             struct store_claim own, struct store_claims *found)
 {

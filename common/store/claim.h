@@ -26,6 +26,11 @@ MUST_USE bool store_claim_parse(const char *text, struct store_claim *claim);
 /* `folder` is that of store_folder_of_claims. Claims that are older than the one before `own` are not seen. */
 MUST_USE enum status store_claims_list(struct store *store, struct store_call *call, const struct store_name *folder,
                                        struct store_claim own, struct store_claims *found);
+/* Checks that this is the store in which the owner makes its claims: a copy has the marker too, but no later claims.
+ * `committed` may not be stored yet, so its predecessor is enough; *current tells whether it or a later one is there.
+ * NOT_FOUND: the store has none of them. */
+MUST_USE enum status store_claim_find(struct store *store, struct store_call *call, const struct store_name *folder,
+                                      struct store_claim committed, bool *current);
 /* Stores the claim and then lists, so of two rivals at least one finds the other. Unless it finds one, it tries to
  * remove the claim before its own, and now and then those that were left recently. May be repeated. */
 MUST_USE enum status store_claim_put(struct store *store, struct store_call *call, const struct store_name *folder,

@@ -246,11 +246,14 @@ const struct topic_image *tier_undeleting_at(const struct image *image, size_t i
                                                                        : NULL;
 }
 
+bool tier_undeleted_has_copy(const struct image *image, struct topic_partition partition)
+{
+    return get(image, partition_resource(partition), KEY_UNDELETE_COPY).data != NULL;
+}
+
 int64_t tier_undeleted_copy_end(const struct image *image, struct topic_partition partition)
 {
-    return get(image, partition_resource(partition), KEY_UNDELETE_COPY).data != NULL
-               ? tier_undelete_offset(image, partition)
-               : 0;
+    return tier_undeleted_has_copy(image, partition) ? tier_undelete_offset(image, partition) : 0;
 }
 
 struct restored_partition tier_download(const struct image *image, struct topic_partition partition)

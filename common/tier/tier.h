@@ -76,6 +76,8 @@ struct uuid tier_used_at(const struct image *image, size_t index);
 bool tier_is_undeleting(const struct image *image, struct uuid topic_id);
 /* Those topics; NULL if `index` is past the last one. */
 const struct topic_image *tier_undeleting_at(const struct image *image, size_t index);
+/* Whether the partition was last undeleted from a whole copy, which may have been empty. */
+bool tier_undeleted_has_copy(const struct image *image, struct topic_partition partition);
 /* The end of the whole copy from which the partition was last undeleted; 0: there was none. */
 int64_t tier_undeleted_copy_end(const struct image *image, struct topic_partition partition);
 /* What the replicas download after a restore from the store, or while the topic is undeleting; all zero: nothing. */

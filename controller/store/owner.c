@@ -46,6 +46,7 @@ struct store_owner {
         uint64_t check_ns;   /* when the last check began; 0: there was none */
         uint64_t due_ns;     /* of the next claim, or check */
         struct store_claim drawn;    /* the last claim that it has proposed */
+        int64_t drawn_offset;        /* of the committed metadata at that time */
         struct store_claim verified; /* the last that had no rival */
         bool confirmed;
         bool proven; /* it was confirmed at some time */
@@ -169,6 +170,7 @@ static void step_claim(struct owner_step *step)
     step->next.claim.number++;
     step->next.claim.nonce = (int64_t)(env_random(owner->machine->env) >> 1);
     owner->term.drawn = step->next.claim;
+    owner->term.drawn_offset = image_offset(owner->machine->image);
     owner->term.due_ns = 0;
     for (int i = 0; i < members->count; i++) {
         struct quorum_member member = members->list[i];
@@ -332,8 +334,11 @@ static void step_without_rival(struct owner_step *step)
         term->confirmed = term->proven = true;
         step_review_grace(step);
         next->request = 0;
-        if (check->full || nodes_await_confirmation(check->image, next)) {
+        if (check->full) {
             next->confirmed_offset = image_offset(check->image);
+        } else if (nodes_await_confirmation(check->image, next)) {
+            /* Only a claim that is newer than a node tells its store from a copy. */
+            next->confirmed_offset = int64_max(next->confirmed_offset, term->drawn_offset);
         }
     } else if (check->takes_over) {
         step_take_over(step);
@@ -491,7 +496,7 @@ static void owner_tick(void *context)
 
     owner_check_deinit(&owner->check);
     owner_review_copy(owner, &ownership);
-    if (current && now_ns >= term->due_ns && renews) {
+    if (current && renews && (now_ns >= term->due_ns || nodes_await_confirmation(image, &ownership))) {
         owner_decide(owner, step_claim);
     } else if (current && (now_ns >= term->due_ns || awaited)) {
         owner_start_check(owner, &ownership);

@@ -166,7 +166,7 @@ static bool schedule_visit(struct copy_schedule *schedule, const struct partitio
 
     ASSERT(!schedule->upload.running && partition->role.leader);
     if (now_ns < target->due_ns || partition->state != PARTITION_ONLINE || !partition_end_is_known(partition) ||
-        shard->replicas.unregistered || tier_store(shard) == NULL ||
+        shard->replicas.unregistered || tier_store(shard) == NULL || (!erase && !tier_may_upload(shard)) ||
         (erase && (target->finished || !copies_may_be_erased(shard->image, target->key.topic_id)))) {
         return false;
     }

@@ -11,7 +11,7 @@
 static bool leader_upload_is_due(const struct tier_leader *leader)
 {
     struct tier *tier = leader->tier;
-    const bool wanted = leader->eligible_end > tier_leader_pending_from(leader) &&
+    const bool wanted = leader->eligible_end > tier_leader_pending_from(leader) && tier_may_upload(tier->shard) &&
                         (tier_leader_must_flush(leader) ||
                          (leader->eligible_end != leader->sparse_end &&
                           tier_leader_pending_bytes(leader) >= (int64_t)tier->settings.object_bytes));
@@ -185,7 +185,8 @@ void tier_leader_visit(struct tier_leader *leader)
             leader->check_due = true;
         }
         /* No restore finds what a guest has uploaded, and a repair uploads again what the disk still has. */
-        if (checks && leader->tier->ownership.role == TIER_OWNER && !leader_repair_is_due(leader)) {
+        if (checks && leader->tier->ownership.role == TIER_OWNER && !leader_repair_is_due(leader) &&
+            !leader->tier->marker.differs) {
             tier_leader_retain_local(leader);
         }
     }

@@ -134,12 +134,14 @@ bool tier_report_unreadable(const struct shard *shard, struct problems *problems
     return true;
 }
 
-/* Only a notice: while all records are on the disks, clients miss nothing. */
+/* An outage is only a notice: while all records are on the disks, clients miss nothing. */
 void tier_report_problems(const struct shard *shard, struct problems *problems)
 {
     const char *problem = tier_store_problem(shard);
 
-    if (problem != NULL) {
+    if (problem != NULL && shard->tier->marker.differs) {
+        problems_add(problems, PROBLEM_UNHEALTHY, "store_differs", "uploads nothing: %s", problem);
+    } else if (problem != NULL) {
         problems_add(problems, PROBLEM_NOTICE, "store_unusable", "cannot use the object store: %s", problem);
     } else if (tier_ownership_problem(shard) != NULL) {
         problems_add(problems, PROBLEM_NOTICE, "store_not_owned", "%s", tier_ownership_problem(shard));

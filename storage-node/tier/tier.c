@@ -13,6 +13,7 @@
 #define TIER_VISIT_COST 2
 #define MARKER_CHECK_NS (60 * NS_PER_SECOND)
 #define CLAIM_EXPIRY_NS (60 * NS_PER_SECOND)
+#define CLAIM_STALLED_NS (20 * NS_PER_SECOND)
 #define OVERDUE_MARGIN_MS 60000
 
 /* --- the store --- */
@@ -35,6 +36,13 @@ struct store *tier_readable_store(const struct shard *shard)
 struct store *tier_store(const struct shard *shard)
 {
     return shard->tier != NULL && shard->tier->owns ? tier_readable_store(shard) : NULL;
+}
+
+bool tier_may_upload(const struct shard *shard)
+{
+    const struct tier *tier = shard->tier;
+
+    return tier != NULL && (tier->marker.same || tier_is_guest(&tier->ownership) || !tier_has_claims(shard->image));
 }
 
 const char *tier_ownership_problem(const struct shard *shard)
@@ -60,6 +68,9 @@ static void tier_follow_ownership(struct tier *tier)
         ownership.confirmed_offset != tier->ownership.confirmed_offset) { /* all that changes while the store is full */
         tier->claimed_ns = env_now_ns(tier->env);
     }
+    if (ownership.claim.number != tier->ownership.claim.number) {
+        tier->renewed_ns = env_now_ns(tier->env);
+    }
     tier->ownership = ownership;
     tier->claim_expired = env_now_ns(tier->env) - tier->claimed_ns >= CLAIM_EXPIRY_NS;
     tier->owns = ownership.role == TIER_OWNER && (!claims || (confirmed && !tier->claim_expired));
@@ -77,20 +88,28 @@ static bool marker_is_verified(const struct tier *tier)
 
 bool tier_is_usable(const struct tier *tier)
 {
-    return marker_is_verified(tier) && tier->owns;
+    /* A full store takes no claim, and only deletions make room in it. */
+    return marker_is_verified(tier) && tier->owns &&
+           (tier_may_upload(tier->shard) || env_now_ns(tier->env) - tier->renewed_ns >= CLAIM_STALLED_NS);
 }
 
 struct store *tier_leader_store(const struct tier *tier)
 {
-    return marker_is_verified(tier) && (tier->owns || tier_is_guest(&tier->ownership)) ? tier->shard->service->store
-                                                                                       : NULL;
+    return tier_is_usable(tier) || (marker_is_verified(tier) && tier_is_guest(&tier->ownership))
+               ? tier->shard->service->store
+               : NULL;
 }
 
 static enum status marker_work(struct store_task *task)
 {
-    const struct tier_marker *marker = CONTAINER_OF(task, struct tier_marker, task);
+    struct tier_marker *marker = CONTAINER_OF(task, struct tier_marker, task);
+    const enum status status = store_marker_check(task->store, &task->call, marker->cluster, marker->id);
 
-    return store_marker_check(task->store, &task->call, marker->cluster, marker->id);
+    marker->marked = status == STATUS_OK;
+    marker->claimed = false;
+    return marker->marked && marker->claim.number > 0
+               ? store_claim_find(task->store, &task->call, &marker->claims, marker->claim, &marker->claimed)
+               : status;
 }
 
 static void marker_done(struct store_task *task, enum status status)
@@ -108,16 +127,26 @@ static void marker_done(struct store_task *task, enum status status)
         }
         marker->found = marker->id;
         marker->problem[0] = '\0';
-        marker->failures = 0;
-        marker->due_ns = env_now_ns(tier->env) + MARKER_CHECK_NS;
+        marker->differs = false;
+        marker->same |= marker->claimed;
+        marker->failures = marker->same || marker->claim.number == 0 ? 0 : marker->failures + 1;
+        marker->due_ns = env_now_ns(tier->env);
+        marker->due_ns +=
+            marker->failures == 0 ? MARKER_CHECK_NS : store_backoff_ns(marker->failures, env_random(tier->env));
         env_timer_start(tier->env, &tier->timer, 0);
         return;
     }
     if (reports && marker->problem[0] == '\0') {
         trace_error("store_unavailable", T_TEXT("store", task->store->url), T_TEXT("why", task->call.problem));
     }
-    if (status == STATUS_NOT_FOUND) {
+    if (marker->marked) {
+        marker->found = marker->id; /* objects never change, so a copy may be read */
+    } else if (status == STATUS_NOT_FOUND) {
         marker->found = UUID_ZERO;
+    }
+    if (status == STATUS_NOT_FOUND) {
+        marker->differs = marker->marked;
+        marker->same = false;
     }
     (void)snprintf(marker->problem, sizeof(marker->problem), "%s", task->call.problem);
     marker->due_ns = env_now_ns(tier->env) + store_backoff_ns(++marker->failures, env_random(tier->env));
@@ -127,16 +156,22 @@ static void marker_check(struct tier *tier)
 {
     struct tier_marker *marker = &tier->marker;
     const struct uuid id = tier_store_id(tier->shard->image);
+    /* The controller confirms a node with a claim that it has made after the node's registration. */
+    const struct store_claim claim =
+        tier->owns && tier_has_claims(tier->shard->image) ? tier->ownership.claim : (struct store_claim){0};
+    const bool new_claim = !marker->same && claim.number > marker->claim.number;
 
     if (!uuid_equal(id, marker->found)) {
         marker->found = UUID_ZERO;
     }
     if (tier->stopping || marker->task.running || uuid_is_zero(id) ||
-        (uuid_equal(id, marker->id) && env_now_ns(tier->env) < marker->due_ns)) {
+        (uuid_equal(id, marker->id) && !new_claim && env_now_ns(tier->env) < marker->due_ns)) {
         return;
     }
     marker->id = id;
     marker->cluster = tier_cluster_id(tier->shard);
+    marker->claims = store_folder_of_claims(marker->cluster, tier_history(tier->shard->image));
+    marker->claim = claim;
     store_task_start(&marker->task, tier->env, tier->shard->service->store, ENV_LANE_STORE_READ);
 }
 

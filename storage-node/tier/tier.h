@@ -29,6 +29,9 @@ struct store *tier_readable_store(const struct shard *shard);
 /* The same for writing and deleting: also NULL unless the controllers have recently confirmed to this process that the
  * cluster owns its folder (common/tier/ownership.h). */
 struct store *tier_store(const struct shard *shard);
+/* Whether records may be uploaded to that store: the controller's claims show that it is not a copy of the cluster's.
+ * True if there are no such claims, as for a guest. */
+bool tier_may_upload(const struct shard *shard);
 /* Why the marker was not found, or why the last look for it failed; it is repeated every minute. NULL: there is no such
  * failure. Borrowed until the caller returns to the loop. */
 const char *tier_store_problem(const struct shard *shard);

@@ -45,6 +45,12 @@ struct tier {
         struct uuid cluster;
         struct uuid id;    /* that the task looks for */
         struct uuid found; /* zero: none */
+        struct store_name claims;
+        struct store_claim claim; /* that the task looks for too; zero: none */
+        bool marked;              /* the task has found the marker, ... */
+        bool claimed;             /* ... and that claim or a later one */
+        bool same;                /* the store has had a claim that is newer than this process, so it is no copy */
+        bool differs;             /* it lacks the recent claims */
         uint64_t due_ns;
         uint32_t failures; /* in a row */
         char problem[STORE_PROBLEM_MAX]; /* empty: the last check has succeeded */
@@ -52,6 +58,7 @@ struct tier {
 
     struct tier_ownership ownership; /* of the shard's image */
     uint64_t claimed_ns;             /* when its claim last changed */
+    uint64_t renewed_ns;             /* the same without the confirmations of a full store */
     bool claim_expired;
     bool owns; /* see tier_store */
 

@@ -57,11 +57,22 @@ class Undelete(LoadedCluster):
         expect_in('a purged topic', 'cannot undelete', self.refusal('topic', 'undelete', 'events'))
         expect_in('an unknown name', 'does not exist', self.refusal('topic', 'delete', 'other', '--purge', '--yes'))
 
-    def the_size_of_whole_copies_is_unknown(self):
-        self.run('topic', 'create', 'accounts', '-c', 'remote.backup.enable=true')
+    def partitions_without_a_whole_copy_are_named(self):
+        def manifests(partition):
+            return glob.glob(f'{self.home}/.local/store/*/cluster/copy/{topic_id}/{partition}/manifest/*')
+        self.run('topic', 'create', 'accounts', '-p', '2', '-c', 'remote.backup.enable=true')
+        topic_id = self.json('topic', 'describe', 'accounts')['topics'][0]['topic_id']
+        await_equal('copies of the empty partitions', True, lambda: bool(manifests(0) and manifests(1)))
+        self.run('topic', 'set', 'accounts', 'remote.backup.enable=false')
         self.run('topic', 'delete', 'accounts', '--yes')
         expect('records', [None], [topic['records'] for topic in self.deleted()])
-        expect('records', None, self.json('topic', 'undelete', 'accounts')['records'])
+        expect('partitions without a copy', [], self.json('topic', 'undelete', 'accounts')['partitions_without_copy'])
+        self.run('topic', 'delete', 'accounts', '--yes')
+        for path in manifests(1):
+            os.remove(path)
+        done = self.attempt('topic', 'undelete', 'accounts', '-o', 'json')
+        expect('the result', (1, [1]), (done.returncode, json.loads(done.stdout)['partitions_without_copy']))
+        expect_in('the error', 'are empty: 1', done.stderr)
 
     def a_deleted_topic_expires(self):
         self.create(1)
@@ -108,6 +119,7 @@ class Undelete(LoadedCluster):
         settings.write_text(settings.read_text().replace('/.local/store', '/other'))
         self.run('dev', 'up')
         await_equal('the complaint', True, lambda: 'copies of the store' in self.attempt('doctor').stdout)
+        await_equal('the status', True, lambda: 'copies of the store' in self.problems())
 
     def a_copy_of_the_directory_does_not_run_on_the_original_data(self):
         shutil.copytree(os.path.join(self.home, '.local'), os.path.join(self.home, 'copy'),
@@ -142,7 +154,7 @@ def run(suite):
     try:
         for step in (cluster.start, cluster.one_of_two_namesakes_is_chosen_by_its_id,
                      cluster.a_purge_erases_the_topic_and_then_its_deleted_namesakes,
-                     cluster.the_size_of_whole_copies_is_unknown, cluster.a_deleted_topic_expires,
+                     cluster.partitions_without_a_whole_copy_are_named, cluster.a_deleted_topic_expires,
                      cluster.a_repair_lists_the_missing_records_and_gives_them_up,
                      cluster.the_doctor_finds_a_node_that_uses_a_copy_of_the_store,
                      cluster.a_repair_outlasts_the_node_that_it_has_asked,

@@ -130,6 +130,33 @@ static void tiering_plan(struct rpc_request *request, const struct image *image)
     shard_scatter(request, scatter);
 }
 
+/* --- an undeleted topic --- */
+
+static void report_undeleted(struct rpc_request *request, const struct image *image)
+{
+    const struct uuid id = ((const struct describe_cluster_request *)request->body)->tier_query->undeleted;
+    const struct topic_image *topic = image_topic_by_id(image, id);
+    struct tier_report *report = tier_report_in(request);
+
+    /* Undeleting under a new name needs only Create on it. */
+    if (topic != NULL && (rpc_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, topic_image_name(topic)) ||
+                          rpc_is_allowed(request, ACL_CREATE, ACL_TOPIC, topic_image_name(topic)) ||
+                          rpc_is_allowed(request, ACL_CREATE, ACL_CLUSTER, ACL_CLUSTER_NAME))) {
+        const int32_t count = topic_image_partition_count(topic);
+
+        report->copies_pending = 0;
+        report->without_copy = arena_need(&request->arena, (size_t)count, sizeof(*report->without_copy));
+        for (struct topic_partition partition = {id, 0}; partition.index < count; partition.index++) {
+            if (tier_undelete_offset(image, partition) < 0) {
+                report->copies_pending++;
+            } else if (!tier_undeleted_has_copy(image, partition)) {
+                report->without_copy[report->without_copy_count++] = partition.index;
+            }
+        }
+    }
+    rpc_request_complete(request);
+}
+
 /* --- the probe --- */
 
 struct store_probe {
@@ -167,25 +194,6 @@ static enum status probe_unmarked(struct store_probe *probe)
                       "settings and logs, and whether the cluster needs millrace upgrade");
 }
 
-/* A copy of the store has the marker too, but not the claims that followed. */
-static enum status probe_claims(struct store_probe *probe)
-{
-    struct store_task *task = &probe->task;
-
-    /* One listing may miss both a claim and the one that is replacing it. */
-    for (int i = 0; i < 2; i++) {
-        struct store_claims found;
-        const enum status status = store_claims_list(task->store, &task->call, &probe->claims, probe->claim, &found);
-
-        if (status != STATUS_OK || found.newest.number > 0) {
-            return status;
-        }
-    }
-    return store_fail(&task->call, STATUS_NOT_FOUND,
-                      "it lacks the active controller's recent claims: the two use different copies of the store, or "
-                      "the controller cannot write");
-}
-
 /* On a worker. The marker comes first, so that nothing is written to another store than the cluster's. */
 static enum status probe_work(struct store_task *task)
 {
@@ -197,8 +205,9 @@ static enum status probe_work(struct store_task *task)
     enum status status = store_marker_check(task->store, &task->call, probe->cluster_id, probe->store_id);
 
     status = status == STATUS_OK ? store_probe(task->store, &task->call, probe->folder, probe->random) : status;
-    /* A claim is committed before it is stored, so only its predecessor is sure to be there. */
-    return status == STATUS_OK && probe->claim.number > 1 ? probe_claims(probe) : status;
+    return status == STATUS_OK && probe->claim.number > 0
+               ? store_claim_find(task->store, &task->call, &probe->claims, probe->claim, &(bool){false})
+               : status;
 }
 
 static void probe_is_late(void *context)
@@ -278,6 +287,9 @@ void describe_tiering(struct rpc_request *request)
     } else if (query->probe) {
         report->probe_error = STRING("remote.storage.url is not set");
         rpc_request_complete(request);
+    } else if (!uuid_is_zero(query->undeleted)) {
+        rpc_request_hold_back(request);
+        rpc_request_look(request, shard->image, image_partition_count(shard->image), report_undeleted);
     } else if (report->enabled && query->topics_count != 0) {
         rpc_request_hold_back(request); /* a few bytes may ask for every partition */
         rpc_request_look(request, shard->image, image_partition_count(shard->image) + request->named, tiering_plan);

@@ -129,6 +129,62 @@ static void an_outage_is_unhealthy_once_records_have_left_the_disk(void **state)
     }
 }
 
+static void restart_nodes_with(struct sim_store *store)
+{
+    for (unsigned i = 0; i < NODES; i++) {
+        sim_process_crash(node(i), SIM_KILL);
+        sim_store_divert(site.store, node(i), store);
+        sim_process_start(node(i));
+    }
+}
+
+/* The copy has the newest claim when the nodes start. */
+static void nodes_with_a_copy_of_the_store_are_unhealthy_and_upload_nothing(void **state)
+{
+    (void)state;
+    send_records(2);
+    wait_ns(SETTLE_NS);
+    send_records(2);
+    struct sim_store *copy = sim_store_copy(site.store);
+    const size_t count = sim_store_count(copy, "");
+
+    restart_nodes_with(copy);
+    wait_ns(3 * SETTLE_NS);
+    send_records(1);
+    assert_int_equal(sim_store_count(copy, ""), count);
+    assert_true(reports("store_differs", PROBLEM_UNHEALTHY));
+    expect_starts(0, 2);
+
+    restart_nodes_with(site.store);
+    wait_ns(3 * SETTLE_NS);
+    expect_starts(0, 5);
+    (void)expect_records(0, 5);
+    assert_false(reports("store_differs", PROBLEM_UNHEALTHY));
+    sim_store_destroy(copy);
+}
+
+static void running_nodes_notice_that_the_controller_has_moved_to_a_copy(void **state)
+{
+    struct sim_process *controller = cluster_controller(site.cluster, 0);
+
+    (void)state;
+    wait_ns(SETTLE_NS);
+    struct sim_store *copy = sim_store_copy(site.store);
+
+    sim_store_divert(site.store, controller, copy);
+    wait_ns(90 * NS_PER_SECOND);
+    send_records(2);
+    wait_ns(SETTLE_NS);
+    assert_int_equal(pointer().end_offset, 0);
+    assert_true(reports("store_differs", PROBLEM_UNHEALTHY));
+
+    sim_store_divert(site.store, controller, site.store);
+    wait_ns(2 * SETTLE_NS);
+    assert_int_equal(pointer().end_offset, 2);
+    assert_false(reports("store_differs", PROBLEM_UNHEALTHY));
+    sim_store_destroy(copy);
+}
+
 /* Creates the topic `name`, which the same node will erase as TOPIC. */
 static struct uuid create_neighbour(char name[2])
 {
@@ -194,6 +250,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_loss_is_unhealthy_until_it_is_given_up_and_then_a_notice, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_lost_manifest_is_unhealthy_before_a_consumer_needs_it, set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_outage_is_unhealthy_once_records_have_left_the_disk, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(nodes_with_a_copy_of_the_store_are_unhealthy_and_upload_nothing, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(running_nodes_notice_that_the_controller_has_moved_to_a_copy, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(a_large_purge_takes_few_requests_and_holds_up_no_other, set_up, tear_down),
     };
 

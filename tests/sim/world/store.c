@@ -432,6 +432,24 @@ struct store *sim_store_offline(struct sim_store *store)
     return &store->offline.base;
 }
 
+struct sim_store *sim_store_copy(const struct sim_store *store)
+{
+    struct sim_store *copy = sim_store_create(store->world);
+
+    for (size_t i = 0; i < store->count; i++) {
+        struct stored_object *object = object_create(store->objects[i]->name, store->objects[i]->size);
+
+        memcpy(object->data, store->objects[i]->data, object->size);
+        objects_insert(copy, object);
+    }
+    return copy;
+}
+
+void sim_store_divert(struct sim_store *store, struct sim_process *process, struct sim_store *target)
+{
+    CONTAINER_OF(sim_store_of(store, process), struct store_handle, base)->store = target;
+}
+
 void sim_store_faults_set(struct sim_store *store, const struct sim_store_faults *faults)
 {
     store->faults = *faults;

@@ -48,6 +48,11 @@ struct store *sim_store_of(struct sim_store *store, struct sim_process *process)
 /* For an offline command: like that for tests, but it refuses four requests in a row out of every seven. */
 struct store *sim_store_offline(struct sim_store *store);
 
+/* Another store with the same objects. */
+struct sim_store *sim_store_copy(const struct sim_store *store);
+/* The calls of `process` to `store` go to `target` from now on, which may be `store` again. */
+void sim_store_divert(struct sim_store *store, struct sim_process *process, struct sim_store *target);
+
 void sim_store_faults_set(struct sim_store *store, const struct sim_store_faults *faults);
 /* Until sim_store_repair. False if there is no such object, or it is not longer than `position`. */
 bool sim_store_damage(struct sim_store *store, const char *name, enum sim_damage damage, uint64_t position);
