@@ -126,14 +126,18 @@ static void write_members(const struct image *image, struct exposition *out)
 static void write_topics(const struct image *image, struct exposition *out)
 {
     const size_t begin = out->text.size;
+    size_t i = 0;
 
     exposition_family(out, METRIC_GAUGE, "kafka_topic_partitions", "Partitions of the topic; active controller only.");
-    for (size_t i = 0; i < image_topic_count(image) && out->text.size - begin < TOPIC_BYTES_MAX; i++) {
+    for (; i < image_topic_count(image) && out->text.size - begin < TOPIC_BYTES_MAX; i++) {
         const struct topic_image *topic = image_topic_at(image, i);
         const struct metric_label label = {"topic", topic_image_name(topic)};
 
         exposition_integer(out, &label, 1, topic_image_partition_count(topic));
     }
+    exposition_family(out, METRIC_GAUGE, "millrace_omitted_topics",
+                      "Topics that kafka_topic_partitions omits for the page's size; active controller only.");
+    exposition_count(out, NULL, 0, image_topic_count(image) - i);
 }
 
 static void write_raft(const struct controller_metrics *metrics, struct exposition *out)

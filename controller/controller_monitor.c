@@ -11,10 +11,6 @@
 #include "controller/controller_metrics.h"
 #include "controller/store/keeper.h"
 
-/* How long to wait for a snapshot. If the loop is too busy to respond, its previous one is used. */
-#define SNAPSHOT_TIMEOUT_NS (100 * NS_PER_MS)
-/* A loop that has not responded for this long is considered hung. */
-#define HANGS_NS (30 * NS_PER_SECOND)
 /* The shortest interval over which rates are measured. */
 #define RATE_INTERVAL_NS (5 * NS_PER_SECOND)
 
@@ -27,12 +23,21 @@ struct rates {
     double entries_a_second;
 };
 
+/* Probes run on another thread than scrapes, so they have a snapshot of their own. */
+struct probe_state {
+    struct handoffs handoffs;
+    struct handoff handoff;
+    struct quorum_status quorum; /* belongs to the loop while it is requested */
+    bool started;                /* the loop has responded once */
+};
+
 struct controller_monitor {
     struct env *env;
     struct rates rates;
     struct controller *controller;
     struct monitor *pages;
     struct console *console;
+    struct probe_state probe;
     struct handoffs handoffs;
     struct handoff handoff;
     struct controller_metrics metrics[2];
@@ -79,27 +84,39 @@ static void monitor_take(struct controller_monitor *monitor)
 static void monitor_refresh(struct controller_monitor *monitor)
 {
     monitor_take(monitor);
-    handoffs_request(&monitor->handoffs, SNAPSHOT_TIMEOUT_NS);
+    handoffs_request(&monitor->handoffs, MONITOR_SCRAPE_WAIT_NS);
     monitor_take(monitor);
+}
+
+/* Runs on the controller's loop. */
+static void probe_gather(struct handoff *handoff)
+{
+    struct controller_monitor *monitor = CONTAINER_OF(handoff, struct controller_monitor, probe.handoff);
+
+    controller_quorum_status(monitor->controller, &monitor->probe.quorum);
+    handoff_give(handoff);
 }
 
 static void controller_health(void *context, enum health_question question, struct health *health)
 {
-    struct controller_monitor *monitor = context;
-    uint64_t silent_ns;
+    struct probe_state *probe = &((struct controller_monitor *)context)->probe;
 
-    monitor_refresh(monitor);
-    silent_ns = handoff_pending_ns(&monitor->handoff);
-    health_add(health, "loop", silent_ns < HANGS_NS, "%s",
-               silent_ns < HANGS_NS ? "the event loop is responsive" : "the event loop is not responding");
+    probe->started = handoff_take(&probe->handoff) || probe->started;
+    handoffs_request(&probe->handoffs, question == HEALTH_LIVE ? 0 : MONITOR_PROBE_WAIT_NS);
+    const bool current = handoff_take(&probe->handoff);
+    const bool responds = question == HEALTH_READY ? current : handoff_pending_ns(&probe->handoff) < MONITOR_HANGS_NS;
+
+    probe->started = probe->started || current;
+    health_add(health, "loop", responds, "%s",
+               responds ? "the event loop is responsive" : "the event loop is not responding");
     if (question == HEALTH_LIVE) {
         return;
     }
-    health_add(health, "started", monitor->last->known, "%s",
-               monitor->last->known ? "the metadata is loaded" : "the controller is still starting");
-    if (question == HEALTH_READY) {
-        const int32_t leader = monitor->last->known ? monitor->last->quorum.leader_id : QUORUM_ID_UNKNOWN;
-        const bool caught_up = monitor->last->known && monitor->last->quorum.caught_up;
+    health_add(health, "started", probe->started, "%s",
+               probe->started ? "the metadata is loaded" : "the controller is still starting");
+    if (question == HEALTH_READY && current) {
+        const int32_t leader = probe->quorum.leader_id;
+        const bool caught_up = probe->quorum.caught_up;
 
         health_add(health, "quorum", leader >= 0, leader >= 0 ? "controller %d is active" : "no controller is active",
                    leader);
@@ -137,6 +154,7 @@ static void controller_metrics(void *context, struct exposition *out)
 
     monitor_refresh(monitor);
     monitor_update_rates(monitor);
+    monitor_write_staleness(&monitor->handoffs, out);
     controller_metrics_write(monitor->last, out);
     quota_ledger_write_metrics(controller_quotas(monitor->controller), out);
 }
@@ -187,6 +205,9 @@ struct controller_monitor *controller_monitor_start(struct env *env, struct cont
     monitor->draft = &monitor->metrics[1];
     handoffs_init(&monitor->handoffs);
     handoffs_add(&monitor->handoffs, &monitor->handoff);
+    monitor->probe.handoff = (struct handoff){.env = env, .gather = probe_gather};
+    handoffs_init(&monitor->probe.handoffs);
+    handoffs_add(&monitor->probe.handoffs, &monitor->probe.handoff);
     monitor->console = console_create(&(struct console_options){server, machine_members(machine),
                                                                 machine->options.cluster_id,
                                                                 console_descriptors, env, console_look, monitor});
@@ -197,6 +218,8 @@ struct controller_monitor *controller_monitor_start(struct env *env, struct cont
 
 void controller_monitor_stop(struct controller_monitor *monitor)
 {
+    handoffs_cancel(&monitor->handoffs);
+    handoffs_cancel(&monitor->probe.handoffs);
     console_stop(monitor->console);
     monitor_stop(monitor->pages);
 }
@@ -209,5 +232,6 @@ void controller_monitor_destroy(struct controller_monitor *monitor)
     }
     console_destroy(monitor->console);
     handoffs_deinit(&monitor->handoffs);
+    handoffs_deinit(&monitor->probe.handoffs);
     memory_free(monitor);
 }

@@ -37,6 +37,7 @@ struct http_server {
     int descriptor;            /* listens; each daemon gets a duplicate, so the port stays open across restarts */
     uint16_t port;
     struct http_workers *workers; /* NULL without an application */
+    struct http_workers *pages;   /* one thread, for the costly paths */
     struct http_slots *slots;
     /* With TLS: */
     char *identity; /* PEM, which `daemon` borrows */
@@ -144,7 +145,7 @@ static enum MHD_Result refuse(struct exchange *exchange, unsigned code, const ch
 static void write_busy(struct exchange *exchange)
 {
     write_refusal(exchange, MHD_HTTP_TOO_MANY_REQUESTS, "TOO_MANY_REQUESTS",
-                  "The controller is busy with other requests; try again.");
+                  "The server is busy with other requests; try again.");
 }
 
 static const char *client_address(struct MHD_Connection *connection, char text[IP_ADDRESS_TEXT_MAX])
@@ -241,9 +242,15 @@ static void exchange_suspend(struct http_job *job)
 static void exchange_run(struct http_job *job, unsigned worker)
 {
     struct exchange *exchange = CONTAINER_OF(job, struct exchange, job);
-    const struct http_application *application = exchange->request.server->options.application;
+    const struct http_options *options = &exchange->request.server->options;
 
-    application->handle(application->context, worker, &exchange->request, &exchange->answer);
+    if (exchange->claimed) {
+        options->application->handle(options->application->context, worker, &exchange->request, &exchange->answer);
+    } else if (http_workers_are_paused(exchange->request.server->pages)) {
+        write_busy(exchange);
+    } else {
+        options->handle(options->context, &exchange->request, &exchange->answer);
+    }
     exchange->state = EXCHANGE_HANDLED;
     MHD_resume_connection(exchange->request.connection);
 }
@@ -261,14 +268,15 @@ static enum MHD_Result exchange_submit(struct exchange *exchange)
 {
     struct http_request *request = &exchange->request;
     const struct http_application *application = request->server->options.application;
-    const uint64_t caller = application->caller != NULL ? application->caller(application->context, request) : 0;
+    const uint64_t caller =
+        exchange->claimed && application->caller != NULL ? application->caller(application->context, request) : 0;
 
     request->body = buffer_bytes(&exchange->upload);
     exchange->job = (struct http_job){.caller = caller != 0 ? caller : fair_user_id(string_of(request->address)),
                                       .accepted = exchange_suspend,
                                       .run = exchange_run,
                                       .displaced = exchange_displaced};
-    if (http_workers_submit(request->server->workers, &exchange->job)) {
+    if (http_workers_submit(exchange->claimed ? request->server->workers : request->server->pages, &exchange->job)) {
         return MHD_YES;
     }
     write_busy(exchange);
@@ -293,12 +301,8 @@ static enum MHD_Result exchange_dispatch(struct exchange *exchange)
         buffer_append_format(&exchange->body, "only GET and HEAD are supported\n");
     } else if (costly == NULL || strncmp(request->path, costly, strlen(costly)) != 0) {
         server->options.handle(server->options.context, request, &exchange->answer);
-    } else if (http_slot_begin_page(server->slots, slot_of(exchange))) {
-        server->options.handle(server->options.context, request, &exchange->answer);
-        http_slot_end_page(server->slots, slot_of(exchange));
     } else {
-        exchange->answer.code = MHD_HTTP_TOO_MANY_REQUESTS;
-        buffer_append_format(&exchange->body, "too many requests from this address; try again in a second\n");
+        return exchange_submit(exchange);
     }
     return answer_send(exchange);
 }
@@ -470,8 +474,10 @@ static void daemon_stop(struct http_server *server)
 
         /* The library aborts if it is stopped with a suspended connection. */
         http_workers_pause(server->workers, true);
+        http_workers_pause(server->pages, true);
         MHD_stop_daemon(server->daemon);
         http_workers_pause(server->workers, false);
+        http_workers_pause(server->pages, false);
         close(descriptor);
         server->daemon = NULL;
     }
@@ -535,6 +541,7 @@ static void server_free(struct http_server *server)
 {
     daemon_stop(server);
     http_workers_destroy(server->workers);
+    http_workers_destroy(server->pages);
     http_slots_destroy(server->slots);
     close(server->descriptor);
     tls_identity_free(server->identity);
@@ -556,6 +563,7 @@ enum status http_server_start(const struct http_options *options, struct http_se
     server->options.host = NULL;
     server->descriptor = descriptor;
     server->port = port_of(descriptor);
+    server->pages = http_workers_create(1, (options->connections_max + 3) / 4);
     if (options->application != NULL) {
         server->workers = http_workers_create(options->application->workers, (options->connections_max + 1) / 2);
     }

@@ -1,6 +1,6 @@
 /* A process's HTTP listener. It runs on its own thread, so a slow page delays no event loop. That thread serves GET and
- * HEAD for metrics and health probes. The requests of an application, which may have bodies and may block, run on
- * workers, so they delay no probe. Slow clients give way when all connections are taken (slots.h). Built on
+ * HEAD for health probes. Costly pages, and the requests of an application, which may have bodies, may block. They run
+ * on workers, so they delay no probe. Slow clients give way when all connections are taken (slots.h). Built on
  * libmicrohttpd, which no other module includes. */
 #ifndef HTTP_HTTP_H
 #define HTTP_HTTP_H
@@ -59,9 +59,8 @@ struct http_options {
     /* On the server's thread, one request at a time. */
     void (*handle)(void *context, const struct http_request *request, struct http_response *answer);
     void *context;
-    /* Paths that begin with this constant text may take `handle` long. So that probes get their turn, an address whose
-     * requests for them take more than half of the thread's time gets 429 while other connections are open. NULL: there
-     * are none. */
+    /* For paths that begin with this constant text, `handle` runs on a second thread instead, where it may block.
+     * Addresses take turns, and get 429 if such requests hold a quarter of the connections. NULL: there are none. */
     const char *costly_paths;
     const struct http_application *application; /* borrowed; may be NULL */
 };

@@ -12,6 +12,7 @@
 #include "common/http/certificate_metrics.h"
 #include "common/http/http.h"
 #include "common/http/process_metrics.h"
+#include "common/http/snapshot_handoff.h"
 #include "common/json/json.h"
 #include "common/security/credentials.h"
 #include "common/security/keystore.h"
@@ -37,9 +38,7 @@ void health_add(struct health *health, const char *name, bool ok, const char *re
     struct health_check *check;
     va_list arguments;
 
-    if (health->count == HEALTH_CHECKS_MAX) {
-        return;
-    }
+    ASSERT(health->count < HEALTH_CHECKS_MAX);
     check = &health->checks[health->count++];
     check->name = name;
     check->ok = ok;
@@ -80,6 +79,13 @@ static void answer_health(const struct monitor *monitor, enum health_question qu
     json_end_array(&json);
     json_end_object(&json);
     buffer_append(answer->body, "\n", 1);
+}
+
+void monitor_write_staleness(const struct handoffs *handoffs, struct exposition *out)
+{
+    exposition_family(out, METRIC_GAUGE, "millrace_scrape_stale_seconds",
+                      "0 if this page is current. If an event loop did not report in time, the age of its values.");
+    exposition_number(out, NULL, 0, (double)handoffs_stale_ns(handoffs) / 1e9);
 }
 
 static double seconds_now(void)

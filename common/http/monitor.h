@@ -16,12 +16,19 @@
 struct audit_log;
 struct basic_auth;
 struct credentials;
+struct handoffs;
 struct http_application;
 struct image;
 struct keystore;
 
 #define HEALTH_CHECKS_MAX 8
 #define HEALTH_REASON_MAX 192
+/* How long a scrape waits for the loops: half of Prometheus's default timeout. It then uses their previous state. */
+#define MONITOR_SCRAPE_WAIT_NS (5 * NS_PER_SECOND)
+/* How long a probe waits for the server's state. Without it, the server is not ready. */
+#define MONITOR_PROBE_WAIT_NS NS_PER_SECOND
+/* A loop that has not responded for this long is considered hung. */
+#define MONITOR_HANGS_NS (30 * NS_PER_SECOND)
 
 enum health_question { HEALTH_LIVE, HEALTH_STARTED, HEALTH_READY };
 
@@ -38,7 +45,10 @@ struct health {
 
 void health_add(struct health *health, const char *name, bool ok, const char *reason, ...) PRINTF_LIKE(4, 5);
 
-/* All are called on the listener's thread, one at a time. */
+/* Writes the metric that says whether a page lacks the current snapshot of one of `handoffs`. */
+void monitor_write_staleness(const struct handoffs *handoffs, struct exposition *out);
+
+/* `health` is called on the listener's thread and the others on a second one, so that no scrape delays a probe. */
 struct monitor_pages {
     void (*health)(void *context, enum health_question question, struct health *health);
     void (*metrics)(void *context, struct exposition *out);

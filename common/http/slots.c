@@ -23,10 +23,6 @@
  * Otherwise a client that reconnects at once would keep the kernel's accept queue full. */
 #define FLOOD_NS NS_PER_SECOND
 #define CHECK_INTERVAL_NS (20 * NS_PER_MS)
-/* What an address may spend on pages beyond half of the time that passes. */
-#define PAGE_BURST_NS (500 * NS_PER_MS)
-/* With no more connections than this, a probe waits for as few pages. */
-#define PAGE_CONNECTIONS_FREE 2
 
 struct http_slot {
     struct list link;
@@ -51,9 +47,6 @@ struct http_slots {
     uint64_t shed_until_ns; /* belongs to the listener's thread */
     uint64_t flood_until_ns;
     bool ending;
-    /* The listener's thread's: */
-    struct fair_limit page_ns; /* by address */
-    uint64_t page_begun_ns;
 };
 
 static uint64_t now_ns(void)
@@ -151,7 +144,6 @@ static void *watch(void *context)
 static void free_slots(struct http_slots *slots)
 {
     fair_limit_deinit(&slots->waiting);
-    fair_limit_deinit(&slots->page_ns);
     pthread_cond_destroy(&slots->changed);
     pthread_mutex_destroy(&slots->lock);
     memory_free(slots);
@@ -164,7 +156,6 @@ struct http_slots *http_slots_create(int listener, uint32_t count_max)
     pthread_mutex_init(&slots->lock, NULL);
     pthread_cond_init(&slots->changed, NULL);
     fair_limit_init(&slots->waiting);
-    fair_limit_init(&slots->page_ns);
     slots->listener = listener;
     slots->count_max = count_max;
     if (pthread_create(&slots->thread, NULL, watch, slots) != 0) {
@@ -241,24 +232,6 @@ void http_slot_enter(struct http_slots *slots, struct http_slot *slot, enum http
     }
     slot->phase = phase;
     pthread_mutex_unlock(&slots->lock);
-}
-
-bool http_slot_begin_page(struct http_slots *slots, const struct http_slot *slot)
-{
-    const uint64_t now = now_ns();
-
-    fair_limit_forgive(&slots->page_ns, (now - slots->page_begun_ns) / 2);
-    slots->page_begun_ns = now;
-    return fair_limit_used_by(&slots->page_ns, slot->address) < PAGE_BURST_NS ||
-           (http_slots_taken(slots) <= PAGE_CONNECTIONS_FREE && !is_readable(slots->listener));
-}
-
-void http_slot_end_page(struct http_slots *slots, const struct http_slot *slot)
-{
-    /* An address that has had the listener to itself builds up no debt beyond one page. */
-    if (fair_limit_used_by(&slots->page_ns, slot->address) < PAGE_BURST_NS) {
-        fair_limit_add(&slots->page_ns, slot->address, now_ns() - slots->page_begun_ns + 1, NULL);
-    }
 }
 
 uint32_t http_slots_taken(struct http_slots *slots)

@@ -1,7 +1,6 @@
 /* Keeps the HTTP listener's connection slots from being held by clients that send or read slowly, or not at all. While
  * all slots are taken and another client waits to be accepted, a thread closes the connection that has waited longest
- * for its client, among those of the address that has the most. Also rations the time of the listener's thread.
- * Private to common/http. Thread-safe. */
+ * for its client, among those of the address that has the most. Private to common/http. Thread-safe. */
 #ifndef HTTP_SLOTS_H
 #define HTTP_SLOTS_H
 
@@ -30,11 +29,6 @@ struct http_slot *http_slot_take(struct http_slots *slots, int descriptor, struc
 void http_slots_shed_if_late(struct http_slots *slots, int descriptor);
 void http_slot_release(struct http_slots *slots, struct http_slot *slot);
 void http_slot_enter(struct http_slots *slots, struct http_slot *slot, enum http_slot_phase phase);
-
-/* For the listener's thread, around a page that may take long. False: the page is to be refused, without a call of
- * http_slot_end_page, because the slot's address has had its part of the thread's time and others may be waiting. */
-bool http_slot_begin_page(struct http_slots *slots, const struct http_slot *slot);
-void http_slot_end_page(struct http_slots *slots, const struct http_slot *slot);
 
 uint32_t http_slots_taken(struct http_slots *slots);
 /* Whether all slots are taken and a client waits for one. */

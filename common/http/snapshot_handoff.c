@@ -3,7 +3,6 @@
 
 #include "common/base/assert.h"
 
-#include <errno.h>
 #include <time.h>
 
 static uint64_t clock_ns(void)
@@ -17,6 +16,7 @@ static uint64_t clock_ns(void)
 void handoffs_init(struct handoffs *handoffs)
 {
     handoffs->count = 0;
+    atomic_init(&handoffs->cancelled, false);
     ASSERT(sem_init(&handoffs->given_any, 0, 0) == 0);
 }
 
@@ -25,6 +25,7 @@ void handoffs_add(struct handoffs *handoffs, struct handoff *handoff)
     ASSERT(handoffs->count < HANDOFFS_MAX);
     handoff->given_any = &handoffs->given_any;
     handoff->taken = true;
+    handoff->taken_ns = clock_ns();
     atomic_init(&handoff->pending, false);
     handoffs->each[handoffs->count++] = handoff;
 }
@@ -45,6 +46,7 @@ void handoff_give(struct handoff *handoff)
 {
     sem_t *given_any = handoff->given_any;
 
+    ASSERT(atomic_load(&handoff->pending));
     atomic_store(&handoff->pending, false);
     sem_post(given_any);
 }
@@ -65,6 +67,7 @@ bool handoff_take(struct handoff *handoff)
         return false;
     }
     handoff->taken = true;
+    handoff->taken_ns = handoff->asked_ns;
     return true;
 }
 
@@ -75,21 +78,39 @@ uint64_t handoff_pending_ns(const struct handoff *handoff)
     return handoff_has(handoff) || now_ns <= handoff->asked_ns ? 0 : now_ns - handoff->asked_ns;
 }
 
-static bool handoffs_have_all(const struct handoffs *handoffs)
+uint64_t handoffs_stale_ns(const struct handoffs *handoffs)
 {
+    const uint64_t now_ns = clock_ns();
+    uint64_t oldest_ns = now_ns;
+
     for (uint32_t i = 0; i < handoffs->count; i++) {
-        if (!handoff_has(handoffs->each[i])) {
-            return false;
+        if (!handoffs->each[i]->taken && handoffs->each[i]->taken_ns < oldest_ns) {
+            oldest_ns = handoffs->each[i]->taken_ns;
         }
     }
-    return true;
+    return now_ns - oldest_ns;
+}
+
+void handoffs_cancel(struct handoffs *handoffs)
+{
+    atomic_store(&handoffs->cancelled, true);
+    sem_post(&handoffs->given_any);
+}
+
+static void handoffs_await(struct handoffs *handoffs, const struct handoff *handoff, uint64_t timeout_ns)
+{
+    const uint64_t end_ns = handoff->asked_ns + timeout_ns;
+    const struct timespec end = {.tv_sec = (time_t)(end_ns / NS_PER_SECOND), .tv_nsec = (long)(end_ns % NS_PER_SECOND)};
+
+    /* The post may be that of another loop or of an earlier snapshot; that only costs one more check. */
+    while (!handoff_has(handoff) && !atomic_load(&handoffs->cancelled) && clock_ns() < end_ns) {
+        (void)sem_clockwait(&handoffs->given_any, CLOCK_MONOTONIC, &end);
+    }
 }
 
 void handoffs_request(struct handoffs *handoffs, uint64_t timeout_ns)
 {
     const uint64_t now_ns = clock_ns();
-    const uint64_t end_ns = now_ns + timeout_ns;
-    const struct timespec end = {.tv_sec = (time_t)(end_ns / NS_PER_SECOND), .tv_nsec = (long)(end_ns % NS_PER_SECOND)};
 
     for (uint32_t i = 0; i < handoffs->count; i++) {
         struct handoff *handoff = handoffs->each[i];
@@ -102,10 +123,7 @@ void handoffs_request(struct handoffs *handoffs, uint64_t timeout_ns)
             env_post(handoff->env, &handoff->message);
         }
     }
-    /* A snapshot that came late last time may have left a post on the semaphore; that only costs one more check. */
-    while (!handoffs_have_all(handoffs)) {
-        if (sem_clockwait(&handoffs->given_any, CLOCK_MONOTONIC, &end) != 0 && errno == ETIMEDOUT) {
-            return;
-        }
+    for (uint32_t i = 0; i < handoffs->count; i++) {
+        handoffs_await(handoffs, handoffs->each[i], timeout_ns);
     }
 }

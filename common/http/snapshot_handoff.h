@@ -21,6 +21,7 @@ struct handoff {
     struct env_message message;
     sem_t *given_any;
     uint64_t asked_ns; /* monotonic */
+    uint64_t taken_ns; /* when the snapshot that the requester has was requested */
     bool taken;        /* the requester has taken the last snapshot */
     atomic_bool pending;
 };
@@ -31,6 +32,7 @@ struct handoffs {
     struct handoff *each[HANDOFFS_MAX];
     uint32_t count;
     sem_t given_any;
+    atomic_bool cancelled;
 };
 
 void handoffs_init(struct handoffs *handoffs);
@@ -40,8 +42,12 @@ void handoffs_add(struct handoffs *handoffs, struct handoff *handoff);
 void handoffs_deinit(struct handoffs *handoffs);
 
 /* On the requester's thread. Sends a request to each loop that has none pending, then waits until all have delivered,
- * for at most `timeout_ns`. */
+ * but for no loop beyond `timeout_ns` after its request. A loop that hangs therefore delays only one call. */
 void handoffs_request(struct handoffs *handoffs, uint64_t timeout_ns);
+/* On any thread, when the loops have ended: handoffs_request stops waiting, now and in future. */
+void handoffs_cancel(struct handoffs *handoffs);
+/* 0 if the snapshots of all requests have been taken; otherwise the age of the oldest that stands in for one. */
+uint64_t handoffs_stale_ns(const struct handoffs *handoffs);
 /* Whether a snapshot was delivered since the last call; the requester now owns it. */
 bool handoff_take(struct handoff *handoff);
 bool handoff_is_pending(const struct handoff *handoff);

@@ -1,22 +1,26 @@
 /* The rounds of the lag service: see lag_service.h. */
 #include "storage-node/lag/lag_service.h"
 
+#include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/rpc/client_ids.h"
 #include "storage-node/server/shard/service.h"
 
-#define ROUND_NS NS_PER_SECOND
-/* How long a round waits for a node. The rows of a slower one stay unknown. It covers one round trip: each request has
- * its own timeout, and connections outlast rounds. */
-#define REQUEST_TIMEOUT_MS 700
+#define REUSE_NS NS_PER_SECOND
+/* How long a round waits for a node. The rows of a slower one stay unknown. All requests to a node are sent at once, so
+ * the time grows with the partitions. */
+#define REQUEST_TIMEOUT_MS 1500
+#define PARTITIONS_PER_TIMEOUT_MS 20
 #define CONNECT_TIMEOUT_MS 3000
 #define RECONNECT_MS 100
 #define RESPONSE_BYTES_MAX (16U << 20)
-/* The timestamps that one round looks up in a partition. */
+/* The timestamps that one query looks up in a partition. */
 #define PARTITION_TIMES_MAX 4096
-/* Between two complete rounds lie so many partial ones, and one more for each so many rows. */
-#define PARTIAL_ROUNDS_MIN 2
-#define ROWS_PER_PARTIAL_ROUND 2000
+/* A leader does not wait for its disk: it omits the timestamp, and starts to read. The next scrape may be minutes away,
+ * so a round asks again while that yields timestamps. */
+#define RETRY_PAUSE_NS (50 * NS_PER_MS)
+#define RETRY_FOR_NS NS_PER_SECOND
+#define FUTILE_RETRIES_MAX 3
 
 /* The client is used only while there is a draft, and the shards' image does not change meanwhile. */
 static enum status lag_address(void *context, const struct kafka_server *server, char host[NET_HOST_MAX + 1],
@@ -38,21 +42,49 @@ static int32_t lag_leader(void *context, struct string name, int32_t index)
     return topic != NULL && topic_image_partition(topic, index, &partition) ? partition.leader : -1;
 }
 
+static size_t count_untimed(const struct lag_row *rows, size_t count)
+{
+    size_t untimed = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        const struct lag lag = lag_row_lag(&rows[i], 0);
+
+        untimed += !rows[i].hidden && lag.records > 0 && rows[i].time_ms == KAFKA_UNKNOWN ? 1 : 0;
+    }
+    return untimed;
+}
+
 static void lag_answered(void *context)
 {
     struct lag_service *lag = context;
+    const uint64_t now_ns = env_now_ns(lag->env);
+    const bool first = lag->retry_until_ns == 0;
 
     for (size_t i = 0; i < lag->query.count; i++) {
-        lag_table_take(lag->draft, &lag->query.partitions[i]);
+        if (first || lag->query.partitions[i].end >= 0) {
+            lag_table_take(lag->draft, &lag->query.partitions[i]);
+        }
     }
     arena_reset(&lag->arena);
+    const size_t untimed = count_untimed(lag->draft->rows, lag->draft->count);
+
+    lag->futile_retries = first || untimed < lag->untimed ? 0 : lag->futile_retries + 1;
+    lag->retry_until_ns = first ? now_ns + RETRY_FOR_NS : lag->retry_until_ns;
+    lag->untimed = untimed;
+    if (untimed > 0 && lag->futile_retries < FUTILE_RETRIES_MAX && now_ns < lag->retry_until_ns) {
+        env_timer_start(lag->env, &lag->timer, RETRY_PAUSE_NS);
+        return;
+    }
     lag_table_unref(lag->last);
     lag->last = lag->draft;
     lag->draft = NULL;
+    lag->completed_ns = now_ns;
+    handoff_give(&lag->handoff);
 }
 
-static void lag_ask_leaders(struct lag_service *lag)
+static void lag_ask_leaders(void *context)
 {
+    struct lag_service *lag = context;
     const struct lag_table *table = lag->draft;
     int64_t *offsets = arena_need(&lag->arena, table->count + 1, sizeof(*offsets));
     int64_t *times = arena_need(&lag->arena, table->count + 1, sizeof(*times));
@@ -62,7 +94,7 @@ static void lag_ask_leaders(struct lag_service *lag)
         partitions++;
     }
     lag->query = (struct offsets_query){
-        .options = {.start = true, .end = true, .timeout_ms = REQUEST_TIMEOUT_MS},
+        .options = {.start = true, .end = true},
         .partitions = arena_need(&lag->arena, partitions, sizeof(struct partition_offsets)),
         .done = lag_answered,
         .context = lag};
@@ -71,7 +103,9 @@ static void lag_ask_leaders(struct lag_service *lag)
         const struct topic_image *topic = image_topic_by_name(lag->shares[0].image, rows->topic);
 
         count = lag_table_partition_size(table, i);
-        if (lag_rows_prepare(rows, count, topic != NULL ? topic_image_id(topic) : UUID_ZERO, table->now_ms)) {
+        if (lag->retry_until_ns > 0
+                ? count_untimed(rows, count) > 0
+                : lag_rows_prepare(rows, count, topic != NULL ? topic_image_id(topic) : UUID_ZERO, table->now_ms)) {
             lag->query.partitions[lag->query.count++] =
                 (struct partition_offsets){.topic = rows->topic,
                                            .partition = rows->partition,
@@ -80,10 +114,11 @@ static void lag_ask_leaders(struct lag_service *lag)
                                            .time_count = lag_rows_plan(rows, count, PARTITION_TIMES_MAX, &offsets[i])};
         }
     }
+    lag->query.options.timeout_ms = REQUEST_TIMEOUT_MS + (uint32_t)(lag->query.count / PARTITIONS_PER_TIMEOUT_MS);
     offsets_query_start(&lag->client, &lag->query);
 }
 
-/* The table takes over the names, because it outlives the shards' next scan. */
+/* Moves the shards' rows and names into a new table. */
 static struct lag_table *lag_collect(const struct lag_service *lag)
 {
     struct lag_table *table = lag_table_create();
@@ -92,11 +127,10 @@ static struct lag_table *lag_collect(const struct lag_service *lag)
     for (uint32_t i = 0; i < lag->share_count; i++) {
         count += lag->shares[i].count;
     }
-    count = count < LAG_ROWS_MAX ? count : LAG_ROWS_MAX;
     table->rows = arena_need(&table->arena, count, sizeof(*table->rows));
     table->now_ms = env_wall_ms(lag->env);
     for (uint32_t i = 0; i < lag->share_count; i++) {
-        for (size_t j = 0; j < lag->shares[i].count && table->count < count; j++) {
+        for (size_t j = 0; j < lag->shares[i].count; j++) {
             const struct lag_row *from = &lag->shares[i].rows[j];
             const struct lag_row *last = table->count > 0 ? &table->rows[table->count - 1] : NULL;
             struct lag_row *row = &table->rows[table->count++];
@@ -109,29 +143,10 @@ static struct lag_table *lag_collect(const struct lag_service *lag)
                              ? last->topic
                              : arena_copy_string(&table->arena, from->topic);
         }
+        shard_commits_free_rows(&lag->shares[i]);
     }
-    lag_table_order(table, lag->complete ? lag->last : NULL);
+    lag_table_order(table, lag->last);
     return table;
-}
-
-static void lag_gather(struct lag_service *lag, bool complete)
-{
-    lag->complete = complete;
-    lag->partial_rounds = complete ? 0 : lag->partial_rounds + 1;
-    lag->pending = lag->share_count;
-    for (uint32_t i = 0; i < lag->share_count; i++) {
-        shard_commits_gather(&lag->shares[i], complete);
-    }
-}
-
-static bool lag_has_removals(const struct lag_service *lag)
-{
-    for (uint32_t i = 0; i < lag->share_count; i++) {
-        if (lag->shares[i].removed) {
-            return true;
-        }
-    }
-    return false;
 }
 
 static void lag_gathered(struct shard_commits *share)
@@ -142,46 +157,26 @@ static void lag_gathered(struct shard_commits *share)
     if (lag->pending > 0 || lag->stopping) {
         return;
     }
-    if (!lag->complete && lag_has_removals(lag)) {
-        lag_gather(lag, true);
-        return;
-    }
     lag->draft = lag_collect(lag);
-    if (!lag->complete) {
-        struct lag_table *changes = lag->draft;
-
-        lag->draft = lag_table_merge(lag->last, changes);
-        lag_table_unref(changes);
-    }
-    lag_ask_leaders(lag);
+    lag->retry_until_ns = 0;
+    /* In a new iteration: sorting may have taken long, and timeouts count from the iteration's start. */
+    env_timer_start(lag->env, &lag->timer, NS_PER_MS);
 }
 
-/* Starts a round, unless the previous one is still running. */
-static void lag_round(void *context)
-{
-    struct lag_service *lag = context;
-
-    if (!lag->stopping) {
-        env_timer_start(lag->env, &lag->timer, ROUND_NS);
-    }
-    if (lag->pending == 0 && lag->draft == NULL) {
-        lag_gather(lag, lag->last == NULL ||
-                            lag->partial_rounds >= PARTIAL_ROUNDS_MIN + (lag->last->count / ROWS_PER_PARTIAL_ROUND));
-    }
-}
-
-static void lag_show(struct handoff *handoff)
+static void lag_requested(struct handoff *handoff)
 {
     struct lag_service *lag = CONTAINER_OF(handoff, struct lag_service, handoff);
 
-    lag_table_unref(lag->shown);
-    lag->shown = lag->last != NULL ? lag_table_ref(lag->last) : NULL;
-    handoff_give(handoff);
-}
-
-static void lag_begin(struct env_message *message)
-{
-    lag_round(CONTAINER_OF(message, struct lag_service, start));
+    ASSERT(lag->pending == 0 && lag->draft == NULL);
+    if (lag->last != NULL && env_now_ns(lag->env) - lag->completed_ns < REUSE_NS) {
+        handoff_give(handoff);
+        return;
+    }
+    atomic_store(&lag->uncommitted, 0);
+    lag->pending = lag->share_count;
+    for (uint32_t i = 0; i < lag->share_count; i++) {
+        shard_commits_gather(&lag->shares[i]);
+    }
 }
 
 static void lag_end(struct env_message *message)
@@ -205,23 +200,22 @@ void lag_service_init(struct lag_service *lag, struct env *env, const struct ser
                                                  .reconnect_ms = RECONNECT_MS,
                                                  .context = lag};
 
-    *lag = (struct lag_service){.handoff = {.env = env, .gather = lag_show},
+    *lag = (struct lag_service){.handoff = {.env = env, .gather = lag_requested},
                                 .env = env,
                                 .node_id = service->node_id,
                                 .network = service->network,
                                 .share_count = service->shard_count,
-                                .start.deliver = lag_begin,
                                 .stop.deliver = lag_end};
     lag->shares = memory_alloc_zero(lag->share_count, sizeof(*lag->shares));
     for (uint32_t i = 0; i < lag->share_count; i++) {
         shard_commits_init(&lag->shares[i], &service->shards[i], env);
         lag->shares[i].gathered = lag_gathered;
         lag->shares[i].context = lag;
+        lag->shares[i].uncommitted = &lag->uncommitted;
     }
     kafka_client_init(&lag->client, env, &options);
     arena_init(&lag->arena, SIZE_MAX / 2);
-    env_timer_init(&lag->timer, lag_round, lag);
-    env_post(env, &lag->start);
+    env_timer_init(&lag->timer, lag_ask_leaders, lag);
 }
 
 void lag_service_stop(struct lag_service *lag, void (*stopped)(void *context), void *context)
@@ -238,7 +232,6 @@ void lag_service_deinit(struct lag_service *lag)
     }
     kafka_client_deinit(&lag->client);
     arena_deinit(&lag->arena);
-    lag_table_unref(lag->shown);
     lag_table_unref(lag->last);
     lag_table_unref(lag->draft);
     memory_free(lag->shares);

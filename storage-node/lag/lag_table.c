@@ -4,7 +4,6 @@
 #include "common/base/memory.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 struct lag_table *lag_table_create(void)
 {
@@ -23,12 +22,9 @@ struct lag_table *lag_table_ref(struct lag_table *table)
 
 void lag_table_unref(struct lag_table *table)
 {
-    while (table != NULL && atomic_fetch_sub(&table->references, 1) == 1) {
-        struct lag_table *names = table->names;
-
+    if (table != NULL && atomic_fetch_sub(&table->references, 1) == 1) {
         arena_deinit(&table->arena);
         memory_free(table);
-        table = names;
     }
 }
 
@@ -108,14 +104,13 @@ void lag_table_order(struct lag_table *table, const struct lag_table *before)
     }
 }
 
-/* The index of the first row from `low` on for which `compare` with `key` gives at least `least`. The steps double at
- * first, so the cost is logarithmic in the distance. */
-static size_t search(const struct lag_table *table, size_t low, const struct lag_row *key,
-                     int (*compare)(const struct lag_row *x, const struct lag_row *y), int least)
+/* The index of the first row from `low` on for which compare_partitions with `key` gives at least `least`. The steps
+ * double at first, so the cost is logarithmic in the distance. */
+static size_t search(const struct lag_table *table, size_t low, const struct lag_row *key, int least)
 {
     size_t high = low;
 
-    for (size_t step = 1; high < table->count && compare(&table->rows[high], key) < least; step *= 2) {
+    for (size_t step = 1; high < table->count && compare_partitions(&table->rows[high], key) < least; step *= 2) {
         low = high + 1;
         high += step;
     }
@@ -123,7 +118,7 @@ static size_t search(const struct lag_table *table, size_t low, const struct lag
     while (low < high) {
         const size_t middle = low + ((high - low) / 2);
 
-        if (compare(&table->rows[middle], key) < least) {
+        if (compare_partitions(&table->rows[middle], key) < least) {
             low = middle + 1;
         } else {
             high = middle;
@@ -132,56 +127,17 @@ static size_t search(const struct lag_table *table, size_t low, const struct lag
     return low;
 }
 
-static void append_rows(struct lag_table *table, const struct lag_table *from, size_t begin, size_t end)
-{
-    if (end > begin) {
-        memcpy(&table->rows[table->count], &from->rows[begin], (end - begin) * sizeof(*table->rows));
-        table->count += end - begin;
-    }
-}
-
-struct lag_table *lag_table_merge(struct lag_table *before, const struct lag_table *changes)
-{
-    struct lag_table *table = lag_table_create();
-    size_t room = LAG_ROWS_MAX - before->count;
-    size_t at = 0;
-
-    table->names = lag_table_ref(before->names != NULL ? before->names : before);
-    table->now_ms = changes->now_ms;
-    table->rows = arena_need(&table->arena, before->count + changes->count, sizeof(*table->rows));
-    for (size_t i = 0; i < changes->count; i++) {
-        struct lag_row row = changes->rows[i];
-        const size_t next = search(before, at, &row, compare_names, 0);
-
-        append_rows(table, before, at, next);
-        at = next;
-        if (at < before->count && compare_names(&before->rows[at], &row) == 0) {
-            row.group = before->rows[at].group;
-            row.topic = before->rows[at].topic;
-            take_time(&row, &before->rows[at++]);
-            table->rows[table->count++] = row;
-        } else if (room > 0) {
-            room--;
-            row.group = arena_copy_string(&table->names->arena, row.group);
-            row.topic = arena_copy_string(&table->names->arena, row.topic);
-            table->rows[table->count++] = row;
-        }
-    }
-    append_rows(table, before, at, before->count);
-    return table;
-}
-
 size_t lag_table_partition_size(const struct lag_table *table, size_t first)
 {
-    return search(table, first + 1, &table->rows[first], compare_partitions, 1) - first;
+    return search(table, first + 1, &table->rows[first], 1) - first;
 }
 
 struct lag_row *lag_table_find(const struct lag_table *table, struct string topic, int32_t partition, size_t *count)
 {
     const struct lag_row key = {.topic = topic, .partition = partition};
-    const size_t first = search(table, 0, &key, compare_partitions, 0);
+    const size_t first = search(table, 0, &key, 0);
 
-    *count = search(table, first, &key, compare_partitions, 1) - first;
+    *count = search(table, first, &key, 1) - first;
     return *count > 0 ? &table->rows[first] : NULL;
 }
 

@@ -1,5 +1,5 @@
 /* A snapshot of committed offsets and consumer lag, with one row per group and partition. The lag service builds a new
- * table each second. A complete table is immutable and reference-counted, so threads can share it.
+ * table for a scrape. A complete table is immutable and reference-counted, so threads can share it.
  *
  * Free of I/O: lag_service.c queries the leaders. */
 #ifndef LAG_LAG_TABLE_H
@@ -11,18 +11,15 @@
 
 #include <stdatomic.h>
 
-/* The maximum number of rows. A node's further committed offsets are left out. */
-#define LAG_ROWS_MAX ((size_t)1 << 19)
-
 /* How long a record's timestamp is cached. It is then looked up again, because the record may have been deleted; by
- * default, retention runs at this interval. These reads are most of what idle groups cost. */
+ * default, retention runs at this interval. */
 #define LAG_TIME_KNOWN_MS 300000
 
 struct lag_row {
     struct string group;
     struct string topic;
     struct uuid topic_id;
-    int32_t partition;
+    int32_t partition; /* -1: stands for those without a commit that were left out; its lag stays unknown */
     int32_t asked;     /* 1 + the index of its offset in those from lag_rows_plan; 0: not among them */
     int64_t committed; /* the offset of the next record to consume */
     int64_t start;     /* of the log; -1: unknown */
@@ -37,7 +34,6 @@ struct lag_row {
 struct lag_table {
     atomic_uint references;
     struct arena arena;
-    struct lag_table *names; /* a reference to the table whose arena has the rows' names; NULL: this one's has */
     struct lag_row *rows; /* sorted by topic, partition and group */
     size_t count;
     int64_t now_ms; /* wall clock when the high watermarks were requested */
@@ -50,10 +46,6 @@ void lag_table_unref(struct lag_table *table); /* NULL is allowed */
 /* Call once the rows are filled in. Sorts them, removes duplicates, and copies the timestamps that the previous table
  * `before` (may be NULL) has cached for the same records. */
 void lag_table_order(struct lag_table *table, const struct lag_table *before);
-/* Returns a new table with the rows of `before`, replaced and extended by those of `changes`, and with the latter's
- * `now_ms`. Both must be in order. Unchanged rows are copied in blocks and share their names with `before`. New names
- * are added to the same arena, so only one thread may merge; others may read `before` meanwhile. */
-struct lag_table *lag_table_merge(struct lag_table *before, const struct lag_table *changes);
 /* The number of rows of the partition whose first row has the index `first`. */
 size_t lag_table_partition_size(const struct lag_table *table, size_t first);
 /* Returns the first row of a partition and sets `*count` to the number of its rows; NULL if there are none. */

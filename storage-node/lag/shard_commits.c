@@ -7,6 +7,9 @@
 /* The offsets scanned per loop iteration, and per unit of cost (env_spend). */
 #define OFFSETS_PER_TURN THRESHOLD("lag.offsets_per_turn", 512, 1, 4)
 #define OFFSETS_PER_COST 8
+/* A row for a commit takes about as much memory as the coordinator spends on it, and needs no limit. A subscription
+ * costs one name and yields a row for each partition. Beyond so many of those, a group's lag is unknown. */
+#define UNCOMMITTED_ROWS_MAX ((size_t)1 << 19)
 
 static void scan_returned(struct env_message *message)
 {
@@ -19,9 +22,6 @@ static void scan_append(struct shard_commits *share, struct lag_row row)
 {
     const struct lag_row *last;
 
-    if (share->count == LAG_ROWS_MAX) {
-        return;
-    }
     if (share->count == share->capacity) {
         share->capacity = share->capacity > 0 ? 2 * share->capacity : 64;
         share->rows = memory_resize(share->rows, share->capacity, sizeof(*share->rows));
@@ -55,12 +55,17 @@ static size_t scan_add_uncommitted(void *context, struct string group, struct st
 
     for (int32_t i = 0; i < count; i++) {
         if (offsets == NULL || committed_topic_find(offsets, i) == NULL) {
+            const bool fits = atomic_fetch_add(share->uncommitted, 1) < UNCOMMITTED_ROWS_MAX;
+
             scan_append(share, (struct lag_row){.group = group,
                                                 .topic = name,
                                                 .topic_id = topic_image_id(topic),
-                                                .partition = i,
+                                                .partition = fits ? i : -1,
                                                 .committed = -1,
                                                 .uncommitted = true});
+            if (!fits) {
+                return (size_t)i;
+            }
         }
     }
     return (size_t)count;
@@ -77,7 +82,6 @@ static void scan_resume(struct env_step *step)
             return;
         }
     }
-    share->removed = groups->offset_removals != share->removals;
     share->image = image_ref(share->shard->image);
     share->message = (struct env_message){.deliver = scan_returned};
     env_post(share->asker, &share->message);
@@ -87,10 +91,7 @@ static void scan_begin(struct env_message *message)
 {
     struct shard_commits *share = CONTAINER_OF(message, struct shard_commits, message);
 
-    if (share->complete) {
-        share->removals = share->shard->groups.offset_removals;
-    }
-    group_service_begin_scan(&share->shard->groups, share->complete);
+    group_service_begin_scan(&share->shard->groups);
     scan_resume(&share->step);
 }
 
@@ -108,16 +109,20 @@ void shard_commits_deinit(struct shard_commits *share)
     arena_deinit(&share->arena);
 }
 
-void shard_commits_gather(struct shard_commits *share, bool complete)
+void shard_commits_free_rows(struct shard_commits *share)
 {
-    image_unref(share->image);
-    share->image = NULL;
     memory_free(share->rows);
     share->rows = NULL;
     share->capacity = 0;
     share->count = 0;
-    share->complete = complete;
     arena_reset(&share->arena);
+}
+
+void shard_commits_gather(struct shard_commits *share)
+{
+    image_unref(share->image);
+    share->image = NULL;
+    shard_commits_free_rows(share);
     share->message = (struct env_message){.deliver = scan_begin};
     env_post(share->shard->env, &share->message);
 }

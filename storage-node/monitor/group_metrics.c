@@ -106,6 +106,21 @@ static void write_seconds(struct exposition *out, const struct metric_label *lab
     }
 }
 
+static void write_omitted(const struct lag_sums *sums, size_t listed, struct exposition *out)
+{
+    uint64_t unknown = 0;
+    uint64_t unlisted = 0;
+
+    for (size_t i = 0; i < sums->group_count; i++) {
+        unknown += sums->groups[i].total.records < 0 ? 1 : 0;
+        unlisted += sums->groups[i].total.records >= 0 && i >= listed ? 1 : 0;
+    }
+    exposition_family(out, METRIC_GAUGE, "millrace_omitted_groups",
+                      "Groups whose lag is not on this page, because it is unknown or for the page's size.");
+    exposition_count(out, &(struct metric_label){"reason", STRING("unknown")}, 1, unknown);
+    exposition_count(out, &(struct metric_label){"reason", STRING("size")}, 1, unlisted);
+}
+
 void group_metrics_write(const struct lag_table *table, int64_t now_ms, struct exposition *out)
 {
     struct lag_sums sums = {.group_count = 0};
@@ -121,6 +136,7 @@ void group_metrics_write(const struct lag_table *table, int64_t now_ms, struct e
         qsort(sums.groups, sums.group_count, sizeof(*sums.groups), compare_by_lag);
     }
     count = groups_that_fit(&sums);
+    write_omitted(&sums, count, out);
     exposition_family(out, METRIC_UNTYPED, "kafka_consumergroup_group_sum_lag",
                       "Lag of the group in records, summed over its partitions.");
     for (size_t i = 0; i < count; i++) {

@@ -219,4 +219,6 @@ void mirror_metrics_write(const struct mirror_report *stored, const struct mirro
         }
     }
     write_link_values(links, count, out);
+    exposition_family(out, METRIC_GAUGE, "millrace_omitted_links", "Mirror links that have no series on this page.");
+    exposition_count(out, NULL, 0, view.link_count - count);
 }

@@ -12,12 +12,6 @@
 
 #include <time.h>
 
-/* How long to wait for the loops' snapshots. A loop that is too busy to respond is represented by its previous one. */
-#define SNAPSHOT_TIMEOUT_NS (100 * NS_PER_MS)
-/* The longer wait for a loop's first snapshot, without which there are no totals. */
-#define FIRST_SNAPSHOT_TIMEOUT_NS (3 * NS_PER_SECOND)
-/* A loop that has not responded for this long is considered hung. */
-#define HANGS_NS (30 * NS_PER_SECOND)
 /* The shortest interval over which a loop's idle ratio is measured. */
 #define IDLE_NS (5 * NS_PER_SECOND)
 
@@ -27,9 +21,26 @@ struct loop_idle {
     double share;
 };
 
+/* One thread's copy of the state of the whole node. Renewing it visits no partition. */
+struct state_copy {
+    struct node *node;
+    struct handoffs handoffs;
+    struct handoff handoff;
+    struct node_metrics draft; /* belongs to the first loop while it is requested */
+    struct node_metrics last;
+};
+
 struct node_monitor {
     struct node *node;
     struct monitor *pages;
+    /* Of the thread that serves the probes. */
+    struct handoffs pings;
+    struct handoff ping[NODE_LOOPS_MAX];
+    struct state_copy probed;
+    struct image *counted; /* a reference to the image in which `out_of_sync` replicas were counted, or NULL */
+    size_t out_of_sync;
+    /* Of the thread that serves the metrics. */
+    struct state_copy logins; /* so that a wrong password does not cost a scrape */
     struct handoffs handoffs;
     struct shard_metrics *shards;
     uint32_t shard_count;
@@ -55,6 +66,44 @@ static void node_snapshot(void *context, struct node_metrics *state)
     }
 }
 
+static void state_gather(struct handoff *handoff)
+{
+    struct state_copy *copy = CONTAINER_OF(handoff, struct state_copy, handoff);
+
+    image_unref(copy->draft.image);
+    copy->draft = (struct node_metrics){0};
+    node_snapshot(copy->node, &copy->draft);
+    handoff_give(handoff);
+}
+
+static void state_init(struct state_copy *copy, struct node *node)
+{
+    copy->node = node;
+    copy->handoff = (struct handoff){.env = node->env, .gather = state_gather};
+    handoffs_init(&copy->handoffs);
+    handoffs_add(&copy->handoffs, &copy->handoff);
+}
+
+static void state_deinit(struct state_copy *copy)
+{
+    image_unref(copy->draft.image);
+    image_unref(copy->last.image);
+    handoffs_deinit(&copy->handoffs);
+}
+
+/* False if the first loop has not responded in time; `last` then stays as it was. */
+static bool state_renew(struct state_copy *copy, uint64_t timeout_ns)
+{
+    handoffs_request(&copy->handoffs, timeout_ns);
+    if (!handoff_take(&copy->handoff)) {
+        return false;
+    }
+    image_unref(copy->last.image);
+    copy->last = copy->draft;
+    copy->draft.image = NULL;
+    return true;
+}
+
 /* Takes over the snapshots that the loops have delivered since the last call. */
 static void monitor_take(struct node_monitor *monitor)
 {
@@ -63,29 +112,30 @@ static void monitor_take(struct node_monitor *monitor)
     }
     if (handoff_take(&monitor->lag.handoff)) {
         lag_table_unref(monitor->lag_table);
-        monitor->lag_table = monitor->lag.shown != NULL ? lag_table_ref(monitor->lag.shown) : NULL;
+        monitor->lag_table = lag_table_ref(monitor->lag.last);
     }
 }
 
 static void monitor_refresh(struct node_monitor *monitor)
 {
     monitor_take(monitor);
-    handoffs_request(&monitor->handoffs, SNAPSHOT_TIMEOUT_NS);
+    handoffs_request(&monitor->handoffs, MONITOR_SCRAPE_WAIT_NS);
     monitor_take(monitor);
 }
 
 /* --- health --- */
 
-static void check_loops(const struct node_monitor *monitor, struct health *health)
+static void check_loops(struct node_monitor *monitor, struct health *health)
 {
     uint64_t silent_ns = 0;
 
+    handoffs_request(&monitor->pings, 0);
     for (uint32_t i = 0; i < monitor->shard_count; i++) {
-        const uint64_t pending_ns = handoff_pending_ns(&monitor->shards[i].handoff);
+        const uint64_t pending_ns = handoff_pending_ns(&monitor->ping[i]);
 
         silent_ns = pending_ns > silent_ns ? pending_ns : silent_ns;
     }
-    if (silent_ns < HANGS_NS) {
+    if (silent_ns < MONITOR_HANGS_NS) {
         health_add(health, "loops", true, "all event loops are responsive");
     } else {
         health_add(health, "loops", false, "an event loop has not responded for %llu seconds",
@@ -93,9 +143,14 @@ static void check_loops(const struct node_monitor *monitor, struct health *healt
     }
 }
 
-static void check_replicas(const struct node_metrics *state, int32_t node_id, struct health *health)
+static void check_replicas(struct node_monitor *monitor, struct image *image, struct health *health)
 {
-    const size_t lagging = state->image != NULL ? node_replicas_out_of_sync(state->image, node_id) : 0;
+    if (image != monitor->counted) {
+        image_unref(monitor->counted);
+        monitor->counted = image_ref(image);
+        monitor->out_of_sync = node_replicas_out_of_sync(image, monitor->node->id);
+    }
+    const size_t lagging = monitor->out_of_sync;
 
     if (lagging == 0) {
         health_add(health, "replicas", true, "all replicas of partitions with a leader are in sync");
@@ -108,18 +163,22 @@ static void check_replicas(const struct node_metrics *state, int32_t node_id, st
 static void node_health(void *context, enum health_question question, struct health *health)
 {
     struct node_monitor *monitor = context;
-    const struct node_metrics *state;
+    const struct node_metrics *state = &monitor->probed.last;
 
-    monitor_refresh(monitor);
-    state = &monitor->shards[0].last->node;
     check_loops(monitor, health);
     if (question == HEALTH_LIVE) {
         return;
     }
+    const bool current = state_renew(&monitor->probed, MONITOR_PROBE_WAIT_NS);
+
     health_add(health, "started", state->ready, "%s",
                state->ready ? "the node is registered and has all metadata"
                             : "the node is waiting for the controllers or loading its logs: see the server log");
     if (question == HEALTH_STARTED) {
+        return;
+    }
+    if (!current) {
+        health_add(health, "serving", false, "the first event loop is not responding");
         return;
     }
     health_add(health, "serving", state->ready && !state->stopping && !state->fenced && !state->unheard, "%s",
@@ -128,7 +187,7 @@ static void node_health(void *context, enum health_question question, struct hea
                : state->unheard ? "no controller accepts heartbeats: the node is fenced, or no controller is active"
                : state->ready   ? "the node is serving clients"
                                 : "the node is still starting");
-    check_replicas(state, monitor->node->id, health);
+    check_replicas(monitor, state->image, health);
     health_add(health, "disks", state->failed == 0, "%s",
                state->failed == 0 ? "all log directories are online" : "a log directory is offline");
 }
@@ -203,10 +262,7 @@ static void write_page(struct node_monitor *monitor, bool partitions, struct exp
     };
 
     monitor_refresh(monitor);
-    if (!monitor_has_snapshots(monitor)) {
-        handoffs_request(&monitor->handoffs, FIRST_SNAPSHOT_TIMEOUT_NS);
-        monitor_take(monitor);
-    }
+    monitor_write_staleness(&monitor->handoffs, out);
     if (!monitor_has_snapshots(monitor)) {
         return; /* omit unknown metrics: a 0 would be taken for a measurement */
     }
@@ -240,8 +296,8 @@ static const struct image *node_image(void *context)
 {
     struct node_monitor *monitor = context;
 
-    monitor_refresh(monitor);
-    return monitor->shards[0].last->node.image;
+    (void)state_renew(&monitor->logins, MONITOR_PROBE_WAIT_NS);
+    return monitor->logins.last.image;
 }
 
 struct node_monitor *node_monitor_start(struct node *node, struct env *env)
@@ -255,10 +311,15 @@ struct node_monitor *node_monitor_start(struct node *node, struct env *env)
     monitor->shard_count = node->service.shard_count;
     monitor->shards = memory_alloc_zero(monitor->shard_count, sizeof(*monitor->shards));
     handoffs_init(&monitor->handoffs);
+    handoffs_init(&monitor->pings);
+    state_init(&monitor->probed, node);
+    state_init(&monitor->logins, node);
     topic_metrics_init(&monitor->topics);
     for (uint32_t i = 0; i < monitor->shard_count; i++) {
         shard_metrics_init(&monitor->shards[i], &node->service.shards[i]);
         handoffs_add(&monitor->handoffs, &monitor->shards[i].handoff);
+        monitor->ping[i] = (struct handoff){.env = node->service.shards[i].env, .gather = handoff_give};
+        handoffs_add(&monitor->pings, &monitor->ping[i]);
         monitor->idles[i].now_ns = env_now_ns(node->service.shards[i].env);
     }
     monitor->shards[0].look = node_snapshot;
@@ -276,6 +337,9 @@ static void lag_stopped(void *context)
 
 void node_monitor_stop(struct node_monitor *monitor)
 {
+    handoffs_cancel(&monitor->handoffs);
+    handoffs_cancel(&monitor->probed.handoffs);
+    handoffs_cancel(&monitor->logins.handoffs);
     monitor_stop(monitor->pages);
     lag_service_stop(&monitor->lag, lag_stopped, monitor->lag.handoff.env);
 }
@@ -288,6 +352,10 @@ void node_monitor_destroy(struct node_monitor *monitor)
     lag_table_unref(monitor->lag_table);
     lag_service_deinit(&monitor->lag);
     handoffs_deinit(&monitor->handoffs);
+    handoffs_deinit(&monitor->pings);
+    state_deinit(&monitor->probed);
+    state_deinit(&monitor->logins);
+    image_unref(monitor->counted);
     topic_metrics_deinit(&monitor->topics);
     memory_free(monitor->shards);
     memory_free(monitor);

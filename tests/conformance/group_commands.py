@@ -6,6 +6,7 @@ import re
 import signal
 import subprocess
 import tempfile
+import time
 import urllib.request
 
 import topics
@@ -71,10 +72,22 @@ class GroupCommands:
         requests = done.stderr.count('trace: ')
         expect(f'whether {requests} requests are few', True, 0 < requests <= REQUESTS_MAX)
 
+    def scrape(self, path):
+        with urllib.request.urlopen(f'http://127.0.0.1:{self.http_port}{path}', timeout=SECONDS) as page:
+            return page.read().decode()
+
+    def a_scrape_measures_lag_and_nothing_else_does(self):
+        def lag_connections():
+            return self.call('client', 'ls', '--internal').stdout.count('"lag"')
+
+        time.sleep(1)  # gives a node that polls the time to do so
+        expect('connections for lag before the first scrape', 0, lag_connections())
+        expect_in('the first page', '\nmillrace_omitted_groups{reason="unknown"} 0\n', self.scrape('/metrics'))
+        expect('connections for lag after it', 1, lag_connections())
+
     def every_group_has_a_lag_in_seconds(self):
         def complete():
-            with urllib.request.urlopen(f'http://127.0.0.1:{self.http_port}/metrics', timeout=SECONDS) as page:
-                text = page.read().decode()
+            text = self.scrape('/metrics')
             counts = [text.count(f'\nkafka_consumergroup_group_{name}{{') for name in ('sum_lag', 'max_lag_seconds')]
             return counts[0] == counts[1] > GROUPS // 4
 
@@ -92,7 +105,6 @@ class GroupCommands:
         wait_until(f'lags {expected} of {group}', SECONDS, exported)
 
     def lag_follows_every_change(self):
-        """The lag service collects only what has changed, so each step must reach the metrics by itself."""
         def commit(group, partition, offset):
             response = node.ask('OffsetCommit', 8, group_id=group, generation_id_or_member_epoch=-1, topics=[
                 {'name': 'moving', 'partitions': [{'partition_index': partition, 'committed_offset': offset}]}])
@@ -223,9 +235,24 @@ class GroupCommands:
         expect('session timeout', ['50000'],
                [row['value'] for row in rows if row['key'] == 'consumer.session.timeout.ms'])
 
-    def missing_coordinator_fails(self):
+    def a_slow_scrape_is_current(self):
+        """Suspends node 2, so that node 1 has to wait for a leader. The next test kills it."""
         self.call('group', 'ls')
         self.call('topic', 'create', 'split', '--partitions', '2', '-r', '1')
+        self.scrape('/metrics')
+        for group in ('s0', 's1'):  # one is coordinated by each node
+            self.call('group', 'seek', group, 'split', '--to', 'end', '--yes')
+        time.sleep(1)  # for so long, a node reuses the lag
+        status = subprocess.run([MILLRACE, 'dev', 'status', '-o', 'json', '--dir', self.cluster.directory],
+                                capture_output=True, text=True, timeout=SECONDS, check=True)
+        os.kill(next(member['pid'] for member in json.loads(status.stdout)['members']
+                     if (member['role'], member['id']) == ('node', 2)), signal.SIGSTOP)
+        page = self.scrape('/metrics/partitions')
+        expect_in('the page', '\nmillrace_scrape_stale_seconds 0\n', page)
+        expect('offsets and lags', [2, 1], [len(re.findall(rf'_{name}{{consumergroup="s.",topic="split"', page))
+                                            for name in ('current_offset', 'lag')])
+
+    def missing_coordinator_fails(self):
         self.cluster.kill('node', 2)
         wait_until('the node is fenced', SECONDS,
                    lambda: json.loads(self.call('group', 'ls', '--timeout', '2', code=None).stdout or '{}'))
@@ -238,11 +265,13 @@ def run(suite):
         commands = GroupCommands(folder)
         try:
             commands.start()
-            for test in (commands.lag_is_asked_for_in_batches, commands.every_group_has_a_lag_in_seconds,
+            for test in (commands.a_scrape_measures_lag_and_nothing_else_does,
+                         commands.lag_is_asked_for_in_batches, commands.every_group_has_a_lag_in_seconds,
                          commands.lag_follows_every_change, commands.groups_are_sorted, commands.errors_name_the_item,
                          commands.refused_seek_has_no_result, commands.delete_prints_json,
                          commands.seek_warns_of_clamps, commands.lag_counts_partitions_without_a_commit,
-                         commands.settings_come_from_a_node, commands.missing_coordinator_fails, commands.waits_end):
+                         commands.settings_come_from_a_node, commands.a_slow_scrape_is_current,
+                         commands.missing_coordinator_fails, commands.waits_end):
                 suite.test(test.__name__, test)
         finally:
             commands.cluster.dev('down')

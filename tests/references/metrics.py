@@ -27,6 +27,7 @@ COMMAND = 'tests/references/metrics.py --write build/debug/bin'
 SECONDS = 90  # reached only by a failure
 ENDPOINTS = (('node', '/metrics'), ('controller', '/metrics'), ('node', '/metrics/partitions'))
 SECTIONS = {
+    ENDPOINTS: 'Every page',
     ENDPOINTS[:2]: 'Nodes and controllers: `/metrics`',
     ENDPOINTS[:1]: 'Nodes: `/metrics`',
     ENDPOINTS[2:]: 'Nodes: `/metrics/partitions`',
@@ -135,7 +136,7 @@ class Cluster:
 
 
 def collect(programs):
-    """Scrapes until every declared metric has a sample: the node computes consumer lag once a second."""
+    """Scrapes until every declared metric has a sample: the node reuses consumer lag for a second."""
     declared = declared_names()
     with tempfile.TemporaryDirectory(prefix='millrace-metrics-') as directory:
         cluster = Cluster(programs, directory)

@@ -29,13 +29,9 @@ static void *groups_create(void *context)
 static void groups_replay(void *machine, const struct record *record, bool live)
 {
     struct group_coordinator *groups = machine;
-    const uint64_t removed = groups->table.offsets_removed;
 
     pending_offsets_apply_tombstone(&groups->pending, record);
     group_table_replay(&groups->table, record, live);
-    if (live && groups->table.offsets_removed != removed) {
-        groups->service->offset_removals++;
-    }
 }
 
 /* Offsets committed in a transaction wait in pending_offsets.h until a commit marker moves them to the group table or
@@ -153,7 +149,6 @@ static void groups_leave(void *machine)
     size_t at = 0;
 
     groups->left = true;
-    groups->service->offset_removals++;
     group_expiry_stop(groups);
     share_jobs_abandon(groups);
     env_timer_stop(groups->service->env, &groups->timer);

@@ -96,8 +96,6 @@ struct group_service {
     struct list answered; /* of struct group_wait: completed at the end of the loop iteration */
     size_t pattern_jobs;  /* regular expression jobs in flight */
     uint64_t serials;     /* the last serial number given to a coordinator */
-    /* Advances when an offset is deleted or a coordinator stops serving, which only a complete scan reveals. */
-    uint64_t offset_removals;
     struct env_hook response_hook;
     struct coordinators coordinators;
 };
@@ -232,9 +230,8 @@ struct offset_scan {
     size_t (*subscribed)(void *context, struct string group, struct string name, const struct committed_topic *offsets);
     void *context;
 };
-/* Begins a scan of the groups that have committed or were loaded since a scan last visited them or, if `complete` is
- * set, of all groups of the serving coordinators. A service supports one series of scans: each visit is consumed. */
-void group_service_begin_scan(struct group_service *service, bool complete);
+/* Begins a scan of all groups of the serving coordinators. A service supports one scan at a time. */
+void group_service_begin_scan(struct group_service *service);
 /* Visits whole groups of the current scan, each once, until about `count` offsets have been visited. Returns false when
  * no groups remain. */
 bool group_service_scan_offsets(struct group_service *service, const struct offset_scan *scan, size_t count);

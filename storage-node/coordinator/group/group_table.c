@@ -17,10 +17,9 @@ static const struct group_ops *const EPOCH_KINDS[] = {&CONSUMER_GROUP_OPS, &SHAR
 
 void group_table_init(struct group_table *table, const struct classic_limits *limits)
 {
-    *table = (struct group_table){.limits = limits, .scan_generation = 1};
+    *table = (struct group_table){.limits = limits};
     map_init(&table->groups);
     heap_init(&table->due);
-    list_init(&table->changed);
     list_init(&table->scanning);
     list_init(&table->scanned);
 }
@@ -70,7 +69,7 @@ struct group *group_table_make(struct group_table *table, struct string id, int6
         group->state = classic_group_create(table->limits, wall_ms);
         map_init(&group->owed_tombstones);
         group_offsets_init(&group->offsets);
-        list_append(&table->changed, &group->scan_link);
+        list_append(&table->scanned, &group->scan_link);
         map_insert(&table->groups, name_hash(id), group);
     }
     return group;
@@ -165,16 +164,6 @@ bool group_offset_expired(const struct group *group, const struct committed_offs
 
 /* --- replay --- */
 
-/* A group that the current scan has yet to visit stays in that scan, which may be a complete one. */
-static void group_note_commit(struct group_table *table, struct group *group)
-{
-    if (group->scanned_in == table->scan_generation) {
-        group->scanned_in = 0;
-        list_remove(&group->scan_link);
-        list_append(&table->changed, &group->scan_link);
-    }
-}
-
 /* Returns false if the record is damaged or from a later release. */
 static bool replay_offset(struct group_table *table, struct reader *key, struct bytes value, int64_t place)
 {
@@ -191,10 +180,7 @@ static bool replay_offset(struct group_table *table, struct reader *key, struct 
     if (value.data == NULL) {
         group = group_table_find(table, name.group);
         if (group != NULL) {
-            const size_t before = group->offsets.count;
-
             group_offsets_remove(&group->offsets, name.topic, name.partition);
-            table->offsets_removed += before - group->offsets.count;
         }
         return true;
     }
@@ -218,7 +204,6 @@ static bool replay_offset(struct group_table *table, struct reader *key, struct 
                                                  .origin = body.origin,
                                                  .expire_ms = body.expire_timestamp},
                       body.metadata);
-    group_note_commit(table, group);
     return true;
 }
 

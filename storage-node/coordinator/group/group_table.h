@@ -27,8 +27,7 @@ struct group {
     struct group_write *storing; /* the last write in flight that requests wait for, or NULL */
     struct map owed_tombstones;      /* keys of failed writes, see group_write.h; owns the values */
     struct group_offsets offsets;
-    struct list scan_link; /* in one of the table's `changed`, `scanning` and `scanned` */
-    uint64_t scanned_in;   /* equals the table's `scan_generation` exactly while the group is in `scanned` */
+    struct list scan_link; /* in the table's `scanning` or `scanned` */
     /* The wall clock time of the last membership change that `state` does not record: one in an epoch-based group, or
      * before the group changed its kind. -1: never. A new coordinator takes it from the records' timestamps. */
     int64_t membership_ms;
@@ -41,11 +40,8 @@ struct group_table {
     struct heap due;    /* of the groups that have a deadline */
     size_t skipped;     /* the number of records that replay could not decode */
     /* For offset_scan.c. Each group is in one of the lists. */
-    struct list changed;      /* has committed since its last visit, or was never visited */
-    struct list scanning;     /* the current scan has yet to visit it */
-    struct list scanned;      /* has not committed since its last visit */
-    uint64_t scan_generation; /* advances when `scanned` is emptied; never 0 */
-    uint64_t offsets_removed; /* counts the offsets that tombstones have removed */
+    struct list scanning; /* the current scan has yet to visit it */
+    struct list scanned;
 };
 
 void group_table_init(struct group_table *table, const struct classic_limits *limits);

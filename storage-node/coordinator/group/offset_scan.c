@@ -38,20 +38,14 @@ static size_t scan_group(const struct group *group, const struct offset_scan *sc
     return 1 + group->offsets.count + scan_subscriptions(group, scan);
 }
 
-void group_service_begin_scan(struct group_service *service, bool complete)
+void group_service_begin_scan(struct group_service *service)
 {
     struct group_coordinator *groups;
     bool loading = false;
     size_t at = 0;
 
     while ((groups = group_service_next(service, &at, &loading)) != NULL) {
-        struct group_table *table = &groups->table;
-
-        list_move_all(&table->scanning, &table->changed);
-        if (complete) {
-            list_move_all(&table->scanning, &table->scanned);
-            table->scan_generation++;
-        }
+        list_move_all(&groups->table.scanning, &groups->table.scanned);
     }
 }
 
@@ -70,7 +64,6 @@ bool group_service_scan_offsets(struct group_service *service, const struct offs
             struct group *group = LIST_ENTRY(list_take_first(&table->scanning), struct group, scan_link);
 
             list_append(&table->scanned, &group->scan_link);
-            group->scanned_in = table->scan_generation;
             done += scan_group(group, scan);
         }
     }

@@ -65,7 +65,7 @@ static void scrape_write(struct scrape *scrape, const struct shard_report *const
                                    .idle = idle,
                                    .routes = scrape->shards[0].routes,
                                    .route_count = scrape->shards[0].route_count,
-                                   .lag = handoff_take(&scrape->lag.handoff) ? scrape->lag.shown : NULL,
+                                   .lag = handoff_take(&scrape->lag.handoff) ? scrape->lag.last : NULL,
                                    .now_ms = env_wall_ms(scrape->env),
                                    .listener_names = service->listener_names,
                                    .listener_count = service->listener_count,

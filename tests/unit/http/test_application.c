@@ -19,6 +19,7 @@
 
 static sem_t begun;
 static sem_t cancelled;
+static sem_t page_may_end;
 
 static bool claims(const struct http_request *request)
 {
@@ -44,7 +45,8 @@ static void probe(void *context, const struct http_request *request, struct http
 {
     (void)context;
     if (strcmp(request->path, "/costly") == 0) {
-        usleep(300000);
+        sem_post(&begun);
+        sem_wait(&page_may_end);
     }
     buffer_append_format(answer->body, "alive");
 }
@@ -181,29 +183,6 @@ static void a_burst_above_the_limit_is_served(void **state)
     http_server_stop(server);
 }
 
-static void an_address_gets_a_part_of_the_listeners_time(void **state)
-{
-    struct http_server *server = start_with(32);
-    int peers[20];
-    int refused = 0;
-
-    (void)state;
-    for (size_t i = 0; i < ARRAY_COUNT(peers); i++) {
-        peers[i] = send_request(server, "GET /costly HTTP/1.0\r\n\r\n");
-    }
-    expect(server, "GET /livez HTTP/1.0\r\n\r\n", "alive");
-    expect_response(send_from(server, 2, "GET /costly HTTP/1.0\r\n\r\n"), "alive");
-    for (size_t i = 0; i < ARRAY_COUNT(peers); i++) {
-        char response[1024] = "";
-
-        (void)recv(peers[i], response, sizeof(response) - 1, MSG_WAITALL);
-        refused += strstr(response, " 429 ") != NULL ? 1 : 0;
-        close(peers[i]);
-    }
-    assert_in_range(refused, 1, ARRAY_COUNT(peers) - 1);
-    http_server_stop(server);
-}
-
 /* Expects 429 on one of the connections, and takes that one out. */
 static void expect_one_refusal(struct pollfd *peers, size_t count)
 {
@@ -214,6 +193,40 @@ static void expect_one_refusal(struct pollfd *peers, size_t count)
             peers[i].fd = -1;
         }
     }
+}
+
+static void a_page_that_blocks_delays_no_probe(void **state)
+{
+    static const char PAGE[] = "GET /costly HTTP/1.0\r\n\r\n";
+    struct http_server *server = start_with(12);
+    struct pollfd waiting[3];
+
+    (void)state;
+    sem_init(&page_may_end, 0, 0);
+    const int running = send_request(server, PAGE);
+
+    sem_wait(&begun);
+    for (size_t i = 0; i < ARRAY_COUNT(waiting); i++) {
+        waiting[i] = (struct pollfd){.fd = send_request(server, PAGE), .events = POLLIN};
+    }
+    expect_one_refusal(waiting, ARRAY_COUNT(waiting));
+    expect(server, "GET /livez HTTP/1.0\r\n\r\n", "alive");
+    const int other = send_from(server, 2, PAGE);
+
+    expect_one_refusal(waiting, ARRAY_COUNT(waiting)); /* in favour of the other address */
+    for (int i = 0; i < 2; i++) {
+        sem_post(&page_may_end);
+        sem_wait(&begun);
+    }
+    sem_post(&page_may_end);
+    expect_response(running, "alive");
+    expect_response(other, "alive");
+    for (size_t i = 0; i < ARRAY_COUNT(waiting); i++) {
+        if (waiting[i].fd >= 0) {
+            expect_response(waiting[i].fd, "alive");
+        }
+    }
+    http_server_stop(server);
 }
 
 static void a_caller_that_fills_the_queue_gives_way(void **state)
@@ -249,7 +262,7 @@ int main(void)
                                        cmocka_unit_test(probes_pass_busy_workers),
                                        cmocka_unit_test(slow_clients_give_way),
                                        cmocka_unit_test(a_burst_above_the_limit_is_served),
-                                       cmocka_unit_test(an_address_gets_a_part_of_the_listeners_time),
+                                       cmocka_unit_test(a_page_that_blocks_delays_no_probe),
                                        cmocka_unit_test(a_caller_that_fills_the_queue_gives_way)};
 
     sem_init(&begun, 0, 0);

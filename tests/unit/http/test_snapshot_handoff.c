@@ -77,6 +77,7 @@ static void what_is_asked_for_is_given_each_time(void **state)
         assert_true(handoff_take(&fixture.teller.handoff));
         assert_false(handoff_take(&fixture.teller.handoff));
         assert_int_equal(fixture.teller.told, i);
+        assert_int_equal(handoffs_stale_ns(&fixture.handoffs), 0);
     }
     env_post(fixture.teller.handoff.env, &fixture.teller.stop);
     runtime_thread_join(fixture.loop);
@@ -94,7 +95,10 @@ static void who_is_late_is_not_asked_twice(void **state)
         handoffs_request(&fixture.handoffs, NS_PER_MS);
         assert_false(handoff_take(&fixture.teller.handoff));
         assert_true(handoff_pending_ns(&fixture.teller.handoff) > 0);
+        assert_true(handoffs_stale_ns(&fixture.handoffs) >= NS_PER_MS);
     }
+    handoffs_cancel(&fixture.handoffs);
+    handoffs_request(&fixture.handoffs, 3600 * NS_PER_SECOND);
     assert_int_equal(runtime_thread_start(fixture.loop), STATUS_OK);
     while (!handoff_take(&fixture.teller.handoff)) {
         usleep(1000);

@@ -42,6 +42,7 @@ static void rows_are_found_by_partition(void **state)
     assert_int_equal(table->count, 4);
     assert_int_equal(lag_table_find(table, STRING("t"), 1, &count)->committed, 7);
     assert_int_equal(count, 2);
+    assert_int_equal(lag_table_partition_size(table, 2), 2);
     assert_null(lag_table_find(table, STRING("t"), 2, &count));
     assert_int_equal(count, 0);
     lag_table_unref(table);
@@ -89,42 +90,6 @@ static void known_times_are_kept_for_a_while(void **state)
     lag_table_unref(before);
     lag_table_unref(soon);
     lag_table_unref(late);
-}
-
-static void changes_replace_and_extend_the_rows(void **state)
-{
-    static const char groups[] = "abcdefghijk";
-    struct lag_table *table = make(1000);
-    struct lag_table *changes = make(2000);
-    struct lag_table *merged;
-    char name[] = "e";
-
-    (void)state;
-    for (size_t i = 1; i < sizeof(groups) - 2; i++) {
-        add(table, "", "t", 0, 7);
-        table->rows[table->count - 1].group = (struct string){&groups[i], 1};
-        table->rows[table->count - 1].time_ms = 900;
-    }
-    add(changes, "a", "t", 0, 1);
-    add(changes, name, "t", 0, 3); /* an offset may go back */
-    add(changes, "f", "t", 0, 7);
-    add(changes, name, "t", 1, 9);
-    merged = lag_table_merge(table, changes);
-    name[0] = 'x'; /* the new table needs neither the changes nor a reference of the caller's to the old one */
-    assert_int_equal(table->rows[3].committed, 7);
-    lag_table_unref(changes);
-    lag_table_unref(table);
-    assert_int_equal(merged->count, 11);
-    assert_int_equal(merged->now_ms, 2000);
-    for (size_t i = 0; i < 10; i++) {
-        assert_int_equal(merged->rows[i].group.data[0], groups[i]);
-        assert_int_equal(merged->rows[i].committed, i == 0 ? 1 : i == 4 ? 3 : 7);
-        assert_int_equal(merged->rows[i].time_ms, i == 0 || i == 4 ? -1 : 900);
-    }
-    assert_true(string_equal(merged->rows[10].group, STRING("e")));
-    assert_int_equal(lag_table_partition_size(merged, 0), 10);
-    assert_int_equal(lag_table_partition_size(merged, 10), 1);
-    lag_table_unref(merged);
 }
 
 static void offsets_of_a_deleted_topic_are_hidden_once_it_has_a_successor(void **state)
@@ -233,7 +198,6 @@ int main(void)
         cmocka_unit_test(rows_are_found_by_partition),
         cmocka_unit_test(who_is_told_of_twice_counts_once),
         cmocka_unit_test(known_times_are_kept_for_a_while),
-        cmocka_unit_test(changes_replace_and_extend_the_rows),
         cmocka_unit_test(offsets_of_a_deleted_topic_are_hidden_once_it_has_a_successor),
         cmocka_unit_test(what_is_not_known_is_not_zero),
         cmocka_unit_test(each_unknown_offset_is_asked_for_once_and_the_oldest_first),

@@ -124,6 +124,8 @@ static void groups_that_are_behind_come_first(void **state)
     assert_in_range(page.text.size, 100000, 400000);
     assert_int_equal(sample(&page, "\nkafka_consumergroup_group_sum_lag{group=\"group-4999\"} "), 4999);
     assert_int_equal(sample(&page, "{group=\"group-0000\"} "), -1);
+    assert_int_equal(sample(&page, "millrace_omitted_groups{reason=\"unknown\"} "), 1);
+    assert_in_range(sample(&page, "millrace_omitted_groups{reason=\"size\"} "), 3000, 4500);
     assert_int_equal(sample(&page, "kafka_consumergroup_group_max_lag_seconds{group=\"group-4999\"} "), -1);
     exposition_deinit(&page);
     lag_table_unref(table);

@@ -647,35 +647,30 @@ static int64_t finish_scan(struct fixture *fixture)
     return sum;
 }
 
-static int64_t scan(struct fixture *fixture, bool complete)
+static int64_t scan(struct fixture *fixture)
 {
-    group_service_begin_scan(service(fixture), complete);
+    group_service_begin_scan(service(fixture));
     return finish_scan(fixture);
 }
 
-static void a_scan_visits_what_has_changed_and_removals_are_counted(void **state)
+static void a_scan_visits_each_committed_offset_once(void **state)
 {
     struct fixture *fixture = *state;
-    const uint64_t removals = service(fixture)->offset_removals;
 
     commit(fixture, 0, 1);
-    assert_int_equal(scan(fixture, false), 1);
-    assert_int_equal(scan(fixture, false), 0);
-    group_service_begin_scan(service(fixture), true);
-    commit(fixture, 1, 10); /* does not take the group out of the complete scan */
+    assert_int_equal(scan(fixture), 1);
+    group_service_begin_scan(service(fixture));
+    commit(fixture, 1, 10); /* does not take the group out of the scan */
     assert_int_equal(finish_scan(fixture), 11);
     hold(fixture, 1, 1, 100);
-    assert_int_equal(scan(fixture, false), 0);
+    assert_int_equal(scan(fixture), 11);
     end_transaction(fixture, true);
-    assert_int_equal(scan(fixture, false), 101);
-    assert_int_equal(service(fixture)->offset_removals, removals);
+    assert_int_equal(scan(fixture), 101);
 
     change_coordinator(fixture);
-    assert_int_equal(service(fixture)->offset_removals, removals + 1);
-    assert_int_equal(scan(fixture, false), 101);
+    assert_int_equal(scan(fixture), 101);
     world_sleep(&fixture->box.world, LONG_NS);
-    assert_int_equal(service(fixture)->offset_removals, removals + 3); /* both offsets have expired */
-    assert_int_equal(scan(fixture, true), 0);
+    assert_int_equal(scan(fixture), 0); /* both offsets have expired */
 }
 
 /* --- offsets that a mirror link copies --- */
@@ -848,7 +843,7 @@ int main(void)
         TEST(list_offsets_sees_the_produce_before_it),
         TEST(an_invalid_session_timeout_creates_no_group_and_joins_none),
         TEST(a_coordinator_loads_while_its_log_moves_to_another_directory),
-        TEST(a_scan_visits_what_has_changed_and_removals_are_counted),
+        TEST(a_scan_visits_each_committed_offset_once),
         TEST(a_copy_replaces_only_the_offset_that_it_names_and_only_on_a_mirror),
         TEST(a_group_that_has_committed_here_gets_no_copy),
         TEST(commits_from_before_a_reversal_do_not_count),
