@@ -1,6 +1,8 @@
 /* See confirm.h. */
 #include "cli/client/confirm.h"
 
+#include "common/base/format.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -48,7 +50,7 @@ bool confirm(const struct cli *cli, const char *what, ...)
     va_list list;
 
     va_start(list, what);
-    vsnprintf(text, sizeof(text), what, list);
+    format_message(text, sizeof(text), what, list);
     va_end(list);
     if (arguments_has(&cli->arguments, "yes")) {
         return true;
@@ -70,7 +72,7 @@ bool confirm_if_asked(const struct cli *cli, const char *what, ...)
     va_list list;
 
     va_start(list, what);
-    vsnprintf(text, sizeof(text), what, list);
+    format_message(text, sizeof(text), what, list);
     va_end(list);
     if (!confirm_will_ask(cli)) {
         return true;

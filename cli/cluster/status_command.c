@@ -13,6 +13,7 @@
 #include "cli/text/mirror_text.h"
 #include "cli/text/text.h"
 #include "common/balance/view.h"
+#include "common/base/format.h"
 #include "common/base/memory.h"
 #include "common/rpc/problems.h"
 #include "common/wire/error.h"
@@ -79,7 +80,7 @@ static void reason(struct health *health, const char *format, ...)
     va_list list;
 
     va_start(list, format);
-    vsnprintf(text, sizeof(text), format, list);
+    format_message(text, sizeof(text), format, list);
     va_end(list);
     buffer_append_format(&health->reasons, "%s%s", health->reasons.size > 0 ? "; " : "", text);
 }

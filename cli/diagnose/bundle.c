@@ -253,6 +253,11 @@ static void add_topics(struct bundle *bundle, struct server *server)
     if (count > 4) {
         add_command(bundle, words, count);
     }
+    if (topics != NULL && topics->topics_count > TOPICS_DESCRIBED_MAX) {
+        note_missing(bundle, "topic descriptions", NULL,
+                     arena_format(&arena, "of %d topics, only unhealthy ones are described, and at most %d",
+                                  topics->topics_count, TOPICS_DESCRIBED_MAX).data);
+    }
     if (topics != NULL) {
         add_dynamic_settings(bundle, server, topics, &arena);
     } else {

@@ -2,6 +2,7 @@
 #include "cli/diagnose/findings.h"
 
 #include "cli/text/integrity_text.h"
+#include "common/base/format.h"
 #include "common/wire/error.h"
 
 #include <inttypes.h>
@@ -40,7 +41,7 @@ void findings_add(struct findings *findings, enum severity severity, const char 
     va_list list;
 
     va_start(list, format);
-    (void)vsnprintf(message, sizeof(message), format, list);
+    format_message(message, sizeof(message), format, list);
     va_end(list);
     *finding = (struct finding){.severity = severity,
                                 .check = check,

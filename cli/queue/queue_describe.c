@@ -254,6 +254,7 @@ struct found_key {
     int64_t offset;
     uint8_t data[KEY_SHOWN_MAX];
     struct bytes key; /* the beginning of the key, in `data`; null: not known */
+    bool truncated;
 };
 
 static enum consumer_verdict take_key(void *context, const struct batch_header *batch, const struct record *record)
@@ -264,6 +265,7 @@ static enum consumer_verdict take_key(void *context, const struct batch_header *
     (void)batch;
     if (record->offset == found->offset && record->key.data != NULL) {
         found->key = bytes_of(memcpy(found->data, record->key.data, size), size);
+        found->truncated = size < record->key.size;
     }
     return CONSUMER_ENOUGH;
 }
@@ -283,12 +285,13 @@ static void show_blocker(struct cli *cli, struct table *table, const struct lag_
         json_member_known(&cli->writer, "blocking_offset", found.offset);
         json_name(&cli->writer, "blocking_key");
         json_bytes(&cli->writer, found.key);
+        json_member_bool(&cli->writer, "blocking_key_truncated", found.truncated);
     } else if (found.key.data != NULL) {
         struct buffer text;
 
         buffer_init(&text);
         text_append_shown(&text, (struct string){(const char *)found.data, found.key.size});
-        buffer_append_format(&text, " at offset %" PRId64, found.offset);
+        buffer_append_format(&text, "%s at offset %" PRId64, found.truncated ? "..." : "", found.offset);
         table_string(table, (struct string){(const char *)text.data, text.size});
         buffer_deinit(&text);
     } else if (blocks) {

@@ -3,6 +3,7 @@
 
 #include "cli/text/text.h"
 #include "common/base/assert.h"
+#include "common/base/format.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -62,10 +63,8 @@ void table_cell(struct table *table, const char *format, ...)
     va_list list;
 
     va_start(list, format);
-    const int size = vsnprintf(cell, sizeof(cell), format, list);
-
+    format_message(cell, sizeof(cell), format, list);
     va_end(list);
-    ASSERT(size >= 0);
     table_string(table, string_of(cell));
 }
 

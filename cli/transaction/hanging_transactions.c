@@ -24,7 +24,7 @@ static void take_partition(struct server *leader, struct string topic,
 {
     if (partition->error_code != ERROR_NONE) {
         cli_partition_error("list the producers of", topic, partition->partition_index, leader->name,
-                            partition->error_code, STRING_NULL);
+                            partition->error_code, partition->error_message);
         found->incomplete = true;
     }
     for (int32_t i = 0; i < partition->active_producers_count; i++) {
@@ -67,7 +67,7 @@ static bool find_at(struct session *session, const struct metadata_response *clu
 {
     struct server *leader = server_at_host(session, node->host, node->port);
     struct describe_producers_request_topics topics[PARTITIONS_PER_REQUEST];
-    struct describe_producers_request request = {.topics = topics};
+    struct describe_producers_request request = {.topics = topics, .open_transactions_only = true};
 
     if (!server_wait(leader, session->cli->timeout_ms)) {
         cli_error("cannot list the producers of node %d: it does not respond", node->node_id);

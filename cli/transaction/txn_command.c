@@ -67,11 +67,15 @@ static bool list_some(struct listing *listing, struct server *node, int32_t node
     struct reply reply;
     const struct describe_transactions_response *body =
         server_call_or_complain(node, "describe transactions", API_DESCRIBE_TRANSACTIONS, &request, &reply);
-    const bool done = body != NULL;
+    bool done = body != NULL;
 
     for (int32_t i = 0; done && i < body->transaction_states_count; i++) {
-        if (body->transaction_states[i].error_code == ERROR_NONE) {
+        const int16_t error = body->transaction_states[i].error_code;
+
+        if (error == ERROR_NONE) {
             list_one(listing, &body->transaction_states[i], node_id);
+        } else if (error != ERROR_TRANSACTIONAL_ID_NOT_FOUND) {
+            done = server_check(node, "describe transactions", error, STRING_NULL);
         }
     }
     reply_deinit(&reply);
@@ -179,7 +183,9 @@ static bool abort_if_open(struct session *session, struct string id)
             open_partitions_find(session, body->transaction_states[0].producer_id, &hanging);
             open = hanging.count > 0;
         }
-        if (!open) {
+        if (!open && hanging.incomplete) {
+            cli_error("%.*s has no open transaction in the partitions that could be searched", STRING_ARGS(id));
+        } else if (!open) {
             cli_error("%.*s has no open transaction: its state is %.*s", STRING_ARGS(id), STRING_ARGS(state));
         }
     }

@@ -79,7 +79,7 @@ static int64_t oldest_producer(const struct describe_producers_response *respons
     return producer_id;
 }
 
-/* One partition at a time, because each response may name 100,000 producers. Returns how many ids were found. */
+/* One partition at a time, because Kafka names all of its producers. Returns how many ids were found. */
 static int32_t find_producers(const struct kafka_runner *runner, struct blocked_partitions *blocked, int64_t *ids)
 {
     int32_t count = 0;
@@ -90,7 +90,8 @@ static int32_t find_producers(const struct kafka_runner *runner, struct blocked_
         int32_t partition = at->position->partition;
         struct describe_producers_request_topics topic = {
             .name = at->position->topic, .partition_indexes = &partition, .partition_indexes_count = 1};
-        const struct describe_producers_request request = {.topics = &topic, .topics_count = 1};
+        const struct describe_producers_request request = {
+            .topics = &topic, .topics_count = 1, .open_transactions_only = true};
         struct kafka_call call = call_to_node(at->leader, API_DESCRIBE_PRODUCERS, &request);
 
         runner->call(runner->context, &call, 1);

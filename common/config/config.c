@@ -176,8 +176,10 @@ static void config_note(struct config *config, enum warning_kind kind, struct st
 {
     struct buffer *noted = &config->noted[kind];
 
-    if (noted->size + name.size < WARNING_SIZE_MAX) {
+    if (noted->size < WARNING_SIZE_MAX) {
         buffer_append_format(noted, "%s%.*s", noted->size > 0 ? ", " : "", STRING_ARGS(name));
+    } else if (memcmp(noted->data + noted->size - 3, "...", 3) != 0) {
+        buffer_append_format(noted, ", ...");
     }
 }
 

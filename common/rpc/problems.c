@@ -1,6 +1,7 @@
 /* See problems.h. */
 #include "common/rpc/problems.h"
 
+#include "common/base/format.h"
 #include "common/config/cluster/cluster_acls.h"
 #include "common/config/members.h"
 #include "common/metadata/restore.h"
@@ -18,10 +19,15 @@ static struct describe_cluster_response_problems *next_entry(struct problems *pr
     if (response->problems_count == 0) {
         response->problems = arena_need(problems->arena, PROBLEMS_MAX, sizeof(*response->problems));
     }
-    if (response->problems_count < PROBLEMS_MAX) {
+    if (response->problems_count < PROBLEMS_MAX - 1) {
         return &response->problems[response->problems_count++];
     }
-    for (int32_t i = 0; i < response->problems_count; i++) {
+    response->problems_count = PROBLEMS_MAX;
+    response->problems[PROBLEMS_MAX - 1] = (struct describe_cluster_response_problems){
+        .name = STRING("problems_omitted"),
+        .severity = PROBLEM_NOTICE,
+        .message = STRING("there are more problems than can be listed: solve these to see the others")};
+    for (int32_t i = 0; i < PROBLEMS_MAX - 1; i++) {
         if (response->problems[i].severity < (int8_t)severity) {
             return &response->problems[i];
         }
@@ -39,7 +45,7 @@ void problems_add(struct problems *problems, enum problem_severity severity, con
         return;
     }
     va_start(list, format);
-    vsnprintf(message, sizeof(message), format, list);
+    format_message(message, sizeof(message), format, list);
     va_end(list);
     describe_cluster_response_problems_init(entry);
     entry->name = string_of(name);

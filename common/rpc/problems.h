@@ -10,7 +10,7 @@
 #include "common/base/arena.h"
 #include "common/base/attributes.h"
 
-#define PROBLEMS_MAX 64          /* per response; further ones are dropped, notices first */
+#define PROBLEMS_MAX 64          /* per response; the last says that further ones are dropped, notices first */
 #define PROBLEM_MESSAGE_MAX 1023 /* bytes; a longer message is truncated */
 
 /* The values are part of the wire format. */

@@ -1,6 +1,7 @@
 /* Describes the balancer for DescribeQuorum, the metrics and the log. */
 #include "controller/balancer/balancer_private.h"
 
+#include "common/base/format.h"
 #include "common/base/ids.h"
 #include "common/base/memory.h"
 #include "common/metadata/move_marks.h"
@@ -33,7 +34,7 @@ static const char *say(char summary[BALANCER_SUMMARY_SIZE], const char *state, c
     va_list list;
 
     va_start(list, format);
-    (void)vsnprintf(summary, BALANCER_SUMMARY_SIZE, format, list);
+    format_message(summary, BALANCER_SUMMARY_SIZE, format, list);
     va_end(list);
     return state;
 }

@@ -356,6 +356,10 @@ size_t partition_log_producer_count(const struct partition_log *log);
  * that come or go between two calls may be told twice or not at all. */
 bool partition_log_producers(const struct partition_log *log, size_t *at, size_t count,
                              void (*each)(void *context, const struct producer_view *producer), void *context);
+/* Visits up to `count` of the producers that have an open transaction, oldest first, and returns how many it has
+ * visited. `each` may be NULL. */
+size_t partition_log_open_producers(const struct partition_log *log, size_t count,
+                                    void (*each)(void *context, const struct producer_view *producer), void *context);
 
 /* --- purging tombstones and transaction markers: log_purge.c --- */
 

@@ -121,12 +121,13 @@ def bad_options_change_nothing(suite):
 
 def describe_names_the_blocking_key(suite):
     cluster, name = suite.cluster, create(suite, 'blocked', '-p', '1', '--ordered', '--backoff', '10m')
-    millrace(cluster, 'produce', name, '-k', 'busy\x1b', text='1\n2\n3\n')
+    millrace(cluster, 'produce', name, '-k', 'busy\x1b'.ljust(200, 'y'), text='1\n2\n3\n')
     millrace(cluster, 'produce', name, '--delay', '1h', text='later\n')
     take(cluster, name, 1, '--ack', 'release')
     found = await_counts(cluster, name, waiting=2, in_flight=0, delayed=1, scheduled=1)
-    expect('the key', [('busy\x1b', 0, 2)],
+    expect('the key', [('busy\x1b'.ljust(128, 'y'), 0, 2)],
            [(row['blocking_key'], row['blocking_offset'], row['blocked']) for row in found['partitions']])
+    expect('whether it is marked as truncated', True, found['partitions'][0]['blocking_key_truncated'])
     expect_in('the text', 'busy?', millrace(cluster, 'queue', 'describe', name).stdout)
 
 

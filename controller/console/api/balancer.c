@@ -73,6 +73,7 @@ void get_balancer(struct request *request)
     json_member_string(json, "state", balancer->state);
     json_member_string(json, "summary", balancer->summary);
     json_member_number(json, "steps_left", balancer->steps_left);
+    json_member_bool(json, "truncated", balancer->truncated);
     json_member_known(json, "bytes_left", balancer->bytes_left);
     json_member_known(json, "seconds_left", balancer->seconds_left);
     json_name(json, "steps");

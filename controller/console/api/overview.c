@@ -6,7 +6,6 @@
 
 #define HOT_SPOTS 5
 #define EVENTS_SHOWN 20
-#define REASONS_SHOWN 20
 /* The verdict names so many reasons, and counts the rest. */
 #define REASONS_IN_VERDICT 4
 
@@ -232,9 +231,9 @@ static void write_lists(const struct overview *overview)
         size_t limit;
         enum sight sight;
     } lists[] = {
-        {"reasons", overview->reasons, NULL, REASONS_SHOWN, SIGHT_METRICS},
-        {"notices", request_pulse(request)->notices, NULL, REASONS_SHOWN, SIGHT_CLUSTER},
-        {"work", overview->work, NULL, REASONS_SHOWN, SIGHT_CLUSTER},
+        {"reasons", overview->reasons, NULL, overview->reasons->count, SIGHT_METRICS},
+        {"notices", request_pulse(request)->notices, NULL, request_pulse(request)->notices->count, SIGHT_CLUSTER},
+        {"work", overview->work, NULL, overview->work->count, SIGHT_CLUSTER},
         {"hot_partitions", overview->catalog->busy_partitions, "messages_per_second", HOT_SPOTS, SIGHT_USER},
         {"lagging_groups", survey->groups, "known_lag_seconds", HOT_SPOTS, SIGHT_USER},
         {"fullest_disks", survey->disks, "used_percent", HOT_SPOTS, SIGHT_CLUSTER},

@@ -2,6 +2,7 @@
 #include "controller/console/api/request.h"
 
 #include "common/audit/audit_log.h"
+#include "common/base/format.h"
 #include "common/config/cluster/cluster_acls.h"
 #include "common/rpc/client_ids.h"
 #include "common/trace/trace.h"
@@ -72,7 +73,7 @@ bool request_fail(struct request *request, unsigned status, const char *name, co
         return false;
     }
     va_start(arguments, format);
-    (void)vsnprintf(message, sizeof(message), format, arguments);
+    format_message(message, sizeof(message), format, arguments);
     va_end(arguments);
     request->failed = true;
     request->answer->code = status;

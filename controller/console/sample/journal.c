@@ -1,6 +1,8 @@
 /* See journal.h. */
 #include "controller/console/sample/journal.h"
 
+#include "common/base/format.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -55,7 +57,7 @@ static PRINTF_LIKE(4, 5) struct event *add_event(struct journal *journal, int64_
 
     *event = (struct event){.time_ms = time_ms, .link = link};
     va_start(arguments, format);
-    (void)vsnprintf(event->text, sizeof(event->text), format, arguments);
+    format_message(event->text, sizeof(event->text), format, arguments);
     va_end(arguments);
     return event;
 }

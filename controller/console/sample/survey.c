@@ -196,11 +196,15 @@ static void survey_clients(struct survey *survey, struct link *link)
     for (; *calls != NULL; call_release(*calls++)) {
         const struct describe_cluster_response *response = (*calls)->response;
 
+        if (response != NULL && response->open_connections > response->connections_count) {
+            survey->clients->incomplete = true;
+        }
         for (int32_t i = 0; response != NULL && i < response->connections_count; i++) {
             const struct describe_cluster_response_connections *row = &response->connections[i];
             const double seconds = row->window_ms > 1000 ? (double)row->window_ms / 1000 : 1;
 
             if (survey->clients->count == CLIENTS_MAX) {
+                survey->clients->incomplete = true;
                 break;
             }
             table_add(survey->clients,

@@ -10,7 +10,7 @@
 #include "wire/streams_group_describe.h"
 
 #define LIST_GROUPS_VERSION 5
-/* Committed offsets beyond it are left out, which bounds a survey's memory. */
+/* Bounds a survey's memory. Further groups have an unknown lag, and their list is marked as incomplete. */
 #define POSITIONS_MAX 500000
 
 static bool is_rebalancing(struct string state)
@@ -232,6 +232,8 @@ void survey_transactions(struct survey *survey, struct link *link)
             for (int32_t i = 0; response != NULL && i < response->transaction_states_count; i++) {
                 if (response->transaction_states[i].error_code == ERROR_NONE) {
                     add_transaction(survey, call->server.id, &response->transaction_states[i]);
+                } else if (response->transaction_states[i].error_code != ERROR_TRANSACTIONAL_ID_NOT_FOUND) {
+                    table->incomplete = true;
                 }
             }
             call_release(call);

@@ -210,6 +210,7 @@ static void cell_write(const struct column *column, const void *cell, struct jso
             json_string(json, texts->items[i]);
         }
         json_end_array(json);
+        json_member_number(json, "topic_count", (int64_t)texts->count);
         break;
     case COLUMN_QUERY:
         write_percent_encoded(json, *(const struct string *)cell);

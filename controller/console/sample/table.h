@@ -52,7 +52,7 @@ enum column_kind {
     COLUMN_REAL,   /* double */
     COLUMN_BOOL,   /* bool */
     COLUMN_IDS,    /* struct ids; cannot be sorted by, like the next two */
-    COLUMN_TEXTS,  /* struct texts, of which the first 10 are shown */
+    COLUMN_TEXTS,  /* struct texts of topics: the first 10 are shown, and the member `topic_count` follows */
     COLUMN_QUERY,  /* struct string, shown percent-encoded */
 };
 

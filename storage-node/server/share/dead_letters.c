@@ -529,17 +529,22 @@ void dead_letters_find_problems(const struct shard *shard, struct problems *prob
     const size_t count = image_config_resource_count(shard->image, CONFIG_GROUP);
     size_t reported = 0;
 
-    for (size_t i = 0; i < count && reported < PROBLEM_GROUPS_MAX; i++) {
+    for (size_t i = 0; i < count; i++) {
         const struct string group_id = image_config_resource_at(shard->image, CONFIG_GROUP, i);
         struct audit_actor user;
         struct rpc_need need;
 
-        if (owner_find(shard, group_id, &user, &need) && !rpc_user_is_allowed(shard->server, &user, &need)) {
-            reported++;
+        if (owner_find(shard, group_id, &user, &need) && !rpc_user_is_allowed(shard->server, &user, &need) &&
+            reported++ < PROBLEM_GROUPS_MAX) {
             problems_add(problems, PROBLEM_NOTICE, "dead_letters_denied",
                          "dead letters of group %.*s wait, because %.*s may no longer write to %.*s: allow that, or "
                          "set " GROUP_CONFIG_DEAD_LETTER_TOPIC " again as a user that may",
                          STRING_ARGS(group_id), STRING_ARGS(user.principal), STRING_ARGS(need.name));
         }
+    }
+    if (reported > PROBLEM_GROUPS_MAX) {
+        problems_add(problems, PROBLEM_NOTICE, "dead_letters_denied",
+                     "dead letters wait for a right to write in %zu groups, of which %d are named", reported,
+                     PROBLEM_GROUPS_MAX);
     }
 }

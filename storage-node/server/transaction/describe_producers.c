@@ -47,26 +47,58 @@ static int16_t producers_partition(const struct shard *shard, const struct scatt
                : error;
 }
 
+/* A shortened list could hide an open transaction, so a partition that does not fit gets an error instead. */
+static void producers_refuse(struct describe_producers_response_topics_partitions *answer)
+{
+    answer->error_code = ERROR_MESSAGE_TOO_LARGE;
+    answer->error_message = STRING("Too many producers for one response.");
+    answer->active_producers_count = 0;
+}
+
+/* In one step, so that none is missed while other producers come and go. */
+static void producers_list_open(struct scatter *scatter, const struct partition_log *log,
+                                struct describe_producers_response_topics_partitions *answer)
+{
+    struct producers_told *told = scatter->context;
+    const size_t count = partition_log_open_producers(log, (size_t)told->left + 1, NULL, NULL);
+
+    scatter_spend(scatter, (uint32_t)count / PRODUCERS_PER_COST);
+    if (count > (size_t)told->left) {
+        told->left = 0; /* or a request that repeats the partition would have it counted again and again */
+        producers_refuse(answer);
+        return;
+    }
+    answer->active_producers = arena_need(&scatter->request->arena, count, sizeof(*answer->active_producers));
+    told->left -= (int32_t)partition_log_open_producers(log, count, producers_each, answer);
+}
+
 static void producers_visit(struct shard *shard, struct scatter *scatter, struct scatter_item *item)
 {
+    const struct describe_producers_request *body = scatter->request->body;
     struct describe_producers_response_topics_partitions *answer = item->answer;
     struct producers_told *told = scatter->context;
     struct partition *partition;
     int32_t count;
 
-    if (told->left == 0) {
-        return;
-    }
     answer->error_code = producers_partition(shard, item, answer->partition_index, &partition);
     if (answer->error_code != ERROR_NONE) {
         answer->active_producers_count = 0; /* it has gone since the last turn */
         told->at = 0;
         return;
     }
+    if (body->open_transactions_only) {
+        producers_list_open(scatter, partition->log, answer);
+        return;
+    }
     if (told->at == 0) {
         const size_t all = partition_log_producer_count(partition->log);
 
-        told->room = all < (size_t)told->left ? (int32_t)all : told->left;
+        if (all > (size_t)told->left) {
+            producers_refuse(answer);
+            return;
+        }
+        told->left -= (int32_t)all;
+        told->room = (int32_t)(all + all / 4 + 1); /* more may arrive between two turns */
         answer->active_producers =
             arena_need(&scatter->request->arena, (size_t)told->room, sizeof(*answer->active_producers));
     }
@@ -75,8 +107,10 @@ static void producers_visit(struct shard *shard, struct scatter *scatter, struct
     scatter_spend(scatter, (uint32_t)count / PRODUCERS_PER_COST);
     item->again = partition_log_producers(partition->log, &told->at, (size_t)count, producers_each, answer) &&
                   answer->active_producers_count < told->room;
+    if (answer->active_producers_count == told->room) {
+        producers_refuse(answer);
+    }
     if (!item->again) {
-        told->left -= answer->active_producers_count;
         told->at = 0;
     }
 }

@@ -69,9 +69,11 @@ static void a_list_full_of_notices_still_takes_an_unhealthy_problem(void **state
     for (int i = 0; i <= PROBLEMS_MAX; i++) {
         problems_add(&problems, PROBLEM_NOTICE, "odd", "%d", i);
     }
-    problems_add(&problems, PROBLEM_UNHEALTHY, "bad", "last");
+    problems_add(&problems, PROBLEM_UNHEALTHY, "bad", "%*s\xc3\xa9 last", PROBLEM_MESSAGE_MAX - 4, "");
     assert_int_equal(response.problems_count, PROBLEMS_MAX);
     assert_true(string_equal(response.problems[0].name, STRING("bad")));
+    assert_string_equal(response.problems[0].message.data + PROBLEM_MESSAGE_MAX - 4, "...");
+    assert_true(string_equal(response.problems[PROBLEMS_MAX - 1].name, STRING("problems_omitted")));
     arena_deinit(&arena);
 }
 

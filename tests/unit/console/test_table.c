@@ -150,6 +150,21 @@ static void a_sorted_table_is_listed_by_its_first_column(void **state)
                 "[{\"name\":\"b\",\"size\":1}]");
 }
 
+static void a_shortened_list_of_topics_has_its_count(void **state)
+{
+    static const struct column TOPICS[] = {{"topics", 0, COLUMN_TEXTS, SIGHT_USER}, {0}};
+    static const struct row_type LISTS = {.size = sizeof(struct texts), .columns = TOPICS};
+    struct table *table = table_create(((struct table *)*state)->dataset, &LISTS);
+    struct string names[11];
+
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
+        names[i] = STRING("t");
+    }
+    table_add(table, &(struct texts){names, ARRAY_COUNT(names)});
+    expect_page(table, SIGHT_USER, (struct page){.limit = 1}, 1,
+                "[{\"topics\":[\"t\",\"t\",\"t\",\"t\",\"t\",\"t\",\"t\",\"t\",\"t\",\"t\"],\"topic_count\":11}]");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -159,6 +174,7 @@ int main(void)
         cmocka_unit_test(pages_of_a_long_table_follow_one_order),
         cmocka_unit_test(a_sorted_table_is_listed_by_its_first_column),
         cmocka_unit_test(long_names_are_searched_and_end_a_page),
+        cmocka_unit_test(a_shortened_list_of_topics_has_its_count),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);

@@ -512,6 +512,39 @@ static void log_directories_are_described_once_for_each_partition(void **state)
     assert_int_equal(response.results[1].error_code, ERROR_KAFKA_STORAGE_ERROR);
 }
 
+static void an_open_transaction_is_not_hidden_by_other_producers(void **state)
+{
+    struct fixture *fixture = *state;
+    int32_t indexes[101] = {[100] = 1};
+    struct describe_producers_request_topics topic = {
+        .name = STRING("events"), .partition_indexes = indexes, .partition_indexes_count = 101};
+    struct describe_producers_request request = {.topics = &topic, .topics_count = 1};
+    struct describe_producers_response response;
+    const struct space batch =
+        batch_make(&(struct batch_recipe){.timestamp = 1000, .producer_id = 7, .records = 1, .transactional = true});
+    struct append_result result;
+    int refused = 0;
+
+    assert_int_equal(partition_append(box_partition(&fixture->box, 1, 0), batch, NULL, &result), APPEND_OK);
+    fill_by_many(fixture, 0, 1000);
+    memory_free(batch.data);
+    ask(fixture, API_DESCRIBE_PRODUCERS, 0, &request, &response);
+    for (int i = 0; i < 100; i++) {
+        const bool too_large = response.topics[0].partitions[i].error_code == ERROR_MESSAGE_TOO_LARGE;
+
+        assert_int_equal(response.topics[0].partitions[i].active_producers_count, too_large ? 0 : 1001);
+        refused += too_large ? 1 : 0;
+    }
+    assert_int_equal(refused, 1);
+    assert_int_equal(response.topics[0].partitions[100].error_code, ERROR_NONE);
+    request.open_transactions_only = true;
+    ask(fixture, API_DESCRIBE_PRODUCERS, 0, &request, &response);
+    for (int i = 0; i < 100; i++) {
+        assert_int_equal(response.topics[0].partitions[i].active_producers_count, 1);
+        assert_int_equal(response.topics[0].partitions[i].active_producers[0].producer_id, 7);
+    }
+}
+
 static void producers_and_epochs_are_told(void **state)
 {
     struct offset_for_leader_epoch_request_topics_partitions epoch_row;
@@ -876,6 +909,7 @@ int main(void)
         TEST(configs_of_long_names_are_refused_within_the_protocol),
         TEST(log_directories_are_described_once_for_each_partition),
         TEST(producers_and_epochs_are_told),
+        TEST(an_open_transaction_is_not_hidden_by_other_producers),
         TEST(an_epoch_whose_records_are_gone_ended_where_the_log_begins),
         TEST(the_cluster_is_described),
         TEST(what_needs_the_controllers_fails_while_they_are_away),

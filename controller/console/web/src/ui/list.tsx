@@ -91,7 +91,9 @@ export function List<Row, Sort extends string>(props: ListProps<Row, Sort>) {
                 {({ items: rows, incomplete }) => (
                     <>
                         {incomplete && (
-                            <Notice tone="warn">A node does not respond, so some data may be missing.</Notice>
+                            <Notice tone="warn">
+                                A node does not respond or the list is too long, so some data may be missing.
+                            </Notice>
                         )}
                         {rows.length ? (
                             <Table

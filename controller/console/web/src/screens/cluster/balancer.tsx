@@ -80,14 +80,28 @@ export function Balancer() {
     return (
         <Page title="Balancer" actions={resource.data && <Pause state={resource.data.state} />}>
             <Loaded resource={resource}>
-                {({ mode, state, summary, steps, steps_left, bytes_left, seconds_left, unhealed, unhealed_total }) => (
+                {({
+                    mode,
+                    state,
+                    summary,
+                    steps,
+                    steps_left,
+                    truncated,
+                    bytes_left,
+                    seconds_left,
+                    unhealed,
+                    unhealed_total,
+                }) => (
                     <>
                         <Figures>
                             <Figure label="Mode">{capitalize(mode)}</Figure>
                             <Figure label="State" tone={state === "blocked" && "warn"}>
                                 {capitalize(state)}
                             </Figure>
-                            <Figure label="Steps left">{count(steps_left)}</Figure>
+                            <Figure label="Steps left">
+                                {truncated && "over "}
+                                {count(steps_left)}
+                            </Figure>
                             <Figure label="To copy">{known(bytes_left, bytes)}</Figure>
                             <Figure label="Time left">{steps_left ? known(seconds_left, duration) : null}</Figure>
                         </Figures>
@@ -95,6 +109,9 @@ export function Balancer() {
                             <Text value={`${capitalize(summary)}.`} />
                         </Notice>
                         {!!unhealed_total && <UnhealedPartitions rows={unhealed} total={unhealed_total} />}
+                        {steps.length < steps_left && (
+                            <p class="muted">Only {count(steps.length)} of the steps are listed.</p>
+                        )}
                         <div class="card">
                             {steps.length ? (
                                 <PagedTable

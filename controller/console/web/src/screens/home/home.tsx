@@ -19,17 +19,19 @@ import { Work } from "./work";
 type Overview = Schema<"Overview">;
 
 const EVENTS_SHOWN = 10;
+const REASONS_SHOWN = 20;
 
 function Verdict({ overview, stale }: { overview: Overview; stale: boolean }) {
     const { healthy, reasons, verdict } = overview;
     const unavailable =
         overview.active_controller === null || overview.offline_partitions || overview.under_min_isr_partitions;
     const tone = stale ? "idle" : healthy ? "good" : unavailable ? "bad" : "warn";
-    const clauses = reasons.map((reason, i) => (
+    const clauses = reasons.slice(0, REASONS_SHOWN).map((reason, i) => (
         <span key={reason.text}>
             <Sentence value={i ? reason.text : capitalize(reason.text)} href={linkHref(reason)} />
             {reason.since !== null && ` since ${recentTime(reason.since)}`}
             {i < reasons.length - 1 ? "; " : "."}
+            {i === REASONS_SHOWN - 1 && reasons.length > REASONS_SHOWN && `and ${reasons.length - REASONS_SHOWN} more.`}
         </span>
     ));
     return (
