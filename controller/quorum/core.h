@@ -219,6 +219,9 @@ bool core_may_change(const struct core *core);
 uint64_t core_change(struct core *core, uint64_t now_ms, const struct quorum_members *members);
 /* Everything proposed since the last call goes into the log at once. */
 void core_submit(struct core *core, uint64_t now_ms);
+/* An event may leave committed entries unapplied. The owner then calls core_apply_more in a later turn. */
+bool core_has_unapplied(const struct core *core);
+void core_apply_more(struct core *core, uint64_t now_ms);
 
 /* Queues for core_submit. Borrows `data`, shares `proposal`. */
 void core_propose(struct core *core, struct bytes data, struct quorum_proposal *proposal);

@@ -13,8 +13,10 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 
 #define CORE_EFFECTS_MIN 32
+#define CORE_APPLY_BYTES THRESHOLD("quorum.apply_bytes", (size_t)256 * 1024, 200, 4000)
 
 struct core_effect *core_effect(struct core *core, enum core_effect_kind kind)
 {
@@ -366,8 +368,28 @@ static void core_settle_role(struct core *core)
     effect->peer = leader_id;
 }
 
+bool core_has_unapplied(const struct core *core)
+{
+    return !core->failed && !core->raft.snapshot.installing && core->applied_index < core->commit_index;
+}
+
+/* A follower that has just started learns at once that its whole log is committed, and applies it in parts. A
+ * configuration does not wait, because the library hears of its commit only when it is applied. */
+static bool core_may_pause(const struct core *core, size_t applied_bytes)
+{
+    return applied_bytes >= CORE_APPLY_BYTES && !core->leading && core->members_index <= core->applied_index;
+}
+
+void core_apply_more(struct core *core, uint64_t now_ms)
+{
+    if (core_has_unapplied(core) && core_enter(core, now_ms)) {
+        core_settle(core);
+    }
+}
+
 void core_settle(struct core *core)
 {
+    size_t applied_bytes = 0;
     bool again = true;
 
     while (again && !core->failed) {
@@ -378,8 +400,9 @@ void core_settle(struct core *core)
             core->own_index = core->barrier_index;
             again = core->own_index != 0;
         }
-        while (!core->failed && !core->raft.snapshot.installing && core->applied_index < core->commit_index) {
+        while (core_has_unapplied(core) && !core_may_pause(core, applied_bytes)) {
             core_apply_next(core);
+            applied_bytes += log_get(&core->log, core->applied_index)->size;
             again = true;
         }
     }

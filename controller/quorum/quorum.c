@@ -192,6 +192,9 @@ static void quorum_arm(struct quorum *quorum)
     if (snapshot_ms > now_ns / NS_PER_MS && snapshot_ms < deadline_ns / NS_PER_MS) {
         deadline_ns = snapshot_ms * NS_PER_MS;
     }
+    if (core_has_unapplied(&quorum->core) && now_ns < deadline_ns) {
+        deadline_ns = now_ns;
+    }
     if (env_timer_active(&quorum->timer) && quorum->deadline_ns == deadline_ns) {
         return;
     }
@@ -316,7 +319,8 @@ static void quorum_timer(void *context)
             return;
         }
     }
-    /* Else it was for a snapshot. */
+    core_apply_more(&quorum->core, quorum_now_ms(quorum));
+    /* Else it was for that, or for a snapshot. */
     if (quorum_now_ms(quorum) >= core_deadline_ms(&quorum->core)) {
         quorum_warn_of_withheld_votes(quorum);
         core_timeout(&quorum->core, quorum_now_ms(quorum));
