@@ -32,6 +32,9 @@ static const struct uuid CLUSTER_METADATA_TOPIC_ID = {{0, 0, 0, 0, 0, 0, 0, 0, 0
 struct feed_replay {
     struct env_job job;
     struct bytes records; /* borrowed from the answer that brought them */
+    struct buffer snapshot; /* instead of `records`; empty: none */
+    int64_t snapshot_end;
+    int32_t snapshot_epoch;
     struct image *image;
     int64_t checksum; /* of the last batch that was applied */
     enum status status;
@@ -178,21 +181,21 @@ static void feed_replayed(struct env_job *job)
     }
 }
 
-/* Replays the records of the present answer, then goes on. */
-static void feed_replay(struct metadata_fetcher *feed, struct bytes records)
+/* Makes the next image of `size` bytes, then goes on. */
+static void feed_replay(struct metadata_fetcher *feed, void (*work)(struct env_job *job),
+                        void (*done)(struct env_job *job), size_t size)
 {
     struct feed_replay *replay = &feed->replay;
 
-    replay->records = records;
     replay->image = image_ref(feed->image);
-    replay->job.work = replay_work;
-    replay->job.done = feed_replayed;
-    if (records.size > feed->replay_at_once) {
+    replay->job.work = work;
+    replay->job.done = done;
+    if (size > feed->replay_at_once) {
         replay->busy = true;
         env_submit(feed->env, ENV_LANE_REQUESTS, &replay->job);
     } else {
-        replay_work(&replay->job);
-        feed_replayed(&replay->job);
+        work(&replay->job);
+        done(&replay->job);
     }
 }
 
@@ -227,25 +230,35 @@ static void feed_fetch_snapshot(struct metadata_fetcher *feed)
     rpc_client_call(feed->channel.client, &feed->call, API_FETCH_SNAPSHOT, version, &request, feed->timeout_ms);
 }
 
+static void snapshot_work(struct env_job *job)
+{
+    struct feed_replay *replay = CONTAINER_OF(job, struct feed_replay, job);
+
+    /* A snapshot's end offset is exclusive, the image names its last record. */
+    replay->status = image_load_snapshot(&replay->image, buffer_bytes(&replay->snapshot), replay->snapshot_end - 1,
+                                         replay->snapshot_epoch);
+    replay->checksum = -1;
+}
+
+static void snapshot_loaded(struct env_job *job)
+{
+    struct feed_replay *replay = CONTAINER_OF(job, struct feed_replay, job);
+
+    trace_info("metadata_snapshot", T_INT("end_offset", replay->snapshot_end), T_UINT("bytes", replay->snapshot.size),
+               T_STATUS("status", replay->status));
+    buffer_deinit(&replay->snapshot);
+    feed_replayed(job);
+}
+
+/* The replay takes the snapshot over, because the connection may close while a worker reads it. */
 static void feed_load_snapshot(struct metadata_fetcher *feed)
 {
-    /* A snapshot's end offset is exclusive, the image names its last record. */
-    const enum status status = image_load_snapshot(&feed->image, buffer_bytes(&feed->snapshot), feed->snapshot_end - 1,
-                                                   feed->snapshot_epoch);
-
-    trace_info("metadata_snapshot", T_INT("end_offset", feed->snapshot_end), T_UINT("bytes", feed->snapshot.size),
-               T_STATUS("status", status));
+    feed->replay.snapshot = feed->snapshot;
+    feed->replay.snapshot_end = feed->snapshot_end;
+    feed->replay.snapshot_epoch = feed->snapshot_epoch;
     feed->snapshot_end = -1;
-    buffer_deinit(&feed->snapshot);
-    if (status != STATUS_OK) {
-        feed_give_up(feed);
-        return;
-    }
-    feed->checksum = -1;
-    feed_publish(feed);
-    if (rpc_channel_is_open(&feed->channel)) {
-        feed_fetch(feed);
-    }
+    buffer_init(&feed->snapshot);
+    feed_replay(feed, snapshot_work, snapshot_loaded, feed->replay.snapshot.size);
 }
 
 static void feed_got_snapshot(struct rpc_call *call)
@@ -268,6 +281,10 @@ static void feed_got_snapshot(struct rpc_call *call)
         buffer_append(&feed->snapshot, partition->unaligned_records.data, partition->unaligned_records.size);
         whole = (int64_t)feed->snapshot.size == partition->size;
     }
+    if (whole && rpc_channel_is_open(&feed->channel)) {
+        feed_load_snapshot(feed); /* which ends the call */
+        return;
+    }
     rpc_call_deinit(call);
     if (!rpc_channel_is_open(&feed->channel) || call->status != STATUS_OK) {
         return;
@@ -277,8 +294,6 @@ static void feed_got_snapshot(struct rpc_call *call)
         feed->snapshot_end = -1;
         buffer_clear(&feed->snapshot);
         feed_fetch(feed);
-    } else if (whole) {
-        feed_load_snapshot(feed);
     } else {
         feed_fetch_snapshot(feed);
     }
@@ -313,7 +328,8 @@ static void feed_got(struct rpc_call *call)
         rpc_call_deinit(call);
         feed_fetch_snapshot(feed);
     } else if (partition != NULL) {
-        feed_replay(feed, bytes_of(partition->records.data, partition->records.size));
+        feed->replay.records = bytes_of(partition->records.data, partition->records.size);
+        feed_replay(feed, replay_work, feed_replayed, partition->records.size);
     } else {
         rpc_call_deinit(call);
         if (followed) {

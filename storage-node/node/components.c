@@ -92,7 +92,6 @@ static void replication_on_image(struct shard *shard)
     }
     if (replica_fetchers_set_image(shard->fetchers, shard->image)) {
         shard->replicas.unregistered = false;
-        replica_set_note_outdated(&shard->replicas, shard->service->outdated_directories);
     }
 }
 

@@ -4,7 +4,7 @@
  *
  *     image --compare--> changes --a part in each turn--> actions --round--> loops --the last part--> the image
  *
- * A topic may have ten thousands of partitions. While the node serves, the first loop finds places for a part of them
+ * A topic may have ten thousands of partitions. The first loop finds places for a part of them
  * in a turn, and every loop does a part of its list; images that come meanwhile wait, and the newest of them is the
  * next. The places of a part and its round come in one turn, so that a checkpoint sees a partition either as one that
  * nobody has asked for yet or on its loop. */
@@ -17,6 +17,7 @@
 #include "storage-node/cluster/reconcile.h"
 #include "storage-node/node/components.h"
 #include "storage-node/node/node_private.h"
+#include "storage-node/replica/set/replica_repair.h"
 #include "storage-node/scrub/scrub.h"
 
 #include <inttypes.h>
@@ -164,6 +165,13 @@ static uint32_t shard_act(struct shard *shard, const struct replica_action *acti
     return 0;
 }
 
+static void shard_set_image(struct shard *shard, const struct image *image)
+{
+    image_unref(shard->image);
+    shard->image = image_ref(image);
+    shard_components_on_image(shard);
+}
+
 static void shard_go_on(struct env_step *step)
 {
     struct publication_share *share = CONTAINER_OF(step, struct publication_share, step);
@@ -175,15 +183,15 @@ static void shard_go_on(struct env_step *step)
         const uint32_t cost = shard_act(shard, share->next, publication);
 
         share->next = share->next->next;
-        /* At the start nobody is served yet, and everybody waits for the end of it. */
-        if (publication->caught_up && share->next != NULL && env_step_spend(shard->env, step, cost)) {
+        if (share->next != NULL && env_step_spend(shard->env, step, cost)) {
             return;
         }
     }
     if (part->last) {
-        image_unref(shard->image);
-        shard->image = image_ref(publication->image);
-        shard_components_on_image(shard);
+        shard_set_image(shard, publication->image);
+        if (!shard->replicas.unregistered) {
+            replica_set_note_outdated(&shard->replicas, shard->service->outdated_directories);
+        }
         rpc_login_sessions_review(shard->server);
     }
     broadcast_done(shard, share->broadcast);
@@ -199,6 +207,11 @@ static void shard_take_publication(struct shard *shard, struct broadcast *broadc
     list_init(&share->step.link);
     /* A checkpoint must not tell of a topic on one loop and of its successor on another. */
     broadcast_block_later(shard, broadcast);
+    /* Logs finish opening between the parts, and a coordinator that loads one must not find the metadata empty. No
+     * client sees the first image early, because none is served before its last part. */
+    if (image_offset(shard->image) < 0) {
+        shard_set_image(shard, part->publication->image);
+    }
     shard_go_on(&share->step);
 }
 
@@ -287,9 +300,7 @@ static bool publication_go_on(struct publication *publication, struct node *node
     part->publication = publication;
     part->actions = arena_need(arena, service->shard_count, sizeof(*part->actions));
     part->shares = arena_need(arena, service->shard_count, sizeof(*part->shares));
-    /* At the start everything has to be there before anybody is served. */
-    part->last = !reconcile_next(publication->reconciler,
-                                 publication->caught_up ? node->options.partitions_at_once : SIZE_MAX, part->actions);
+    part->last = !reconcile_next(publication->reconciler, node->options.partitions_at_once, part->actions);
     publication->parts++;
     node->publishing++;
     shard_broadcast(service, shard_take_publication, publication_part_finish, part);
@@ -324,8 +335,11 @@ static struct publication *publication_create(struct node *node, struct image *i
 static void node_publish_on(struct env_step *step)
 {
     struct node *node = CONTAINER_OF(step, struct node, publish_step);
+    /* The end of an image may make the node ready. It then takes unclaimed directories for strays, so the next image
+     * must not be half placed. */
+    const bool may_become_ready = !node->ready && node->publication == NULL && node->publishing > 0;
 
-    if (node->ready && node->publishing >= PARTS_UNDER_WAY_MAX) {
+    if (may_become_ready || node->publishing >= PARTS_UNDER_WAY_MAX) {
         return; /* goes on when one of them is done */
     }
     if (node->publication == NULL) {
