@@ -96,7 +96,8 @@ static const struct config_definition rows[] = {
                  "Maximum bytes per second that a node copies for the balancer, in addition to what is being produced "
                  "to those partitions. The rate is lowered while produce latency is raised."),
     CONFIG_INT32("balance.moves.per.node", PLAIN, LIVE, "2", 1, 16,
-                 "Maximum number of the balancer's moves that copy to a node, and from a node, at a time."),
+                 "Maximum number of the balancer's moves that copy to a node, and from a node, at a time. "
+                 "Besides them, 32 times as many may heal replicas below 1 MiB."),
     CONFIG_BOOLEAN("console.enable", OWN, "true", "Serve the web console and the HTTP API on the HTTP listener."),
     CONFIG_WORD("console.anonymous.access", OWN | CONFIG_FLAG_ANY_CASE, "auto", console_accesses,
                 "What the console and the HTTP API offer on a cluster without authentication: metrics (health and the "

@@ -8,6 +8,8 @@
 
 #define TICK_IDLE_NS NS_PER_SECOND
 #define TICK_BUSY_NS (200 * NS_PER_MS)
+/* After moves have started while others wait for their slots. */
+#define TICK_MOVING_NS (50 * NS_PER_MS)
 /* So many bytes of samples bring the next survey forward. Beyond twice as many, samples are dropped. */
 #define SAMPLE_BYTES_DUE ((size_t)4 << 20)
 /* Bounds what a node may report for a partition, so that sums cannot overflow. */
@@ -279,6 +281,9 @@ static void moves_written(struct machine_write *write, enum status status)
     if (status == STATUS_OK && balancer->written.size > 0 && balancer->term.number != 0) {
         balancer->moves_started += balancer->written.size / sizeof(struct survey_change);
         buffer_append(&balancer->term.changes, balancer->written.data, balancer->written.size);
+        if (balancer->term.plan.count > 0 && balancer->stopped == NULL) {
+            env_timer_start(balancer->machine->env, &balancer->timer, TICK_MOVING_NS);
+        }
     }
     balancer->writing = false;
     (void)check_stopped(balancer);
@@ -332,8 +337,8 @@ static bool has_racks(const struct image *image)
     return false;
 }
 
-/* While no step is queued, a survey comes early for the sizes that healing waits for, and to keep the report about
- * racks current. */
+/* While no step is queued, a survey comes early for the rest of a truncated plan, for the sizes that healing waits for,
+ * and to keep the report about racks current. */
 static bool survey_is_due(const struct balancer *balancer)
 {
     const struct balancer_term *term = &balancer->term;
@@ -343,7 +348,7 @@ static bool survey_is_due(const struct balancer *balancer)
         return true;
     }
     return age_ns >= RESURVEY_NS && term->plan.count == 0 &&
-           ((term->plan.outcome.unhealed[BALANCE_WITHOUT_SIZE] > 0 && term->samples.size > 0) ||
+           (term->plan.truncated || (term->plan.outcome.unhealed[BALANCE_WITHOUT_SIZE] > 0 && term->samples.size > 0) ||
             (term->space.changed && has_racks(machine_newest(balancer->machine))));
 }
 

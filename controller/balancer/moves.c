@@ -9,8 +9,14 @@
 #include "controller/state/partitions/partition_table.h"
 
 /* These two bound the time of one tick. */
-#define MOVES_AT_ONCE 64
-#define CHECKS_AT_ONCE 512
+#define MOVES_AT_ONCE 256
+#define CHECKS_AT_ONCE 2048
+/* Healing a small replica takes round trips and hardly any bandwidth, so such copies have slots of their own: this many
+ * for each of balance.moves.per.node. */
+#define SMALL_REPLICA_BYTES THRESHOLD("balancer.small_replica_bytes", 1 << 20, 0, 2000)
+#define SMALL_SLOTS_FACTOR 32
+/* Each tick reviews all running moves. With so many, that factor no longer applies. */
+#define SMALL_RUNNING_MAX 4096
 
 struct batch {
     struct balancer *balancer;
@@ -18,6 +24,7 @@ struct batch {
     struct partition_move *moves;
     size_t count;
     size_t limit;
+    int32_t small_slots;
     struct capacity *capacity; /* NULL until a step needs it */
 };
 
@@ -100,10 +107,28 @@ static void undo_needless_healing(struct batch *batch, struct topic_partition ke
     }
 }
 
+static bool is_small_copy(const struct batch *batch, struct topic_partition key, enum balance_reason reason)
+{
+    const int64_t size = space_ledger_size(&batch->balancer->term.space, key);
+
+    return reason == BALANCE_HEAL && size >= 0 && size < SMALL_REPLICA_BYTES;
+}
+
+static void take_slots(struct roster_node *to, struct roster_node *leader, bool small)
+{
+    if (small) {
+        to->small_copies_in++;
+        leader->small_copies_out++;
+    } else {
+        to->copies_in++;
+        leader->copies_out++;
+    }
+}
+
 /* A copy to a node that is down, or into a failed log directory, takes no slot. It makes no progress, and would block
  * other steps for as long, including those that replace that node. */
 static void count_copies(const struct roster *roster, const struct image *image,
-                         const struct partition_image *partition)
+                         const struct partition_image *partition, bool small)
 {
     struct roster_node *leader = roster_find(roster, partition->leader);
     struct partition_next next;
@@ -116,8 +141,7 @@ static void count_copies(const struct roster *roster, const struct image *image,
 
         if (node != NULL && partition_next_active(&next, &rules, node->id) &&
             !ids_have(partition->isr, partition->isr_count, node->id)) {
-            node->copies_in++;
-            leader->copies_out++;
+            take_slots(node, leader, small);
         }
     }
 }
@@ -131,6 +155,8 @@ static void review_running(struct batch *batch)
     for (size_t i = 0; i < roster->count; i++) {
         roster->nodes[i].copies_in = 0;
         roster->nodes[i].copies_out = 0;
+        roster->nodes[i].small_copies_in = 0;
+        roster->nodes[i].small_copies_out = 0;
     }
     for (size_t i = 0; i < move_mark_count(image); i++) {
         struct config_image mark;
@@ -140,7 +166,7 @@ static void review_running(struct batch *batch)
         if (!balancer_find_moving(image, key, &partition)) {
             continue;
         }
-        count_copies(roster, image, &partition);
+        count_copies(roster, image, &partition, is_small_copy(batch, key, balance_reason_parse(mark.value)));
         if (balance_reason_parse(mark.value) == BALANCE_HEAL && settings->mode != BALANCER_OFF && !settings->paused) {
             undo_needless_healing(batch, key, &partition);
         }
@@ -197,7 +223,8 @@ static bool reserve_room(struct batch *batch, const struct survey_step *step, st
 static bool try_step(struct batch *batch, const struct survey_step *step, size_t *checks)
 {
     const struct roster *roster = &batch->balancer->term.roster;
-    const int32_t slots = batch->balancer->settings.moves_per_node;
+    const bool small = is_small_copy(batch, step->partition, step->reason);
+    const int32_t slots = small ? batch->small_slots : batch->balancer->settings.moves_per_node;
     const bool copies = step->reason != BALANCE_LEADER;
     struct roster_node *to = roster_find(roster, step->to);
     struct roster_node *leader;
@@ -207,21 +234,22 @@ static bool try_step(struct batch *batch, const struct survey_step *step, size_t
     if (to == NULL || to->state != ROSTER_UP) {
         return true;
     }
-    if (copies && to->copies_in >= slots) {
+    if (copies && (small ? to->small_copies_in : to->copies_in) >= slots) {
         return false;
     }
     (*checks)++;
     if (!still_applies(batch, step, &partition) || (leader = roster_find(roster, partition.leader)) == NULL) {
         return true;
     }
-    if (copies && leader->copies_out >= slots) {
+    if (copies && (small ? leader->small_copies_out : leader->copies_out) >= slots) {
         return false;
     }
     if (copies && !reserve_room(batch, step, &directory)) {
         return true;
     }
-    to->copies_in += copies ? 1 : 0;
-    leader->copies_out += copies ? 1 : 0;
+    if (copies) {
+        take_slots(to, leader, small);
+    }
     batch_add(batch, step, &partition, directory);
     return true;
 }
@@ -282,6 +310,8 @@ void balancer_decide_moves(struct balancer *balancer, const struct decision *dec
                           .moves = arena_need(decision->arena, MOVES_AT_ONCE, sizeof(struct partition_move)),
                           .limit = fitting < MOVES_AT_ONCE ? fitting : MOVES_AT_ONCE};
 
+    batch.small_slots = balancer->settings.moves_per_node *
+                        (move_mark_count(decision->image) < SMALL_RUNNING_MAX ? SMALL_SLOTS_FACTOR : 1);
     buffer_clear(&balancer->written);
     review_running(&batch);
     start_steps(&batch);

@@ -39,6 +39,8 @@ struct roster_node {
     /* For the owner: the moves that copy to and from it, and its load in the last survey. */
     int32_t copies_in;
     int32_t copies_out;
+    int32_t small_copies_in; /* those that heal small replicas are counted apart */
+    int32_t small_copies_out;
     int64_t load;
 };
 

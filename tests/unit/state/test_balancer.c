@@ -597,7 +597,7 @@ static void a_tick_starts_few_moves_and_no_node_gets_more_than_two(void **state)
 
         (void)roster_assess(roster, fixture->image, fixture->config, &balancer.settings, fixture->now_ns);
         balancer_decide_moves(&balancer, decision);
-        assert_true(balancer.written.size <= 64 * sizeof(struct survey_change));
+        assert_true(balancer.written.size <= 256 * sizeof(struct survey_change));
         commit(fixture);
         longest_ms = ms_since(began) > longest_ms ? ms_since(began) : longest_ms;
     }
