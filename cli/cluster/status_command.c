@@ -104,7 +104,7 @@ static struct probe *probe_controllers(struct session *session)
 static struct probe *probe_nodes(struct session *session, const struct describe_cluster_response *cluster)
 {
     static const struct describe_cluster_request problems = {.endpoint_type = CLUSTER_NODES, .include_problems = true};
-    static const struct describe_log_dirs_request directories = {.topics_count = -1};
+    static const struct describe_log_dirs_request directories = {.topics_count = 0}; /* no partitions */
     struct probe *probes = memory_alloc_zero((size_t)cluster->brokers_count + 1, sizeof(*probes));
 
     for (int32_t i = 0; i < cluster->brokers_count; i++) {

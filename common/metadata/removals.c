@@ -79,7 +79,7 @@ static void removals_drop(struct removals *removals, const struct removal_item *
     ordered_remove(&removals->by_age, &age);
 }
 
-void removals_add(struct removals *removals, const struct removal_image *removal)
+static void removals_insert(struct removals *removals, const struct removal_image *removal, size_t limit)
 {
     const struct removal_item *earlier = ordered_find(&removals->by_key, removal);
     struct removal_item *item = memory_alloc(sizeof(*item));
@@ -89,12 +89,17 @@ void removals_add(struct removals *removals, const struct removal_image *removal
     item->age = removals->added++;
     if (earlier != NULL) {
         removals_drop(removals, earlier);
-    } else if (removals->by_age.count == REMOVALS_MAX) {
+    } else if (removals->by_age.count >= limit) {
         removals_drop(removals, ordered_at(&removals->by_age, 0));
     }
     counted_ref(&item->counted);
     ordered_insert(&removals->by_key, item);
     ordered_insert(&removals->by_age, item);
+}
+
+void removals_add(struct image *image, const struct removal_image *removal)
+{
+    removals_insert(&image->removals, removal, REMOVALS_MAX + image->partition_count);
 }
 
 size_t removals_count(const struct removals *removals)
@@ -107,7 +112,9 @@ void removals_read(struct removals *removals, const struct no_op_record *record)
     for (int32_t i = 0; i < record->removals_count; i++) {
         const struct no_op_record_removals *row = &record->removals[i];
 
-        removals_add(removals, &(struct removal_image){row->topic_id, row->partition, row->node, row->leader_epoch});
+        /* The cluster may have had more partitions than it has now. */
+        removals_insert(removals, &(struct removal_image){row->topic_id, row->partition, row->node, row->leader_epoch},
+                        SIZE_MAX);
     }
 }
 
@@ -177,7 +184,7 @@ static void recover_replicas(struct image *image, struct uuid topic_id, int32_t 
     for (int32_t i = 0; i < count; i++) {
         if (!ids_have(row.replicas, row.replica_count, replicas[i])) {
             /* The epoch in which it left is not known; the present one is no lower. */
-            removals_add(&image->removals, &(struct removal_image){topic_id, partition, replicas[i], row.leader_epoch});
+            removals_add(image, &(struct removal_image){topic_id, partition, replicas[i], row.leader_epoch});
         }
     }
 }
@@ -190,8 +197,7 @@ static enum status recover_record(struct image *image, const struct metadata_rec
 
     (void)offset;
     if (record->type == METADATA_REMOVE_TOPIC_RECORD && image_topic_by_id(image, removed->topic_id) == NULL) {
-        removals_add(&image->removals,
-                     &(struct removal_image){removed->topic_id, REMOVAL_OF_TOPIC, REMOVAL_OF_TOPIC, -1});
+        removals_add(image, &(struct removal_image){removed->topic_id, REMOVAL_OF_TOPIC, REMOVAL_OF_TOPIC, -1});
     } else if (record->type == METADATA_PARTITION_RECORD) {
         recover_replicas(image, created->topic_id, created->partition_id, created->replicas, created->replicas_count);
     } else if (record->type == METADATA_PARTITION_CHANGE_RECORD) {

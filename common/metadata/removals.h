@@ -3,15 +3,15 @@
  *
  * Replay derives them from RemoveTopicRecords and from changes of a partition's replicas, so the log has no records of
  * their own. Snapshots carry them in a tagged field of NoOpRecords, which earlier releases skip. An image can therefore
- * lack a removal that did happen: it came from such a release's snapshot, or the removal is older than the newest
- * REMOVALS_MAX. For the same reason image_hash does not cover them. */
+ * lack a removal that did happen: it came from such a release's snapshot, or the removal was evicted by newer ones.
+ * For the same reason image_hash does not cover them. */
 #ifndef METADATA_REMOVALS_H
 #define METADATA_REMOVALS_H
 
 #include "common/metadata/image.h"
 #include "common/metadata/ordered.h"
 
-/* Costs at most about 10 MB of memory and 4 MB of a snapshot. */
+/* An image keeps this many, and one more for each partition. Each costs 80 bytes of memory and 30 of a snapshot. */
 #define REMOVALS_MAX 131072
 /* The partition and node of a removal that stands for a whole topic. */
 #define REMOVAL_OF_TOPIC (-1)
@@ -52,8 +52,8 @@ void removals_init(struct removals *removals);
 void removals_deinit(struct removals *removals);
 /* Makes `copy` share everything with `removals`. */
 void removals_copy(struct removals *copy, const struct removals *removals);
-/* Replaces an earlier removal of the same replica, and evicts the oldest one above REMOVALS_MAX. */
-void removals_add(struct removals *removals, const struct removal_image *removal);
+/* Replaces an earlier removal of the same replica, or else the oldest one if the image has its limit. */
+void removals_add(struct image *image, const struct removal_image *removal);
 size_t removals_count(const struct removals *removals);
 
 /* Replays the removals of a snapshot's record. */

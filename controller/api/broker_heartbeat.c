@@ -1,7 +1,6 @@
 /* BrokerHeartbeat (KIP-631). That a node was heard of is counted at once and kept in memory; only what changes its
  * state goes through the log. So a quiet cluster of any size writes nothing. */
 #include "common/metadata/restore.h"
-#include "common/tier/tier.h"
 #include "controller/api/api.h"
 #include "controller/balancer/balancer.h"
 #include "controller/state/nodes/broker_table.h"
@@ -13,9 +12,8 @@ static void note_log_ends(struct machine *machine, const struct broker_heartbeat
 {
     const struct image *image = machine_newest(machine);
 
-    /* A restore needs the report of every partition, and a node does not repeat one that was dropped. */
-    machine->log_ends.more =
-        image_restore_is_pending(image) || tier_undeleting_at(image, 0) != NULL ? image_partition_count(image) : 0;
+    /* Any number of partitions may lack a leader, and a node does not repeat a report that was dropped. */
+    machine->log_ends.more = image_partition_count(image);
     for (int32_t i = 0; i < body->log_ends_count; i++) {
         const struct broker_heartbeat_request_log_ends *told = &body->log_ends[i];
 
@@ -25,7 +23,7 @@ static void note_log_ends(struct machine *machine, const struct broker_heartbeat
         }
     }
     if (body->log_ends_count > 0) {
-        env_at_turn_end(machine->env, &machine->election_hook);
+        elections_schedule(machine);
     }
 }
 
@@ -39,7 +37,7 @@ static void adopt_strays(struct machine *machine, const struct decision *decisio
     restore_adopt(decision, body);
     if (decision->records->count == 0) {
         heartbeat_table_adopted(&machine->heartbeats, body->broker_id);
-        env_at_turn_end(machine->env, &machine->election_hook);
+        elections_schedule(machine);
     }
 }
 
@@ -68,5 +66,4 @@ void api_decide_heartbeat(const struct decision *decision, struct rpc_request *r
         API_LIST_CONTROLLERS(request, response);
     }
     sessions_arm(machine);
-    elections_continue(machine, decision);
 }

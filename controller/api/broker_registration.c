@@ -91,7 +91,6 @@ void api_decide_registration(const struct decision *decision, struct rpc_request
         /* A new process may have lost records, and is unfenced before it has reported all its logs again. */
         log_ends_forget_node(&machine->log_ends, body->broker_id);
     }
-    elections_continue(machine, decision);
     if (response->error_code == ERROR_POLICY_VIOLATION) {
         /* The answer has no room for words. */
         trace_warn("registration_refused", T_INT("broker", body->broker_id),

@@ -195,10 +195,7 @@ static void update_features(const struct decision *decision, struct rpc_request 
 /* UnregisterBroker: a node is taken out of the cluster for good. */
 static void unregister_broker(const struct decision *decision, struct rpc_request *request)
 {
-    struct machine *machine = api_machine(request);
-
     broker_table_unregister(decision, request->body, request->response);
-    elections_continue(machine, decision);
 }
 
 static void unregister_broker_applied(struct machine *machine, struct rpc_request *request, int64_t offset)

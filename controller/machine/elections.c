@@ -1,8 +1,9 @@
 /* Leader elections that the active controller starts by itself.
  *
  * When a node is fenced or returns, more partitions may change than fit into one log entry. The first changes are
- * committed with the node's own record, and the others follow here, one entry at a time. What remains is read from the
- * image, so a new active controller continues where its predecessor stopped.
+ * committed with the node's own record. The others follow here, in a sweep over all partitions that takes one step in a
+ * turn and has one entry in flight, so its cost does not depend on how many nodes have failed. What remains is read
+ * from the image, so a new active controller continues where its predecessor stopped.
  *
  * Automatic unclean elections happen only here: a partition that loses its leader first becomes leaderless, which gives
  * its replicas time to report their log end offsets (log_ends.h).
@@ -30,42 +31,36 @@ static void written(struct machine_write *write, enum status status)
     if (!machine->active || machine->closing) {
         return;
     }
-    if (status == STATUS_OK) {
-        env_at_turn_end(machine->env, &machine->election_hook);
-    } else {
-        env_timer_start(machine->env, &machine->election_timer, RETRY_NS);
+    env_timer_start(machine->env, &machine->election_timer, status == STATUS_OK ? 0 : RETRY_NS);
+}
+
+static void await_log_ends(struct machine *machine)
+{
+    if (!env_timer_active(&machine->log_ends_timer)) {
+        env_timer_start(machine->env, &machine->log_ends_timer, LOG_ENDS_WAIT_NS);
     }
 }
 
-/* Proposes the next entry of elections for this node, or for preferred leaders if it is -1. False: nothing to
- * change. */
-static bool elect(struct machine *machine, int32_t broker_id)
+static void elect_unavailable(struct machine *machine, const struct decision *decision, struct partition_walk *walk)
 {
-    struct arena arena;
-    struct record_list records;
-    struct decision decision;
-    size_t changed;
-
-    arena_init(&arena, SIZE_MAX / 2);
-    machine_begin(machine, &arena, &records, &decision);
-    decision.unclean_later = false;
-    decision.log_ends = &machine->log_ends;
     /* However distant a node is, within a session it sends a heartbeat or is fenced. */
     machine->log_ends.wait_ns = machine->options.session_timeout_ns;
-    changed = broker_id >= 0 ? election_again(&decision, broker_id) : partition_table_balance(&decision);
-    if (changed > 0) {
-        trace_info(broker_id >= 0 ? "elections_continued" : "preferred_leaders_elected", T_INT("broker", broker_id),
-                   T_UINT("partitions", changed));
-        machine->electing = true;
-        machine->election_write = (struct machine_write){.done = written};
-        machine_propose(machine, &decision, &machine->election_write);
+    election_continue(decision, walk);
+    if (decision->records->count > 0) {
+        trace_info("elections_continued", T_INT("broker", -1), T_UINT("partitions", decision->records->count));
     }
-    arena_deinit(&arena);
-    if (machine->log_ends.awaited > 0 && !env_timer_active(&machine->election_timer)) {
-        env_timer_start(machine->env, &machine->election_timer, LOG_ENDS_WAIT_NS);
+    if (machine->log_ends.awaited > 0) {
+        await_log_ends(machine);
     }
     machine->log_ends.awaited = 0;
-    return changed > 0;
+}
+
+static void elect_preferred(const struct decision *decision, struct partition_walk *walk)
+{
+    partition_table_balance(decision, walk);
+    if (decision->records->count > 0) {
+        trace_info("preferred_leaders_elected", T_INT("broker", -1), T_UINT("partitions", decision->records->count));
+    }
 }
 
 int32_t machine_restore_awaits(const struct machine *machine)
@@ -92,65 +87,100 @@ int32_t machine_restore_awaits(const struct machine *machine)
     return -1;
 }
 
-/* Proposes the next entry of elections after a restore or an undelete. False: there is none now. */
-static bool elect_restored(struct machine *machine)
+/* The elections after a restore or an undelete. */
+static void elect_restored(struct machine *machine, const struct decision *decision, struct partition_walk *walk)
 {
-    const struct image *image = machine_newest(machine);
+    const struct image *image = decision->image;
     const bool restoring = image_restore_is_pending(image);
+
+    if (restoring ? image_broker_count(image) == 0 || machine_restore_awaits(machine) >= 0
+                  : tier_undeleting_at(image, 0) == NULL) {
+        *walk = (struct partition_walk){.index = 0};
+        return;
+    }
+    /* An undeleted partition stops waiting for a node that is fenced, which no report announces. */
+    if (!restoring) {
+        await_log_ends(machine);
+    }
+    restore_place(decision);
+    if (decision->records->count > 0) {
+        trace_info("restored_replicas_placed", T_UINT("partitions", decision->records->count));
+    } else if (restoring) {
+        restore_elect(decision, walk);
+    } else {
+        restore_elect_undeleted(decision);
+    }
+    if (decision->records->elections > 0) {
+        trace_info("restored_leaders_elected", T_UINT("partitions", decision->records->elections));
+    }
+}
+
+static bool sweep_is_due(const struct election_sweep *sweep)
+{
+    return sweep->wanted || partition_walk_in_progress(&sweep->walk);
+}
+
+static void sweep_step(struct machine *machine, enum election_sweep_kind kind)
+{
+    struct election_sweep *sweep = &machine->sweeps[kind];
     struct arena arena;
     struct record_list records;
     struct decision decision;
 
-    if (restoring ? image_broker_count(image) == 0 || machine_restore_awaits(machine) >= 0
-                  : tier_undeleting_at(image, 0) == NULL) {
-        return false;
-    }
-    /* An undeleted partition stops waiting for a node that is fenced, which no report announces. */
-    if (!restoring && !env_timer_active(&machine->election_timer)) {
-        env_timer_start(machine->env, &machine->election_timer, LOG_ENDS_WAIT_NS);
-    }
+    sweep->wanted = sweep->wanted && partition_walk_in_progress(&sweep->walk);
     arena_init(&arena, SIZE_MAX / 2);
     machine_begin(machine, &arena, &records, &decision);
+    decision.unclean_later = false;
     decision.log_ends = &machine->log_ends;
-    restore_place(&decision);
-    if (records.count > 0) {
-        trace_info("restored_replicas_placed", T_UINT("partitions", records.count));
-    } else if (restoring) {
-        restore_elect(&decision);
+    if (kind == SWEEP_RESTORED) {
+        elect_restored(machine, &decision, &sweep->walk);
+    } else if (kind == SWEEP_UNAVAILABLE) {
+        elect_unavailable(machine, &decision, &sweep->walk);
     } else {
-        restore_elect_undeleted(&decision);
-    }
-    if (records.elections > 0) {
-        trace_info("restored_leaders_elected", T_UINT("partitions", records.elections));
+        elect_preferred(&decision, &sweep->walk);
     }
     if (records.count > 0) {
+        /* The entry may fail, or allow further changes. Only a walk that finds nothing ends the sweep. */
+        sweep->wanted = true;
+        machine->sweeps[SWEEP_UNAVAILABLE].wanted |= kind == SWEEP_RESTORED;
         machine->electing = true;
         machine->election_write = (struct machine_write){.done = written};
         machine_propose(machine, &decision, &machine->election_write);
     }
     arena_deinit(&arena);
-    return machine->electing;
 }
 
 static void continue_elections(void *context)
 {
     struct machine *machine = context;
-    const struct image *image;
+    bool more = false;
 
-    if (!machine_is_active(machine) || machine->electing || elect_restored(machine)) {
+    if (!machine->active || machine->closing) {
         return;
     }
-    image = machine_newest(machine);
-    for (size_t i = 0; i < image_holder_count(image); i++) {
-        const int32_t id = image_holder_at(image, i)->id;
-
-        if (election_is_due(image, id) && elect(machine, id)) {
-            return;
+    for (enum election_sweep_kind kind = SWEEP_RESTORED; kind < SWEEP_KINDS && !machine->electing; kind++) {
+        if (sweep_is_due(&machine->sweeps[kind]) && machine_is_active(machine)) {
+            sweep_step(machine, kind);
         }
+        more = more || sweep_is_due(&machine->sweeps[kind]);
     }
-    if (machine->balancing) {
-        machine->balancing = elect(machine, -1);
+    if (more && !machine->electing) {
+        env_timer_start(machine->env, &machine->election_timer, machine_is_active(machine) ? 0 : RETRY_NS);
     }
+}
+
+void elections_schedule(struct machine *machine)
+{
+    machine->sweeps[SWEEP_RESTORED].wanted = true;
+    machine->sweeps[SWEEP_UNAVAILABLE].wanted = true;
+    if (!machine->electing && !env_timer_active(&machine->election_timer)) {
+        env_at_turn_end(machine->env, &machine->election_hook);
+    }
+}
+
+static void repeat_elections(void *machine)
+{
+    elections_schedule(machine);
 }
 
 static void start_balance_timer(struct machine *machine)
@@ -167,8 +197,8 @@ static void balance(void *context)
 {
     struct machine *machine = context;
 
-    machine->balancing = true;
-    continue_elections(machine);
+    machine->sweeps[SWEEP_PREFERRED].wanted = true;
+    elections_schedule(machine);
     start_balance_timer(machine);
 }
 
@@ -184,27 +214,22 @@ void elections_init(struct machine *machine)
     log_ends_init(&machine->log_ends);
     env_hook_init(&machine->election_hook, continue_elections, machine);
     env_timer_init(&machine->election_timer, continue_elections, machine);
+    env_timer_init(&machine->log_ends_timer, repeat_elections, machine);
     env_timer_init(&machine->balance_timer, balance, machine);
 }
 
 void elections_start(struct machine *machine)
 {
-    env_at_turn_end(machine->env, &machine->election_hook);
+    elections_schedule(machine);
     start_balance_timer(machine);
-}
-
-void elections_continue(struct machine *machine, const struct decision *decision)
-{
-    if (decision->records->count >= decision->elections_max) {
-        env_at_turn_end(machine->env, &machine->election_hook);
-    }
 }
 
 void elections_stop(struct machine *machine)
 {
-    machine->balancing = false;
+    memset(machine->sweeps, 0, sizeof(machine->sweeps));
     log_ends_clear(&machine->log_ends);
     env_hook_cancel(&machine->election_hook);
     env_timer_stop(machine->env, &machine->election_timer);
+    env_timer_stop(machine->env, &machine->log_ends_timer);
     env_timer_stop(machine->env, &machine->balance_timer);
 }

@@ -31,6 +31,7 @@
 #include "controller/state/decision.h"
 #include "controller/state/nodes/heartbeat_table.h"
 #include "controller/state/partitions/log_ends.h"
+#include "controller/state/partitions/partition_walk.h"
 
 /* Between quorum_propose and its answer. Embedded in its owner, who keeps it until `done`. */
 struct machine_write {
@@ -74,6 +75,14 @@ struct machine_handler {
     void (*role)(void *context);
 };
 
+/* The elections that the active controller starts by itself, the most urgent first. */
+enum election_sweep_kind { SWEEP_RESTORED, SWEEP_UNAVAILABLE, SWEEP_PREFERRED, SWEEP_KINDS };
+
+struct election_sweep {
+    struct partition_walk walk;
+    bool wanted; /* another walk is to follow: the present one may have passed what has changed */
+};
+
 struct machine {
     struct env *env;
     struct machine_options options;
@@ -109,9 +118,10 @@ struct machine {
     uint64_t session_deadline_ns; /* when it should fire */
 
     struct env_hook election_hook;
-    struct env_timer election_timer;
+    struct env_timer election_timer; /* continues the sweeps in a later turn */
+    struct env_timer log_ends_timer; /* repeats them while partitions wait for reports */
     struct env_timer balance_timer;
-    bool balancing;           /* partitions go back to their preferred leaders */
+    struct election_sweep sweeps[SWEEP_KINDS];
     struct log_ends log_ends; /* of partitions without a leader; the loop's alone */
     struct machine_write election_write;
     bool electing;            /* it is on its way */
@@ -214,8 +224,8 @@ void writes_init(struct machine *machine);
 void elections_init(struct machine *machine);
 /* This controller became active. */
 void elections_start(struct machine *machine);
-/* A decision about a node, on its way to machine_propose, may have left partitions without their election. */
-void elections_continue(struct machine *machine, const struct decision *decision);
+/* Partitions may need an election: all are inspected, beginning at the end of the turn. */
+void elections_schedule(struct machine *machine);
 void elections_stop(struct machine *machine);
 void upkeep_init(struct machine *machine);
 /* The metadata changed, or this controller became active: checks at the end of the turn what follows from it. */

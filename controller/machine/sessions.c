@@ -54,7 +54,6 @@ static void fence(struct machine *machine, int32_t broker_id)
     arena_init(&arena, SIZE_MAX / 2);
     machine_begin(machine, &arena, &records, &decision);
     broker_table_expire(&decision, broker_id);
-    elections_continue(machine, &decision);
     machine_propose(machine, &decision, &ended->write);
     arena_deinit(&arena);
 }
@@ -73,8 +72,9 @@ static void session_due(void *context)
         sessions_restart(machine);
         return;
     }
-    while (machine_is_active(machine) &&
-           (broker_id = heartbeat_table_expired(&machine->heartbeats, machine_newest(machine), now_ns)) >= 0) {
+    /* One node in a turn, because each comes with elections. The timer fires again for the next. */
+    if (machine_is_active(machine) &&
+        (broker_id = heartbeat_table_expired(&machine->heartbeats, machine_newest(machine), now_ns)) >= 0) {
         const int64_t before = image_offset(machine_newest(machine));
 
         fence(machine, broker_id);

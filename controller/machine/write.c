@@ -6,14 +6,15 @@
 #include "common/trace/trace.h"
 #include "controller/state/partitions/election.h"
 
-/* Whether a partition loses its leader, or one without a leader may get an unclean one now: the setting changes, or a
- * node is unfenced that has reported its log ends in an earlier heartbeat. */
-static bool may_allow_unclean_election(const struct record_list *records)
+/* Whether a node changes, whose decision may have left elections undone; or a partition loses its leader, or the
+ * setting changes by which it may get an unclean one. */
+static bool may_need_elections(const struct record_list *records)
 {
     for (size_t i = 0; i < records->count && records->leaderless == 0; i++) {
         const struct metadata_record *record = &records->records[i];
 
         if (record->type == METADATA_BROKER_REGISTRATION_CHANGE_RECORD ||
+            record->type == METADATA_REGISTER_BROKER_RECORD || record->type == METADATA_UNREGISTER_BROKER_RECORD ||
             (record->type == METADATA_CONFIG_RECORD &&
              string_is(((const struct config_record *)record->message)->name, "unclean.leader.election.enable"))) {
             return true;
@@ -240,8 +241,8 @@ void machine_propose(struct machine *machine, const struct decision *decision, s
     upkeep_schedule(machine);
     machine->tally.elections += decision->records->elections;
     machine->tally.unclean_elections += decision->records->unclean;
-    if (may_allow_unclean_election(decision->records)) {
-        env_at_turn_end(machine->env, &machine->election_hook);
+    if (may_need_elections(decision->records)) {
+        elections_schedule(machine);
     }
     write->begun_ns = env_now_ns(machine->env);
     machine->writes_bytes += write->size;

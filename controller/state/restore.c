@@ -344,14 +344,37 @@ void restore_elect_undeleted(const struct decision *decision)
     }
 }
 
-void restore_elect(const struct decision *decision)
+static void elect_if_waiting(void *decision, const struct topic_image *topic, int32_t index,
+                             const struct partition_image *row)
 {
-    bool waiting = false;
-
-    for (size_t i = 0; i < image_topic_count(decision->image); i++) {
-        waiting = !elect_partitions(decision, image_topic_at(decision->image, i)) || waiting;
+    if (image_partition_awaits_restore(((const struct decision *)decision)->image, row)) {
+        (void)elect(decision, topic_image_id(topic), index, *row);
     }
-    if (!waiting && record_list_forget_restored(decision->records, decision->image, decision->elections_max)) {
+}
+
+/* Whether more partitions wait in the image than the decision has elected. */
+static bool some_go_on_waiting(const struct decision *decision)
+{
+    struct partition_image row;
+    size_t waiting = 0;
+
+    for (size_t i = 0; i < image_topic_count(decision->image) && waiting <= decision->records->elections; i++) {
+        const struct topic_image *topic = image_topic_at(decision->image, i);
+
+        for (int32_t j = 0; topic_image_partition(topic, j, &row); j++) {
+            waiting += row.leader < 0 && image_partition_awaits_restore(decision->image, &row);
+        }
+    }
+    return waiting > decision->records->elections;
+}
+
+void restore_elect(const struct decision *decision, struct partition_walk *walk)
+{
+    struct decision context = *decision;
+
+    partition_walk_continue(walk, decision, elect_if_waiting, &context);
+    if (!partition_walk_in_progress(walk) && !some_go_on_waiting(decision) &&
+        record_list_forget_restored(decision->records, decision->image, decision->elections_max)) {
         decision_set_config(decision, CONFIG_BROKER, STRING(RESTORE_RESOURCE), STRING(RESTORE_PENDING), STRING_NULL);
     }
 }

@@ -39,9 +39,10 @@ bool restore_is_unplaced(const struct partition_image *partition);
 void restore_place(const struct decision *decision);
 /* Adds records for some of the heartbeat's strays; none if all are replicas, or have a leader already. */
 void restore_adopt(const struct decision *decision, const struct broker_heartbeat_request *request);
-/* Adds records for up to elections_max partitions whose replicas have all reported to decision->log_ends, and ends the
+/* Adds records for the walk's next partitions whose replicas have all reported to decision->log_ends, and ends the
  * restore if none waits any more. Only when every registered node is active and its strays are adopted. */
-void restore_elect(const struct decision *decision);
+struct partition_walk;
+void restore_elect(const struct decision *decision, struct partition_walk *walk);
 /* The same for the topics that are being undeleted from whole copies, while no restore is pending. It waits only for
  * the active replicas, and ends a topic's undelete when none of its partitions waits any more. */
 void restore_elect_undeleted(const struct decision *decision);

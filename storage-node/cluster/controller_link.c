@@ -433,6 +433,10 @@ static void link_registered(struct rpc_call *call)
         /* Ordinary after a power cut: the controllers wait until the feed has reached the last registration. */
         link_later(link, link_retry_min_ns(link));
         return;
+    case ERROR_REQUEST_TIMED_OUT:
+        /* A node that has lost records leaves its partitions first, a part of them with each attempt. */
+        link_later(link, link_retry_min_ns(link));
+        return;
     default:
         trace_warn("registration_refused", T_TEXT("error", kafka_error_name(error)), T_INT("node",
                                                                                            link->options.node_id));
@@ -825,7 +829,9 @@ void controller_link_synced(struct controller_link *link, int64_t mark)
 
 void controller_link_tell_end(struct controller_link *link, const struct log_end_report *end)
 {
-    log_end_reports_add(&link->ends, end);
+    const struct holdings_image *own = image_holdings(metadata_fetcher_image(link->feed), link->options.node_id);
+
+    log_end_reports_add(&link->ends, end, (size_t)own->replicas);
     if (link->control_open && link->registered && !link->calling) {
         link_later(link, LINK_GATHER_NS); /* a node that is gone leaves many */
     }

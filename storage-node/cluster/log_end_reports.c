@@ -26,9 +26,9 @@ static void log_end_reports_forget(struct log_end_reports *queue)
     queue->delivered -= gone;
 }
 
-void log_end_reports_add(struct log_end_reports *queue, const struct log_end_report *end)
+void log_end_reports_add(struct log_end_reports *queue, const struct log_end_report *end, size_t replicas)
 {
-    if (queue->count >= LOG_END_REPORTS_MAX) {
+    if (queue->count >= LOG_END_REPORTS_MAX + 2 * replicas) {
         log_end_reports_forget(queue);
     }
     if (queue->count == queue->capacity) {

@@ -12,8 +12,8 @@
 struct arena;
 struct broker_heartbeat_request;
 
-/* Delivered reports are retained for the next controller. At this many reports, the oldest delivered ones are
- * dropped. */
+/* Delivered reports are retained for the next controller. At this many reports and two for each of the node's
+ * replicas, the oldest delivered ones are dropped. A restore waits for a report of every replica. */
 #define LOG_END_REPORTS_MAX 10000
 
 struct log_end_report {
@@ -34,7 +34,7 @@ struct log_end_reports {
 };
 
 void log_end_reports_deinit(struct log_end_reports *queue);
-void log_end_reports_add(struct log_end_reports *queue, const struct log_end_report *end);
+void log_end_reports_add(struct log_end_reports *queue, const struct log_end_report *end, size_t replicas);
 /* Adds the next undelivered reports to a heartbeat request, allocating from `arena`. */
 void log_end_reports_fill(struct log_end_reports *queue, struct arena *arena, struct broker_heartbeat_request *request);
 /* The heartbeat has ended. Unless the controller accepted it (`taken`), its reports are sent again. */

@@ -104,8 +104,8 @@ static int32_t online_dirs(const struct decision *decision, const struct broker_
     return count;
 }
 
-/* Adds one record for all that changes about the node, and the elections that follow. */
-static void change(const struct decision *decision, const struct broker_image *broker, enum broker_state next,
+/* Adds one record for all that changes about the node, and the elections that follow. False: some may remain. */
+static bool change(const struct decision *decision, const struct broker_image *broker, enum broker_state next,
                    const struct broker_heartbeat_request *request)
 {
     const bool fenced = next == BROKER_FENCED || next == BROKER_SHUTDOWN_NOW;
@@ -115,7 +115,7 @@ static void change(const struct decision *decision, const struct broker_image *b
     const int32_t dir_count = online_dirs(decision, broker, request, &dirs);
 
     if (fenced == broker->fenced && leaving == broker->in_controlled_shutdown && dir_count == broker->log_dir_count) {
-        return;
+        return true;
     }
     record = add_change(decision, broker);
     if (fenced != broker->fenced) {
@@ -131,10 +131,10 @@ static void change(const struct decision *decision, const struct broker_image *b
     if (broker->fenced && !fenced) {
         directory_epochs_record(decision, request);
     }
-    election_for_node(decision, &(struct election_node){.id = broker->id,
-                                                        .active = !fenced && !leaving,
-                                                        .log_dirs = dirs,
-                                                        .log_dir_count = dir_count});
+    return election_for_node(decision, &(struct election_node){.id = broker->id,
+                                                               .active = !fenced && !leaving,
+                                                               .log_dirs = dirs,
+                                                               .log_dir_count = dir_count});
 }
 
 void broker_table_heartbeat(const struct decision *decision, struct heartbeat_table *heartbeats, uint64_t now_ns,
@@ -164,9 +164,9 @@ void broker_table_heartbeat(const struct decision *decision, struct heartbeat_ta
         heartbeat_table_leave(heartbeats, broker->id, end);
     }
     next = next_state(decision, heartbeats, broker, request);
-    change(decision, broker, next, request);
-    if (next == BROKER_CONTROLLED_SHUTDOWN && !broker->in_controlled_shutdown &&
-        decision->records->count < decision->elections_max) {
+    const bool complete = change(decision, broker, next, request);
+
+    if (next == BROKER_CONTROLLED_SHUTDOWN && !broker->in_controlled_shutdown && complete) {
         /* The batch gets an offset behind all that is decided: whoever has read so many records more has read it. */
         heartbeat_table_leave(heartbeats, broker->id, end + (int64_t)decision->records->count);
     }

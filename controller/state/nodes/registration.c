@@ -235,7 +235,7 @@ static bool leave_first(const struct decision *decision, const struct election_n
         record->broker_epoch = before->epoch;
         record->fenced = 1;
     }
-    if (election_for_node(decision, node) >= decision->elections_max) {
+    if (!election_for_node(decision, node)) {
         return false;
     }
     record_list_truncate(decision->records, count);

@@ -9,6 +9,8 @@
 #include "controller/state/partitions/eligible_leaders.h"
 #include "controller/state/partitions/log_ends.h"
 
+#include <stdlib.h>
+
 /* An unassigned directory (all zero) is the node's to choose, so it is wherever the node is. */
 static bool directory_online(const struct uuid *log_dirs, int32_t count, struct uuid directory)
 {
@@ -202,61 +204,121 @@ static void elect(const struct decision *decision, const struct election_node *n
     partition_change_add(decision, topic_image_id(topic), index, partition, &next);
 }
 
-/* The partitions of one topic; false if there are more than one decision may change. */
-static bool elect_topic(const struct decision *decision, const struct election_node *node,
-                        const struct topic_image *topic, const struct partition_rules *standard, size_t records_max)
-{
-    struct partition_rules rules = *standard;
-    struct partition_image partition;
-    bool known = image_config_count(decision->image, CONFIG_TOPIC, topic_image_name(topic)) == 0;
+/* The rules of the topic that was asked for last. Most topics have no configs of their own, and share theirs. */
+struct rules_cache {
+    struct partition_rules standard;
+    struct partition_rules rules;
+    const struct topic_image *topic;
+};
 
-    for (int32_t i = 0; topic_image_partition(topic, i, &partition); i++) {
-        if (!ids_have(partition.replicas, partition.replica_count, node->id) || !concerns(node, standard, &partition)) {
-            continue;
+static void elect_if_concerned(const struct decision *decision, const struct election_node *node,
+                               struct rules_cache *cache, const struct topic_image *topic, int32_t index,
+                               const struct partition_image *partition)
+{
+    if (!concerns(node, &cache->standard, partition)) {
+        return;
+    }
+    if (cache->topic != topic) {
+        const bool plain = image_config_count(decision->image, CONFIG_TOPIC, topic_image_name(topic)) == 0;
+
+        cache->topic = topic;
+        cache->rules = plain ? cache->standard : rules_for(decision, topic, node);
+    }
+    elect(decision, node, &cache->rules, topic, index, partition);
+}
+
+bool election_for_node(const struct decision *decision, const struct election_node *node)
+{
+    const size_t records_max = decision->records->count + decision->elections_max;
+    const size_t topic_count = image_held_topic_count(decision->image, node->id);
+    struct rules_cache cache = {.standard = rules_for(decision, NULL, node)};
+    int64_t visits_left = node->lost ? INT64_MAX : WALK_VISITS_MAX;
+
+    for (size_t i = 0; i < topic_count; i++, visits_left -= WALK_TOPIC_VISITS) {
+        const struct topic_image *topic = image_held_topic_at(decision->image, node->id, i);
+        struct partition_image partition;
+
+        for (int32_t j = 0; topic_image_partition(topic, j, &partition); j++, visits_left--) {
+            if (visits_left <= 0 || decision->records->count >= records_max) {
+                return false;
+            }
+            if (ids_have(partition.replicas, partition.replica_count, node->id)) {
+                elect_if_concerned(decision, node, &cache, topic, j, &partition);
+            }
         }
-        if (decision->records->count >= records_max) {
-            return false;
-        }
-        if (!known) {
-            rules = rules_for(decision, topic, node);
-            known = true;
-        }
-        elect(decision, node, &rules, topic, i, &partition);
     }
     return true;
 }
 
-size_t election_for_node(const struct decision *decision, const struct election_node *node)
+/* Whether partitions of the node may wait for an election. `broker` is NULL if it is not registered. */
+static bool node_is_due(const struct broker_image *broker, const struct holdings_image *holdings)
 {
-    const size_t before = decision->records->count;
-    const size_t topic_count = image_held_topic_count(decision->image, node->id);
-    const struct partition_rules standard = rules_for(decision, NULL, node);
+    if (!node_active(broker)) {
+        return holdings->leading > 0 || holdings->in_sync > 0;
+    }
+    for (int32_t i = 0; i < holdings->directory_count; i++) {
+        const struct uuid id = holdings->directories[i].id;
 
-    for (size_t i = 0; i < topic_count; i++) {
-        if (!elect_topic(decision, node, image_held_topic_at(decision->image, node->id, i), &standard,
-                         before + decision->elections_max)) {
-            break;
+        if (!uuid_equal(id, DIRECTORY_LOST) && !directory_online(broker->log_dirs, broker->log_dir_count, id)) {
+            return true;
         }
     }
-    return decision->records->count - before;
+    return holdings->waiting > 0;
 }
 
-bool election_is_due(const struct image *image, int32_t broker_id)
-{
-    const struct holdings_image *holdings = image_holdings(image, broker_id);
+struct due_nodes {
+    const struct decision *decision;
+    struct election_node *nodes; /* ascending by id; none is `lost`, so they share their rules */
+    size_t count;
+    struct rules_cache cache;
+};
 
-    return node_active(image_broker(image, broker_id)) ? holdings->waiting > 0
-                                                       : holdings->leading > 0 || holdings->in_sync > 0;
+static int compare_node(const void *key, const void *node)
+{
+    const int32_t a = *(const int32_t *)key;
+    const int32_t b = ((const struct election_node *)node)->id;
+
+    return (a > b) - (a < b);
 }
 
-size_t election_again(const struct decision *decision, int32_t broker_id)
+/* A second record for the partition would be decided without the first. */
+static void elect_for_due_node(void *context, const struct topic_image *topic, int32_t index,
+                               const struct partition_image *partition)
 {
-    const struct broker_image *broker = image_broker(decision->image, broker_id);
-    struct election_node node = {.id = broker_id, .active = node_active(broker)};
+    struct due_nodes *due = context;
+    const size_t before = due->decision->records->count;
 
-    if (broker != NULL) {
-        node.log_dirs = broker->log_dirs;
-        node.log_dir_count = broker->log_dir_count;
+    for (int16_t i = 0; i < partition->replica_count && due->decision->records->count == before; i++) {
+        const struct election_node *node =
+            bsearch(&partition->replicas[i], due->nodes, due->count, sizeof(*node), compare_node);
+
+        if (node != NULL) {
+            elect_if_concerned(due->decision, node, &due->cache, topic, index, partition);
+        }
     }
-    return election_for_node(decision, &node);
+}
+
+void election_continue(const struct decision *decision, struct partition_walk *walk)
+{
+    const size_t holders = image_holder_count(decision->image);
+    struct due_nodes due = {.decision = decision, .nodes = arena_need(decision->arena, holders, sizeof(*due.nodes))};
+
+    for (size_t i = 0; i < holders; i++) {
+        const struct holdings_image *holdings = image_holder_at(decision->image, i);
+        const struct broker_image *broker = image_broker(decision->image, holdings->id);
+
+        if (node_is_due(broker, holdings)) {
+            due.nodes[due.count++] =
+                (struct election_node){.id = holdings->id,
+                                       .active = node_active(broker),
+                                       .log_dirs = broker != NULL ? broker->log_dirs : NULL,
+                                       .log_dir_count = broker != NULL ? broker->log_dir_count : 0};
+        }
+    }
+    if (due.count == 0) {
+        *walk = (struct partition_walk){.index = 0};
+        return;
+    }
+    due.cache.standard = election_rules(decision, NULL);
+    partition_walk_continue(walk, decision, elect_for_due_node, &due);
 }

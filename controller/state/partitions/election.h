@@ -6,6 +6,7 @@
 #include "common/base/threshold.h"
 #include "controller/state/decision.h"
 #include "controller/state/partitions/partition_change.h"
+#include "controller/state/partitions/partition_walk.h"
 
 /* A node as it will be when the decision is committed; all others are as the image says. */
 struct election_node {
@@ -32,16 +33,15 @@ bool election_knows_longest(const struct decision *decision, struct uuid topic_i
                             struct partition_rules *rules);
 /* What decision.elections_max is, so that nobody waits long behind one entry of the log; and what the record of one
  * partition may take there, by which it is less if entries are small. */
-#define ELECTION_PARTITIONS_MAX THRESHOLD("controller.elections_per_entry", 10000, 1, 4)
+#define ELECTION_PARTITIONS_MAX THRESHOLD("controller.elections_per_entry", 2000, 1, 4)
 #define ELECTION_RECORD_BYTES 400
 
-/* Adds the records for the partitions of `node`, up to elections_max of the decision. Returns how many. If there are
- * more, election_is_due says so of the image that they lead to, and election_again goes on. */
-size_t election_for_node(const struct decision *decision, const struct election_node *node);
-/* True if partitions of the node still wait for an election: it is gone but leads or is in sync, or it is there and
- * partitions have no leader, of which some may have to wait for another node. */
-bool election_is_due(const struct image *image, int32_t broker_id);
-/* election_for_node for a node as it is in the image, registered or not. */
-size_t election_again(const struct decision *decision, int32_t broker_id);
+/* Adds the records for the first partitions of `node`, within the limits of partition_walk_continue. False: some may
+ * remain, for election_continue. That a node is `lost` cannot be read from the image later, so then only elections_max
+ * ends the search. */
+bool election_for_node(const struct decision *decision, const struct election_node *node);
+/* Adds the records for the walk's next partitions that lack a leader, or count on a replica that the image shows as
+ * unavailable. A partition with several such replicas needs a walk for each. Ends the walk if no node can have any. */
+void election_continue(const struct decision *decision, struct partition_walk *walk);
 
 #endif

@@ -10,7 +10,7 @@ struct ended_partition {
     int32_t leader_epoch; /* the epoch in which the partition has no leader */
     uint64_t since_ns;    /* when log_ends_longest was first called; 0: not yet */
     int16_t count;
-    struct log_end ends[METADATA_REPLICAS_MAX];
+    struct log_end *ends;
 };
 
 static bool ended_is(const void *value, const void *key)
@@ -61,6 +61,7 @@ void log_ends_deinit(struct log_ends *ends)
     size_t at = 0;
 
     while ((ended = map_next(&ends->partitions, &at)) != NULL) {
+        memory_free(ended->ends);
         memory_free(ended);
     }
     map_deinit(&ends->partitions);
@@ -76,6 +77,7 @@ void log_ends_copy(struct log_ends *ends, const struct log_ends *from)
         struct ended_partition *copy = memory_alloc(sizeof(*copy));
 
         *copy = *ended;
+        copy->ends = memory_copy(ended->ends, (size_t)ended->count * sizeof(*ended->ends));
         map_insert(&ends->partitions, topic_partition_hash(copy->topic_id, copy->index), copy);
     }
 }
@@ -99,8 +101,9 @@ void log_ends_note(struct log_ends *ends, struct uuid topic_id, int32_t partitio
         at++;
     }
     if (at < METADATA_REPLICAS_MAX) {
-        ended->ends[at] = *end;
         ended->count = at == ended->count ? at + 1 : ended->count;
+        ended->ends = memory_resize(ended->ends, (size_t)ended->count, sizeof(*ended->ends));
+        ended->ends[at] = *end;
     }
 }
 
@@ -227,6 +230,7 @@ bool log_ends_take_longest(struct log_ends *ends, struct uuid topic_id, int32_t 
     }
     *longest = *found;
     (void)map_remove(&ends->partitions, hash, ended);
+    memory_free(ended->ends);
     memory_free(ended);
     return true;
 }

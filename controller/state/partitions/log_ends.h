@@ -10,7 +10,7 @@
 #include "common/metadata/image.h"
 
 #define LOG_ENDS_WAIT_NS (1000 * UINT64_C(1000000))
-/* The most partitions that are tracked. Any other partition elects its first available replica. */
+/* Tracked besides `more`, as room for deleted ones. An untracked partition elects its first available replica. */
 #define LOG_ENDS_MAX 100000
 
 struct log_ends {

@@ -168,46 +168,36 @@ void partition_table_elect(const struct decision *decision, const struct elect_l
     }
 }
 
-/* Elects `node` for the topic's partitions that prefer it. False: the decision is full, and partitions remain. */
-static bool balance_topic(const struct electing *electing, const struct topic_image *topic, int32_t node,
-                          size_t records_max)
-{
-    struct partition_rules rules = {0};
-    struct partition_image partition;
-    bool known = false;
+struct balancing {
+    struct electing electing;
+    const struct topic_image *topic; /* of `rules` */
+    struct partition_rules rules;
+};
 
-    for (int32_t i = 0; topic_image_partition(topic, i, &partition); i++) {
-        if (partition.replicas[0] != node || partition.leader < 0 || partition.leader == node) {
-            continue;
-        }
-        if (electing->decision->records->count >= records_max) {
-            return false;
-        }
-        if (!known) {
-            rules = election_rules(electing->decision, topic);
-            known = true;
-        }
-        elect_one(electing, topic, &rules, i);
+static void balance_partition(void *context, const struct topic_image *topic, int32_t index,
+                              const struct partition_image *partition)
+{
+    struct balancing *balancing = context;
+
+    if (partition->leader < 0 || partition->leader == partition->replicas[0]) {
+        return;
     }
-    return true;
+    if (balancing->topic != topic) {
+        balancing->topic = topic;
+        balancing->rules = election_rules(balancing->electing.decision, topic);
+    }
+    elect_one(&balancing->electing, topic, &balancing->rules, index);
 }
 
-size_t partition_table_balance(const struct decision *decision)
+void partition_table_balance(const struct decision *decision, struct partition_walk *walk)
 {
-    const struct electing electing = {.decision = decision, .election = ELECTION_PREFERRED};
-    const struct image *image = decision->image;
-    const size_t before = decision->records->count;
+    struct balancing balancing = {.electing = {.decision = decision, .election = ELECTION_PREFERRED}};
 
-    for (size_t i = 0; i < image_holder_count(image); i++) {
-        const struct holdings_image *holder = image_holder_at(image, i);
-        const size_t topics = holder->away > 0 ? image_held_topic_count(image, holder->id) : 0;
-
-        for (size_t j = 0; j < topics; j++) {
-            if (!balance_topic(&electing, image_held_topic_at(image, holder->id, j), holder->id,
-                               before + decision->elections_max)) {
-                return decision->records->count - before;
-            }
+    for (size_t i = 0; i < image_holder_count(decision->image); i++) {
+        if (image_holder_at(decision->image, i)->away > 0) {
+            partition_walk_continue(walk, decision, balance_partition, &balancing);
+            return;
         }
     }
-    return decision->records->count - before;
+    *walk = (struct partition_walk){.index = 0};
 }

@@ -31,9 +31,10 @@ void partition_table_alter(const struct decision *decision, const struct alter_p
  * available replica, whatever records that lacks. */
 void partition_table_elect(const struct decision *decision, const struct elect_leaders_request *request,
                            struct elect_leaders_response *response);
-/* Returns leadership to the preferred replicas that can lead, for at most decision->elections_max partitions. Returns
- * the number of partitions changed. */
-size_t partition_table_balance(const struct decision *decision);
+/* Returns leadership to the preferred replicas that can lead, for the walk's next partitions. Ends the walk if no
+ * partition has another leader. */
+struct partition_walk;
+void partition_table_balance(const struct decision *decision, struct partition_walk *walk);
 
 /* AlterPartitionReassignments (KIP-455): starts, changes or cancels reassignments. A partition has both its old and its
  * new replicas until the new ones are in sync; the AlterPartition that reports this completes the reassignment. */

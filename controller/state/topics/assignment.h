@@ -9,7 +9,7 @@
 #define ASSIGNMENT_PARTITIONS_MAX 50000
 #define ASSIGNMENT_REPLICAS_MAX (3 * ASSIGNMENT_PARTITIONS_MAX)
 /* All partitions of a cluster. */
-#define ASSIGNMENT_CLUSTER_PARTITIONS_MAX 200000
+#define ASSIGNMENT_CLUSTER_PARTITIONS_MAX 1000000
 
 /* The replicas of one partition as the request names them. */
 struct assignment_replicas {

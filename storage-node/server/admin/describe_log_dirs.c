@@ -50,10 +50,11 @@ static void log_dirs_add(struct scatter *scatter, const struct topic_image *topi
 static void log_dirs_add_all(struct rpc_request *request, const struct image *image, struct scatter *scatter)
 {
     struct log_dirs *found = scatter->context;
+    const int32_t id = scatter->home->node_id;
 
-    found->rows = arena_need(&request->arena, image_partition_count(image), sizeof(*found->rows));
-    for (size_t i = 0; i < image_topic_count(image); i++) {
-        const struct topic_image *topic = image_topic_at(image, i);
+    found->rows = arena_need(&request->arena, (size_t)image_holdings(image, id)->replicas, sizeof(*found->rows));
+    for (size_t i = 0; i < image_held_topic_count(image, id); i++) {
+        const struct topic_image *topic = image_held_topic_at(image, id, i);
 
         for (int32_t j = 0; j < topic_image_partition_count(topic); j++) {
             log_dirs_add(scatter, topic, j);

@@ -86,6 +86,14 @@ static void the_oldest_deletions_are_forgotten_first_also_after_a_snapshot(void 
     assert_true(image_topic_was_deleted(image, topic_id(REMOVALS_MAX - 1)));
     assert_true(image_topic_was_deleted(image, topic_id(0)));
     assert_int_equal(removals_count(&image->removals), REMOVALS_MAX);
+
+    /* Each partition makes room for one more, which outlasts it. */
+    assert_true(image_add_topic(image, STRING("moving"), topic_id(0)));
+    assign(image, 1, 4);
+    assign(image, 2, 5);
+    assert_true(image_remove_topic(image, topic_id(0)));
+    reload(&image);
+    assert_int_equal(removals_count(&image->removals), REMOVALS_MAX + 1);
     image_unref(image);
 }
 

@@ -106,6 +106,51 @@ static void a_timer_can_be_restarted_also_from_its_callback(void **state)
     assert_true(last.fired_ns - start_ns >= 20 * NS_PER_MS);
 }
 
+static void compute_and_block(void *context)
+{
+    struct alarm *alarm = context;
+    struct timespec began;
+    struct timespec now;
+
+    env_timer_start(alarm->world->env, &alarm->timer, 0);
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &began);
+    do {
+        clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
+    } while ((now.tv_sec - began.tv_sec) * 1000000000 + now.tv_nsec - began.tv_nsec < 5000000);
+    usleep(30000);
+}
+
+static void a_stall_is_measured_with_its_cpu_time(void **state)
+{
+    struct world *world = *state;
+    struct env_hook hook;
+    struct alarm alarm;
+    char log[16] = "";
+
+    env_hook_init(&hook, compute_and_block, &alarm);
+    env_at_turn_end(world->env, &hook);
+    alarm_start(&alarm, world, log, 'a', 60 * NS_PER_SECOND);
+    alarm.stop = true;
+    world_run(world);
+    const struct env_stall stall = env_longest_stall(world->env);
+
+    assert_true(stall.cpu_ns >= 5 * NS_PER_MS);
+    assert_true(stall.elapsed_ns >= stall.cpu_ns + 20 * NS_PER_MS);
+}
+
+static void idle_time_is_no_stall_and_old_ones_expire(void **state)
+{
+    struct stall_meter meter;
+
+    (void)state;
+    stall_meter_start(&meter, 0, 0);
+    stall_meter_turn(&meter, 50 * NS_PER_SECOND, 47 * NS_PER_SECOND);
+    stall_meter_turn(&meter, 110 * NS_PER_SECOND, 106 * NS_PER_SECOND);
+    assert_int_equal(stall_meter_longest(&meter).elapsed_ns, 3 * NS_PER_SECOND);
+    stall_meter_turn(&meter, 130 * NS_PER_SECOND, 126 * NS_PER_SECOND);
+    assert_int_equal(stall_meter_longest(&meter).elapsed_ns, NS_PER_SECOND);
+}
+
 static void short_sleeps_are_precise(void **state)
 {
     struct world *world = *state;
@@ -917,6 +962,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_timer_can_be_restarted_also_from_its_callback, world_open, world_close),
         cmocka_unit_test_setup_teardown(a_timer_does_not_count_what_blocked_before_the_loop_runs, world_open,
                                         world_close),
+        cmocka_unit_test_setup_teardown(a_stall_is_measured_with_its_cpu_time, world_open, world_close),
+        cmocka_unit_test_setup_teardown(idle_time_is_no_stall_and_old_ones_expire, world_open, world_close),
         cmocka_unit_test_setup_teardown(short_sleeps_are_precise, world_open, world_close),
         cmocka_unit_test_setup_teardown(a_timer_fires_that_became_due_just_before_the_sleep, world_open, world_close),
         cmocka_unit_test_setup_teardown(hooks_queued_by_hooks_run_in_the_same_turn, world_open, world_close),

@@ -239,7 +239,8 @@ static int16_t eligible_after_return(struct fixture *fixture, struct uuid found)
     const struct election_node node = {.id = 2, .lost = true, .log_dirs = &found, .log_dir_count = 1};
     const struct decision *decision = decide(fixture);
 
-    assert_int_equal(election_for_node(decision, &node), 1);
+    assert_true(election_for_node(decision, &node));
+    assert_int_equal(fixture->records.count, 1);
     assert_true(commit(fixture) >= 0);
     return partition_of(fixture, "a", 0).elr_count;
 }

@@ -146,7 +146,8 @@ static size_t elect_again(struct fixture *fixture, struct log_ends *ends, uint64
     fixture->decision.unclean_later = false;
     fixture->decision.log_ends = ends;
     fixture->decision.now_ns = now_ns;
-    changed = election_again(decision, 1);
+    election_continue(decision, &(struct partition_walk){.index = 0});
+    changed = fixture->records.count;
     if (changed > 0) {
         commit(fixture);
     }

@@ -5,6 +5,7 @@
 
 #include "common/base/ids.h"
 #include "common/base/prng.h"
+#include "controller/state/partitions/election.h"
 #include "controller/state/partitions/partition_table.h"
 
 #include "tests/support/image_hash.h"
@@ -324,6 +325,19 @@ static void follow(struct model *model)
     assert_int_equal(image_offset(model->replica), image_offset(fixture->image));
 }
 
+/* As the active controller does after a decision that had no room for all partitions of a node. */
+static void finish_elections(struct model *model)
+{
+    struct partition_walk walk = {.index = 0};
+
+    do {
+        election_continue(decide(model->fixture), &walk);
+        if (commit(model->fixture) >= 0) {
+            follow(model);
+        }
+    } while (partition_walk_in_progress(&walk));
+}
+
 static void random_step(struct model *model)
 {
     static void (*const steps[])(struct model *model) = {step_create,    step_delete,    step_grow,   step_alter,
@@ -334,11 +348,16 @@ static void random_step(struct model *model)
     const uint64_t before = image_hash(fixture->image);
 
     steps[prng_below(&model->prng, ARRAY_COUNT(steps))](model);
+    const bool full = fixture->records.count >= ELECTION_PARTITIONS_MAX;
+
     /* Deciding changes nothing. */
     assert_int_equal(image_hash(fixture->image), before);
     if (fixture->records.count > 0) {
         commit(fixture);
         follow(model);
+    }
+    if (full) {
+        finish_elections(model);
     }
     if (shared != NULL) {
         assert_int_equal(image_hash(shared), before);

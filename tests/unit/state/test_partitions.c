@@ -3,6 +3,7 @@
 
 #include "common/metadata/features.h"
 #include "controller/state/partitions/partition_table.h"
+#include "controller/state/partitions/partition_walk.h"
 
 #include "wire/assign_replicas_to_dirs.h"
 #include "wire/alter_partition.h"
@@ -344,18 +345,24 @@ static void preferred_leaders_are_elected_when_asked_for(void **state)
     assert_int_equal(partition_of(fixture, "a", index).leader, 1);
 }
 
+static size_t prefer_leaders(struct fixture *fixture)
+{
+    partition_table_balance(decide(fixture), &(struct partition_walk){.index = 0});
+    return fixture->records.count;
+}
+
 static void leadership_returns_by_itself(void **state)
 {
     struct fixture *fixture = *state;
 
     start_nodes(fixture, 3);
     must_create_replicated(fixture, "a", 9, 3);
-    assert_int_equal(partition_table_balance(decide(fixture)), 0);
+    assert_int_equal(prefer_leaders(fixture), 0);
     heartbeat(fixture, 1, true, false);
-    assert_int_equal(partition_table_balance(decide(fixture)), 0);
+    assert_int_equal(prefer_leaders(fixture), 0);
     rejoin(fixture);
     assert_int_equal(image_holdings(fixture->image, 1)->leading, 0);
-    assert_int_equal(partition_table_balance(decide(fixture)), 3);
+    assert_int_equal(prefer_leaders(fixture), 3);
     commit(fixture);
     assert_int_equal(image_holdings(fixture->image, 1)->leading, 3);
 }

@@ -4,6 +4,7 @@
 #include "common/metadata/restore.h"
 #include "controller/state/partitions/log_ends.h"
 #include "controller/state/partitions/partition_table.h"
+#include "controller/state/partitions/partition_walk.h"
 #include "controller/state/restore.h"
 #include "wire/assign_replicas_to_dirs.h"
 
@@ -45,7 +46,7 @@ static struct partition_image elect(struct fixture *fixture, const struct log_en
     }
     decide(fixture);
     fixture->decision.log_ends = &ends;
-    restore_elect(&fixture->decision);
+    restore_elect(&fixture->decision, &(struct partition_walk){.index = 0});
     commit(fixture);
     log_ends_deinit(&ends);
     return partition_of(fixture, "a", 0);

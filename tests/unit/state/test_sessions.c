@@ -104,6 +104,34 @@ static void a_node_that_everybody_has_lost_is_fenced_early(void **state)
     assert_int_equal(beat_for(fixture, 100, (struct beats){.sending = NODE(3)}), -1);
 }
 
+static int32_t suspects_for(struct fixture *fixture, const struct broker_heartbeat_request *request)
+{
+    struct broker_heartbeat_response response = heartbeat(fixture, request->broker_id, false, false);
+
+    (void)heartbeat_table_witness(&fixture->heartbeats, fixture->image, request, &fixture->arena, &response);
+    return response.suspects_count;
+}
+
+static void an_earlier_release_is_named_sixteen_suspects(void **state)
+{
+    struct fixture *fixture = *state;
+    struct broker_heartbeat_request request;
+
+    start_nodes(fixture, 50);
+    broker_heartbeat_request_init(&request);
+    request.probes = true;
+    for (int round = 0; round < 3; round++) {
+        fixture->now_ns += HEARTBEAT_PACE_MS * NS_PER_MS;
+        for (request.broker_id = 1; request.broker_id <= (round == 0 ? 50 : 30); request.broker_id++) {
+            (void)suspects_for(fixture, &request);
+        }
+    }
+    request.broker_id = 1;
+    assert_int_equal(suspects_for(fixture, &request), 16);
+    request.suspects_max = HEARTBEAT_SUSPECTS_MAX;
+    assert_int_equal(suspects_for(fixture, &request), 20);
+}
+
 static void a_distant_node_can_be_the_only_witness(void **state)
 {
     struct fixture *fixture = beating_nodes(state, 2, 0);
@@ -183,6 +211,7 @@ int run_session_tests(void)
                                         fixture_teardown),
         cmocka_unit_test_setup_teardown(a_node_that_everybody_has_lost_is_fenced_early, fixture_setup,
                                         fixture_teardown),
+        cmocka_unit_test_setup_teardown(an_earlier_release_is_named_sixteen_suspects, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(a_distant_node_can_be_the_only_witness, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(one_witness_that_reaches_the_node_keeps_it, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(a_node_of_an_earlier_release_is_no_suspect_and_confirms_nothing, fixture_setup,

@@ -490,19 +490,81 @@ static size_t batch_size(struct fixture *fixture)
 }
 
 /* Makes the elections that one decision had no room for. */
-static int finish_elections(struct fixture *fixture, int32_t id)
+static int finish_elections(struct fixture *fixture)
 {
+    struct partition_walk walk = {.index = 0};
     int entries = 0;
 
-    while (election_is_due(fixture->image, id) && election_again(decide(fixture), id) > 0) {
-        assert_true(batch_size(fixture) < (size_t)8 * 1024 * 1024);
-        commit(fixture);
-        entries++;
-    }
+    do {
+        election_continue(decide(fixture), &walk);
+        if (fixture->records.count > 0) {
+            assert_true(batch_size(fixture) < (size_t)8 * 1024 * 1024);
+            commit(fixture);
+            entries++;
+        }
+    } while (partition_walk_in_progress(&walk));
     return entries;
 }
 
-static void a_full_cluster_may_lose_its_only_node(void **state)
+static void a_cluster_holds_a_million_partitions(void **state)
+{
+    struct fixture *fixture = *state;
+
+    start_nodes(fixture, 1);
+    for (char name[] = "a"; image_partition_count(fixture->image) < 1000000; name[0]++) {
+        must_create(fixture, name, 50000);
+    }
+    assert_int_equal(create_error(fixture, "z"), ERROR_INVALID_PARTITIONS);
+    assert_int_equal(grow(fixture, "a", 50001, -1, 0), ERROR_INVALID_PARTITIONS);
+}
+
+static void count_visit(void *count, const struct topic_image *topic, int32_t index,
+                        const struct partition_image *partition)
+{
+    (void)topic;
+    (void)index;
+    (void)partition;
+    ++*(int32_t *)count;
+}
+
+static void a_walk_without_changes_pauses_too_and_keeps_its_position(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition_walk walk = {.index = 0};
+    int32_t visits = 0;
+
+    start_nodes(fixture, 1);
+    must_create(fixture, "b", WALK_VISITS_MAX + 1);
+    partition_walk_continue(&walk, decide(fixture), count_visit, &visits);
+    assert_int_equal(visits, WALK_VISITS_MAX);
+    must_create(fixture, "a", 10);
+    must_create(fixture, "c", 2);
+    partition_walk_continue(&walk, decide(fixture), count_visit, &visits);
+    assert_int_equal(visits, WALK_VISITS_MAX + 3);
+    assert_false(partition_walk_in_progress(&walk));
+}
+
+static void the_elections_for_a_failed_directory_are_continued(void **state)
+{
+    struct fixture *fixture = *state;
+    struct uuid other_disk = uuid_of(201);
+
+    start_nodes(fixture, 2);
+    must_create_replicated(fixture, "a", ELECTION_PARTITIONS_MAX + 1, 2);
+    struct broker_registration_change_record *change =
+        record_list_add(decide(fixture)->records, METADATA_BROKER_REGISTRATION_CHANGE_RECORD);
+
+    change->broker_id = 1;
+    change->broker_epoch = image_broker(fixture->image, 1)->epoch;
+    change->log_dirs_count = 1;
+    change->log_dirs = &other_disk;
+    commit(fixture);
+    assert_int_equal(finish_elections(fixture), 2);
+    assert_int_equal(image_holdings(fixture->image, 1)->leading, 0);
+    assert_int_equal(image_holdings(fixture->image, 1)->in_sync, 0);
+}
+
+static void a_large_cluster_may_lose_its_only_node(void **state)
 {
     static const char *const names[] = {"a", "b", "c", "d"};
     struct fixture *fixture = *state;
@@ -511,23 +573,21 @@ static void a_full_cluster_may_lose_its_only_node(void **state)
 
     start_nodes(fixture, 1);
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
-        must_create(fixture, names[i], 50000);
+        must_create(fixture, names[i], 10000);
     }
-    assert_int_equal(create_error(fixture, "e"), ERROR_INVALID_PARTITIONS);
-    assert_int_equal(grow(fixture, "a", 50001, -1, 0), ERROR_INVALID_PARTITIONS);
     broker_table_expire(decide(fixture), 1);
     assert_int_equal(fixture->records.count, 1 + ELECTION_PARTITIONS_MAX);
     commit(fixture);
-    assert_int_equal(finish_elections(fixture, 1), 200000 / ELECTION_PARTITIONS_MAX - 1);
+    assert_int_equal(finish_elections(fixture), 40000 / ELECTION_PARTITIONS_MAX - 1);
     assert_int_equal(image_holdings(fixture->image, 1)->leading, 0);
-    assert_int_equal(partition_of(fixture, "d", 49999).leader, -1);
+    assert_int_equal(partition_of(fixture, "d", 9999).leader, -1);
     /* It comes back and leads them all again, then leaves for good. */
     heartbeat(fixture, 1, false, false);
-    assert_int_equal(finish_elections(fixture, 1), 200000 / ELECTION_PARTITIONS_MAX - 1);
-    assert_int_equal(image_holdings(fixture->image, 1)->leading, 200000);
+    assert_int_equal(finish_elections(fixture), 40000 / ELECTION_PARTITIONS_MAX - 1);
+    assert_int_equal(image_holdings(fixture->image, 1)->leading, 40000);
     broker_table_unregister(decide(fixture), &request, &response);
     commit(fixture);
-    finish_elections(fixture, 1);
+    finish_elections(fixture);
     assert_int_equal(image_holdings(fixture->image, 1)->leading, 0);
 }
 
@@ -540,7 +600,7 @@ static void a_fenced_node_waits_for_the_elections_of_all_that_it_led(void **stat
     broker_table_expire(decide(fixture), 1);
     commit(fixture);
     assert_true(heartbeat(fixture, 1, false, false).is_fenced);
-    assert_int_equal(finish_elections(fixture, 1), 1);
+    assert_int_equal(finish_elections(fixture), 1);
     assert_false(heartbeat(fixture, 1, false, false).is_fenced);
 }
 
@@ -566,7 +626,10 @@ int run_topic_tests(void)
         TEST(topics_are_deleted_by_name_and_by_id),
         TEST(deleting_what_is_not_there_or_not_clear_is_refused),
         TEST(partitions_are_added_behind_those_there_are),
-        TEST(a_full_cluster_may_lose_its_only_node),
+        TEST(a_cluster_holds_a_million_partitions),
+        TEST(a_walk_without_changes_pauses_too_and_keeps_its_position),
+        TEST(the_elections_for_a_failed_directory_are_continued),
+        TEST(a_large_cluster_may_lose_its_only_node),
         TEST(a_fenced_node_waits_for_the_elections_of_all_that_it_led),
     };
 
