@@ -87,17 +87,19 @@ int32_t machine_restore_awaits(const struct machine *machine)
     return -1;
 }
 
+static bool restored_are_due(const struct machine *machine)
+{
+    const struct image *image = machine_newest(machine);
+
+    return image_restore_is_pending(image) ? image_broker_count(image) > 0 && machine_restore_awaits(machine) < 0
+                                           : tier_undeleting_at(image, 0) != NULL;
+}
+
 /* The elections after a restore or an undelete. */
 static void elect_restored(struct machine *machine, const struct decision *decision, struct partition_walk *walk)
 {
-    const struct image *image = decision->image;
-    const bool restoring = image_restore_is_pending(image);
+    const bool restoring = image_restore_is_pending(decision->image);
 
-    if (restoring ? image_broker_count(image) == 0 || machine_restore_awaits(machine) >= 0
-                  : tier_undeleting_at(image, 0) == NULL) {
-        *walk = (struct partition_walk){.index = 0};
-        return;
-    }
     /* An undeleted partition stops waiting for a node that is fenced, which no report announces. */
     if (!restoring) {
         await_log_ends(machine);
@@ -127,6 +129,11 @@ static void sweep_step(struct machine *machine, enum election_sweep_kind kind)
     struct record_list records;
     struct decision decision;
 
+    if ((kind == SWEEP_RESTORED && !restored_are_due(machine)) ||
+        (kind == SWEEP_UNAVAILABLE && !election_is_due(machine_newest(machine)))) {
+        *sweep = (struct election_sweep){.wanted = false};
+        return;
+    }
     sweep->wanted = sweep->wanted && partition_walk_in_progress(&sweep->walk);
     arena_init(&arena, SIZE_MAX / 2);
     machine_begin(machine, &arena, &records, &decision);

@@ -266,6 +266,18 @@ static bool node_is_due(const struct broker_image *broker, const struct holdings
     return holdings->waiting > 0;
 }
 
+bool election_is_due(const struct image *image)
+{
+    for (size_t i = 0; i < image_holder_count(image); i++) {
+        const struct holdings_image *holdings = image_holder_at(image, i);
+
+        if (node_is_due(image_broker(image, holdings->id), holdings)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 struct due_nodes {
     const struct decision *decision;
     struct election_node *nodes; /* ascending by id; none is `lost`, so they share their rules */
@@ -314,10 +326,6 @@ void election_continue(const struct decision *decision, struct partition_walk *w
                                        .log_dirs = broker != NULL ? broker->log_dirs : NULL,
                                        .log_dir_count = broker != NULL ? broker->log_dir_count : 0};
         }
-    }
-    if (due.count == 0) {
-        *walk = (struct partition_walk){.index = 0};
-        return;
     }
     due.cache.standard = election_rules(decision, NULL);
     partition_walk_continue(walk, decision, elect_for_due_node, &due);

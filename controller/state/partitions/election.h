@@ -40,8 +40,10 @@ bool election_knows_longest(const struct decision *decision, struct uuid topic_i
  * remain, for election_continue. That a node is `lost` cannot be read from the image later, so then only elections_max
  * ends the search. */
 bool election_for_node(const struct decision *decision, const struct election_node *node);
+/* False if election_continue would find nothing. Takes time in proportion to the nodes. */
+bool election_is_due(const struct image *image);
 /* Adds the records for the walk's next partitions that lack a leader, or count on a replica that the image shows as
- * unavailable. A partition with several such replicas needs a walk for each. Ends the walk if no node can have any. */
+ * unavailable. A partition with several such replicas needs a walk for each. */
 void election_continue(const struct decision *decision, struct partition_walk *walk);
 
 #endif
