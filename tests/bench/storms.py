@@ -9,7 +9,6 @@ metadata           Clients keep asking for all topics, while another fetches 600
 
 BIN is a folder of binaries. With --baseline, each ratio is the median of the pairs; that takes under three minutes."""
 import argparse
-import asyncio
 import contextlib
 import functools
 import hashlib
@@ -21,9 +20,9 @@ import statistics
 import struct
 import subprocess
 import tempfile
-import threading
 import time
 import types
+from concurrent.futures import ThreadPoolExecutor
 
 import loops
 import run
@@ -82,41 +81,42 @@ def frame(api, version, **fields):
     return struct.pack('>ihhih', 10 + len(body), message.key, version, 0, -1) + body
 
 
-async def visit(part, port):
-    reader, writer = await asyncio.open_connection(HOST, port, ssl=None if part == 'plain' else CONTEXT)
-    try:
-        if part == 'https':
-            writer.write(b'GET /healthz HTTP/1.0\r\n\r\n')
-            await reader.readuntil(b'\r\n\r\n')
-            return
-        for request in [frame('ApiVersions', 0)] if part == 'tls' else [
-                frame('SaslHandshake', 1, mechanism='PLAIN'),
-                frame('SaslAuthenticate', 1, auth_bytes=b'\0user\0secret')]:
-            writer.write(request)
-            response = await reader.readexactly(int.from_bytes(await reader.readexactly(4), 'big'))
-            assert response[4:6] == b'\0\0', response
-    finally:
-        writer.transport.abort()
+REQUESTS = {'tls': [frame('ApiVersions', 0)],
+            'plain': [frame('SaslHandshake', 1, mechanism='PLAIN'),
+                      frame('SaslAuthenticate', 1, auth_bytes=b'\0user\0secret')],
+            'https': [b'GET /healthz HTTP/1.0\r\n\r\n']}
 
 
-async def storm(part, port, options):
-    """The number of clients that were served in time."""
-    async def client(number):
-        await asyncio.sleep(number / options.clients * options.timeout)
-        while True:
-            with contextlib.suppress(OSError, EOFError, asyncio.TimeoutError):
-                return await asyncio.wait_for(visit(part, port), options.timeout)
-            await asyncio.sleep(options.timeout / 2)
-
-    tasks = [asyncio.create_task(client(number)) for number in range(options.clients)]
-    done, _ = await asyncio.wait(tasks, timeout=options.seconds)
-    return len([task.result() for task in done])
+def visit(part, port, timeout):
+    """Raises OSError unless the client is served within the timeout."""
+    end = time.monotonic() + timeout
+    with (socket.create_connection((HOST, port), timeout) as plain,
+          plain if part == 'plain' else CONTEXT.wrap_socket(plain) as stream):
+        for request in REQUESTS[part]:
+            stream.settimeout(max(end - time.monotonic(), 0))
+            stream.sendall(request)
+            response = stream.recv(4096)
+            if not response:
+                raise ConnectionError
+            assert part == 'https' or response[8:10] == b'\0\0', response
 
 
 def admissions(part, node, options):
-    before = node.cpu_ms()
-    served = asyncio.run(storm(part, node.ports[part], options))
-    return {f'{part}: clients served': served, f'{part}: CPU ms for each': (node.cpu_ms() - before) / max(served, 1)}
+    def client(number):
+        time.sleep(max(began + number / options.clients * options.timeout - time.monotonic(), 0))
+        while (left := began + options.seconds - time.monotonic()) > 0:
+            with contextlib.suppress(OSError):
+                visit(part, node.ports[part], min(options.timeout, left))
+                return True
+            time.sleep(options.timeout / 2)
+        return False
+
+    before, began = node.cpu_ms(), time.monotonic()
+    with ThreadPoolExecutor(options.clients) as pool:
+        results = pool.map(client, range(options.clients))
+        time.sleep(max(began + options.seconds - time.monotonic(), 0))
+        cpu_ms, served = node.cpu_ms() - before, sum(results)
+    return {f'{part}: clients served': served, f'{part}: CPU ms for each': cpu_ms / max(served, 1)}
 
 
 def round_trip_ms(stream, request, space):
@@ -142,17 +142,14 @@ def listings(node, options):
                 times.append(round_trip_ms(stream, request, space))
 
     clients = [(fetch, fetched, 0.2)] + [(frame('Metadata', 8, topics=None), listed, 0)] * options.listers
-    threads = [threading.Thread(target=repeat, args=client) for client in clients]
     before, end = node.cpu_ms(), time.monotonic() + options.seconds / 2
-    for thread in threads:
-        thread.start()
-    for thread in threads:
-        thread.join()
+    with ThreadPoolExecutor(len(clients)) as pool:
+        list(pool.map(lambda client: repeat(*client), clients))
     return {'metadata: CPU ms a response': (node.cpu_ms() - before) / len(listed),
             'metadata: ms for the fetch': statistics.median(fetched)}
 
 
-PARTS = {**{part: functools.partial(admissions, part) for part in ('tls', 'plain', 'https')}, 'metadata': listings}
+PARTS = {**{part: functools.partial(admissions, part) for part in REQUESTS}, 'metadata': listings}
 
 
 def measure(part, node, options):
@@ -173,7 +170,7 @@ def main():
     parser.add_argument('parts', nargs='*', help='all by default')
     parser.add_argument('--baseline', metavar='BIN')
     parser.add_argument('--pairs', type=int, default=3)
-    parser.add_argument('--seconds', type=float, default=6)
+    parser.add_argument('--seconds', type=float, default=5)
     parser.add_argument('--clients', type=int, default=800)
     parser.add_argument('--timeout', type=float, default=1, help='seconds until a client gives up an attempt')
     parser.add_argument('--listers', type=int, default=100, help='clients that ask for all topics')
