@@ -10,7 +10,7 @@ single  The median time until one record is acknowledged.
 groups  The nodes' CPU time at rest with 1,000 idle groups, against a cluster without them; both have 2 loops.
 
 BIN is a folder of binaries. --baseline also compares each cluster with one of that build. Each ratio is the median of
-the pairs. The data is in $TMPDIR. The defaults take about two minutes."""
+the pairs. The data is in $TMPDIR. The defaults take under three minutes."""
 import argparse
 import contextlib
 import glob
@@ -19,6 +19,7 @@ import importlib.util
 import json
 import os
 import pathlib
+import random
 import statistics
 import sys
 import tempfile
@@ -142,12 +143,12 @@ def at_rest(options, sides):
     return results
 
 
-def in_turn(options, sides, measure):
+def rounds_in_turn(options, sides):
     """Like at_rest, with one side at a time. The order is reversed in every other pair."""
     results = {side: [] for side in sides}
     for pair in range(options.pairs):
         for side in sides[::-1 if pair % 2 else 1]:
-            results[side].append(measure(side, options.rounds))
+            results[side].append(rounds(side, options.rounds))
     return results
 
 
@@ -160,9 +161,18 @@ def rounds(side, count):
     return {'CPU ms a round': cpu, 'wake-ups a round': wakeups, 'syncs a round': (side.syncs() - syncs) / count}
 
 
-def single(side, count):
-    producer = side.producer(linger_ms=0)
-    return {'ms for one record': statistics.median(write(producer, [n % PARTITIONS]) for n in range(2 * count))}
+def singles(options, sides):
+    """Like at_rest. The sides alternate with every record, so that they meet the same disk."""
+    producers = {side: side.producer(linger_ms=0) for side in sides}
+    results = {side: [] for side in sides}
+    for _ in range(options.pairs):
+        times = {side: [] for side in sides}
+        for number in range(2 * options.rounds):
+            for side in random.sample(sides, len(sides)):
+                times[side].append(write(producers[side], [number % PARTITIONS]))
+        for side in sides:
+            results[side].append({'ms for one record': statistics.median(times[side])})
+    return results
 
 
 def report(results, first, second, goals):
@@ -185,8 +195,7 @@ def compare_loops(options, parts):
             side.create([TOPIC], PARTITIONS)
             side.producer(linger_ms=5)
         for part in parts:
-            results = (at_rest(options, sides) if part == 'rest' else
-                       in_turn(options, sides, rounds if part == 'round' else single))
+            results = {'rest': at_rest, 'round': rounds_in_turn, 'single': singles}[part](options, sides)
             report(results, sides[0], sides[1], GOALS)
             for baseline, side in zip(sides[2:], sides, strict=False):
                 report(results, baseline, side, {})
@@ -210,7 +219,7 @@ def main():
     parser.add_argument('--loops', type=int, default=16, help='of the larger nodes')
     parser.add_argument('--nodes', type=int, default=3)
     parser.add_argument('--rounds', type=int, default=100, help='of one measurement')
-    parser.add_argument('--seconds', type=float, default=10, help='of one measurement at rest')
+    parser.add_argument('--seconds', type=float, default=15, help='of one measurement at rest')
     parser.add_argument('--settle', type=float, default=15, help='seconds before the first measurement at rest')
     parser.add_argument('--set', action='append', default=[], metavar='KEY=VALUE', help='a setting of the nodes')
     options = parser.parse_intermixed_args()
