@@ -722,6 +722,10 @@ static void subscription_report(void *context)
     /* High watermarks that did not fit go into the next result, unless the timer will make them due. */
     subscription->late_due =
         !list_empty(&subscription->late) && (subscription->late_due || !env_timer_active(&subscription->late_timer));
+    if (list_empty(&subscription->late)) {
+        /* While records keep carrying the offsets, no response is needed for those alone. */
+        env_timer_stop(subscription_env(subscription), &subscription->late_timer);
+    }
     if (report->count > 0) {
         subscription_send_report(subscription, report);
     } else {

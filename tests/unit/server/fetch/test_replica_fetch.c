@@ -752,6 +752,28 @@ static void a_partition_that_is_forgotten_and_named_at_once_is_served(void **sta
     assert_true(records_of(fixture, 0) > 0);
 }
 
+static void steady_records_carry_the_high_watermark(void **state)
+{
+    struct fixture *fixture = *state;
+
+    for (int64_t offset = 0; offset < 10; offset++) {
+        store(fixture, 0);
+        if (offset == 0) {
+            (void)name(fixture, 0, 0);
+            send_fetch(fixture);
+        }
+        assert_true(answered(fixture));
+        assert_int_equal(told(fixture, 0)->high_watermark, offset);
+        (void)name(fixture, 0, offset + 1);
+        send_fetch(fixture);
+        world_sleep(&fixture->box.world, 60 * NS_PER_MS);
+        assert_false(answered(fixture));
+    }
+    world_sleep(&fixture->box.world, 41 * NS_PER_MS);
+    assert_true(answered(fixture));
+    assert_int_equal(told(fixture, 0)->high_watermark, 10);
+}
+
 /* Returns the loop that has the connection after its first fetch. */
 static size_t loop_after_fetch(struct fixture *fixture)
 {
@@ -834,6 +856,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_late_request_of_an_older_connection_takes_nothing_back, setup, teardown),
         cmocka_unit_test_setup_teardown(the_position_that_arrived_last_counts, setup, teardown),
         cmocka_unit_test_setup_teardown(a_partition_that_is_forgotten_and_named_at_once_is_served, setup, teardown),
+        cmocka_unit_test_setup_teardown(steady_records_carry_the_high_watermark, setup, teardown),
         cmocka_unit_test_setup_teardown(a_connection_moves_to_the_loop_of_its_partitions, setup, teardown),
         cmocka_unit_test_setup_teardown(a_forgotten_partition_chooses_the_loop_too, setup, teardown),
         cmocka_unit_test_setup_teardown(a_connection_for_several_loops_stays, setup, teardown),
