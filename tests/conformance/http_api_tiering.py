@@ -102,13 +102,34 @@ def deletions_are_undone(world):
     deleted, = api.get('/deleted-topics')['items']
     expect('the tombstone', ('kept', 7, False), (deleted['name'], deleted['messages'], deleted['erasing']))
     api.refuses(404, 'UNKNOWN_TOPIC_ID', 'DELETE', '/deleted-topics/kept')
-    api.must('POST', f'/deleted-topics/{deleted["id"]}/undelete', {'name': 'back'})
+    expect('the undelete', {'ok': True},
+           api.must('POST', f'/deleted-topics/{deleted["id"]}/undelete', {'name': 'back'}))
     await_equal('the ends', [4, 3], lambda: api.column('/topics/back/partitions', 'end_offset'))
     expect('an erased topic', {'ok': True}, api.must('DELETE', '/topics/back', purge='true'))
     world.run('topic', 'create', 'spare', '--config', 'remote.storage.enable=true')
     api.must('DELETE', '/topics/spare')
     api.must('DELETE', '/deleted-topics/' + api.column('/deleted-topics', 'id', search='spare')[0])
     expect('tombstones that are not being erased', False, False in api.column('/deleted-topics', 'erasing'))
+
+
+def an_undelete_names_empty_partitions(world):
+    def manifests(partition):
+        return list(pathlib.Path(world.directory).glob(f'store/*/cluster/copy/{topic_id}/{partition}/manifest/*'))
+
+    def undelete():
+        result = world.api.must('POST', f'/deleted-topics/{topic_id}/undelete', {})
+        expect_in('the warning', 'complete copy', result.get('warning', ''))
+        return result.get('partitions_without_copy')
+
+    world.run('topic', 'create', 'copied', '-p', '2', '--config', 'remote.backup.enable=true')
+    topic_id = described(world, 'copied')['topic_id']
+    wait_until('the copies', HANG_SECONDS, lambda: manifests(0) and manifests(1))
+    world.run('topic', 'delete', 'copied', '--yes')
+    for path in manifests(1):
+        path.unlink()
+    await_equal('the empty partitions', [1], undelete)
+    expect('those of a repeated request', [1], undelete())
+    world.run('topic', 'delete', 'copied', '--purge', '--yes')
 
 
 def a_stopped_node_makes_figures_unknown(world):
@@ -139,7 +160,8 @@ def tiering_is_shown(world):
     tiered = type(world)('--tiered', '--nodes', '2', '--controllers', '1')
     try:
         for step in (all_tools_agree, a_lost_store_is_named, deletions_are_undone, estimates_count_remote_records,
-                     a_stopped_node_makes_figures_unknown, a_local_cluster_is_restored):
+                     an_undelete_names_empty_partitions, a_stopped_node_makes_figures_unknown,
+                     a_local_cluster_is_restored):
             step(tiered)
     finally:
         tiered.stop(keep=False)

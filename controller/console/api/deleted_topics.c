@@ -74,6 +74,57 @@ static const void *change_tombstone(struct request *request, struct tier_change 
         false);
 }
 
+/* The undeleted topic, once this controller knows what its partitions return with; until then NULL. */
+static const struct topic_image *settled_topic(const struct image *image, struct uuid id)
+{
+    const struct topic_image *topic = image_topic_by_id(image, id);
+
+    for (int32_t i = 0; topic != NULL && i < topic_image_partition_count(topic); i++) {
+        if (tier_undelete_offset(image, (struct topic_partition){id, i}) < 0) {
+            return NULL;
+        }
+    }
+    return topic;
+}
+
+static void write_partitions_without_copy(struct request *request, const struct topic_image *topic)
+{
+    bool any = false;
+
+    json_name(request->json, "partitions_without_copy");
+    json_begin_array(request->json);
+    for (int32_t i = 0; i < topic_image_partition_count(topic); i++) {
+        if (!tier_undeleted_has_copy(request->loop.image, (struct topic_partition){topic_image_id(topic), i})) {
+            json_number(request->json, i);
+            any = true;
+        }
+    }
+    json_end_array(request->json);
+    if (any) {
+        json_member_text(request->json, "warning",
+                         "The topic exists again, but the partitions that have no complete copy are empty.");
+    }
+}
+
+static void respond_undeleted(struct request *request, struct uuid id)
+{
+    const struct topic_image *topic;
+
+    do {
+        topic = settled_topic(request->loop.image, id);
+    } while (topic == NULL && request_retry(request));
+    json_begin_object(request->json);
+    json_member_bool(request->json, "ok", true);
+    if (topic == NULL) {
+        json_member_text(request->json, "warning",
+                         "The topic exists again, but whether the store has its records is not known yet. A partition "
+                         "without a complete copy returns empty. Repeat the request for the result.");
+    } else if (!tier_is_enabled(request->loop.image, topic_image_name(topic))) {
+        write_partitions_without_copy(request, topic);
+    }
+    json_end_object(request->json);
+}
+
 void undelete_topic(struct request *request)
 {
     struct tier_change change = tier_change_of(TIER_UNDELETE, UUID_ZERO);
@@ -82,8 +133,11 @@ void undelete_topic(struct request *request)
     change.new_name = name.data != NULL ? name : STRING("");
     change.replication_factor =
         (int16_t)body_integer(request, "replication_factor", (struct bounds){1, INT16_MAX, -1}, OPTIONAL);
-    (void)change_tombstone(request, change);
-    respond_done(request);
+    const void *response = change_tombstone(request, change);
+
+    if (response != NULL) {
+        respond_undeleted(request, tier_change_result_of(response).topic_id);
+    }
 }
 
 void purge_topic(struct request *request)

@@ -1,4 +1,5 @@
 // Deleted topics, which can be brought back until they are erased from the store.
+import { useState } from "preact/hooks";
 import { send, source } from "../../api/client";
 import type { Schema } from "../../api/types";
 import { href, navigate, topicHref } from "../../shell/address";
@@ -8,6 +9,7 @@ import { type Closable, Confirm, FormDialog } from "../../ui/dialog";
 import { Field, type FormValue } from "../../ui/form";
 import { type Columns, List } from "../../ui/list";
 import { Page } from "../../ui/page";
+import { Notice } from "../../ui/states";
 import { Status } from "../../ui/status";
 import { numeric } from "../../ui/table";
 import { Name } from "../../ui/text";
@@ -19,19 +21,33 @@ interface Props {
 const messagesOf = ({ messages }: Props["topic"]) => (messages === null ? "messages" : plural(messages, "message"));
 
 function Undelete({ topic, onClose }: Props & Closable) {
+    const [result, setResult] = useState<Schema<"TopicUndeleted">>();
+    const empty = result?.partitions_without_copy;
     const undelete = async (value: FormValue) => {
         const name = value("name") || topic.name;
-        await send("post", "/deleted-topics/{id}/undelete", { path: { id: topic.id }, body: { name } });
+        const done = await send("post", "/deleted-topics/{id}/undelete", { path: { id: topic.id }, body: { name } });
+        if (done.warning) return void setResult(done);
         navigate(topicHref(name));
         return `Undeleted topic ${name}.`;
     };
     return (
-        <FormDialog title={`Undelete ${topic.name}`} verb="Undelete" action={undelete} onClose={onClose}>
+        <FormDialog
+            title={`Undelete ${topic.name}`}
+            verb="Undelete"
+            disabled={!!empty}
+            action={undelete}
+            onClose={onClose}
+        >
             <p>
                 The topic returns with its settings and the {messagesOf(topic)} that had been uploaded, at their
                 offsets. Later messages are lost.
             </p>
             <Field label="Name" name="name" placeholder={topic.name} maxLength={249} hint="Optional: another name." />
+            {result && (
+                <Notice tone="warn">
+                    {result.warning} {empty && `Empty partitions: ${empty.join(", ")}.`}
+                </Notice>
+            )}
         </FormDialog>
     );
 }
