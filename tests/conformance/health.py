@@ -1,5 +1,8 @@
 """What operators and their scripts see of trouble: `--check-config`, `millrace status`, /readyz and metrics."""
+import contextlib
+import ctypes
 import http.client
+import json
 import os
 import pathlib
 import re
@@ -10,10 +13,11 @@ import wire
 from cluster import MILLRACE, UP_SECONDS, Cluster, wait_until
 from ports import cluster_port, free_port
 from round_trips import commands_ask_the_servers_side_by_side
-from suite import BUILD, command, expect, expect_in
+from suite import BUILD, Skip, command, expect, expect_in
 
 SECONDS = 120
 SAFE_DOWNGRADE = 2
+PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT = 17, 0x4206, 0x4207
 
 
 def check_config(role, lines):
@@ -67,6 +71,20 @@ def quorum_asks_for_a_majority():
             cluster.dev('down')
 
 
+@contextlib.contextmanager
+def main_thread_suspended(pid):
+    """A signal would also suspend the thread that serves the probes."""
+    ptrace = ctypes.CDLL(None).ptrace
+    if ptrace(PTRACE_SEIZE, pid, None, None) != 0:
+        raise Skip('ptrace is not permitted')
+    try:
+        ptrace(PTRACE_INTERRUPT, pid, None, None)
+        os.waitpid(pid, 0)
+        yield
+    finally:
+        ptrace(PTRACE_DETACH, pid, None, None)
+
+
 class Health:
     """A cluster of one controller and one node. `status` is given only the node's address."""
 
@@ -111,6 +129,18 @@ class Health:
         wait_until('a ready controller', SECONDS, lambda: self.readiness('controller') == http.client.OK)
         wait_until(f'the samples {samples}', SECONDS, lambda: samples <= set(self.get('controller', '/metrics')[1]))
 
+    def a_server_with_a_stalled_loop_is_not_ready(self):
+        self.wait_until_well()
+        for member in json.loads(self.cluster.dev('status', '-o', 'json'))['members']:
+            role = member['role']
+            wait_until(f'a ready {role}', SECONDS, lambda role=role: self.readiness(role) == http.client.OK)
+            with main_thread_suspended(member['pid']):
+                code, lines = self.get(role, '/readyz')
+                others = [self.get(role, path)[0] for path in ('/livez', '/startupz')]
+            expect(f'the probes of the {role}', [503, 200, 200], [code, *others])
+            expect_in('the reason', 'event loop is not responding', lines[0])
+            self.wait_until_well()
+
     def status_names_a_pending_upgrade(self):
         self.wait_until_well()
         with wire.Connection(self.cluster.bootstrap) as connection:
@@ -151,6 +181,7 @@ def run(suite):
         try:
             health.start()
             suite.test('controller_is_ready_and_has_metrics', health.controller_is_ready_and_has_metrics)
+            suite.test('a_server_with_a_stalled_loop_is_not_ready', health.a_server_with_a_stalled_loop_is_not_ready)
             suite.test('status_names_a_pending_upgrade', health.status_names_a_pending_upgrade)
             health.cluster.kill('controller', health.cluster.members('controller')[0])
             for test in (health.node_is_not_ready_without_controllers, health.status_is_unhealthy_without_controllers,
