@@ -161,7 +161,7 @@ static void note_other_hosts(const struct acl_test *test, bool allowed)
 {
     int noted = 0;
 
-    for (size_t i = 0; i < test->acls.count && noted < OTHER_HOSTS_MAX; i++) {
+    for (size_t i = 0; i < test->acls.count; i++) {
         const struct acl *acl = &test->acls.items[i];
         struct acl question = test->question;
 
@@ -171,7 +171,10 @@ static void note_other_hosts(const struct acl_test *test, bool allowed)
             acl_decide(&question, &test->settings, test->members, acl, 1).rule == NULL) {
             continue;
         }
-        noted++;
+        if (noted++ == OTHER_HOSTS_MAX) {
+            cli_note("the ACLs name further addresses, for which the result may differ; test one with --host");
+            return;
+        }
         if (decide(test, acl->host).rule == acl) {
             cli_note("from %.*s it is %s; name the client's address with --host", STRING_ARGS(acl->host),
                      allowed ? "denied" : "allowed");

@@ -80,6 +80,10 @@ static void report_reason(struct record_view *view, const struct placed_record *
         }
     }
     if (view->reason_count == VIEW_REASONS_MAX) {
+        if (!view->told_more_reasons) {
+            view->told_more_reasons = true;
+            cli_note("warning: further reasons for not decoding are not shown");
+        }
         return;
     }
     view->reasons[view->reason_count++] = hash;

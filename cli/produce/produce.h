@@ -24,7 +24,7 @@ struct produce {
     bool hopeless;       /* a leader cannot take records, an error line said why */
     uint64_t asked_ns;   /* when they were last */
     uint64_t leader_patience_ns; /* --timeout if it was given: so long may no leader take records of a partition */
-    int complaints;
+    int64_t complaints;
     bool waiting_told;   /* a note has said that a leader takes nothing */
     int16_t last_code;    /* of a leader that refused a batch for now; 0: none did */
     bool retention_known;
@@ -50,6 +50,8 @@ void produce_send(struct produce *produce);
 bool produce_identify(struct produce *produce);
 /* Passes what the routes say on to the producer. */
 void produce_take_routes(struct produce *produce);
+/* Counts an error about records, and returns whether to print it. Prints a note for the first one omitted. */
+bool produce_count_error(struct produce *produce);
 /* An error line about a partition, unless there were many already. */
 void produce_complain(struct produce *produce, int32_t partition, const char *where, int16_t code,
                       struct string message);

@@ -93,7 +93,7 @@ static void add_record(struct run *run, const struct produce_record *record)
         return;
     }
     if (producer_add(&produce->producer, partition, &draft, env_now_ns(produce->session->env)) != STATUS_OK) {
-        if (produce->complaints++ < PRODUCE_COMPLAINTS_MAX) {
+        if (produce_count_error(produce)) {
             cli_error("a record of %zu bytes, including key, headers and batch overhead, is larger than "
                       "max.request.size (%zu)",
                       RECORD_BATCH_HEADER_SIZE + record_size(&draft, 0, 0), produce->producer.options.request_size_max);
@@ -144,7 +144,7 @@ static void complain_expired(struct produce *produce)
     const int64_t late = throttled ? 0 : producer_expire(&produce->producer, now_ns);
     const int64_t unled = producer_give_up(&produce->producer, produce->leader_patience_ns, now_ns);
 
-    if (late + unled == 0 || produce->complaints++ >= PRODUCE_COMPLAINTS_MAX) {
+    if (late + unled == 0 || !produce_count_error(produce)) {
         return;
     }
     if (late > 0) {

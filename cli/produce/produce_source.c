@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "common/base/encoding.h"
+#include "common/base/format.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -81,9 +82,9 @@ static void complain(struct produce_source *source, const char *format, ...)
     va_list list;
 
     source->failed++;
-    if (source->produce->complaints++ < PRODUCE_COMPLAINTS_MAX) {
+    if (produce_count_error(source->produce)) {
         va_start(list, format);
-        vsnprintf(text, sizeof(text), format, list);
+        format_message(text, sizeof(text), format, list);
         va_end(list);
         cli_error("%s", text);
     }
@@ -207,6 +208,10 @@ static void report_ignored(struct produce_source *source, struct string name)
     }
     if (source->reported_count < PRODUCE_REPORTED_MAX) {
         source->reported[source->reported_count++] = hash;
+        if (source->reported_count == PRODUCE_REPORTED_MAX) {
+            cli_note("warning: further ignored members are not named");
+            return;
+        }
         cli_note("warning: %s, line %" PRId64 ": the member \"%.*s\" is ignored, here and in later lines",
                  source_name(source), source->input.number, STRING_ARGS(name));
         if (source->reported_count == 1) {

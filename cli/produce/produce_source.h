@@ -9,7 +9,8 @@
 
 #include <sys/types.h>
 
-#define PRODUCE_REPORTED_MAX 32
+/* The last of these warnings says that there are more, so a line with too many members always causes it. */
+#define PRODUCE_REPORTED_MAX PRODUCE_IGNORED_MAX
 
 struct produce_source {
     struct produce *produce;

@@ -21,10 +21,18 @@ struct produce_call {
     uint64_t sent_ns;
 };
 
+bool produce_count_error(struct produce *produce)
+{
+    if (produce->complaints == PRODUCE_COMPLAINTS_MAX) {
+        cli_note("further errors about records are not shown");
+    }
+    return produce->complaints++ < PRODUCE_COMPLAINTS_MAX;
+}
+
 void produce_complain(struct produce *produce, int32_t partition, const char *where, int16_t code,
                       struct string message)
 {
-    if (produce->complaints++ < PRODUCE_COMPLAINTS_MAX) {
+    if (produce_count_error(produce)) {
         cli_partition_error("write to", produce->routes.topic, partition, where, code, message);
     }
 }

@@ -15,7 +15,7 @@
 /* A longer piece is an error of the input, not a reason to take all memory. */
 #define PRODUCE_PIECE_MAX (64u << 20)
 #define PRODUCE_HEADERS_MAX 1000
-#define PRODUCE_IGNORED_MAX 8
+#define PRODUCE_IGNORED_MAX 16
 #define PRODUCE_PARTITION_ANY (-1)
 
 struct produce_input_options {

@@ -184,6 +184,9 @@ def verdicts(teams):
         teams.run(f'--profile erin produce {topic}', 1 if code else 0, 'one\n')
     notes = teams.run('acl test erin Write topic:far', DENIED).stderr
     expect_in('without --host', 'from 192.0.2.1 it is allowed', notes)
+    for host in range(2, 7):
+        teams.run(f'acl add erin Write topic:far --host 192.0.2.{host}')
+    expect_in('six addresses', 'further addresses', teams.run('acl test erin Write topic:far', DENIED).stderr)
     for name in ('client', 'root'):
         expect(name, 'super_users', teams.json(f'acl test {name} Alter cluster')['reason'])
     expect('what covers a topic', ['User:erin Deny Write Topic Literal logs-b *',

@@ -114,6 +114,13 @@ class Quotas:
         expect('rates that are not within 10 % of their quota', {},
                {case: share for case, share in shares.items() if not lowest < share < 1.1})
 
+    def long_names_are_marked(self):
+        with Tenant(self.node, 'x' + 'é' * 200) as tenant:
+            tenant.ask('ApiVersions', 3, client_software_name='n' * 48, client_software_version='1' * 47)
+            rows = json.loads(self.client_ls('-o', 'json').stdout)['connections']
+        expect('the names', [('x' + 'é' * 125 + '...', 'n' * 44 + '...')],
+               [(row['client_id'], row['software_name']) for row in rows if row['software_version'] == '1' * 47])
+
     def muted_without_response_and_listed(self):
         def listed():
             rows = json.loads(self.client_ls('-o', 'json').stdout)['connections']
@@ -246,7 +253,7 @@ def run(suite):
             for test in (quotas.filters, quotas.rates_hold, quotas.muted_without_response_and_listed,
                          quotas.replication_is_exempt, quotas.request_time, quotas.commands_wait,
                          quotas.muted_connections_yield_memory, quotas.mutations, quotas.new_connections,
-                         quotas.kafka_tools, quotas.rights_are_needed):
+                         quotas.long_names_are_marked, quotas.kafka_tools, quotas.rights_are_needed):
                 suite.test(test.__name__, test)
         finally:
             cluster.dev('down')

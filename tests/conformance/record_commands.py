@@ -195,6 +195,15 @@ class Records:
         expect(f'warnings in {errors}', False, 'warning' in errors)
         expect('copy', self.stored('mixed'), self.stored('copy'))
 
+    def omitted_warnings_are_marked(self):
+        self.topic('noisy', *({'value': binary(framed(900 + i, b'\xff'))} for i in range(12)))
+        expect('marks of consume', 1, self.read('noisy', '--decode', '--json')[1].count('further reasons'))
+        for count, marks in ((10, 0), (20, 1)):
+            wide = {'value': 'v', **{f'extra{i}': i for i in range(count)}}
+            errors = self.call('produce', 'noisy', '--json', text=lines([wide] * 2) + '{\n' * count, code=1).stderr
+            expect(f'marks in {errors}', (marks, marks),
+                   (errors.count('further ignored members'), errors.count('further errors')))
+
     def follower_finds_a_new_schema(self):
         self.topic('late', {'value': binary(order('first', 1))})
         process, output = self.follow('late.out', 'consume', 'late', '--decode', '-c', '2')
@@ -398,7 +407,7 @@ def run(suite):
         try:
             records.cluster.start()
             for test in (records.without_a_registry, records.decoding, records.encoding, records.mistakes_in_encoding,
-                         records.a_terminal_is_told_of_decoding,
+                         records.a_terminal_is_told_of_decoding, records.omitted_warnings_are_marked,
                          records.decoded_exports_lose_nothing, records.follower_finds_a_new_schema,
                          records.follower_reads_an_added_partition, records.schemas_need_the_right_to_read,
                          records.a_group_stays_at_a_record_that_it_cannot_search,

@@ -1,13 +1,12 @@
 /* See connection_usage.h. */
 #include "common/rpc/server/connection_usage.h"
 
+#include "common/base/format.h"
 #include "common/base/memory.h"
 #include "common/rpc/client_ids.h"
 #include "common/rpc/server/connection.h"
 
 #include "wire/describe_cluster.h"
-
-#include <stdio.h>
 
 /* Rates are averages over the current window and the one before. */
 #define WINDOW_NS (5 * NS_PER_SECOND)
@@ -57,8 +56,8 @@ void rpc_usage_set_software(const struct rpc_request *request, struct string nam
 {
     struct rpc_usage *usage = &request->connection->usage;
 
-    snprintf(usage->software_name, sizeof(usage->software_name), "%.*s", STRING_ARGS(name));
-    snprintf(usage->software_version, sizeof(usage->software_version), "%.*s", STRING_ARGS(version));
+    format_marked(usage->software_name, sizeof(usage->software_name), "%.*s", STRING_ARGS(name));
+    format_marked(usage->software_version, sizeof(usage->software_version), "%.*s", STRING_ARGS(version));
 }
 
 const char *rpc_request_software(const struct rpc_request *request)
@@ -68,7 +67,12 @@ const char *rpc_request_software(const struct rpc_request *request)
 
 static struct string copy_listed(struct arena *arena, struct string text)
 {
-    text.size = text.size < LISTED_TEXT_MAX ? text.size : LISTED_TEXT_MAX;
+    char shortened[LISTED_TEXT_MAX + 1];
+
+    if (text.size > LISTED_TEXT_MAX) {
+        memcpy(shortened, text.data, sizeof(shortened));
+        text = (struct string){shortened, format_mark_truncated(shortened, sizeof(shortened))};
+    }
     return text.size > 0 ? arena_copy_string(arena, text) : STRING("");
 }
 
