@@ -141,6 +141,7 @@ struct core {
     uint64_t commit_index;       /* highest seen */
     uint64_t stored_commit_index; /* known to be committed before this start; the library does not learn it */
     uint64_t applied_index;
+    size_t applied_bytes;        /* since the last core_apply_more */
     bool started;
     bool failed;                 /* after CORE_FATAL */
     bool mute;                   /* drop the messages of this step */

@@ -328,6 +328,7 @@ static void core_apply_next(struct core *core)
     struct log_entry *entry = log_get(&core->log, index);
 
     ASSERT(entry != NULL);
+    core->applied_bytes += entry->size;
     switch (entry->kind) {
     case LOG_COMMAND: {
         struct core_effect *effect = core_effect(core, CORE_APPLY);
@@ -375,13 +376,14 @@ bool core_has_unapplied(const struct core *core)
 
 /* A follower that has just started learns at once that its whole log is committed, and applies it in parts. A
  * configuration does not wait, because the library hears of its commit only when it is applied. */
-static bool core_may_pause(const struct core *core, size_t applied_bytes)
+static bool core_may_pause(const struct core *core)
 {
-    return applied_bytes >= CORE_APPLY_BYTES && !core->leading && core->members_index <= core->applied_index;
+    return core->applied_bytes >= CORE_APPLY_BYTES && !core->leading && core->members_index <= core->applied_index;
 }
 
 void core_apply_more(struct core *core, uint64_t now_ms)
 {
+    core->applied_bytes = 0;
     if (core_has_unapplied(core) && core_enter(core, now_ms)) {
         core_settle(core);
     }
@@ -389,7 +391,6 @@ void core_apply_more(struct core *core, uint64_t now_ms)
 
 void core_settle(struct core *core)
 {
-    size_t applied_bytes = 0;
     bool again = true;
 
     while (again && !core->failed) {
@@ -400,9 +401,8 @@ void core_settle(struct core *core)
             core->own_index = core->barrier_index;
             again = core->own_index != 0;
         }
-        while (core_has_unapplied(core) && !core_may_pause(core, applied_bytes)) {
+        while (core_has_unapplied(core) && !core_may_pause(core)) {
             core_apply_next(core);
-            applied_bytes += log_get(&core->log, core->applied_index)->size;
             again = true;
         }
     }

@@ -192,8 +192,9 @@ static void quorum_arm(struct quorum *quorum)
     if (snapshot_ms > now_ns / NS_PER_MS && snapshot_ms < deadline_ns / NS_PER_MS) {
         deadline_ns = snapshot_ms * NS_PER_MS;
     }
-    if (core_has_unapplied(&quorum->core) && now_ns < deadline_ns) {
-        deadline_ns = now_ns;
+    if (core_has_unapplied(&quorum->core)) {
+        /* A timer that is due stays: an event in every turn would otherwise keep it from firing. */
+        deadline_ns = env_timer_active(&quorum->timer) && quorum->deadline_ns < now_ns ? quorum->deadline_ns : now_ns;
     }
     if (env_timer_active(&quorum->timer) && quorum->deadline_ns == deadline_ns) {
         return;
