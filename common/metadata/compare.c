@@ -1,5 +1,7 @@
 /* What changed between two images of one log. Parts that both share are the same objects and are passed over; parts
  * that are not, as after a snapshot was loaded, are compared by content. */
+#include "common/metadata/compare.h"
+
 #include "common/metadata/parts.h"
 
 static bool endpoints_equal(const struct broker_image *a, const struct broker_image *b)
@@ -104,30 +106,21 @@ static void compare_partitions(const struct topic_image *old, const struct topic
     }
 }
 
-static void compare_topics(const struct image *before, const struct image *after, const struct image_changes *changes,
-                           void *context)
+/* One of the two may be NULL. */
+static void compare_topic(const struct topic_image *old, const struct topic_image *new,
+                          const struct image_changes *changes, void *context)
 {
-    struct ordered_walk walk;
-    void *a;
-    void *b;
-
-    ordered_walk_init(&walk, &before->topics, &after->topics);
-    while (ordered_walk_next(&walk, &a, &b)) {
-        const struct topic_image *old = a;
-        const struct topic_image *new = b;
-
-        if (old != NULL && (new == NULL || !uuid_equal(old->key->id, new->key->id))) {
-            changes->topic_removed(context, old);
-            old = NULL;
-        }
-        if (new == NULL) {
-            continue;
-        }
-        if (old == NULL) {
-            changes->topic_added(context, new);
-        }
-        compare_partitions(old, new, changes, context);
+    if (old != NULL && (new == NULL || !uuid_equal(old->key->id, new->key->id))) {
+        changes->topic_removed(context, old);
+        old = NULL;
     }
+    if (new == NULL) {
+        return;
+    }
+    if (old == NULL) {
+        changes->topic_added(context, new);
+    }
+    compare_partitions(old, new, changes, context);
 }
 
 static bool configs_equal(const struct config_item *a, const struct config_item *b)
@@ -164,17 +157,40 @@ static void compare_configs(const struct image *before, const struct image *afte
     }
 }
 
+void image_comparison_begin(struct image_comparison *comparison, const struct image *before, const struct image *after,
+                            const struct image_changes *changes, void *context)
+{
+    static const struct image none = {
+        .brokers.type = &broker_items, .topics.type = &topic_items, .configs.type = &config_items};
+
+    *comparison = (struct image_comparison){
+        .before = before != NULL ? before : &none, .after = after, .changes = changes, .context = context};
+    compare_brokers(comparison->before, after, changes, context);
+    ordered_walk_init(&comparison->topics, &comparison->before->topics, &after->topics);
+}
+
+bool image_comparison_continue(struct image_comparison *comparison, size_t partitions)
+{
+    size_t compared = 0;
+    void *old;
+    void *new;
+
+    while (ordered_walk_next(&comparison->topics, &old, &new)) {
+        compare_topic(old, new, comparison->changes, comparison->context);
+        compared += (size_t)topic_image_partition_count(new != NULL ? new : old);
+        if (compared >= partitions) {
+            return true;
+        }
+    }
+    compare_configs(comparison->before, comparison->after, comparison->changes, comparison->context);
+    return false;
+}
+
 void image_compare(const struct image *before, const struct image *after, const struct image_changes *changes,
                    void *context)
 {
-    struct image *none = NULL;
+    struct image_comparison comparison;
 
-    if (before == NULL) {
-        none = image_create();
-        before = none;
-    }
-    compare_brokers(before, after, changes, context);
-    compare_topics(before, after, changes, context);
-    compare_configs(before, after, changes, context);
-    image_unref(none);
+    image_comparison_begin(&comparison, before, after, changes, context);
+    (void)image_comparison_continue(&comparison, SIZE_MAX);
 }

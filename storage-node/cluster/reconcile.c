@@ -3,7 +3,9 @@
 
 #include "common/base/assert.h"
 #include "common/base/ids.h"
+#include "common/base/threshold.h"
 #include "common/config/cluster/reported_settings.h"
+#include "common/metadata/compare.h"
 #include "common/metadata/features.h"
 #include "common/metadata/removals.h"
 #include "common/metadata/restore.h"
@@ -15,6 +17,8 @@
 #include <stdio.h>
 
 _Static_assert(METADATA_REPLICAS_MAX <= PARTITION_REPLICAS_MAX, "a role must hold all replicas of a partition");
+
+#define COMPARED_AT_ONCE THRESHOLD("metadata.compared_per_turn", 4096, 1, 8)
 
 enum change_kind { CHANGE_REMOVED, CHANGE_PARTITIONS, CHANGE_REMOTE, CHANGE_CONFIG, CHANGE_ALL_CONFIGS };
 
@@ -30,6 +34,8 @@ struct change {
 struct reconciler {
     struct reconcile_options options;
     struct arena *arena;
+    struct image_comparison comparison;
+    bool comparing; /* no action comes before the list of changes is complete */
     struct change *changes;
     struct change *last;
     bool unsynced; /* the node has an unsynced mark */
@@ -128,8 +134,11 @@ static void reconcile_topic(struct reconciler *reconciler, const struct topic_im
     const struct image *before = reconciler->options.before;
 
     if (reconciler->topic != topic) {
+        /* Topics come in the order of their names, so this search stays in the processor's cache. */
+        const struct topic_image *old = before != NULL ? image_topic_by_name(before, topic_image_name(topic)) : NULL;
+
         reconciler->topic = topic;
-        reconciler->topic_before = before != NULL ? image_topic_by_id(before, topic_image_id(topic)) : NULL;
+        reconciler->topic_before = old != NULL && uuid_equal(topic_image_id(old), topic_image_id(topic)) ? old : NULL;
         reconciler->topic_name = arena_copy_string(reconciler->arena, topic_image_name(topic));
         reconciler->config = NULL;
         (void)mirror_topic_find(reconciler->options.after, reconciler->topic_name, &reconciler->mirror);
@@ -369,8 +378,13 @@ static void reconcile_one(struct reconciler *reconciler, struct change *change)
     }
 }
 
+static bool compare_more(struct reconciler *reconciler);
+
 bool reconcile_next(struct reconciler *reconciler, size_t partitions, struct replica_actions *actions)
 {
+    if (reconciler->comparing && compare_more(reconciler)) {
+        return true;
+    }
     reconciler->actions = actions;
     while (reconciler->changes != NULL) {
         struct change *change = reconciler->changes;
@@ -424,6 +438,16 @@ static void note_partition(void *context, const struct topic_image *topic, int32
     note_change(context, CHANGE_PARTITIONS, topic, (size_t)partition, (size_t)partition + 1);
 }
 
+/* At a start all partitions are new, and are opened with their configs. */
+static void note_all_configs(struct reconciler *reconciler)
+{
+    const struct reconcile_options *options = &reconciler->options;
+
+    if (options->before != NULL && image_topic_count(options->before) > 0) {
+        note_change(reconciler, CHANGE_ALL_CONFIGS, NULL, 0, image_topic_count(options->after));
+    }
+}
+
 static void note_config(void *context, enum config_resource type, struct string resource)
 {
     struct reconciler *reconciler = context;
@@ -449,7 +473,7 @@ static void note_config(void *context, enum config_resource type, struct string 
         }
     } else if (type == CONFIG_BROKER && reconcile_concerns_us(reconciler, resource)) {
         /* A default for all topics may have changed. */
-        note_change(reconciler, CHANGE_ALL_CONFIGS, NULL, 0, image_topic_count(after));
+        note_all_configs(reconciler);
     }
 }
 
@@ -457,6 +481,22 @@ static void note_broker(void *context, int32_t id)
 {
     (void)context;
     (void)id;
+}
+
+/* False: the list of changes is complete. */
+static bool compare_more(struct reconciler *reconciler)
+{
+    const struct reconcile_options *options = &reconciler->options;
+
+    if (image_comparison_continue(&reconciler->comparison, COMPARED_AT_ONCE)) {
+        return true;
+    }
+    if (options->before != NULL && image_feature(options->before, STRING(FEATURE_INTEGRITY)) !=
+                                       image_feature(options->after, STRING(FEATURE_INTEGRITY))) {
+        note_all_configs(reconciler);
+    }
+    reconciler->comparing = false;
+    return false;
 }
 
 struct reconciler *reconcile_begin(const struct reconcile_options *options, struct arena *arena)
@@ -472,12 +512,8 @@ struct reconciler *reconcile_begin(const struct reconcile_options *options, stru
     };
     struct reconciler *reconciler = arena_need(arena, 1, sizeof(*reconciler));
 
-    *reconciler = (struct reconciler){.options = *options, .arena = arena};
+    *reconciler = (struct reconciler){.options = *options, .arena = arena, .comparing = true};
     reconciler->unsynced = reported_number(options->after, options->node_id, REPORTED_UNSYNCED_MARK) >= 0;
-    image_compare(options->before, options->after, &changes, reconciler);
-    if (options->before != NULL && image_feature(options->before, STRING(FEATURE_INTEGRITY)) !=
-                                       image_feature(options->after, STRING(FEATURE_INTEGRITY))) {
-        note_change(reconciler, CHANGE_ALL_CONFIGS, NULL, 0, image_topic_count(options->after));
-    }
+    image_comparison_begin(&reconciler->comparison, options->before, options->after, &changes, reconciler);
     return reconciler;
 }

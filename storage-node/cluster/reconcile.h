@@ -54,11 +54,11 @@ struct reconcile_options {
     void *context;
 };
 
-/* Compares the images, which are borrowed, as all the options are, until the last action is done. All memory is the
- * arena's. */
+/* Begins to compare the images, which are borrowed, as all the options are, until the last action is done. All memory
+ * is the arena's. */
 struct reconciler *reconcile_begin(const struct reconcile_options *options, struct arena *arena);
 /* Fills actions[loop_count], empty before, with what comes of the next changes: of as many partitions at most. False:
- * these were the last. */
+ * these were the last. While a large comparison goes on, there are none. */
 bool reconcile_next(struct reconciler *reconciler, size_t partitions, struct replica_actions *actions);
 
 #endif

@@ -68,7 +68,7 @@ class Run:
             return sum(metric(node, 'kafka_server_replicamanager_' + name) for node in self.running('node'))
 
         def is_settled():
-            time.sleep(1)
+            time.sleep(2)
             return total('leadercount') == self.partitions and total('offlinereplicacount') == 0
 
         wait_until('every partition is led', PATIENCE_SECONDS, is_settled)

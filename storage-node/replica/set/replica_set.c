@@ -11,11 +11,11 @@
 static void replica_set_give_up(void *context)
 {
     struct replica_set *set = context;
-    struct partition *partition;
     bool syncing = false;
-    size_t at = 0;
 
-    while ((partition = map_next(&set->partitions, &at)) != NULL) {
+    LIST_EACH(link, &set->all) {
+        struct partition *partition = LIST_ENTRY(link, struct partition, set_link);
+
         if (partition->progress.syncing && !partition_log_syncing(partition->log)) {
             partition_log_give_up(partition->log);
         }
@@ -93,16 +93,16 @@ void replica_set_deinit(struct replica_set *set)
 
 void replica_set_stop(struct replica_set *set)
 {
-    struct partition *partition;
-    size_t at = 0;
-
     __atomic_store_n(&set->stopping, true, __ATOMIC_RELAXED);
     replica_set_end_care(set);
     replica_set_stop_reserves(set);
     replica_set_finish_removals(set);
     replica_set_each_wal(set, shared_wal_stop);
     replica_set_flush(set);
-    while ((partition = map_next(&set->partitions, &at)) != NULL) {
+    /* The list is in the order of allocation, which misses the cache less often than that of the map. */
+    LIST_EACH(link, &set->all) {
+        struct partition *partition = LIST_ENTRY(link, struct partition, set_link);
+
         partition_fail_waiters(partition, STATUS_CLOSED);
         replica_unopened_end(partition);
         replica_move_end(partition);
@@ -118,14 +118,13 @@ void replica_set_stop(struct replica_set *set)
 
 bool replica_set_settled(const struct replica_set *set)
 {
-    const struct partition *partition;
-    size_t at = 0;
-
     if (set->loading > 0 || set->closing.count > 0 || set->journaling > 0 || set->moving > 0 || set->reserving > 0 ||
         set->compaction.taken || replica_set_works(set) || !replica_set_wals_idle(set)) {
         return false;
     }
-    while ((partition = map_next(&set->partitions, &at)) != NULL) {
+    LIST_EACH(link, &set->all) {
+        const struct partition *partition = LIST_ENTRY(link, struct partition, set_link);
+
         /* A sync that a roll has started has nobody who waits for it, but the log cannot leave the loop before its
          * end. */
         if (partition->log != NULL &&
@@ -138,12 +137,11 @@ bool replica_set_settled(const struct replica_set *set)
 
 void replica_set_detach(struct replica_set *set)
 {
-    struct partition *partition;
-    size_t at = 0;
-
     ASSERT(replica_set_settled(set));
     env_timer_stop(set->env, &set->stop_timer);
-    while ((partition = map_next(&set->partitions, &at)) != NULL) {
+    LIST_EACH(link, &set->all) {
+        struct partition *partition = LIST_ENTRY(link, struct partition, set_link);
+
         if (partition->log != NULL) {
             partition_log_detach(partition->log);
         }
