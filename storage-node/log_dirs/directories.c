@@ -71,6 +71,7 @@ struct directories {
     char *cluster_id;
     bool caught_up;
     struct map places; /* by name */
+    size_t asked_count; /* of the places; usually all, and then a checkpoint need not search them */
     struct map missing; /* of struct missing_log */
     struct future_logs unfinished;
 };
@@ -684,7 +685,7 @@ bool directories_may_be_clean(const struct directories *directories, size_t inde
     size_t at = 0;
 
     ASSERT(index < directories->count);
-    if (directories->items[index].clean) {
+    if (directories->items[index].clean || directories->asked_count == directories->places.count) {
         return true;
     }
     while ((place = map_next(&directories->places, &at)) != NULL) {
@@ -704,7 +705,7 @@ void directories_unasked(const struct directories *directories,
     const struct place *place;
     size_t at = 0;
 
-    while ((place = map_next(&directories->places, &at)) != NULL) {
+    while (directories->asked_count < directories->places.count && (place = map_next(&directories->places, &at))) {
         struct log_directory_entry entry;
 
         if (!place->asked) {
@@ -785,6 +786,7 @@ bool directories_place(struct directories *directories, struct arena *arena, str
     } else if (directory_is_absent(assigned, directories->ids, directories->count)) {
         moved_copy_note(directories->disk, directories->items[place->directory].path, assigned, place->name);
     }
+    directories->asked_count += !place->asked;
     place->asked = true;
     place->abandoned = false;
     out->directory = place->directory;
@@ -838,9 +840,11 @@ bool directories_found(const struct directories *directories, struct string topi
 static void directories_remove(struct directories *directories, struct place *place)
 {
     if (directories->items[place->directory].failed || place->abandoned) {
+        directories->asked_count += !place->asked;
         *place = (struct place){.name = place->name, .directory = place->directory, .asked = true, .obsolete = true};
         return;
     }
+    directories->asked_count -= place->asked;
     map_remove(&directories->places, place_hash(string_of(place->name)), place);
     directories->items[place->directory].partitions--;
     memory_free(place->name);
@@ -858,6 +862,7 @@ void directories_forget(struct directories *directories, struct string topic, in
         directories_remove(directories, place);
         return;
     }
+    directories->asked_count -= place->asked;
     place->asked = false;
     place->freed = true;
     if (uuid_is_zero(place->owner)) {
@@ -874,6 +879,7 @@ const char *directories_release(struct directories *directories, struct arena *a
         return NULL;
     }
     place->found = true;
+    directories->asked_count -= place->asked;
     place->asked = false;
     /* The log has changed since the start and is not shut down: whoever opens it next must recover all of it. */
     place_drop_offsets(place);
@@ -889,6 +895,7 @@ void directories_abandon(struct directories *directories, uint16_t index, struct
     if (place == NULL) {
         place = directories_add(directories, partition_path_name(text, topic, partition), index);
         place->asked = place->obsolete = true;
+        directories->asked_count++;
     } else if (place->directory == index) {
         place->abandoned = !place->asked;
     } else {
