@@ -1,3 +1,4 @@
 millrace_test(test_reconcile SOURCES test_reconcile.c LINK test_fixtures cluster)
 millrace_test(test_isr_reports SOURCES test_alter_partition_sender.c LINK test_fixtures cluster)
 millrace_test(test_directory_assignments SOURCES test_directory_assignments.c LINK test_fixtures cluster)
+millrace_test(test_log_end_reports SOURCES test_log_end_reports.c LINK cluster)
