@@ -118,15 +118,15 @@ void ownership_end(struct ownership *ownership)
 void ownership_release(struct ownership *ownership, struct owner *owner)
 {
     for (size_t i = 0; i < ownership->capacity; i++) {
-        if (ownership->table[i].memory != NULL && ownership->table[i].owner == owner) {
-            ownership->table[i].release(ownership->table[i].memory);
-            ownership->table[i].memory = NULL;
-            ownership->count--;
+        /* A removal may move a later block here. */
+        while (ownership->table[i].owner == owner && ownership->table[i].memory != NULL) {
+            const struct owned_block block = ownership->table[i];
+
+            ownership_remove(ownership, i);
+            block.release(block.memory);
         }
     }
     *owner = (struct owner){.blocks = 0};
-    /* The gaps broke the chains: what is left finds its place anew. */
-    ownership_resize(ownership, ownership->capacity);
 }
 
 void *ownership_adopt(void *object, void (*release)(void *object))
