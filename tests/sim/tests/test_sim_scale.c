@@ -1,8 +1,11 @@
-/* Clusters with more nodes or partitions than the workloads have. */
+/* Clusters with more nodes or partitions than the workloads have. With SIM_SCALE=full in the environment, the first
+ * test has 300 nodes and takes 15 s. */
 #include "common/metadata/move_marks.h"
 #include "storage-node/replica/partition.h"
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/tests/client_rig.h"
+
+#include <stdlib.h>
 
 #define RACKS 3
 #define TOPIC STRING("wide")
@@ -68,10 +71,12 @@ static bool all_are_led(const struct cluster *cluster)
     return true;
 }
 
-static void three_hundred_nodes_lose_a_silent_rack(void **state)
+static void a_silent_rack_is_fenced_at_once(void **state)
 {
-    struct rig *rig =
-        rig_create((struct cluster_options){.controllers = 3, .nodes = 300, .loops = 1, .shared_racks = RACKS}, 900);
+    const char *scale = getenv("SIM_SCALE");
+    const unsigned nodes = scale != NULL && strcmp(scale, "full") == 0 ? 300 : 105;
+    const struct cluster_options shape = {.controllers = 3, .nodes = nodes, .loops = 1, .shared_racks = RACKS};
+    struct rig *rig = rig_create(shape, 3 * (int32_t)nodes);
     const struct cluster *cluster = rig->scene.cluster;
 
     (void)state;
@@ -79,8 +84,8 @@ static void three_hundred_nodes_lose_a_silent_rack(void **state)
         sim_isolate(cluster_node(cluster, i), true);
         sim_process_crash(cluster_node(cluster, i), SIM_POWER_CUT);
     }
-    /* Well before the sessions end, after 9 s. */
-    print_message("every partition has a leader after %d ms\n", ms_until(rig, all_are_led, 5000));
+    /* The time of one round of probes. The sessions would end after 9 s. */
+    print_message("every partition has a leader after %d ms\n", ms_until(rig, all_are_led, 3000));
     for (unsigned i = 0; i < cluster_node_count(cluster); i++) {
         assert_int_equal(image_broker_at(peek_image(cluster), i)->fenced, i % RACKS == 0);
     }
@@ -113,7 +118,7 @@ static void small_replicas_are_healed_by_the_hundred(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(three_hundred_nodes_lose_a_silent_rack),
+        cmocka_unit_test(a_silent_rack_is_fenced_at_once),
         cmocka_unit_test(small_replicas_are_healed_by_the_hundred),
     };
 
