@@ -234,6 +234,9 @@ static bool share_enter(struct share_partition *share)
         return false;
     }
     share->time = (struct share_time){env_now_ns(shard->env), env_wall_ms(shard->env), env_random(shard->env)};
+    if (!list_empty(&share->waiting)) {
+        share->used_ns = share->time.now_ns; /* a request uses it for as long as it waits */
+    }
     share->window.compacted |= partition->topic->config.cleanup_compact;
     if (share->config_offset != image_offset(shard->image)) {
         share->config_offset = image_offset(shard->image);

@@ -6,10 +6,12 @@
 #include "common/wire/error.h"
 #include "storage-node/node/node_private.h"
 #include "storage-node/server/shard/coordinator_route.h"
+#include "storage-node/server/share/share_partition.h"
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/scenarios/script_client.h"
 #include "tests/sim/tests/test_world.h"
+#include "tests/sim/thresholds.h"
 
 #include "wire/create_partitions.h"
 #include "wire/delete_groups.h"
@@ -472,6 +474,36 @@ static void a_damaged_header_that_ends_a_slice_too_early_acquires_nothing(void *
     assert_int_equal(response->responses[0].partitions[0].acquired_records_count, 0);
 }
 
+/* Closing would discard what was read ahead for the consumer's next fetch. */
+static void a_share_partition_is_not_idle_while_a_fetch_waits(void **state)
+{
+    struct rig *rig = *state;
+    struct share_fetch_request_topics_partitions partition = {.partition_index = 0};
+    struct share_fetch_request_topics topic = {
+        .topic_id = rig->topic_id, .partitions = &partition, .partitions_count = 1};
+    const struct share_fetch_request request = {.group_id = STRING("g"),
+                                                .member_id = STRING("member"),
+                                                .max_wait_ms = 4000,
+                                                .max_bytes = 1000,
+                                                .max_records = 1,
+                                                .topics = &topic,
+                                                .topics_count = 1};
+    struct partition_image row;
+
+    assert_true(peek_row(rig->cluster, rig->topic_id, 0, &row));
+    const unsigned leader = (unsigned)(row.leader - CLUSTER_NODE_ID_FIRST);
+    struct shard *shards = cluster_node_running(rig->cluster, leader)->service.shards;
+    const struct share_service *shares = shards[shard_of(shards, rig->topic_id, 0)].shares;
+
+    assert_int_equal(reset(rig, RECORDS), ERROR_NONE);
+    thresholds_begin(1, "share.idle_ms"); /* at most 3 s */
+    (void)ask(rig, leader, API_SHARE_FETCH, &request);
+    assert_int_equal(shares->tally.partitions, 1);
+    sim_run_for(rig->world, 10 * NS_PER_SECOND);
+    assert_int_equal(shares->tally.partitions, 0);
+    thresholds_end();
+}
+
 /* Makes the group coordinator see the first node's registration with another highest metadata.version. */
 static void pretend_release(struct rig *rig, int16_t level_max)
 {
@@ -525,6 +557,7 @@ int main(void)
         TEST(other_kinds_refuse_the_id_of_an_empty_share_group),
         TEST(a_damaged_header_that_ends_a_slice_too_early_acquires_nothing),
         TEST(a_seek_that_keeps_records_is_refused_beside_a_node_of_release_3),
+        TEST(a_share_partition_is_not_idle_while_a_fetch_waits),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
