@@ -5,6 +5,8 @@
  *     A1 an acknowledged assignment or setting is in the final metadata, unless another order may have followed it
  *     A2 in the calm spell every reassignment completes, and a removed replica's files are deleted
  *     A3 on idle partitions an order takes effect within ADMIN_BOUND_NS, also after a throttle is removed */
+#include "tests/sim/parts/part_admin.h"
+
 #include "tests/sim/clients/admin_plans.h"
 
 #include "common/base/ids.h"
@@ -42,6 +44,7 @@ struct promise {
 struct admin_part {
     struct scene *scene;
     struct admin admin;
+    struct sim_process *process;
     enum { PHASE_STORM, PHASE_CLEANUP, PHASE_ORDERS } phase;
     struct admin_order wanted; /* PHASE_ORDERS: sent until it succeeds */
     bool wanting;
@@ -390,6 +393,18 @@ static bool admin_quiet(struct scene *scene, void *state)
     return well && scene_wait(scene, copies_whole, scene->copies, "every replica is in sync after the admin's orders");
 }
 
+bool admin_clean_up_again(struct scene *scene)
+{
+    struct admin_part *part = scene_state(scene, "admin");
+
+    if (part == NULL || is_cleaned_up(part)) {
+        return true;
+    }
+    part->phase = PHASE_CLEANUP;
+    sim_process_start(part->process);
+    return scene_wait(scene, is_cleaned_up, part, "restored throttles and cordons are removed");
+}
+
 /* --- the part --- */
 
 static void admin_shape(struct scene *scene, void *state)
@@ -425,7 +440,7 @@ static void admin_open(struct scene *scene, void *state)
 
     part->scene = scene;
     admin_init(&part->admin, scene, &planner, (300 + prng_below(sim_prng(scene->world), 1500)) * NS_PER_MS);
-    scene_add_client(scene, "admin", 1, &part->admin.program);
+    part->process = scene_add_client(scene, "admin", 1, &part->admin.program);
 }
 
 static void admin_rest(struct scene *scene, void *state)

@@ -14,6 +14,7 @@
 #include "tests/sim/checkers/stored_log.h"
 #include "tests/sim/checkers/watch.h"
 #include "tests/sim/damage/damage.h"
+#include "tests/sim/parts/part_admin.h"
 #include "tests/sim/scene.h"
 #include "tests/sim/situations.h"
 #include "tests/sim/tier/gaps.h"
@@ -343,7 +344,8 @@ static bool restore_end(struct scene *scene, void *state)
         return false;
     }
     sim_run_for(scene->world, 2 * SETTLE_NS);
-    if (damaged && damage_await_repairs(scene->damage)) {
+    /* A replica under repair is outside the ISR, so a throttle from the backup applies to it. */
+    if (damaged && admin_clean_up_again(scene) && damage_await_repairs(scene->damage)) {
         sim_reached(scene->world, "met: restore, damage");
     }
     return check_committed(part) && old_controllers_are_ignored(scene);
