@@ -50,6 +50,7 @@ struct consumer_run {
     bool auditing;        /* it is part of a verification, whose place is: */
     int verify_topic;
     int32_t verify_partition;
+    int64_t verify_offset; /* the furthest in any attempt */
     bool astray; /* its partition begins further on than anybody was told */
 };
 
@@ -239,8 +240,19 @@ static void reading_list(struct consumer_run *run, struct rpc_client *rpc)
 
 /* --- records --- */
 
+static void reading_note_progress(struct consumer_run *run)
+{
+    if (run->cursor.offset > run->verify_offset) {
+        const uint64_t rounds_ns = sim_bound_ns(run->agent.world, NS_PER_SECOND) - NS_PER_SECOND;
+
+        run->verify_offset = run->cursor.offset;
+        run->consumer->travel_ns += rounds_ns / SIM_ROUNDS_PER_SECOND;
+    }
+}
+
 static void reading_verified(struct consumer_run *run)
 {
+    run->verify_offset = 0;
     if (run->consumer->options.ledger->rot) {
         run->verify_partition++;
         run->astray = false;
@@ -273,6 +285,7 @@ static void reading_take(struct consumer_run *run, const struct fetch_response_r
     }
     run->fetches -= run->fetches > 0 ? 1 : 0;
     if (run->auditing) {
+        reading_note_progress(run);
         if (answer->high_watermark >= 0 && run->cursor.offset >= answer->high_watermark && !late) {
             reading_verified(run);
         }
@@ -493,6 +506,7 @@ void consumer_verify(struct consumer *consumer)
 {
     consumer->verifying = true;
     consumer->verified = false;
+    consumer->travel_ns = 0;
 }
 
 bool consumer_has_verified(void *context)

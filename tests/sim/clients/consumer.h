@@ -18,6 +18,9 @@ struct consumer {
     struct consumer_options options;
     bool verifying;
     bool verified;
+    /* What the verification may take beyond its bound: a round trip of the layout (sim_bound_ns) for each fetch that
+     * has brought it further. A fetch may return a single batch, so their number grows with the logs. */
+    uint64_t travel_ns;
     uint32_t readings;
     uint64_t records;           /* read in all */
     uint64_t out_of_range;

@@ -229,6 +229,7 @@ void application_accept_loss(struct application *application, unsigned site)
 }
 
 #define AUDIT_STEPS_MAX 1000
+#define READING_POLL_NS (20 * NS_PER_MS)
 
 struct audit_mark {
     const struct auditor *auditor;
@@ -271,6 +272,16 @@ static bool application_audit_transactions(struct application *application)
     return well;
 }
 
+static bool await_reading(struct pair *pair, const struct consumer *consumer)
+{
+    const uint64_t since_ns = sim_now_ns(pair->world);
+
+    while (!consumer->verified && !pair_is_overdue(pair, since_ns + consumer->travel_ns, "every partition is read")) {
+        sim_run_for(pair->world, READING_POLL_NS);
+    }
+    return sim_failure(pair->world) == NULL;
+}
+
 bool application_audit(struct application *application)
 {
     struct pair *pair = application->pair;
@@ -284,7 +295,7 @@ bool application_audit(struct application *application)
     }
     well = well && (!pair->plan.transactions || application_audit_transactions(application));
     consumer_verify(&application->consumer);
-    if (well && pair_await(pair, consumer_has_verified, &application->consumer, "every partition is read")) {
+    if (well && await_reading(pair, &application->consumer)) {
         ledger_audit_order(&pair->ledger);
         keyed_audit_disks(&pair->ledger, pair->sites[pair->source].cluster);
     }

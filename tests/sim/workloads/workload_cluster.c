@@ -368,6 +368,24 @@ void scene_write_again(struct scene *scene)
     }
 }
 
+static bool await_verification(struct scene *scene, const char *what)
+{
+    struct consumer *consumer = &core_of(scene)->consumers[0];
+    const uint64_t bound_ns = sim_bound_ns(scene->world, SCENE_PATIENCE_NS);
+    uint64_t waited_ns = 0;
+
+    while (waited_ns < bound_ns + consumer->travel_ns) {
+        const uint64_t left_ns = bound_ns + consumer->travel_ns - waited_ns;
+
+        if (sim_run_until(scene->world, consumer_has_verified, consumer, left_ns)) {
+            return true;
+        }
+        waited_ns += left_ns;
+    }
+    sim_fail(scene->world, "%s: not within %g s", what, (double)waited_ns / (double)NS_PER_SECOND);
+    return false;
+}
+
 bool scene_verify_again(struct scene *scene)
 {
     struct core *core = core_of(scene);
@@ -381,7 +399,7 @@ bool scene_verify_again(struct scene *scene)
         well = scene_wait(scene, producer_is_finished, &core->producers[i], "every partition takes a record again");
     }
     sim_process_start(scene->clients[PRODUCERS]);
-    if (well && scene_wait(scene, consumer_has_verified, &core->consumers[0], "every partition is read again")) {
+    if (well && await_verification(scene, "every partition is read again")) {
         ledger_audit_order(&scene->ledger);
     }
     return sim_failure(scene->world) == NULL;
@@ -393,7 +411,7 @@ static bool scene_keeps_promises(struct scene *scene)
     bool well;
 
     consumer_verify(&core->consumers[0]);
-    well = scene_wait(scene, consumer_has_verified, &core->consumers[0], "every partition is read to its end") &&
+    well = await_verification(scene, "every partition is read to its end") &&
            scene_wait(scene, watch_images_agree, scene->watch, "all controllers and nodes have the same metadata");
     well = well && scene_parts_audit(scene);
     if (well) {
