@@ -53,6 +53,20 @@ def check_opens_key_files():
         expect_in(f'errors of the {role}', 'absent.pem', errors)
 
 
+def loops_fit_the_open_file_limit():
+    with tempfile.TemporaryDirectory(prefix='health-', dir=BUILD) as folder:
+        cluster = Cluster(directory=os.path.join(folder, 'cluster'))
+        try:
+            command(['prlimit', '--nofile=384', MILLRACE, 'dev', 'up', '--dir', cluster.directory, '--nodes', '1',
+                     '--controllers', '1', '--port', str(cluster_port()), '--set', 'num.loops=64'], UP_SECONDS)
+            command([MILLRACE, '-b', cluster.bootstrap, 'topic', 'create', 'written'], SECONDS)
+            command([MILLRACE, '-b', cluster.bootstrap, 'produce', 'written'], SECONDS, input='one\n')
+        finally:
+            cluster.dev('down')
+        expect_in('the log', 'event=loops_limited loops=3 wanted=64 open_files_needed=8192',
+                  pathlib.Path(cluster.directory, 'node-1.log').read_text())
+
+
 def quorum_asks_for_a_majority():
     with tempfile.TemporaryDirectory(prefix='health-', dir=BUILD) as folder:
         cluster = Cluster(directory=os.path.join(folder, 'cluster'))
@@ -174,7 +188,7 @@ class Health:
 
 def run(suite):
     for test in (check_reports_all_problems, check_names_keys_without_effect, check_opens_key_files,
-                 quorum_asks_for_a_majority, commands_ask_the_servers_side_by_side):
+                 loops_fit_the_open_file_limit, quorum_asks_for_a_majority, commands_ask_the_servers_side_by_side):
         suite.test(test.__name__, test)
     with tempfile.TemporaryDirectory(prefix='health-', dir=BUILD) as folder:
         health = Health(folder)
