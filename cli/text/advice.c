@@ -68,7 +68,7 @@ static const struct advice advices[] = {
     {ERROR_TOPIC_ALREADY_EXISTS, "a topic with this name already exists",
      "inspect it: millrace topic describe TOPIC; to create it only if missing: --if-not-exists"},
     {ERROR_INVALID_PARTITIONS, "the number of partitions is invalid",
-     "use a positive number; partitions can be added but not removed"},
+     "use a positive number; partitions cannot be removed; add very many in steps: millrace topic grow"},
     {ERROR_INVALID_REPLICATION_FACTOR, "the replication factor is below 1 or exceeds the available nodes",
      "lower the replication factor, or add nodes: millrace node ls"},
     {ERROR_INVALID_REPLICA_ASSIGNMENT, "the replica assignment is invalid",

@@ -324,6 +324,18 @@ int topic_delete_command(struct cli *cli)
     return code;
 }
 
+static bool node_has_partitions(const void *context, struct server *node)
+{
+    const struct create_partitions_request_topics *grown = context;
+    const char *name = grown->name.data;
+    struct reply reply;
+    const struct metadata_response *body = cluster_topics(node, &name, 1, &reply);
+    const bool known = body == NULL || body->topics_count != 1 || body->topics->partitions_count >= grown->count;
+
+    reply_deinit(&reply);
+    return known;
+}
+
 int topic_grow_command(struct cli *cli)
 {
     struct create_partitions_request request;
@@ -365,6 +377,9 @@ int topic_grow_command(struct cli *cli)
         code = print_results(cli, server, "add partitions to", request.validate_only ? "can be expanded" : "expanded",
                              results, body->results_count);
         memory_free(results);
+        if (code == EXIT_DONE && !request.validate_only) {
+            cluster_settle_all(cli->session, node_has_partitions, &topic);
+        }
     }
     reply_deinit(&reply);
     return code;

@@ -204,6 +204,12 @@ class Records:
             expect(f'marks in {errors}', (marks, marks),
                    (errors.count('further ignored members'), errors.count('further errors')))
 
+    def growing_waits_for_the_nodes(self):
+        self.topic('grown')
+        requests = self.call('topic', 'grow', 'grown', '-p', '9', '--trace').stderr
+        expect_in('the requests after the change', 'Metadata', requests[requests.rindex('CreatePartitions'):])
+        self.call('produce', 'grown', '-p', '8', text='last')
+
     def follower_finds_a_new_schema(self):
         self.topic('late', {'value': binary(order('first', 1))})
         process, output = self.follow('late.out', 'consume', 'late', '--decode', '-c', '2')
@@ -411,7 +417,7 @@ def run(suite):
                          records.decoded_exports_lose_nothing, records.follower_finds_a_new_schema,
                          records.follower_reads_an_added_partition, records.schemas_need_the_right_to_read,
                          records.a_group_stays_at_a_record_that_it_cannot_search,
-                         records.registry, records.schema_files,
+                         records.registry, records.schema_files, records.growing_waits_for_the_nodes,
                          records.exact_key, records.filters_and_end_time, records.a_waiting_search_warns,
                          records.uncommitted_records, records.table, records.emptying):
                 suite.test(test.__name__, test)

@@ -38,12 +38,19 @@ static void an_invalid_request_points_to_the_arguments(void **state)
     assert_null(strstr(advice, "client"));
 }
 
+static void too_many_partitions_point_to_growing(void **state)
+{
+    (void)state;
+    assert_non_null(strstr(advice_find(ERROR_INVALID_PARTITIONS)->advice, "topic grow"));
+}
+
 int test_advice(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_code_has_meaning_and_advice),
         cmocka_unit_test(an_unknown_code_has_none),
         cmocka_unit_test(an_invalid_request_points_to_the_arguments),
+        cmocka_unit_test(too_many_partitions_point_to_growing),
     };
 
     return cmocka_run_group_tests_name("advice", tests, NULL, NULL);
