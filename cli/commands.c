@@ -85,12 +85,12 @@ static const struct example topic_describe_examples[] = {
 };
 static const struct option topic_trim_options[] = {
     {"before", 0, "OFFSET|end", "delete the records before this offset"},
-    {"partition", 'p', "N", "only this partition"},
+    {"partition", 'p', "N", "only this partition; may be repeated"},
     YES_OPTION,
     NO_OPTION,
 };
 static const struct option topic_empty_options[] = {
-    {"partition", 'p', "N", "only this partition"},
+    {"partition", 'p', "N", "only this partition; may be repeated"},
     YES_OPTION,
     NO_OPTION,
 };
@@ -136,7 +136,7 @@ static const struct example group_lag_examples[] = {
 };
 static const struct option group_seek_options[] = {
     {"to", 't', "POSITION", "beginning, end, 123, -123 (before the end), s@MS or s@-1h (time)"},
-    {"partition", 'p', "N", "only this partition"},
+    {"partition", 'p', "N", "only this partition; may be repeated"},
     {"dry-run", 0, NULL, "show the new offsets without committing them"},
     YES_OPTION,
     NO_OPTION,
@@ -487,12 +487,12 @@ static const struct example log_level_examples[] = {
     NO_EXAMPLE,
 };
 static const struct option log_level_options[] = {
-    {"node", 0, "NODE", "only this storage node"},
-    {"controller", 0, "N", "only the controller with this id"},
+    {"node", 0, "NODE", "only this storage node; may be repeated"},
+    {"controller", 0, "N", "only the controller with this id; may be repeated"},
     NO_OPTION,
 };
 static const struct option log_scrub_options[] = {
-    {"node", 0, "NODE", "only this storage node"},
+    {"node", 0, "NODE", "only this storage node; may be repeated"},
     {"wait", 0, NULL, "wait for the pass, and then up to --timeout for repairs; report what was found"},
     NO_OPTION,
 };
@@ -587,7 +587,8 @@ static const struct example produce_examples[] = {
 
 static const struct option consume_options[] = {
     {"from", 'o', "POSITION",
-     "beginning (default), end, 123, -123 (before the end), 1h (ago), 2026-12-24T18:30 (UTC); e@TIME: stop there"},
+     "beginning (default), end, 123, -123 (before the end), 1h (ago), 2026-12-24T18:30 (UTC); e@TIME: stop there; "
+     "may be repeated for a start and a stop"},
     {"until", 0, "TIME", "stop before this time: 2026-12-24T18:30 (UTC), or 1h (ago)"},
     {"partition", 'p', "N", "only this partition; may be repeated"},
     {"key", 'k', "TEXT", "only records with exactly this key; reads the partitions where producers put it by default"},
@@ -599,9 +600,9 @@ static const struct option consume_options[] = {
     {"uncommitted", 0, NULL, "include the records of aborted and open transactions, and mark them"},
     {"decode", 0, NULL, "print Avro, Protobuf and JSON Schema records as JSON, with the schemas in topic _schemas"},
     {"registry", 0, "URL", "decode with the schemas of this registry"},
-    {"schema", 0, "FILE", "decode the values with this schema; repeat it for the Avro schemas that it refers to"},
+    {"schema", 0, "FILE", "decode the values with this schema; may be repeated for Avro schemas that it refers to"},
     {"message", 0, "NAME", "with --schema: the Protobuf message of the values"},
-    {"key-schema", 0, "FILE", "like --schema, for keys"},
+    {"key-schema", 0, "FILE", "like --schema, for keys; may be repeated"},
     {"key-message", 0, "NAME", "like --message, for keys"},
     {"group", 'G', "NAME", "consume as a member of this group, from its committed offsets"},
     {"queue", 0, NULL, "consume from the queue: the share group with the topic's name, or that of --group"},

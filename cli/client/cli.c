@@ -16,20 +16,55 @@
 #define TIMEOUT_SECONDS_DEFAULT 30
 #define TIMEOUT_MS_MAX 86400000
 
+static bool option_integer_parse(const char *name, const char *text, int64_t min, int64_t max, int64_t *value)
+{
+    if (!integer_parse(text, value) || *value < min || *value > max) {
+        cli_error("--%s: \"%s\" is not a number from %" PRId64 " to %" PRId64, name, text, min, max);
+        return false;
+    }
+    return true;
+}
+
 bool cli_option_integer(const struct cli *cli, const char *name, int64_t min, int64_t max, int64_t otherwise,
                         int64_t *value)
 {
     const char *text = arguments_value(&cli->arguments, name);
 
     *value = otherwise;
-    if (text == NULL) {
-        return true;
+    return text == NULL || option_integer_parse(name, text, min, max, value);
+}
+
+/* Whether one of the option's values from position `at` on is `id`. */
+static bool option_names_id(const struct cli *cli, const char *name, size_t at, int64_t id)
+{
+    int64_t value;
+
+    for (const char *text; (text = arguments_next(&cli->arguments, name, &at)) != NULL;) {
+        if (integer_parse(text, &value) && value == id) {
+            return true;
+        }
     }
-    if (!integer_parse(text, value) || *value < min || *value > max) {
-        cli_error("--%s: \"%s\" is not a number from %" PRId64 " to %" PRId64, name, text, min, max);
-        return false;
+    return false;
+}
+
+bool cli_option_ids(const struct cli *cli, const char *name, int32_t max, size_t *count)
+{
+    size_t at = 0;
+    int64_t id;
+
+    *count = 0;
+    for (const char *text; (text = arguments_next(&cli->arguments, name, &at)) != NULL;) {
+        if (!option_integer_parse(name, text, 0, max, &id)) {
+            return false;
+        }
+        *count += option_names_id(cli, name, at, id) ? 0 : 1;
     }
     return true;
+}
+
+bool cli_option_selects(const struct cli *cli, const char *name, int32_t id)
+{
+    return !arguments_has(&cli->arguments, name) || option_names_id(cli, name, 0, id);
 }
 
 struct json_writer *cli_json_begin(struct cli *cli)
@@ -191,6 +226,16 @@ static int usage_error(const struct cli *cli, const struct buffer *error)
     return EXIT_USAGE;
 }
 
+static void warn_of_overridden_options(struct cli *cli)
+{
+    for (size_t i = 0; i < cli->arguments.option_count; i++) {
+        if (arguments_overrides(&cli->arguments, i, &cli->text)) {
+            cli_note("warning: %.*s", (int)cli->text.size, (const char *)cli->text.data);
+            buffer_clear(&cli->text);
+        }
+    }
+}
+
 int cli_main(const struct command *table, int argc, char *const *argv)
 {
     struct cli cli = {.table = table,
@@ -209,10 +254,9 @@ int cli_main(const struct command *table, int argc, char *const *argv)
         code = argc <= 1 ? EXIT_USAGE : code;
     } else if (status != STATUS_OK) {
         code = usage_error(&cli, &error);
-    } else if (!take_globals(&cli)) {
-        code = EXIT_USAGE;
     } else {
-        code = cli.arguments.command->run(&cli);
+        warn_of_overridden_options(&cli);
+        code = take_globals(&cli) ? cli.arguments.command->run(&cli) : EXIT_USAGE;
     }
     /* Results that were not written were not given. */
     if ((!cli_print(bytes_of("", 0)) || ferror(stdout) != 0) && code == EXIT_DONE) {

@@ -74,6 +74,11 @@ void cli_partition_error(const char *action, struct string topic, int32_t partit
 /* The value of an integer option or `otherwise`. False after an error line if it is no number in [min, max]. */
 MUST_USE bool cli_option_integer(const struct cli *cli, const char *name, int64_t min, int64_t max, int64_t otherwise,
                                  int64_t *value);
+/* For an option that selects partitions or servers and may be repeated: *count is the number of different ids given.
+ * False after an error line if one is no number in [0, max]. */
+MUST_USE bool cli_option_ids(const struct cli *cli, const char *name, int32_t max, size_t *count);
+/* Whether that option names `id`, or is not given. */
+bool cli_option_selects(const struct cli *cli, const char *name, int32_t id);
 
 /* JSON results: begin writes {"_command": ..., "_version": 1 and leaves the object open for members. */
 struct json_writer *cli_json_begin(struct cli *cli);

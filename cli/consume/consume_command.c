@@ -34,6 +34,8 @@ static int64_t wall_ms(void)
 /* The -o options: at most one start and one stop, as in kcat. */
 static bool take_positions(const struct cli *cli, struct positions *positions)
 {
+    const char *start = NULL;
+    const char *stop = NULL;
     size_t at = 0;
 
     *positions = (struct positions){0};
@@ -53,6 +55,13 @@ static bool take_positions(const struct cli *cli, struct positions *positions)
         if (time_lacks_zone(text)) {
             cli_note(ZONE_NOTE, text);
         }
+        const char **earlier = position.stop ? &stop : &start;
+
+        if (*earlier != NULL && strcmp(*earlier, text) != 0) {
+            cli_note("warning: --from is repeated with another %s; only the last one is used",
+                     position.stop ? "stop" : "start");
+        }
+        *earlier = text;
         if (position.stop) {
             positions->stop = position;
             positions->has_stop = true;

@@ -44,20 +44,19 @@ static bool exchange_level(const struct member *member, const char *wanted, char
     return level[0] != '\0';
 }
 
-/* `only` has the id that is selected in each role, nodes first; -1 in both: all servers. */
-static bool visit_members(struct cli *cli, const struct inventory *inventory, const int64_t only[2], const char *wanted)
+/* `selected` is the number of servers that the options name. The inventory has only the roles that are wanted. */
+static bool visit_members(struct cli *cli, const struct inventory *inventory, size_t selected, const char *wanted)
 {
-    const int selected = (only[0] >= 0 ? 1 : 0) + (only[1] >= 0 ? 1 : 0);
     struct table table;
     bool right = true;
-    int visited = 0;
+    size_t visited = 0;
 
     cli_rows_begin(cli, "servers", "ROLE ID> LEVEL", &table);
     for (size_t i = 0; i < inventory->count; i++) {
         const struct member *member = &inventory->members[i];
         char level[LEVEL_TEXT_MAX] = "";
 
-        if (selected > 0 && only[member->role == CLUSTER_NODES ? 0 : 1] != member->id) {
+        if (!cli_option_selects(cli, role_name(member->role), member->id)) {
             continue;
         }
         visited++;
@@ -86,7 +85,8 @@ int log_level_command(struct cli *cli)
     const char *text = cli->arguments.value_count > 0 ? cli->arguments.values[0] : NULL;
     struct inventory inventory = {0};
     enum trace_level level = TRACE_INFO;
-    int64_t only[2];
+    size_t nodes;
+    size_t controllers;
     bool right = true;
 
     if (text != NULL && !broker_logger_level_parse(string_of(text), &level)) {
@@ -94,20 +94,22 @@ int log_level_command(struct cli *cli)
         cli_hint("use error, warn, info or debug");
         return EXIT_USAGE;
     }
-    if (!cli_option_integer(cli, "node", 0, INT32_MAX, -1, &only[0]) ||
-        !cli_option_integer(cli, "controller", 0, INT32_MAX, -1, &only[1])) {
+    if (!cli_option_ids(cli, "node", INT32_MAX, &nodes) ||
+        !cli_option_ids(cli, "controller", INT32_MAX, &controllers)) {
         return EXIT_USAGE;
     }
     if (cli_session(cli) == NULL) {
         return EXIT_FAILED;
     }
-    if (only[0] >= 0 || only[1] < 0) {
+    if (nodes > 0 || controllers == 0) {
         right = inventory_find(&inventory, cli->session, CLUSTER_NODES);
     }
-    if (only[1] >= 0 || (only[0] < 0 && cli->controllers.count > 0)) {
+    if (controllers > 0 || (nodes == 0 && cli->controllers.count > 0)) {
         right = inventory_find(&inventory, cli->session, CLUSTER_CONTROLLERS) && right;
     }
-    right = visit_members(cli, &inventory, only, text != NULL ? broker_logger_level_name(level) : NULL) && right;
+    const char *wanted = text != NULL ? broker_logger_level_name(level) : NULL;
+
+    right = visit_members(cli, &inventory, nodes + controllers, wanted) && right;
     inventory_deinit(&inventory);
     return right ? EXIT_DONE : EXIT_FAILED;
 }

@@ -165,10 +165,10 @@ int log_scrub_command(struct cli *cli)
     struct inventory inventory = {0};
     struct node_scrub *nodes;
     size_t count = 0;
-    int64_t only;
+    size_t named;
     bool clean = false;
 
-    if (!cli_option_integer(cli, "node", 0, INT32_MAX, -1, &only)) {
+    if (!cli_option_ids(cli, "node", INT32_MAX, &named)) {
         return EXIT_USAGE;
     }
     if (cli_session(cli) == NULL || !inventory_find(&inventory, cli->session, CLUSTER_NODES)) {
@@ -176,11 +176,11 @@ int log_scrub_command(struct cli *cli)
     }
     nodes = memory_alloc_zero(inventory.count + 1, sizeof(*nodes));
     for (size_t i = 0; i < inventory.count; i++) {
-        if (only < 0 || inventory.members[i].id == only) {
+        if (cli_option_selects(cli, "node", inventory.members[i].id)) {
             nodes[count++].member = &inventory.members[i];
         }
     }
-    if (count > 0) {
+    if (count > 0 && count >= named) {
         clean = scrub_nodes(cli, nodes, count);
     } else {
         cli_error("the cluster has no such node");

@@ -228,19 +228,21 @@ static bool seek_commit(struct seek *seek)
 /* The partitions of the command line, or all. False after an error line. */
 static bool seek_choose(struct seek *seek)
 {
-    int64_t only;
+    size_t named;
 
     if (!routes_learn(seek->session, &seek->routes, ROUTES_PATIENCE_MS) ||
-        !cli_option_integer(seek->cli, "partition", 0, seek->routes.partition_count - 1, -1, &only)) {
+        !cli_option_ids(seek->cli, "partition", seek->routes.partition_count - 1, &named)) {
         return false;
     }
-    seek->count = only >= 0 ? 1 : (size_t)seek->routes.partition_count;
+    seek->count = named > 0 ? named : (size_t)seek->routes.partition_count;
     seek->partitions = memory_alloc_zero(seek->count + 1, sizeof(*seek->partitions));
     seek->positions = memory_alloc_zero(seek->count + 1, sizeof(*seek->positions));
     seek->offsets = memory_alloc_zero(seek->count + 1, sizeof(*seek->offsets));
     seek->dropped = memory_alloc_zero(seek->count + 1, sizeof(*seek->dropped));
-    for (size_t i = 0; i < seek->count; i++) {
-        seek->partitions[i] = only >= 0 ? (int32_t)only : (int32_t)i;
+    for (int32_t partition = 0, chosen = 0; partition < seek->routes.partition_count; partition++) {
+        if (cli_option_selects(seek->cli, "partition", partition)) {
+            seek->partitions[chosen++] = partition;
+        }
     }
     return true;
 }

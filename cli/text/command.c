@@ -134,6 +134,29 @@ static void suggest_option(struct buffer *error, const struct arguments *argumen
     suggest(error, name, words, "--");
 }
 
+/* Appends `value` to the earlier value of a command's list. False if the option is no such list, or is new. */
+static bool list_extend(struct arguments *arguments, const struct option *option, const char *value)
+{
+    if (value == NULL || option->value == NULL || strstr(option->value, ",...") == NULL ||
+        option == option_named(global_options, option->name, strlen(option->name))) {
+        return false;
+    }
+    for (size_t i = 0; i < arguments->option_count; i++) {
+        struct given_option *given = &arguments->options[i];
+
+        if (given->option == option) {
+            const size_t size = strlen(given->value) + strlen(value) + sizeof(",");
+            char *joined = memory_alloc_zero(size, 1);
+
+            (void)snprintf(joined, size, "%s,%s", given->value, value);
+            memory_free(given->joined);
+            *given = (struct given_option){option, joined, joined};
+            return true;
+        }
+    }
+    return false;
+}
+
 static void option_given(struct arguments *arguments, const struct option *option, const char *value)
 {
     if (strcmp(option->name, "help") == 0) {
@@ -142,8 +165,8 @@ static void option_given(struct arguments *arguments, const struct option *optio
         arguments->help_json = true;
     } else if (strcmp(option->name, "version") == 0) {
         arguments->version = true;
-    } else {
-        arguments->options[arguments->option_count++] = (struct given_option){option, value};
+    } else if (!list_extend(arguments, option, value)) {
+        arguments->options[arguments->option_count++] = (struct given_option){option, value, NULL};
     }
 }
 
@@ -404,6 +427,9 @@ enum status arguments_parse(const struct command *table, int argc, char *const *
 
 void arguments_deinit(struct arguments *arguments)
 {
+    for (size_t i = 0; i < arguments->option_count; i++) {
+        memory_free(arguments->options[i].joined);
+    }
     memory_free(arguments->options);
     memory_free(arguments->values);
     *arguments = (struct arguments){0};
@@ -432,6 +458,37 @@ const char *arguments_value(const struct arguments *arguments, const char *name)
         last = value;
     }
     return last;
+}
+
+bool arguments_overrides(const struct arguments *arguments, size_t index, struct buffer *warning)
+{
+    const struct option *option = arguments->options[index].option;
+    const char *value = arguments->options[index].value;
+
+    if (value == NULL) {
+        return false;
+    }
+    /* Settings may be repeated, but each key has one value. */
+    const char *equals = string_starts_with(string_of(option->value), STRING("KEY=")) ? strchr(value, '=') : NULL;
+    const size_t key_size = equals != NULL ? (size_t)(equals - value) : 0;
+
+    if (equals == NULL && strstr(option->help, "may be repeated") != NULL) {
+        return false;
+    }
+    while (index-- > 0) {
+        const struct given_option *earlier = &arguments->options[index];
+
+        if (earlier->option != option || (equals != NULL && strncmp(earlier->value, value, key_size + 1) != 0)) {
+            continue;
+        }
+        if (strcmp(earlier->value, value) == 0) {
+            return false;
+        }
+        buffer_append_format(warning, "--%s%s%.*s is repeated with another value; only the last one is used",
+                             option->name, equals != NULL ? " " : "", (int)key_size, value);
+        return true;
+    }
+    return false;
 }
 
 bool arguments_has(const struct arguments *arguments, const char *name)

@@ -3,7 +3,11 @@
  *
  *     millrace [global options] noun [verb] [options] [arguments]      options and arguments in any order
  *
- * A command's options hide global ones of the same letter (consume's -o is kcat's, not the output format). */
+ * A command's options hide global ones of the same letter (consume's -o is kcat's, not the output format).
+ *
+ * Repetition follows the help. If it says "may be repeated", the command reads each value with arguments_next. The
+ * values of a command's list ("TOPIC,...") are joined. Otherwise the last value counts, with a warning. That includes
+ * --bootstrap and --controllers, because two lists of servers may belong to two clusters. */
 #ifndef CLI_COMMAND_H
 #define CLI_COMMAND_H
 
@@ -48,6 +52,7 @@ extern const struct option global_options[];
 struct given_option {
     const struct option *option;
     const char *value; /* NULL for a flag */
+    char *joined;      /* owns `value` if that combines several lists; else NULL */
 };
 
 /* A command line, parsed. Views into argv. */
@@ -76,6 +81,10 @@ const char *arguments_value(const struct arguments *arguments, const char *name)
 const char *arguments_global(const struct arguments *arguments, const char *name);
 /* All values given for it, in order: start with *at = 0, ends with NULL. */
 const char *arguments_next(const struct arguments *arguments, const char *name, size_t *at);
+
+/* Whether options[index] overrides an earlier, different value. If so, appends a sentence that says it to *warning.
+ * The sentence has no value in it, because values may be secrets. */
+bool arguments_overrides(const struct arguments *arguments, size_t index, struct buffer *warning);
 
 /* The candidate of `words` (ended by NULL) nearest to `word`, or NULL if none is near enough to be meant. */
 const char *nearest_word(const char *word, const char *const *words);

@@ -16,8 +16,7 @@ struct trim {
     struct session *session;
     struct routes routes;
     int64_t offset;
-    int64_t partition; /* -1: all */
-    bool refused;      /* for a reason that holds for the whole topic, and which has been reported */
+    bool refused; /* for a reason that holds for the whole topic, and which has been reported */
     bool failed;
 };
 
@@ -81,7 +80,7 @@ static void trim_leader(struct trim *trim, struct server *server, int32_t leader
     topic.name = trim->routes.topic;
     topic.partitions = memory_alloc_zero((size_t)trim->routes.partition_count + 1, sizeof(*topic.partitions));
     for (int32_t i = 0; i < trim->routes.partition_count; i++) {
-        if (trim->routes.leaders[i] == leader_id && (trim->partition < 0 || trim->partition == i)) {
+        if (trim->routes.leaders[i] == leader_id && cli_option_selects(trim->cli, "partition", i)) {
             topic.partitions[topic.partitions_count].partition_index = i;
             topic.partitions[topic.partitions_count++].offset = trim->offset;
         }
@@ -108,7 +107,7 @@ static void trim_all(struct trim *trim)
         trim_leader(trim, trim->routes.nodes[i].server, trim->routes.nodes[i].id);
     }
     for (int32_t i = 0; i < trim->routes.partition_count; i++) {
-        if (trim->routes.leaders[i] < 0 && (trim->partition < 0 || trim->partition == i)) {
+        if (trim->routes.leaders[i] < 0 && cli_option_selects(trim->cli, "partition", i)) {
             const struct delete_records_response_topics_partitions missing = {
                 .partition_index = i, .low_watermark = -1, .error_code = ERROR_LEADER_NOT_AVAILABLE};
 
@@ -118,16 +117,32 @@ static void trim_all(struct trim *trim)
     cli_list_end(trim->cli);
 }
 
+/* False after an error line. */
+static bool named_partitions_exist(const struct trim *trim)
+{
+    size_t at = 0;
+    int64_t partition;
+
+    for (const char *text; (text = arguments_next(&trim->cli->arguments, "partition", &at)) != NULL;) {
+        if (integer_parse(text, &partition) && partition >= trim->routes.partition_count) {
+            cli_error("topic %.*s has no partition %" PRId64, STRING_ARGS(trim->routes.topic), partition);
+            return false;
+        }
+    }
+    return true;
+}
+
 /* `before` is `offset` as the question names it. */
 static int trim_before(struct cli *cli, int64_t offset, const char *before)
 {
     struct trim trim = {.cli = cli, .offset = offset};
+    size_t named;
 
-    if (!cli_option_integer(cli, "partition", 0, INT32_MAX, -1, &trim.partition)) {
+    if (!cli_option_ids(cli, "partition", INT32_MAX, &named)) {
         return EXIT_USAGE;
     }
     if (!confirm(cli, "delete the records of %s before %s%s%s", cli->arguments.values[0], before,
-                 trim.partition < 0 ? " in all partitions" : "",
+                 named == 0 ? " in all partitions" : "",
                  topic_warn_if_internal(cli->arguments.values[0]) ? INTERNAL_STATE_LOST : "")) {
         return EXIT_FAILED;
     }
@@ -136,11 +151,7 @@ static int trim_before(struct cli *cli, int64_t offset, const char *before)
         return EXIT_FAILED;
     }
     routes_init(&trim.routes, string_of(cli->arguments.values[0]));
-    trim.failed = !routes_learn(trim.session, &trim.routes, ROUTES_PATIENCE_MS);
-    if (!trim.failed && trim.partition >= trim.routes.partition_count) {
-        cli_error("topic %s has no partition %" PRId64, cli->arguments.values[0], trim.partition);
-        trim.failed = true;
-    }
+    trim.failed = !routes_learn(trim.session, &trim.routes, ROUTES_PATIENCE_MS) || !named_partitions_exist(&trim);
     if (!trim.failed) {
         trim_all(&trim);
     }

@@ -49,9 +49,15 @@ static void check_options(const struct arguments *arguments)
 {
     for (size_t i = 0; i < arguments->option_count; i++) {
         const struct given_option *given = &arguments->options[i];
+        struct buffer warning;
 
         ASSERT((given->value != NULL) == (given->option->value != NULL));
         ASSERT(arguments->command == NULL || arguments_has(arguments, given->option->name));
+        buffer_init(&warning);
+        const bool overrides = arguments_overrides(arguments, i, &warning);
+
+        ASSERT(overrides == (warning.size > 0));
+        buffer_deinit(&warning);
     }
     for (int i = 0; i < arguments->value_count; i++) {
         ASSERT(arguments->values[i] != NULL);

@@ -70,6 +70,35 @@ static void options_stand_anywhere(void **state)
     assert_false(arguments_has(&parsed->arguments, "if-not-exists"));
 }
 
+/* Collects the warnings in parsed->error. */
+static size_t count_overrides(struct parsed *parsed)
+{
+    size_t count = 0;
+
+    assert_int_equal(parsed->status, STATUS_OK);
+    for (size_t i = 0; i < parsed->arguments.option_count; i++) {
+        count += arguments_overrides(&parsed->arguments, i, &parsed->error) ? 1 : 0;
+    }
+    return count;
+}
+
+static void repeated_options_combine_or_are_reported(void **state)
+{
+    struct parsed *parsed = *state;
+
+    parse(parsed, "topic", "empty", "t", "-p0", "-p1", "-yy", "-bh", "-bh", "-Xa=1", "-Xab=2", "-X@f", "-X@g", NULL);
+    assert_int_equal(count_overrides(parsed), 0);
+    parse(parsed, "queue", "redrive", "q", "--topic=a,b", "--topic=c", "--topic=d", NULL);
+    assert_int_equal(count_overrides(parsed), 0);
+    assert_string_equal(arguments_value(&parsed->arguments, "topic"), "a,b,c,d");
+    parse(parsed, "-bone", "status", "--bootstrap-server=two", NULL);
+    assert_int_equal(count_overrides(parsed), 1);
+    assert_string_equal(arguments_value(&parsed->arguments, "bootstrap"), "two");
+    parse(parsed, "status", "-Xsasl.password=a", "-Xclient.id=c", "-Xsasl.password=b", NULL);
+    assert_int_equal(count_overrides(parsed), 1);
+    assert_text(&parsed->error, "--property sasl.password is repeated with another value; only the last one is used");
+}
+
 static void verbs_of_other_programs_are_understood(void **state)
 {
     struct parsed *parsed = *state;
@@ -305,6 +334,7 @@ int test_command(void)
         cmocka_unit_test_setup_teardown(unknown_words_bring_the_nearest_one, setup, teardown),
         cmocka_unit_test_setup_teardown(missing_and_superfluous_parts_are_named, setup, teardown),
         cmocka_unit_test_setup_teardown(help_needs_nothing_else_to_be_right, setup, teardown),
+        cmocka_unit_test_setup_teardown(repeated_options_combine_or_are_reported, setup, teardown),
         cmocka_unit_test(every_command_is_complete),
         cmocka_unit_test_setup_teardown(every_example_parses, setup, teardown),
         cmocka_unit_test(no_two_options_of_a_command_share_a_name),
