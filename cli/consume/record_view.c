@@ -8,14 +8,27 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+/* Adds every value of the options that may be repeated. */
+static enum status add_terms(struct search *search, const struct arguments *arguments, struct schema_problem *problem)
+{
+    for (size_t contains = 0, header = 0, where = 0;;) {
+        const struct search_terms terms = {.value = string_of(arguments_next(arguments, "contains", &contains)),
+                                           .header = string_of(arguments_next(arguments, "header", &header)),
+                                           .filter = string_of(arguments_next(arguments, "where", &where))};
+        const enum status status = search_add(search, &terms, problem);
+
+        if (status != STATUS_OK ||
+            (terms.value.data == NULL && terms.header.data == NULL && terms.filter.data == NULL)) {
+            return status;
+        }
+    }
+}
+
 static bool take_search(struct record_view *view, const struct arguments *arguments)
 {
     const char *key = arguments_value(arguments, "key");
     const char *base64 = arguments_value(arguments, "key-base64");
-    struct search_terms terms = {.exact_key = bytes_of_string(string_of(key)),
-                                 .value = string_of(arguments_value(arguments, "contains")),
-                                 .header = string_of(arguments_value(arguments, "header")),
-                                 .filter = string_of(arguments_value(arguments, "where"))};
+    struct search_terms terms = {.exact_key = bytes_of_string(string_of(key))};
     struct schema_problem problem;
 
     if (key != NULL && base64 != NULL) {
@@ -28,11 +41,12 @@ static bool take_search(struct record_view *view, const struct arguments *argume
         return false;
     }
     view->exact_key = terms.exact_key;
-    if (terms.exact_key.data == NULL && terms.value.data == NULL && terms.header.data == NULL &&
-        terms.filter.data == NULL) {
+    if (terms.exact_key.data == NULL && !arguments_has(arguments, "contains") && !arguments_has(arguments, "header") &&
+        !arguments_has(arguments, "where")) {
         return true;
     }
-    if (search_create(&terms, &view->search, &problem) != STATUS_OK) {
+    if (search_create(&terms, &view->search, &problem) != STATUS_OK ||
+        add_terms(view->search, arguments, &problem) != STATUS_OK) {
         cli_error("--where: %s", problem.text);
         cli_hint("for example: --where 'customer.city = \"Bern\" and total >= 100'");
         return false;
@@ -167,11 +181,14 @@ void record_view_refresh(struct record_view *view)
 
 void record_view_report_search(struct record_view *view)
 {
-    const struct string absent = view->search != NULL ? search_absent_field(view->search) : STRING_NULL;
+    struct filter *filter = search_filter(view->search);
+    struct string text;
 
-    if (absent.data != NULL && !view->told_absent) {
-        view->told_absent = true;
-        cli_note("warning: none of the compared records has the field %.*s", STRING_ARGS(absent));
+    while ((text = filter_take_notice(filter)).data != NULL) {
+        cli_note("warning: %.*s", STRING_ARGS(text));
+    }
+    while ((text = filter_take_absent_field(filter)).data != NULL) {
+        cli_note("warning: none of the compared records has the field %.*s", STRING_ARGS(text));
         cli_hint("give its whole path, such as customer.city; to see the fields: --decode --count 1 without --where");
     }
     if (view->unsearched == 0 || view->told_unsearched) {

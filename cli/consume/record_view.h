@@ -22,7 +22,6 @@ struct record_view {
     /* Private. */
     bool decodes_keys;
     bool hinted;
-    bool told_absent;
     bool told_more_reasons;
     bool told_unsearched;
     bool suggests_decoding; /* the output is a terminal, and --decode has not been suggested yet */

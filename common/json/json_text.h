@@ -68,5 +68,8 @@ struct json_time {
 void json_append_time(struct buffer *out, enum json_time_form form, struct json_time time, int digits);
 /* False unless `text` has this form, with at most nine digits of the fraction, and names a date that exists. */
 MUST_USE bool json_time(struct string text, enum json_time_form form, struct json_time *time);
+/* Reads any of the forms, and tells which. It also takes what people and databases write: no seconds, a space before
+ * the zone, and zones such as +01, +0100 and UTC. */
+MUST_USE bool json_time_detect(struct string text, enum json_time_form *form, struct json_time *time);
 
 #endif

@@ -166,21 +166,26 @@ static bool take_date(struct string *text, struct json_time *time)
 
     time->seconds += days * DAY_SECONDS;
     /* A day that the month lacks falls into another month. */
-    return date_of_days(days).month == date.month;
+    return (date.month >= 1 && date.month <= 12 && date.day >= 1 && date.day <= 28) ||
+           date_of_days(days).month == date.month;
 }
 
-static bool take_clock(struct string *text, bool within_day, struct json_time *time)
+static bool take_clock(struct string *text, bool within_day, bool lenient, struct json_time *time)
 {
     int64_t hours;
     int64_t minutes;
-    int64_t seconds;
+    int64_t seconds = 0;
     int64_t nanos = 0;
 
-    if (!take_digits(text, 2, 13, &hours) || (within_day && hours > 23) || !take_sixtieths(text, &minutes) ||
-        !take_sixtieths(text, &seconds)) {
+    if (!take_digits(text, 2, 13, &hours) || (within_day && hours > 23) || !take_sixtieths(text, &minutes)) {
         return false;
     }
-    if (take_character(text, '.')) {
+    const bool has_seconds = !lenient || (text->size > 0 && text->data[0] == ':');
+
+    if (has_seconds && !take_sixtieths(text, &seconds)) {
+        return false;
+    }
+    if (has_seconds && take_character(text, '.')) {
         const size_t before = text->size;
 
         if (!take_digits(text, 1, 9, &nanos)) {
@@ -195,22 +200,32 @@ static bool take_clock(struct string *text, bool within_day, struct json_time *t
     return true;
 }
 
-static bool take_offset(struct string *text, struct json_time *time)
+static bool take_offset(struct string *text, bool lenient, struct json_time *time)
 {
     int64_t hours;
-    int64_t minutes;
+    int64_t minutes = 0;
 
     if (take_character(text, 'Z') || take_character(text, 'z')) {
         return true;
     }
     const bool west = take_character(text, '-');
 
-    if (!(west || take_character(text, '+')) || !take_digits(text, 2, 2, &hours) || hours > 23 ||
-        !take_sixtieths(text, &minutes)) {
+    if (!(west || take_character(text, '+')) || !take_digits(text, 2, 2, &hours) || hours > 23) {
+        return false;
+    }
+    const bool colon = take_character(text, ':');
+
+    if (!(colon || lenient) || ((colon || text->size > 0) && (!take_digits(text, 2, 2, &minutes) || minutes > 59))) {
         return false;
     }
     time->seconds += (hours * 3600 + minutes * 60) * (west ? 1 : -1);
     return true;
+}
+
+static bool take_clock_after_date(struct string *text, bool lenient, struct json_time *time)
+{
+    return (take_character(text, 'T') || take_character(text, 't') || take_character(text, ' ')) &&
+           take_clock(text, true, lenient, time);
 }
 
 bool json_time(struct string text, enum json_time_form form, struct json_time *time)
@@ -221,14 +236,36 @@ bool json_time(struct string text, enum json_time_form form, struct json_time *t
     if (form == JSON_TIME_OF_DAY) {
         const bool negative = take_character(&text, '-');
 
-        valid = take_clock(&text, false, time);
+        valid = take_clock(&text, false, false, time);
         *time = negative ? negative_time(*time) : *time;
     } else {
         valid = take_date(&text, time);
         if (valid && form != JSON_TIME_DATE) {
-            valid = (take_character(&text, 'T') || take_character(&text, 't') || take_character(&text, ' ')) &&
-                    take_clock(&text, true, time) && (form == JSON_TIME_LOCAL || take_offset(&text, time));
+            valid = take_clock_after_date(&text, false, time) &&
+                    (form == JSON_TIME_LOCAL || take_offset(&text, false, time));
         }
     }
     return valid && text.size == 0;
+}
+
+bool json_time_detect(struct string text, enum json_time_form *form, struct json_time *time)
+{
+    *time = (struct json_time){.seconds = 0, .nanos = 0};
+    if (text.size > 2 && text.data[2] == ':') {
+        *form = JSON_TIME_OF_DAY;
+        return take_clock(&text, false, true, time) && text.size == 0;
+    }
+    if (!take_date(&text, time)) {
+        return false;
+    }
+    *form = text.size == 0 ? JSON_TIME_DATE : JSON_TIME_LOCAL;
+    if (text.size > 0 && !take_clock_after_date(&text, true, time)) {
+        return false;
+    }
+    if (text.size == 0) {
+        return true;
+    }
+    *form = JSON_TIME_INSTANT;
+    (void)take_character(&text, ' ');
+    return string_equal(text, STRING("UTC")) || (take_offset(&text, true, time) && text.size == 0);
 }

@@ -6,11 +6,17 @@ nested field, from the oldest and from the newest. The rate counts the stored by
 has no schema, and is searched without a child process.
 
 Fails if a rate is below 100 MB/s.
+
+With --baseline, it instead runs `millrace consume --where` of both builds in turn on the same topics, with filters on
+a text, a number and a time. It prints the ratios of their CPU times, and fails if the geometric mean of a filter's
+medians exceeds 1.05, which allows for noise. Both builds need the same compiler flags.
 """
 import argparse
 import json
 import os
+import resource
 import shutil
+import statistics
 import subprocess
 import sys
 import tempfile
@@ -20,6 +26,10 @@ import urllib.parse
 from http_api import ROOT, Cluster
 
 RATE_MIN = 100e6
+RATIO_MAX = 1.05
+PAIRS = 5
+# Each finds only the last order, also in a build that compares times as text.
+FILTERS = {"text": 'customer.city = "Zürich"', "number": "id < 7000000", "time": "created < 2026-03-01T00:00:00.000Z"}
 DISTINCT = 2000
 ORDER = json.dumps({"type": "record", "name": "Order", "fields": [
     {"name": "id", "type": "long"},
@@ -64,11 +74,11 @@ def fill(cluster, name, schema_id, megabytes):
     run("produce", name, *encoding, data="".join(order(n, "Oslo") for n in range(DISTINCT)).encode())
     sample = run("consume", name, "-q", "-e", "-D", "<end>")
     run("produce", name, "-D", "<end>", data=sample * int(megabytes * 1e6 / len(sample)))
-    run("produce", name, *encoding, data=order(0, "Zürich").encode())
+    run("produce", name, *encoding, data=order(-1, "Zürich").replace("2026-03", "2026-02").encode())
 
 
 def search(cluster, topic, origin):
-    path = f"topics/{topic}/messages?" + urllib.parse.urlencode({"where": 'customer.city = "Zürich"'})
+    path = f"topics/{topic}/messages?" + urllib.parse.urlencode({"where": FILTERS["text"]})
     begin, pages = time.monotonic(), [cluster.get(f"{path}&from={origin}")]
     while pages[-1]["stopped"] != "end":
         assert not pages[-1]["unavailable"], pages[-1]
@@ -81,26 +91,49 @@ def search(cluster, topic, origin):
     return size / seconds
 
 
+def cpu_seconds(millrace, cluster, topic, where):
+    before = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+    found = subprocess.check_output([millrace, "-b", cluster.bootstrap, "consume", topic, "-q", "-e", "--where", where])
+    assert found.count(b"\n") == 1, found[:1000]
+    return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before
+
+
+def compare(cluster, baseline, kind):
+    """Returns the CPU time of one filter as a multiple of the baseline's."""
+    medians = []
+    for topic in SCHEMAS:
+        ratios = [cpu_seconds(cluster.millrace, cluster, topic, FILTERS[kind]) /
+                  cpu_seconds(os.path.join(baseline, "millrace"), cluster, topic, FILTERS[kind]) for _ in range(PAIRS)]
+        medians.append(statistics.median(ratios))
+        print(f"{kind:6} {topic:9} {medians[-1]:.2f}, the median of", *(f"{ratio:.2f}" for ratio in ratios))
+    mean = statistics.geometric_mean(medians)
+    print(f"{kind:6} in all    {mean:.2f} of the baseline's CPU time")
+    return mean
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--millrace", default=os.path.join(ROOT, "build", "release", "bin", "millrace"))
-    parser.add_argument("--megabytes", type=float, default=300)
+    parser.add_argument("--megabytes", type=float, help="for each format: 300, or 60 with --baseline")
+    parser.add_argument("--baseline", metavar="BIN", help="the directory with the programs of another build")
     options = parser.parse_args()
     directory = tempfile.mkdtemp(prefix="millrace-decoding-")
-    rates = []
     try:
         cluster = Cluster(options.millrace, directory, ())
         subprocess.run([options.millrace, "-b", cluster.bootstrap, "topic", "create", "_schemas", "--partitions", "1"],
                        check=True)
         for schema_id, name in enumerate(SCHEMAS, 1):
-            fill(cluster, name, schema_id, options.megabytes)
-            cluster.connection.close()  # the controller may have closed it as idle
-            rates += [search(cluster, name, origin) for origin in ("oldest", "newest")]
-        print(f"the controller's peak memory is {cluster.peak_bytes() >> 20} MiB")
+            fill(cluster, name, schema_id, options.megabytes or (60 if options.baseline else 300))
+        if options.baseline:
+            passed = max(compare(cluster, options.baseline, kind) for kind in FILTERS) <= RATIO_MAX
+        else:
+            rates = [search(cluster, name, origin) for name in SCHEMAS for origin in ("oldest", "newest")]
+            passed = min(rates) >= RATE_MIN
+            print(f"the controller's peak memory is {cluster.peak_bytes() >> 20} MiB")
     finally:
         subprocess.run([options.millrace, "dev", "down", "--dir", directory], check=False, capture_output=True)
         shutil.rmtree(directory)
-    sys.exit(0 if min(rates) >= RATE_MIN else 1)
+    sys.exit(0 if passed else 1)
 
 
 if __name__ == "__main__":

@@ -74,6 +74,10 @@ def schemas_come_from_their_topic(world):
         expect_in('the reason', 'schema 2', page['decode_error'])
     register(api, 2, 'towns-value', CITY)
     expect('a schema that is newer than the cache', [2], offsets(api, 'cities', where='name = Bern'))
+    page = api.get('/topics/cities/messages', where='size = large and mayors[0] = 1')
+    expect('fields', [(['size'], True), (['mayors', 0], False)],
+           [(field['path'], field['found']) for field in page['filter_fields']])
+    expect_in('a notice', 'size cannot be compared', page['filter_notices'][0])
     short = newest(api, 'cities', where='name = Oslo', max_bytes=6)
     expect('a truncated message', (6, b'{"name', True), (len(content(short['value'])),
            content(short['value_decoded']['json']), short['value_decoded']['json']['truncated']))

@@ -514,6 +514,8 @@ def main(into):
         save(into, 'protobuf', f'seed-{number}', data)
     for number, data in enumerate(seeds_schema_codec.inputs()):
         save(into, 'schema_codec', f'seed-{number}', data)
+    for number, data in enumerate(seeds_schema_codec.filter_inputs()):
+        save(into, 'filter', f'seed-{number}', data)
     save_share_records(into, messages)
     save_topic_configs(into)
     save_captured(into, requests, responses)

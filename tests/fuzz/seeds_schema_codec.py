@@ -32,3 +32,12 @@ def inputs() -> Iterator[bytes]:
             for framed, header in ((b'\0\0\0\0\1' + indexes + payload, b''), (payload, b'\1' * 17 + indexes),
                                    (payload, b'')):
                 yield b'\x1e'.join([text, b'key', framed, header, *rest])
+
+
+def filter_inputs() -> Iterator[bytes]:
+    """For fuzz_filter."""
+    record = b'{"a":{"long":1772352000},"t":"2026-03-01T08:00:00.5Z","l":["1.5s",{"k":true},"08:00"],"value":null}'
+    for text in (*FILTERS, b'not (a < 1,000.5 or t > "2026-03-01 09:00 +0100") and l = 2s', b'a, l[1].k, value',
+                 b'a < 2026-03-01 or t = 1772352000000 or l > 09:00 or not value = f(x)'):
+        for source in range(4):
+            yield bytes([source]) + text + b'\x1e' + record

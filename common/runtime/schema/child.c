@@ -66,12 +66,17 @@ static void serve_setup(struct schema_child *child, struct reader *in)
 
 static void serve_search(struct schema_child *child, struct reader *in)
 {
+    uint32_t *findings = NULL;
+    const size_t count = filter_findings(search_filter(child->search), &findings);
     struct record record;
 
     process_result_begin(&child->result, STATUS_OK, NULL);
     while (reader_ok(in) && reader_left(in) > 0) {
         process_read_record(in, &record);
         write_int8(&child->result, (int8_t)search_test(child->search, child->codec, &record));
+    }
+    for (size_t i = 0; i < count; i++) {
+        write_uint32(&child->result, findings[i]);
     }
 }
 

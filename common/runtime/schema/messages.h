@@ -3,7 +3,7 @@
  *
  *   parent                               child
  *   SETUP    terms, given schemas        RESULT  status, problem, and if the status is OK:
- *   SEARCH   records                               a verdict for each record
+ *   SEARCH   records                               a verdict for each record, and the filter's findings
  *   DECODE   json_max, room, records               a `decoded` for each part of each record
  *   ENCODE   an encode_request                     data, header, id
  *   RESULT   ..., a definition as JSON   FIND    a key; any number of them come before the child's RESULT */

@@ -230,6 +230,11 @@ void schema_process_destroy(struct schema_process *process)
     }
 }
 
+struct filter *schema_process_filter(const struct schema_process *process)
+{
+    return search_filter(process->search);
+}
+
 static bool needs_child(const struct schema_process *process, const struct record *record, enum record_part part)
 {
     return is_given(process, part) || codec_is_needed(record, part);
@@ -322,6 +327,12 @@ static enum status finish_chunk(struct schema_process *process, const struct pro
                 process_omit_json(decoded);
             }
         }
+    }
+    uint32_t *findings = NULL;
+    const size_t count = call->kind == PROCESS_SEARCH ? filter_findings(schema_process_filter(process), &findings) : 0;
+
+    for (size_t i = 0; i < count; i++) {
+        findings[i] |= read_uint32(&in);
     }
     process->chunk_count = 0;
     return reader_done(&in) ? STATUS_OK : fail_child(process, STATUS_CORRUPT, problem);

@@ -37,6 +37,8 @@ void schema_process_destroy(struct schema_process *process);
  * a call costs two context switches. */
 MUST_USE enum status schema_process_search(struct schema_process *process, const struct record *records, size_t count,
                                            enum search_verdict *verdicts, struct schema_problem *problem);
+/* search_filter, with the findings of the child too. */
+struct filter *schema_process_filter(const struct schema_process *process);
 /* codec_decode for both parts of each record: decoded[RECORD_PARTS * i + part], with views into `arena`. A part whose
  * JSON is longer than `json_max`, or does not fit into the arena, is DECODED_RAW with a problem that says so. */
 MUST_USE enum status schema_process_decode(struct schema_process *process, const struct record *records, size_t count,

@@ -1,260 +1,5 @@
-/* See filter.h. A comparison walks the JSON text and skips what its path does not name. */
-#include "common/schema/codec/filter.h"
-
-#include "common/base/memory.h"
-#include "common/schema/codec/json_scan.h"
-#include "common/schema/codec/search.h"
-
-#include <strings.h>
-
-#define FILTER_COMPARISONS_MAX SCHEMA_SELECTION_MAX
-
-/* An operator is the set of the outcomes that satisfy it. */
-enum { IF_LESS = 1, IF_EQUAL = 2, IF_GREATER = 4, IF_CONTAINS = 8, IF_NOT = 16 };
-
-/* The longer of two operators that begin alike comes first. */
-static const struct {
-    const char *text;
-    unsigned outcomes;
-} OPERATORS[] = {
-    {"==", IF_EQUAL},           {"=", IF_EQUAL}, {"!=", IF_NOT | IF_EQUAL},     {"contains", IF_CONTAINS},
-    {"<=", IF_LESS | IF_EQUAL}, {"<", IF_LESS},  {">=", IF_GREATER | IF_EQUAL}, {">", IF_GREATER},
-};
-
-struct path_step {
-    struct string name; /* null for an index */
-    size_t index;
-    struct path_step *next;
-};
-
-struct comparison {
-    struct path_step *path;
-    struct string field; /* the path as it was written */
-    struct string literal;
-    struct exact_number number; /* of the literal, if `numeric` */
-    enum json_kind kind;        /* of the literal */
-    enum record_part part;
-    unsigned outcomes;
-    bool numeric;
-    bool tested;  /* on any record so far */
-    bool present; /* one of those had the field */
-};
-
-struct filter {
-    struct arena arena;
-    struct buffer scratch;
-    struct comparison comparisons[FILTER_COMPARISONS_MAX];
-    size_t count;
-};
-
-struct filter_parser {
-    const char *at;
-    const char *end;
-    struct arena *arena;
-    struct schema_problem *problem;
-};
-
-static bool expected(const struct filter_parser *parser, const char *what)
-{
-    if (parser->at == parser->end) {
-        schema_fail(parser->problem, STATUS_INVALID, "the filter needs %s at its end", what);
-    } else {
-        schema_fail(parser->problem, STATUS_INVALID, "the filter needs %s before: %.*s", what,
-                    (int)(parser->end - parser->at), parser->at);
-    }
-    return false;
-}
-
-static bool is_name_character(char c)
-{
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '-' ||
-           (uint8_t)c >= 0x80;
-}
-
-/* Takes punctuation, or a whole word in any case. */
-static bool take_token(struct filter_parser *parser, const char *token)
-{
-    const size_t size = strlen(token);
-    const size_t left = (size_t)(parser->end - parser->at);
-
-    if (left < size || strncasecmp(parser->at, token, size) != 0 ||
-        (is_name_character(token[0]) && left > size && is_name_character(parser->at[size]))) {
-        return false;
-    }
-    parser->at += size;
-    return true;
-}
-
-static bool is_at_quote(const struct filter_parser *parser)
-{
-    return parser->at < parser->end && *parser->at == '"';
-}
-
-static bool parse_quoted(struct filter_parser *parser, struct string *text)
-{
-    const char *end = json_skip_value(parser->at, parser->end);
-    struct json_value *value = NULL;
-    size_t error_at = 0;
-
-    if (json_read((struct string){parser->at, (size_t)(end - parser->at)}, parser->arena, &value, &error_at) !=
-        STATUS_OK) {
-        return expected(parser, "a complete JSON string");
-    }
-    *text = value->text;
-    parser->at = end;
-    return true;
-}
-
-static bool parse_name(struct filter_parser *parser, struct path_step *step)
-{
-    const char *start = parser->at;
-
-    if (is_at_quote(parser)) {
-        return parse_quoted(parser, &step->name);
-    }
-    while (parser->at < parser->end && is_name_character(*parser->at)) {
-        parser->at++;
-    }
-    step->name = (struct string){start, (size_t)(parser->at - start)};
-    return step->name.size > 0 || expected(parser, "the name of a field");
-}
-
-static bool parse_index(struct filter_parser *parser, struct path_step *step)
-{
-    const char *start = parser->at;
-
-    while (parser->at < parser->end && *parser->at >= '0' && *parser->at <= '9' && step->index < INT32_MAX) {
-        step->index = step->index * 10 + (size_t)(*parser->at++ - '0');
-    }
-    return (parser->at > start && take_token(parser, "]")) || expected(parser, "an index such as [0]");
-}
-
-static bool parse_path(struct filter_parser *parser, struct comparison *comparison)
-{
-    const bool quoted = is_at_quote(parser);
-    struct path_step **link = &comparison->path;
-
-    for (bool first = true;; first = false) {
-        const bool index = take_token(parser, "[");
-
-        if (!index && !first && !take_token(parser, ".")) {
-            break;
-        }
-        *link = arena_need(parser->arena, 1, sizeof(struct path_step));
-        if (!(index ? parse_index(parser, *link) : parse_name(parser, *link))) {
-            return false;
-        }
-        link = &(*link)->next;
-    }
-    const struct string root = quoted ? STRING_NULL : comparison->path->name;
-
-    comparison->part = string_is(root, "key") ? RECORD_KEY : RECORD_VALUE;
-    if (string_is(root, "key") || string_is(root, "value")) {
-        comparison->path = comparison->path->next;
-    }
-    return true;
-}
-
-static enum json_kind kind_of_word(struct string word)
-{
-    if (string_is(word, "true") || string_is(word, "false")) {
-        return JSON_BOOL;
-    }
-    return string_is(word, "null") ? JSON_NULL : JSON_STRING;
-}
-
-static bool parse_literal(struct filter_parser *parser, struct comparison *comparison)
-{
-    const char *start = parser->at;
-
-    comparison->kind = JSON_STRING;
-    if (is_at_quote(parser)) {
-        const bool valid = parse_quoted(parser, &comparison->literal);
-
-        comparison->numeric = valid && exact_number_read(comparison->literal, &comparison->number);
-        return valid;
-    }
-    /* As a word, 'text' or the second half of <> would silently match nothing. */
-    if (start == parser->end || strchr("'=<>!{[(", *start) != NULL) {
-        return expected(parser, "a number, a word, or text in double quotes");
-    }
-    while (parser->at < parser->end && json_skip_space(parser->at, parser->end) == parser->at) {
-        parser->at++;
-    }
-    comparison->literal = (struct string){start, (size_t)(parser->at - start)};
-    comparison->numeric = exact_number_read(comparison->literal, &comparison->number);
-    comparison->kind = comparison->numeric ? JSON_NUMBER : kind_of_word(comparison->literal);
-    if ((comparison->kind == JSON_BOOL || comparison->kind == JSON_NULL) &&
-        (comparison->outcomes & (IF_LESS | IF_GREATER)) != 0) {
-        parser->at = start;
-        return expected(parser, "= or !=");
-    }
-    return true;
-}
-
-static bool parse_comparison(struct filter_parser *parser, struct comparison *comparison)
-{
-    parser->at = json_skip_space(parser->at, parser->end);
-    comparison->field.data = parser->at;
-    if (!parse_path(parser, comparison)) {
-        return false;
-    }
-    comparison->field.size = (size_t)(parser->at - comparison->field.data);
-    parser->at = json_skip_space(parser->at, parser->end);
-    for (size_t i = 0; i < ARRAY_COUNT(OPERATORS) && comparison->outcomes == 0; i++) {
-        comparison->outcomes = take_token(parser, OPERATORS[i].text) ? OPERATORS[i].outcomes : 0;
-    }
-    if (comparison->outcomes == 0) {
-        return expected(parser, "one of = != < <= > >= contains");
-    }
-    parser->at = json_skip_space(parser->at, parser->end);
-    return parse_literal(parser, comparison);
-}
-
-static bool parse_filter(struct filter *filter, struct string text, struct schema_problem *problem)
-{
-    const struct string copy = arena_copy_string(&filter->arena, text);
-    struct filter_parser parser = {
-        .at = copy.data, .end = copy.data + copy.size, .arena = &filter->arena, .problem = problem};
-
-    do {
-        if (filter->count == FILTER_COMPARISONS_MAX) {
-            schema_fail(problem, STATUS_INVALID, "the filter has more than %d comparisons", FILTER_COMPARISONS_MAX);
-            return false;
-        }
-        if (!parse_comparison(&parser, &filter->comparisons[filter->count++])) {
-            return false;
-        }
-        parser.at = json_skip_space(parser.at, parser.end);
-    } while (take_token(&parser, "and"));
-    return parser.at == parser.end || expected(&parser, "\"and\", or double quotes around text with spaces,");
-}
-
-enum status filter_create(struct string text, struct filter **filter, struct schema_problem *problem)
-{
-    *filter = NULL;
-    if (text.size == 0 || text.size > SEARCH_FILTER_MAX) {
-        return schema_fail(problem, STATUS_INVALID, "a filter has 1 to %d bytes", SEARCH_FILTER_MAX);
-    }
-    *filter = memory_alloc_zero(1, sizeof(**filter));
-    /* The length of the text limits what is allocated. */
-    arena_init(&(*filter)->arena, SIZE_MAX);
-    if (!parse_filter(*filter, text, problem)) {
-        filter_destroy(*filter);
-        *filter = NULL;
-        return STATUS_INVALID;
-    }
-    return STATUS_OK;
-}
-
-void filter_destroy(struct filter *filter)
-{
-    if (filter != NULL) {
-        arena_deinit(&filter->arena);
-        buffer_deinit(&filter->scratch);
-        memory_free(filter);
-    }
-}
+/* Evaluates a filter. A comparison walks the JSON text and skips what its path does not name. */
+#include "common/schema/codec/filter_private.h"
 
 bool filter_examines(const struct filter *filter, enum record_part part)
 {
@@ -273,63 +18,41 @@ void filter_select(const struct filter *filter, enum record_part part, struct sc
         if (next->part != part) {
             continue;
         }
-        if (next->path == NULL || next->path->name.data == NULL) {
+        if (next->path == NULL || next->path->name.data == NULL || selection->count + 2 > SCHEMA_SELECTION_MAX) {
             selection->count = 0;
             return;
         }
         selection->names[selection->count++] = next->path->name;
-    }
-}
-
-struct string filter_absent_field(const struct filter *filter)
-{
-    for (const struct comparison *next = filter->comparisons; next < filter->comparisons + filter->count; next++) {
-        if (next->path != NULL && next->tested && !next->present) {
-            return next->field;
+        if (next->value_path != NULL) {
+            selection->names[selection->count++] = next->value_path->name;
         }
     }
-    return STRING_NULL;
 }
 
-/* One comparison on one text. None of the functions below applies IF_NOT. */
+/* One comparison on one text. The functions that take it do not apply IF_NOT. */
 struct evaluation {
-    struct comparison *comparison;
+    const struct comparison *comparison;
     const char *end;
     struct buffer *scratch;
+    filter_visitor *visit; /* if set, values are visited instead of compared */
+    void *context;
+    enum filter_source source;
+    uint32_t findings;
+    bool undecided; /* an excerpt has what may be a union */
 };
 
-static bool satisfies(const struct comparison *comparison, int order)
+static struct evaluation begin_evaluation(struct filter *filter, size_t index, const struct filter_input *input)
 {
-    if (order == 0) {
-        return (comparison->outcomes & IF_EQUAL) != 0;
-    }
-    return (comparison->outcomes & (order < 0 ? IF_LESS : IF_GREATER)) != 0;
+    return (struct evaluation){.comparison = &filter->comparisons[index],
+                               .end = input->text.data + input->text.size,
+                               .scratch = &filter->scratch,
+                               .source = input->source,
+                               .findings = filter->findings[index]};
 }
 
 static bool holds_if_absent(const struct comparison *comparison)
 {
-    return comparison->kind == JSON_NULL && satisfies(comparison, 0);
-}
-
-/* `text` is a string without its quotes and escapes, or else a number, true, false or null. */
-static bool compare_scalar(const struct comparison *comparison, struct string text, bool is_string)
-{
-    const struct string literal = comparison->literal;
-    struct exact_number number;
-
-    if (comparison->outcomes == IF_CONTAINS) {
-        return memmem(text.data, text.size, literal.data, literal.size) != NULL;
-    }
-    if (comparison->kind == JSON_STRING && is_string) {
-        return satisfies(comparison, string_compare(text, literal));
-    }
-    if (comparison->numeric) {
-        return exact_number_read(text, &number) &&
-               satisfies(comparison, exact_number_compare(&number, &comparison->number));
-    }
-    /* The string "true" equals true, as "1" equals 1, but "null" is not null. */
-    return string_equal(text, literal) && satisfies(comparison, 0) &&
-           (comparison->kind == JSON_NULL) == (!is_string && string_is(text, "null"));
+    return comparison->literal.kind == JSON_NULL && (comparison->outcomes & IF_EQUAL) != 0;
 }
 
 static struct string string_contents(const char *at, const char *end, struct buffer *scratch)
@@ -337,7 +60,7 @@ static struct string string_contents(const char *at, const char *end, struct buf
     return json_unescape((struct string){at + 1, end - at >= 2 ? (size_t)(end - at - 2) : 0}, scratch);
 }
 
-static bool evaluate(const struct evaluation *evaluation, const struct path_step *step, const char *at, int depth);
+static bool evaluate(struct evaluation *evaluation, const struct path_step *step, const char *at, int depth);
 
 /* Moves from the end of an item to the next one; to `end` if there is none. */
 static const char *next_item(const char *at, const char *end)
@@ -346,28 +69,83 @@ static const char *next_item(const char *at, const char *end)
     return at < end && *at == ',' ? json_skip_space(at + 1, end) : end;
 }
 
-static bool evaluate_member(const struct evaluation *evaluation, const struct path_step *step, const char *at,
-                            int depth)
+static const char *skip_colon(const char *at, const char *end)
+{
+    at = json_skip_space(at, end);
+    return json_skip_space(at < end ? at + 1 : end, end);
+}
+
+/* The value of a member of the object at `at`, or NULL. */
+static const char *member_value(const struct evaluation *evaluation, struct string name, const char *at)
 {
     const char *end = evaluation->end;
 
     for (at = json_skip_space(at + 1, end); at < end && *at == '"'; at = next_item(json_skip_value(at, end), end)) {
         const char *name_end = json_skip_value(at, end);
-        /* Escapes only lengthen a name. */
-        const bool found = (size_t)(name_end - at) >= step->name.size + 2 &&
-                           string_equal(string_contents(at, name_end, evaluation->scratch), step->name);
+        /* Escapes only lengthen a name, and the first byte rules out most others. */
+        const bool found = (size_t)(name_end - at) >= name.size + 2 &&
+                           (name.size == 0 || at[1] == name.data[0] || at[1] == '\\') &&
+                           string_equal(string_contents(at, name_end, evaluation->scratch), name);
 
-        at = json_skip_space(name_end, end);
-        at = json_skip_space(at < end ? at + 1 : end, end);
+        at = skip_colon(name_end, end);
         if (found) {
-            return evaluate(evaluation, step->next, at, depth + 1);
+            return at;
         }
     }
+    return NULL;
+}
+
+/* One of Avro's own types, or a name with a namespace or a capital. */
+static bool is_branch_name(struct string name)
+{
+    static const char *const types[] = {"string", "bytes", "int", "long", "float", "double", "map"};
+
+    for (size_t i = 0; i < ARRAY_COUNT(types); i++) {
+        if (string_is(name, types[i])) {
+            return true;
+        }
+    }
+    return name.size > 0 && ((name.data[0] >= 'A' && name.data[0] <= 'Z') || memchr(name.data, '.', name.size) != NULL);
+}
+
+/* The value inside the object at `at` if that is a union's {"BRANCH":value}, else NULL. */
+static const char *branch_value(struct evaluation *evaluation, const char *at)
+{
+    const char *end = evaluation->end;
+
+    if (evaluation->source == FILTER_JSON || ++at == end || *at != '"') {
+        return NULL;
+    }
+    const char *name_end = json_skip_value(at, end);
+    const char *value = skip_colon(name_end, end);
+
+    if (!is_branch_name(string_contents(at, name_end, evaluation->scratch)) ||
+        next_item(json_skip_value(value, end), end) != end) {
+        return NULL;
+    }
+    evaluation->undecided = evaluation->source == FILTER_EXCERPT;
+    return value;
+}
+
+static bool evaluate_object(struct evaluation *evaluation, const struct path_step *step, const char *at, int depth)
+{
+    const char *inner = step != NULL && step->name.data != NULL ? member_value(evaluation, step->name, at) : NULL;
+
+    if (inner != NULL) {
+        return evaluate(evaluation, step->next, inner, depth + 1);
+    }
+    if (step == NULL && evaluation->comparison->literal.kind == JSON_NULL) {
+        return false;
+    }
+    inner = branch_value(evaluation, at);
+    if (inner != NULL) {
+        return evaluate(evaluation, step, inner, depth + 1);
+    }
+    evaluation->findings |= step == NULL ? MET_OBJECT | MET_NOT_NULL : 0;
     return holds_if_absent(evaluation->comparison);
 }
 
-static bool evaluate_elements(const struct evaluation *evaluation, const struct path_step *step, const char *at,
-                              int depth)
+static bool evaluate_elements(struct evaluation *evaluation, const struct path_step *step, const char *at, int depth)
 {
     const bool by_index = step != NULL && step->name.data == NULL;
     const char *end = evaluation->end;
@@ -377,7 +155,7 @@ static bool evaluate_elements(const struct evaluation *evaluation, const struct 
         if (by_index && i == step->index) {
             return evaluate(evaluation, step->next, at, depth + 1);
         }
-        if (!by_index && evaluate(evaluation, step, at, depth + 1)) {
+        if (!by_index && evaluate(evaluation, step, at, depth + 1) && evaluation->visit == NULL) {
             return true;
         }
     }
@@ -385,68 +163,163 @@ static bool evaluate_elements(const struct evaluation *evaluation, const struct 
 }
 
 /* Follows the path from `step` on, in the value that begins at `at`. */
-static bool evaluate(const struct evaluation *evaluation, const struct path_step *step, const char *at, int depth)
+static bool evaluate(struct evaluation *evaluation, const struct path_step *step, const char *at, int depth)
 {
     const struct comparison *comparison = evaluation->comparison;
 
     if (at == evaluation->end || depth > JSON_DEPTH_MAX) {
         return false;
     }
-    if (step == NULL) {
-        evaluation->comparison->present = true;
+    const bool nested = *at == '{' || *at == '[';
+
+    evaluation->findings |= step == NULL ? MET_FIELD : 0;
+    if (step == NULL && evaluation->visit != NULL) {
+        const char *branch = *at == '{' ? branch_value(evaluation, at) : NULL;
+
+        at = branch != NULL ? branch : at;
+        evaluation->visit(evaluation->context,
+                          (struct string){at, (size_t)(json_skip_value(at, evaluation->end) - at)});
+        return false;
     }
-    if (*at == '[' && (step != NULL || comparison->outcomes != IF_CONTAINS)) {
-        return evaluate_elements(evaluation, step, at, depth);
+    if (nested && (step != NULL || comparison->outcomes != IF_CONTAINS)) {
+        return *at == '[' ? evaluate_elements(evaluation, step, at, depth)
+                          : evaluate_object(evaluation, step, at, depth);
     }
     if (step != NULL) {
-        return *at == '{' && step->name.data != NULL ? evaluate_member(evaluation, step, at, depth)
-                                                     : holds_if_absent(comparison);
+        return holds_if_absent(comparison);
     }
     const char *end = json_skip_value(at, evaluation->end);
     const struct string source = {at, (size_t)(end - at)};
 
-    if (*at == '{' || *at == '[') {
-        return comparison->outcomes == IF_CONTAINS && json_contains(source, comparison->literal, evaluation->scratch);
+    if (nested) {
+        evaluation->findings |= MET_NOT_NULL;
+        return json_contains(source, comparison->literal.text, evaluation->scratch);
     }
-    return compare_scalar(comparison, *at == '"' ? string_contents(at, end, evaluation->scratch) : source, *at == '"');
+    return filter_compare(comparison, *at == '"' ? string_contents(at, end, evaluation->scratch) : source, *at == '"',
+                          &evaluation->findings);
 }
 
-/* Most records of a search lack the wanted text altogether, which is quicker to see than to follow a path. The path is
- * followed until a record has the field, so that a misspelt one is noticed. */
-static bool lacks_literal(const struct comparison *comparison, struct string json)
+/* A leading `value` is the whole value wherever that has a meaning, and otherwise the field of that name. */
+static const struct path_step *choose_path(struct evaluation *evaluation, const char *at)
 {
-    const unsigned outcomes = comparison->outcomes & ~(unsigned)IF_NOT;
+    const struct comparison *comparison = evaluation->comparison;
+    const struct path_step *path = comparison->path;
 
-    return comparison->present && comparison->kind == JSON_STRING && !comparison->numeric &&
-           (outcomes == IF_EQUAL || outcomes == IF_CONTAINS) && memchr(json.data, '\\', json.size) == NULL &&
-           memmem(json.data, json.size, comparison->literal.data, comparison->literal.size) == NULL;
+    if (comparison->value_path == NULL || at == evaluation->end || *at != '{' ||
+        (path != NULL && path->name.data != NULL && member_value(evaluation, path->name, at) != NULL) ||
+        member_value(evaluation, comparison->value_path->name, at) == NULL) {
+        return path;
+    }
+    if (path == NULL && (comparison->outcomes == IF_CONTAINS || comparison->literal.kind == JSON_NULL)) {
+        evaluation->findings |= MET_HIDDEN_FIELD;
+        return path;
+    }
+    evaluation->findings |= MET_FIELD_NAMED_VALUE;
+    return comparison->value_path;
 }
 
-bool filter_holds(struct filter *filter, enum record_part part, const struct filter_input *input)
+void filter_visit(struct filter *filter, size_t index, const struct filter_input *input, filter_visitor *visit,
+                  void *context)
 {
-    const char *end = input->text.data + input->text.size;
+    struct evaluation evaluation = begin_evaluation(filter, index, input);
+    const char *at = json_skip_space(input->text.data, evaluation.end);
 
-    for (struct comparison *next = filter->comparisons; next < filter->comparisons + filter->count; next++) {
-        const struct evaluation evaluation = {.comparison = next, .end = end, .scratch = &filter->scratch};
-        const bool negated = (next->outcomes & IF_NOT) != 0;
-        bool holds;
+    evaluation.visit = visit;
+    evaluation.context = context;
+    if (input->source != FILTER_TEXT) {
+        (void)evaluate(&evaluation, choose_path(&evaluation, at), at, 0);
+    } else if (evaluation.comparison->path == NULL) {
+        evaluation.findings |= MET_FIELD;
+        visit(context, input->text);
+    }
+    filter->findings[index] |= MET_RECORD | (evaluation.findings & MET_FIELD);
+}
 
-        if (next->part != part) {
-            continue;
+static bool evaluate_part(struct evaluation *evaluation, struct string text)
+{
+    const struct comparison *comparison = evaluation->comparison;
+    const struct string literal = comparison->literal.text;
+
+    if (evaluation->source == FILTER_TEXT) {
+        if (comparison->path != NULL) {
+            return holds_if_absent(comparison);
         }
-        next->tested = next->tested || !input->partial;
-        if (input->partial && next->path != NULL && negated != holds_if_absent(next)) {
-            return false;
+        evaluation->findings |= MET_FIELD;
+        return filter_compare(comparison, text, true, &evaluation->findings);
+    }
+    /* Most records lack the wanted text altogether, which is quicker to see than to follow a path. The path is followed
+     * until it has led to a value, so that a wrong name or type is noticed. */
+    if (comparison->verbatim && (evaluation->findings & MET_NOT_NULL) != 0 &&
+        memchr(text.data, '\\', text.size) == NULL &&
+        memmem(text.data, text.size, literal.data, literal.size) == NULL) {
+        return false;
+    }
+    if (comparison->part == RECORD_KEY && comparison->path == NULL && !holds_if_absent(comparison) &&
+        string_is(text, "null")) {
+        evaluation->findings |= MET_NULL_KEY;
+    }
+    const char *at = json_skip_space(text.data, evaluation->end);
+
+    return evaluate(evaluation, choose_path(evaluation, at), at, 0);
+}
+
+static enum filter_result test_comparison(struct filter *filter, size_t index, const struct filter_input *input)
+{
+    const struct comparison *comparison = &filter->comparisons[index];
+    const bool negated = (comparison->outcomes & IF_NOT) != 0;
+    struct evaluation evaluation = begin_evaluation(filter, index, input);
+    const bool holds = evaluate_part(&evaluation, input->text) != negated;
+
+    if (input->partial || evaluation.undecided) {
+        const bool by_absence = comparison->path != NULL && negated != holds_if_absent(comparison);
+
+        filter->findings[index] |= evaluation.findings & MET_FIELD;
+        return holds && !by_absence && !evaluation.undecided ? FILTER_TRUE : FILTER_UNKNOWN;
+    }
+    filter->findings[index] = evaluation.findings | MET_RECORD;
+    return holds ? FILTER_TRUE : FILTER_FALSE;
+}
+
+/* Looks for the fields of a skipped operand until they are found, so that "no record has it" is true. */
+static void probe_node(struct filter *filter, const struct filter_node *node, enum record_part part,
+                       const struct filter_input *input)
+{
+    if (node->left != NULL) {
+        probe_node(filter, node->left, part, input);
+        probe_node(filter, node->right, part, input);
+    } else if ((filter->findings[node->comparison] & MET_FIELD) == 0 &&
+               filter->comparisons[node->comparison].part == part) {
+        (void)test_comparison(filter, node->comparison, input);
+    }
+}
+
+/* An operand that was skipped with the key is skipped with the value too, so no earlier record's result is read. */
+static enum filter_result test_node(struct filter *filter, const struct filter_node *node, enum record_part part,
+                                    const struct filter_input *input)
+{
+    enum filter_result result;
+
+    if (node->left == NULL) {
+        struct comparison *comparison = &filter->comparisons[node->comparison];
+
+        if (comparison->part == part) {
+            comparison->result = test_comparison(filter, node->comparison, input);
         }
-        if (input->is_json) {
-            holds = !lacks_literal(next, input->text) &&
-                    evaluate(&evaluation, next->path, json_skip_space(input->text.data, end), 0);
+        result = comparison->part <= part ? comparison->result : FILTER_UNKNOWN;
+    } else {
+        result = test_node(filter, node->left, part, input);
+        if (result == node->decisive) {
+            probe_node(filter, node->right, part, input);
         } else {
-            holds = next->path != NULL ? holds_if_absent(next) : compare_scalar(next, input->text, true);
-        }
-        if (holds == negated) {
-            return false;
+            const enum filter_result right = test_node(filter, node->right, part, input);
+
+            result = right == node->decisive || right == result ? right : FILTER_UNKNOWN;
         }
     }
-    return true;
+    return node->negated ? (enum filter_result)(-result) : result;
+}
+
+enum filter_result filter_test(struct filter *filter, enum record_part part, const struct filter_input *input)
+{
+    return test_node(filter, filter->root, part, input);
 }

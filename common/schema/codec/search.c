@@ -2,15 +2,19 @@
 #include "common/schema/codec/search.h"
 
 #include "common/base/memory.h"
-#include "common/schema/codec/filter.h"
 #include "common/schema/codec/json_scan.h"
+
+struct search_text {
+    struct string text;
+    struct search_text *next;
+};
 
 struct search {
     struct arena arena;
     struct bytes exact_key;
     struct buffer exact_json; /* the exact key as a decoder would print it; empty unless it is JSON */
-    struct string contained[RECORD_PARTS];
-    struct string header;
+    struct search_text *contained[RECORD_PARTS];
+    struct search_text *headers;
     struct filter *filter; /* NULL if there is none */
     struct buffer scratch;
     struct schema_selection selections[RECORD_PARTS];
@@ -22,28 +26,44 @@ static struct string text_of_bytes(struct bytes bytes)
     return (struct string){(const char *)bytes.data, bytes.size};
 }
 
+static void add_search_text(struct search *search, struct search_text **list, struct string text)
+{
+    if (text.size > 0) {
+        struct search_text *added = arena_need(&search->arena, 1, sizeof(*added));
+
+        *added = (struct search_text){.text = arena_copy_string(&search->arena, text), .next = *list};
+        *list = added;
+    }
+}
+
+enum status search_add(struct search *search, const struct search_terms *terms, struct schema_problem *problem)
+{
+    if (terms->filter.size > 0 && filter_add(&search->filter, terms->filter, problem) != STATUS_OK) {
+        return STATUS_INVALID;
+    }
+    add_search_text(search, &search->contained[RECORD_KEY], terms->key);
+    add_search_text(search, &search->contained[RECORD_VALUE], terms->value);
+    add_search_text(search, &search->headers, terms->header);
+    for (enum record_part part = RECORD_KEY; search->filter != NULL && part < RECORD_PARTS; part++) {
+        search->filtered[part] = filter_examines(search->filter, part);
+        filter_select(search->filter, part, &search->selections[part]);
+    }
+    return STATUS_OK;
+}
+
 enum status search_create(const struct search_terms *terms, struct search **search, struct schema_problem *problem)
 {
-    struct filter *filter = NULL;
+    struct search *made = memory_alloc_zero(1, sizeof(*made));
     struct json_value *key = NULL;
     size_t error_at = 0;
 
     *search = NULL;
-    if (terms->filter.size > 0 && filter_create(terms->filter, &filter, problem) != STATUS_OK) {
-        return STATUS_INVALID;
-    }
-    struct search *made = memory_alloc_zero(1, sizeof(*made));
-
     /* The terms' lengths limit what is allocated. */
     arena_init(&made->arena, SIZE_MAX);
     made->exact_key = bytes_of_string(arena_copy_string(&made->arena, text_of_bytes(terms->exact_key)));
-    made->contained[RECORD_KEY] = arena_copy_string(&made->arena, terms->key);
-    made->contained[RECORD_VALUE] = arena_copy_string(&made->arena, terms->value);
-    made->header = arena_copy_string(&made->arena, terms->header);
-    made->filter = filter;
-    for (enum record_part part = RECORD_KEY; filter != NULL && part < RECORD_PARTS; part++) {
-        made->filtered[part] = filter_examines(filter, part);
-        filter_select(filter, part, &made->selections[part]);
+    if (search_add(made, terms, problem) != STATUS_OK) {
+        search_destroy(made);
+        return STATUS_INVALID;
     }
     if (made->exact_key.size > 0 &&
         json_read(text_of_bytes(made->exact_key), &made->arena, &key, &error_at) == STATUS_OK &&
@@ -67,16 +87,16 @@ void search_destroy(struct search *search)
 
 bool search_examines(const struct search *search, enum record_part part)
 {
-    return search->filtered[part] || search->contained[part].size > 0 ||
+    return search->filtered[part] || search->contained[part] != NULL ||
            (part == RECORD_KEY && search->exact_key.data != NULL);
 }
 
-struct string search_absent_field(const struct search *search)
+struct filter *search_filter(const struct search *search)
 {
-    return search->filter != NULL ? filter_absent_field(search->filter) : STRING_NULL;
+    return search != NULL ? search->filter : NULL;
 }
 
-static bool has_header(struct search *search, const struct record *record)
+static bool has_header(struct search *search, const struct record *record, struct string text)
 {
     struct bytes rest = record->headers;
     struct record_header header;
@@ -86,7 +106,7 @@ static bool has_header(struct search *search, const struct record *record)
         buffer_append(&search->scratch, header.key.data, header.key.size);
         buffer_append(&search->scratch, "=", 1);
         buffer_append(&search->scratch, header.value.data, header.value.size);
-        if (memmem(search->scratch.data, search->scratch.size, search->header.data, search->header.size) != NULL) {
+        if (memmem(search->scratch.data, search->scratch.size, text.data, text.size) != NULL) {
             return true;
         }
     }
@@ -116,39 +136,53 @@ static bool looks_like_json(struct string text)
                                 (*first == '"' && end[-1] == '"'));
 }
 
-static bool passes_filter(struct search *search, enum record_part part, struct string raw, struct string json,
-                          bool undecoded)
+struct filter_input search_input(struct bytes raw, const struct decoded *decoded)
 {
-    struct filter_input input = {.text = json, .is_json = true, .partial = undecoded};
+    struct filter_input input = {.text = decoded->json, .source = FILTER_JSON};
 
     if (raw.data == NULL) {
         input.text = STRING("null");
-    } else if (json.data == NULL) {
-        input.text = raw;
-        input.is_json = looks_like_json(raw);
+    } else if (decoded->json.data == NULL) {
+        input.text = text_of_bytes(raw);
+        input.source = looks_like_json(input.text) ? FILTER_JSON : FILTER_TEXT;
+    } else if (decoded->type == SCHEMA_AVRO) {
+        input.source = FILTER_AVRO;
     }
-    return filter_holds(search->filter, part, &input);
+    return input;
 }
 
+/* The first text from `wanted` on that neither `one` nor `other` contains, or NULL. */
+static const struct search_text *first_missing_text(struct search *search, const struct search_text *wanted,
+                                                    struct string one, struct string other)
+{
+    while (wanted != NULL && (json_contains(one, wanted->text, &search->scratch) ||
+                              json_contains(other, wanted->text, &search->scratch))) {
+        wanted = wanted->next;
+    }
+    return wanted;
+}
+
+/* Updates *result, the filter's result so far. While that is unknown, it does not count against the part. */
 static enum search_verdict test_part(struct search *search, struct codec *codec, const struct record *record,
-                                     enum record_part part)
+                                     enum record_part part, enum filter_result *result)
 {
     const struct bytes bytes = part == RECORD_KEY ? record->key : record->value;
     const struct string raw = text_of_bytes(bytes);
     const bool exact = part != RECORD_KEY || search->exact_key.data == NULL || bytes_equal(bytes, search->exact_key);
-    const bool contained = json_contains(raw, search->contained[part], &search->scratch);
+    const struct search_text *missing = first_missing_text(search, search->contained[part], raw, STRING_NULL);
     struct decoded decoded = {0};
     struct schema_frame frame;
     bool undecoded;
 
-    if (exact && contained && !search->filtered[part]) {
+    if (exact && missing == NULL && !search->filtered[part]) {
         return SEARCH_MATCH;
     }
     if (search->filtered[part] && codec != NULL) {
         /* Most records fail the filter, and the members that it names are enough to see that. */
         const struct string excerpt = codec_excerpt(codec, record, part, &search->selections[part]);
 
-        if (excerpt.size > 0 && looks_like_json(excerpt) && !passes_filter(search, part, raw, excerpt, false)) {
+        if (excerpt.size > 0 && looks_like_json(excerpt) &&
+            filter_test(search->filter, part, &(struct filter_input){excerpt, FILTER_EXCERPT, false}) == FILTER_FALSE) {
             return SEARCH_MISS;
         }
     }
@@ -158,9 +192,17 @@ static enum search_verdict test_part(struct search *search, struct codec *codec,
     } else {
         undecoded = schema_frame_read(record, part, &frame) != STATUS_NOT_FOUND;
     }
-    if ((exact || decodes_to_exact_key(search, decoded.json)) &&
-        (contained || json_contains(decoded.json, search->contained[part], &search->scratch)) &&
-        (!search->filtered[part] || passes_filter(search, part, raw, decoded.json, undecoded))) {
+    const bool found = (exact || decodes_to_exact_key(search, decoded.json)) &&
+                       (missing == NULL || (json_contains(decoded.json, missing->text, &search->scratch) &&
+                                            first_missing_text(search, missing->next, raw, decoded.json) == NULL));
+
+    if (search->filtered[part] && (found || undecoded)) {
+        struct filter_input input = search_input(bytes, &decoded);
+
+        input.partial = undecoded;
+        *result = filter_test(search->filter, part, &input);
+    }
+    if (found && *result != FILTER_FALSE) {
         return SEARCH_MATCH;
     }
     return undecoded ? SEARCH_UNDECODED : SEARCH_MISS;
@@ -168,15 +210,22 @@ static enum search_verdict test_part(struct search *search, struct codec *codec,
 
 enum search_verdict search_test(struct search *search, struct codec *codec, const struct record *record)
 {
-    if (search->header.size > 0 && !has_header(search, record)) {
-        return SEARCH_MISS;
-    }
-    const enum search_verdict key = test_part(search, codec, record, RECORD_KEY);
+    enum filter_result result = FILTER_TRUE;
+    bool undecoded = false;
 
-    if (key == SEARCH_MISS) {
-        return SEARCH_MISS;
+    for (const struct search_text *header = search->headers; header != NULL; header = header->next) {
+        if (!has_header(search, record, header->text)) {
+            return SEARCH_MISS;
+        }
     }
-    const enum search_verdict value = test_part(search, codec, record, RECORD_VALUE);
+    for (enum record_part part = RECORD_KEY; part < RECORD_PARTS; part++) {
+        const enum search_verdict verdict =
+            search_examines(search, part) ? test_part(search, codec, record, part, &result) : SEARCH_MATCH;
 
-    return value == SEARCH_MATCH ? key : value;
+        if (verdict == SEARCH_MISS) {
+            return SEARCH_MISS;
+        }
+        undecoded = undecoded || verdict == SEARCH_UNDECODED;
+    }
+    return undecoded || result != FILTER_TRUE ? SEARCH_UNDECODED : SEARCH_MATCH;
 }

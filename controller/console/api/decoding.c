@@ -53,7 +53,7 @@ void decoding_init(struct decoding *decoding, struct request *request)
                               .key = query_text(request, "key", TEXT_MAX, OPTIONAL),
                               .value = query_text(request, "value", TEXT_MAX, OPTIONAL),
                               .header = query_text(request, "header", TEXT_MAX, OPTIONAL),
-                              .filter = query_text(request, "where", SEARCH_FILTER_MAX, OPTIONAL)};
+                              .filter = query_text(request, "where", FILTER_TEXT_MAX, OPTIONAL)};
     decoding->enabled =
         query_word(request, "decode", truths) == 1 || decoding->terms.filter.size > 0 || request->body != NULL;
     for (enum record_part part = RECORD_KEY; part < RECORD_PARTS; part++) {
@@ -176,6 +176,24 @@ bool decoding_search(struct decoding *decoding, const struct record *records, si
         }
     }
     return !decoding->request->failed;
+}
+
+void decoding_write_filter(struct decoding *decoding)
+{
+    struct filter *filter = decoding->process != NULL ? schema_process_filter(decoding->process) : NULL;
+    struct json_writer *json = decoding->request->json;
+
+    if (filter == NULL) {
+        return;
+    }
+    json_name(json, "filter_fields");
+    filter_write_fields(filter, json);
+    json_name(json, "filter_notices");
+    json_begin_array(json);
+    for (struct string text = filter_take_notice(filter); text.data != NULL; text = filter_take_notice(filter)) {
+        json_string(json, text);
+    }
+    json_end_array(json);
 }
 
 static void write_decoded(struct json_writer *json, const char *name, const struct decoded *decoded, size_t bytes_max)

@@ -32,6 +32,8 @@ bool decoding_begin(struct decoding *decoding, const char *task);
 /* False if the request has failed; then no record matches. */
 bool decoding_search(struct decoding *decoding, const struct record *records, size_t count,
                      enum search_verdict *verdicts);
+/* Writes the members filter_fields and filter_notices if there is a filter. Call it once, after the search. */
+void decoding_write_filter(struct decoding *decoding);
 /* Writes the members key_decoded and value_decoded, unless there is nothing to tell. A failure becomes their error. */
 void decoding_write(struct decoding *decoding, const struct scan_message *message, size_t bytes_max);
 

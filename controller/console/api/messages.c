@@ -405,6 +405,7 @@ static void write_page(struct reading *reading)
     json_member_number(json, "undecoded_records", scan->undecoded_records);
     json_member_string(json, "decode_error",
                        scan->undecoded_records > 0 ? reading->decoding.first_problem : STRING_NULL);
+    decoding_write_filter(&reading->decoding);
     json_member_number(json, "scanned_records", scan->scanned_records);
     json_member_number(json, "scanned_bytes", scan->scanned_bytes);
     json_member_number(json, "remaining_records", remaining);

@@ -18,6 +18,7 @@ static int set_up(void **state)
     put_schema(&schemas, "json", 1, 3, "{}", ",'schemaType':'JSON'");
     put_schema(&schemas, "proto", 1, 4, "syntax = 'proto3'; message P { string city = 1; int32 age = 2; P next = 3; }",
                ",'schemaType':'PROTOBUF'");
+    put_schema(&schemas, "events", 1, 5, "[" USER_SCHEMA ",{'type':'record','name':'Gone','fields':[]}]", "");
     return codec_create(&(struct codec_options){.source = &schemas.source}, &codec, &problem);
 }
 
@@ -94,7 +95,12 @@ static void malformed_filters_are_explained(void **state)
         {"a = 'b'", "text in double quotes before: 'b'"},
         {"a <> 1", "before: > 1"},
         {"a = \"b", "a complete JSON string"},
-        {"a = 1 or b = 2", "\"and\", or double quotes around text with spaces, before: or b = 2"},
+        {"a = New York", "or double quotes around text with spaces, before: York"},
+        {"(a = 1 or b = 2", "or \")\" at its end"},
+        {"(a = 1))", "before: )"},
+        {"(a = )", "a number, a word"},
+        {"not ()", "the name of a field"},
+        {"(((((((((((((((((((((((((((((((((a = 1", "more than 32 parentheses"},
         {"a = 1 and", "the name of a field"},
         {"a[*] = 1", "an index such as [0]"},
         {"a < null", "= or !="},
@@ -235,9 +241,9 @@ static void a_field_is_absent_only_if_no_record_has_it(void **state)
     (void)state;
     assert_int_equal(search_create(&terms, &search, &problem), STATUS_OK);
     assert_int_equal(search_test(search, codec, &other), SEARCH_MISS);
-    assert_text(search_absent_field(search), "town");
+    assert_text(filter_take_absent_field(search_filter(search)), "town");
     assert_int_equal(search_test(search, codec, &wanted), SEARCH_MATCH);
-    assert_null(search_absent_field(search).data);
+    assert_null(filter_take_absent_field(search_filter(search)).data);
     /* Once both fields are known, a record is first tested for the literals. */
     assert_int_equal(search_test(search, codec, &other), SEARCH_MISS);
     assert_int_equal(search_test(search, codec, &wanted), SEARCH_MATCH);
@@ -251,6 +257,10 @@ static void a_record_that_does_not_decode_is_neither_a_match_nor_a_miss(void **s
     (void)state;
     assert_int_equal(filtered("age = 21", unknown), SEARCH_UNDECODED);
     assert_int_equal(filtered("age != 21", unknown), SEARCH_UNDECODED);
+    assert_int_equal(filtered("not age = 21", unknown), SEARCH_UNDECODED);
+    assert_int_equal(filtered("not value contains Bern", unknown), SEARCH_UNDECODED);
+    assert_int_equal(filtered("key = other or age = 21", unknown), SEARCH_UNDECODED);
+    assert_int_equal(filtered("age = 21 or key = customer-1", unknown), SEARCH_MATCH);
     assert_int_equal(filtered("age = null", unknown), SEARCH_UNDECODED);
     assert_int_equal(filtered("key = other and age = 21", unknown), SEARCH_MISS);
     assert_int_equal(filtered("1 = 5", BYTES(PREFIX("\x09") "\0\x08\x05")), SEARCH_MATCH);
@@ -258,11 +268,106 @@ static void a_record_that_does_not_decode_is_neither_a_match_nor_a_miss(void **s
                      SEARCH_MATCH);
 }
 
+static void what_is_not_comparable_or_assumed_is_said(void **state)
+{
+    const struct record record = {
+        .value = bytes_of_string(quoted(&schemas, "{'at':'2026-03-01T08:00:00.000Z','local':'2026-03-01T08:00:00',"
+                                                  "'ms':1772352000000,'n':2500,'s':'f(x)','digits':'100','ok':true,"
+                                                  "'not':1,'key':3,'value':{'x':1},'o':{'Name':1},'far':'Infinity'}"))};
+    static const struct {
+        const char *filter;
+        bool matches;
+        const char *notice;
+    } cases[] = {
+        {"at = 2026-03-01T09:00+01", true, NULL},
+        {"at = '2026-03-01 08:00:00 UTC' and local = '2026-03-01 08:00'", true, NULL},
+        {"not = 1 and not not = 2 and (s = f(x)) and s != :)", true, NULL},
+        {"value.x = 1 and value.n = 2500 and value.value.x = 1 and far > 1e300", true, NULL},
+        {"at > '2026-03-01 08:15'", false, "is read as 2026-03-01T08:15:00Z; for another zone"},
+        {"at = 2026-03-01", false, "is read as 2026-03-01T00:00:00Z"},
+        {"at = 1772352000", true, "1772352000 is read as 2026-03-01T08:00:00Z"},
+        {"at > 2026", false, "where it is a date or time"},
+        {"at > 07:00", false, "where it is a date or time"},
+        {"at > 2026-02-30", true, "as text"},
+        {"local = 2026-03-01T08:00Z", true, "local has no time zone"},
+        {"ms = 2026-03-01T08:00Z", true, "since 1970"},
+        {"n > 2,000", true, "2,000 is read as 2000"},
+        {"n > 20,5", false, "n cannot be compared with \"20,5\" where it is a number"},
+        {"n != many", true, "where it is a number"},
+        {"digits > 20,5", false, "as text"},
+        {"s > 5", false, "where it is text"},
+        {"ok = yes", false, "where it is true or false"},
+        {"o = 1", false, "where it is an object"},
+        {"value = null", false, "write value.value"},
+        {"key = 3", false, "write value.key"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        const struct search_terms terms = {.filter = quoted(&schemas, cases[i].filter)};
+        struct schema_problem problem;
+        struct search *search = NULL;
+
+        assert_int_equal(search_create(&terms, &search, &problem), STATUS_OK);
+        if ((search_test(search, codec, &record) == SEARCH_MATCH) != cases[i].matches) {
+            fail_msg("wrong verdict for %s", cases[i].filter);
+        }
+        if (cases[i].notice != NULL) {
+            assert_mentions(filter_take_notice(search_filter(search)).data, cases[i].notice);
+        }
+        assert_null(filter_take_notice(search_filter(search)).data);
+        assert_null(filter_take_absent_field(search_filter(search)).data);
+        search_destroy(search);
+    }
+}
+
+static void the_branch_of_a_union_may_be_named_or_left_out(void **state)
+{
+    const struct bytes event = BYTES(PREFIX("\5") "\0" USER_PAYLOAD);
+
+    (void)state;
+    assert_int_equal(filtered("age = 21 and 'shop.User'.age = 21", event), SEARCH_MATCH);
+    assert_int_equal(filtered("age != 21 or Gone != null", event), SEARCH_MISS);
+    assert_int_equal(filtered("age = 21", BYTES(PREFIX("\3") "{\"User\":{\"age\":21}}")), SEARCH_MISS);
+    assert_int_equal(filtered("age = null", BYTES(PREFIX("\3") "{\"User\":{\"age\":21}}")), SEARCH_MATCH);
+}
+
+static void append_visited(void *context, struct string value)
+{
+    buffer_append_format(context, "%.*s;", STRING_ARGS(value));
+}
+
+static void listed_fields_are_visited(void **state)
+{
+    const struct filter_input input = {quoted(&schemas, "{'a':[{'b':{'int':1}},{},{'b':[2]}],'value':3}"), FILTER_AVRO,
+                                       false};
+    struct schema_problem problem;
+    struct filter *filter = NULL;
+    struct buffer seen = {0};
+    enum record_part part;
+    struct string name;
+
+    (void)state;
+    assert_int_equal(filter_add_fields(&filter, STRING("a.b, value ,a.b,c"), &problem), STATUS_OK);
+    for (size_t i = 0; filter_next_field(filter, &i, &name, &part); i++) {
+        append_visited(&seen, name);
+        filter_visit(filter, i, &input, append_visited, &seen);
+    }
+    assert_text((struct string){(const char *)seen.data, seen.size}, "a.b;1;[2];value;3;c;");
+    assert_text(filter_take_absent_field(filter), "c");
+    assert_int_equal(filter_add_fields(&filter, STRING("a b"), &problem), STATUS_INVALID);
+    filter_destroy(filter);
+    buffer_deinit(&seen);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(filters_compare_fields),
         cmocka_unit_test(malformed_filters_are_explained),
+        cmocka_unit_test(what_is_not_comparable_or_assumed_is_said),
+        cmocka_unit_test(the_branch_of_a_union_may_be_named_or_left_out),
+        cmocka_unit_test(listed_fields_are_visited),
         cmocka_unit_test(numbers_compare_exactly),
         cmocka_unit_test(an_exact_key_is_whole_and_may_be_decoded),
         cmocka_unit_test(text_is_found_in_bytes_escapes_and_decoded_values),
