@@ -116,6 +116,13 @@ static bool decode_part(struct record_view *view, const struct placed_record *pl
     if (view->decoded[part].problem.size > 0) {
         report_reason(view, placed, part);
     }
+    if (view->decoded[part].unverified && !view->told_unverified) {
+        view->told_unverified = true;
+        cli_note("warning: %.*s-%d@%" PRId64 " is decoded with the file, not with the schema that it names; if they "
+                 "differ, the output may be wrong",
+                 STRING_ARGS(placed->topic), placed->partition, placed->record->offset);
+        cli_schemas_hint(view->schemas);
+    }
     return view->decoded[part].problem.size == 0;
 }
 
@@ -155,6 +162,9 @@ bool record_view_admit(struct record_view *view, struct placed_record *placed)
 {
     view->examined++;
     view->lacks_schema = false;
+    if (view->schemas != NULL) {
+        codec_set_topic(view->schemas->codec, placed->topic);
+    }
     if (view->search != NULL && !is_found(view, placed)) {
         return false;
     }

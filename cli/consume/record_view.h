@@ -24,6 +24,7 @@ struct record_view {
     bool hinted;
     bool told_more_reasons;
     bool told_unsearched;
+    bool told_unverified;
     bool suggests_decoding; /* the output is a terminal, and --decode has not been suggested yet */
     struct arena arena;
     struct decoded decoded[RECORD_PARTS];

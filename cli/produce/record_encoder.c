@@ -118,7 +118,7 @@ int record_encoder_open(struct record_encoder *encoder, struct session *session)
     const struct arguments *arguments = &cli->arguments;
     struct string subject = STRING_NULL;
 
-    *encoder = (struct record_encoder){0};
+    *encoder = (struct record_encoder){.ignore_rules = arguments_has(arguments, "ignore-rules")};
     if (arguments_has(arguments, "encode")) {
         buffer_append_format(&encoder->subject, "%s-value", arguments->values[0]);
         subject = (struct string){(const char *)encoder->subject.data, encoder->subject.size};
@@ -199,8 +199,11 @@ static enum status encode_part(struct record_encoder *encoder, struct produce_re
     struct encode_request request = {.json = json.data != NULL ? json : text,
                                      .schema = schema->key,
                                      .message = schema->message,
+                                     .decoded_as = schema != of_line && of_line->named ? of_line->message : STRING_NULL,
+                                     .ignore_rules = encoder->ignore_rules,
                                      .part = part,
                                      .in_header = schema->in_header};
+    struct schema_frame frame;
     struct encoded encoded;
 
     if (!schema->named || (data->data == NULL && !of_line->named)) {
@@ -209,6 +212,10 @@ static enum status encode_part(struct record_encoder *encoder, struct produce_re
     if (schema->key.subject.data == NULL && schema->key.id == SCHEMA_ID_NONE && uuid_is_zero(schema->key.guid)) {
         return schema_fail(problem, STATUS_INVALID, "%s_schema has no id; name a registered schema with --%s",
                            PART_OPTIONS[part].word, PART_OPTIONS[part].subject);
+    }
+    /* An export has the stored bytes of what was not decoded, and those would fit a schema for strings. */
+    if (!of_line->named && schema_frame_read(&(struct record){.value = *data}, RECORD_VALUE, &frame) == STATUS_OK) {
+        return schema_fail(problem, STATUS_INVALID, "the %s is binary data, not decoded JSON", PART_OPTIONS[part].word);
     }
     enum status status = codec_encode(encoder->schemas->codec, &request, &encoded, problem);
 

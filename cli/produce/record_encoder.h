@@ -11,6 +11,7 @@ struct record_encoder {
     struct produce_schema chosen[RECORD_PARTS];
     struct buffer subject; /* TOPIC-value */
     struct buffer headers; /* of struct record_header, for the last record */
+    bool ignore_rules;
 };
 
 /* Takes the options of the session's command, and checks that their schemas exist. Returns EXIT_DONE, or another exit

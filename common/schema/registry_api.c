@@ -6,7 +6,7 @@ void registry_request_path(const struct schema_key *key, struct buffer *out)
     char guid[SCHEMA_GUID_TEXT_SIZE + 1];
 
     if (key->subject.data == NULL && key->id != SCHEMA_ID_NONE) {
-        buffer_append_format(out, "/schemas/ids/%d", key->id);
+        buffer_append_format(out, "/schemas/ids/%d%s", key->id, key->versions ? "/versions?deleted=true" : "");
         return;
     }
     if (key->subject.data == NULL) {
@@ -34,6 +34,29 @@ bool registry_can_name(const struct schema_key *key)
     return !string_is(key->subject, "") && !string_is(key->subject, ".") && !string_is(key->subject, "..");
 }
 
+static enum status read_versions(const struct json_value *list, struct arena *arena,
+                                 struct schema_definition *definition, struct schema_problem *problem)
+{
+    size_t count = 0;
+
+    for (const struct json_value *item = list->first; item != NULL; item = item->next) {
+        count++;
+    }
+    *definition = (struct schema_definition){
+        .text = STRING(""), .references = arena_alloc_array(arena, count, sizeof(struct schema_reference))};
+    for (const struct json_value *item = list->first; item != NULL; item = item->next) {
+        const struct schema_reference version = {.name = STRING(""),
+                                                 .subject = schema_member_text(item, "subject"),
+                                                 .version = schema_member_int32(item, "version")};
+
+        if (definition->references == NULL || version.subject.data == NULL) {
+            return schema_fail(problem, STATUS_INVALID, "the registry's list of versions is malformed or too long");
+        }
+        definition->references[definition->reference_count++] = version;
+    }
+    return STATUS_OK;
+}
+
 enum status registry_response_read(const struct schema_key *key, int http_status, struct string body,
                                    struct arena *arena, struct schema_definition *definition,
                                    struct schema_problem *problem)
@@ -58,6 +81,9 @@ enum status registry_response_read(const struct schema_key *key, int http_status
         return schema_fail(problem, STATUS_INVALID,
                            "the registry's response for %s is not a schema (HTTP status %d): check the registry's URL",
                            name.text, http_status);
+    }
+    if (key->versions) {
+        return read_versions(object, arena, definition, problem);
     }
     if (schema_definition_read(object, arena, definition, problem) != STATUS_OK) {
         return schema_fail(problem, STATUS_INVALID, "the registry's response for %s is not a schema: %s", name.text,

@@ -115,6 +115,62 @@ int32_t schema_member_int32(const struct json_value *object, const char *name)
     return (int32_t)number;
 }
 
+bool schema_name_split(struct string name, char separator, struct string suffix, struct string *stem)
+{
+    if (suffix.size == 0 || name.size < suffix.size + 2) {
+        return false;
+    }
+    *stem = (struct string){name.data, name.size - suffix.size - 1};
+    return name.data[stem->size] == separator && memcmp(name.data + stem->size + 1, suffix.data, suffix.size) == 0;
+}
+
+struct string schema_blank_comments(struct string text, struct arena *arena)
+{
+    char *copy = NULL;
+    bool quoted = false;
+
+    for (size_t i = 0; i + 1 < text.size; i++) {
+        const char *at = text.data + i;
+
+        if (quoted && *at == '\\') {
+            i++;
+        } else if (*at == '"') {
+            quoted = !quoted;
+        } else if (!quoted && *at == '/' && (at[1] == '/' || at[1] == '*')) {
+            const struct string close = at[1] == '/' ? STRING("\n") : STRING("*/");
+            const char *end = memmem(at + 2, text.size - i - 2, close.data, close.size);
+            const size_t size = end != NULL ? (size_t)(end - at) + close.size : text.size - i;
+
+            if (copy == NULL && (copy = arena_alloc(arena, text.size)) != NULL) {
+                memcpy(copy, text.data, text.size);
+            }
+            if (copy == NULL || (end == NULL && at[1] == '*')) {
+                break;
+            }
+            memset(copy + i, ' ', size);
+            i += size - 1;
+        }
+    }
+    return copy != NULL ? (struct string){copy, text.size} : text;
+}
+
+/* A rule without a kind or a mode transforms in both directions. */
+static struct string find_write_transform(const struct json_value *rules, const char *phase)
+{
+    const struct json_value *list = rules != NULL ? json_find(rules, phase) : NULL;
+
+    for (const struct json_value *rule = list != NULL ? list->first : NULL; rule != NULL; rule = rule->next) {
+        const struct json_value *disabled = json_find(rule, "disabled");
+        const struct string name = schema_member_text(rule, "name");
+
+        if ((disabled == NULL || !disabled->truth) && !string_is(schema_member_text(rule, "kind"), "CONDITION") &&
+            !string_is(schema_member_text(rule, "mode"), "READ")) {
+            return name.data != NULL ? name : STRING("");
+        }
+    }
+    return STRING_NULL;
+}
+
 static enum status read_references(const struct json_value *list, struct arena *arena,
                                    struct schema_definition *definition, struct schema_problem *problem)
 {
@@ -160,6 +216,11 @@ enum status schema_definition_read(const struct json_value *object, struct arena
     if (definition->text.data == NULL) {
         return schema_fail(problem, STATUS_INVALID, "the member \"schema\" is missing");
     }
+    definition->rule = find_write_transform(json_find(object, "ruleSet"), "encodingRules");
+    definition->rule_encodes = definition->rule.data != NULL;
+    if (!definition->rule_encodes) {
+        definition->rule = find_write_transform(json_find(object, "ruleSet"), "domainRules");
+    }
     return read_references(json_find(object, "references"), arena, definition, problem);
 }
 
@@ -184,12 +245,23 @@ void schema_definition_write(const struct schema_definition *definition, struct 
         json_end_object(&json);
     }
     json_end_array(&json);
+    if (definition->rule.data != NULL) {
+        json_name(&json, "ruleSet");
+        json_begin_object(&json);
+        json_name(&json, definition->rule_encodes ? "encodingRules" : "domainRules");
+        json_begin_array(&json);
+        json_begin_object(&json);
+        json_member_string(&json, "name", definition->rule);
+        json_end_object(&json);
+        json_end_array(&json);
+        json_end_object(&json);
+    }
     json_end_object(&json);
 }
 
 size_t schema_definition_size(const struct schema_definition *definition)
 {
-    size_t size = definition->text.size;
+    size_t size = definition->text.size + definition->rule.size;
 
     for (size_t i = 0; i < definition->reference_count; i++) {
         size += sizeof(struct schema_reference) + definition->references[i].name.size +
@@ -220,4 +292,5 @@ void schema_definition_move(struct schema_definition *definition, void *memory)
     }
     definition->references = references;
     definition->text = move_text(definition->text, &to);
+    definition->rule = move_text(definition->rule, &to);
 }

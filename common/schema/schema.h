@@ -40,9 +40,12 @@ struct schema_definition {
     struct string text;
     struct schema_reference *references;
     size_t reference_count;
+    /* The name of a rule by which serializers transform a record, for example encrypt it; null if there is none. */
+    struct string rule;
     struct uuid guid; /* zero if unknown */
     int32_t id;       /* SCHEMA_ID_NONE if unknown */
     enum schema_type type;
+    bool rule_encodes; /* the rule applies to the whole payload, not to fields */
 };
 
 /* Reads the object that is both a SCHEMA record's value and a registry's response. The definition borrows from `object`
@@ -60,12 +63,19 @@ size_t schema_definition_size(const struct schema_definition *definition);
 struct string schema_member_text(const struct json_value *object, const char *name);
 int32_t schema_member_int32(const struct json_value *object, const char *name);
 
+/* Whether `name` is *stem, the separator and `suffix`, neither of them empty. */
+bool schema_name_split(struct string name, char separator, struct string suffix, struct string *stem);
+/* An Avro schema with spaces for its comments, which Java's parser accepts. A copy in `arena` if it has any; unchanged
+ * if the arena is exhausted. */
+struct string schema_blank_comments(struct string text, struct arena *arena);
+
 /* Names a schema: by `subject` and `version` if the subject is not null, else by `id` if there is one, else by GUID. */
 struct schema_key {
     struct string subject;
     struct uuid guid;
     int32_t version; /* or SCHEMA_VERSION_LATEST */
     int32_t id;
+    bool versions; /* asks for the versions that have `id`: they come as the references of an empty definition */
 };
 
 /* Writes "schema 7", "version 2 of the subject orders-value" or the like, and returns name->text. */

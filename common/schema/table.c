@@ -1,12 +1,10 @@
 /* See table.h. */
 #include "common/schema/table.h"
 
-#include "common/base/endian.h"
 #include "common/base/list.h"
 #include "common/base/map.h"
 #include "common/base/memory.h"
-
-#include <openssl/evp.h>
+#include "common/schema/guid.h"
 
 /* For the parsed JSON of one record. */
 #define REPLAY_ARENA_MAX (4 * (size_t)SCHEMA_TEXT_MAX)
@@ -17,6 +15,9 @@ struct table_entry {
     struct schema_entry shown;
     void *memory; /* of the definition and the record's name */
     size_t cost;
+    uint64_t text_hash;
+    struct table_entry *rival; /* the next schema that claims the same id */
+    struct buffer versions;    /* of struct schema_reference; only in a table that keeps the texts */
 };
 
 struct table_subject {
@@ -32,7 +33,7 @@ struct table_version {
 };
 
 struct schema_table {
-    struct map ids;
+    struct map ids;   /* the first entry of each id */
     struct map guids; /* the same entries; those with equal texts share a GUID, and a lookup finds any of them */
     struct map subjects;
     struct map versions;
@@ -104,19 +105,51 @@ static struct table_version *find_version(const struct schema_table *table, stru
 
 static size_t version_cost(struct string subject)
 {
-    return sizeof(struct table_version) + sizeof(struct table_subject) + subject.size + TABLE_OVERHEAD;
+    return sizeof(struct table_version) + sizeof(struct table_subject) + sizeof(struct schema_reference) +
+           subject.size + TABLE_OVERHEAD;
 }
 
-static void entry_clear(struct schema_table *table, struct table_entry *entry)
+static void entry_free(struct table_entry *entry)
 {
-    map_remove(&table->guids, hash_of_guid(entry->shown.definition.guid), entry);
+    buffer_deinit(&entry->versions);
     memory_free(entry->memory);
+    memory_free(entry);
+}
+
+static void entry_remove(struct schema_table *table, struct table_entry *entry)
+{
+    const int32_t id = entry->shown.definition.id;
+    struct table_entry *before = find_entry(table, id);
+
+    if (before == entry) {
+        map_remove(&table->ids, hash_of_id(id), entry);
+        if (entry->rival != NULL) {
+            map_insert(&table->ids, hash_of_id(id), entry->rival);
+        }
+    } else {
+        while (before->rival != entry) {
+            before = before->rival;
+        }
+        before->rival = entry->rival;
+    }
+    map_remove(&table->guids, hash_of_guid(entry->shown.definition.guid), entry);
     table->bytes -= entry->cost;
+    entry_free(entry);
+}
+
+static void entry_list_version(const struct schema_table *table, struct table_entry *entry,
+                               const struct schema_version *version)
+{
+    const struct schema_reference listed = {STRING(""), version->subject, version->version};
+
+    if (table->contents == SCHEMA_TABLE_TEXTS) {
+        buffer_append(&entry->versions, &listed, sizeof(listed));
+    }
 }
 
 static void version_remove(struct schema_table *table, struct table_version *version)
 {
-    struct table_entry *entry = find_entry(table, version->shown.entry->definition.id);
+    struct table_entry *entry = (struct table_entry *)version->shown.entry;
     const struct schema_version **link = &entry->shown.versions;
     struct table_subject *subject = version->subject;
 
@@ -124,10 +157,12 @@ static void version_remove(struct schema_table *table, struct table_version *ver
         link = &((struct schema_version *)*link)->next;
     }
     *link = version->shown.next;
+    buffer_clear(&entry->versions);
+    for (const struct schema_version *kept = entry->shown.versions; kept != NULL; kept = kept->next) {
+        entry_list_version(table, entry, kept);
+    }
     if (entry->shown.versions == NULL) {
-        entry_clear(table, entry);
-        map_remove(&table->ids, hash_of_id(entry->shown.definition.id), entry);
-        memory_free(entry);
+        entry_remove(table, entry);
     }
     table->bytes -= version_cost(subject->name);
     map_remove(&table->versions, hash_of_version(subject->name, version->shown.version), version);
@@ -145,18 +180,35 @@ static size_t entry_cost(const struct schema_entry *entry)
            TABLE_OVERHEAD;
 }
 
-/* Copies `from` without its versions. If the id exists, the later record wins. */
-static struct table_entry *entry_put(struct schema_table *table, const struct schema_entry *from)
+/* The entry with the same id and contents, or NULL. The GUID covers all contents, but may be unknown. */
+static struct table_entry *find_equal(const struct schema_table *table, const struct schema_definition *definition,
+                                      uint64_t text_hash)
+{
+    struct table_entry *entry = find_entry(table, definition->id);
+
+    while (entry != NULL && (entry->text_hash != text_hash || entry->shown.definition.type != definition->type ||
+                             !uuid_equal(entry->shown.definition.guid, definition->guid))) {
+        entry = entry->rival;
+    }
+    return entry;
+}
+
+/* Copies `from` without its versions, as the last that claims its id. */
+static struct table_entry *entry_add(struct schema_table *table, const struct schema_entry *from, uint64_t text_hash)
 {
     const size_t size = schema_definition_size(&from->definition);
-    struct table_entry *entry = find_entry(table, from->definition.id);
+    struct table_entry *last = find_entry(table, from->definition.id);
+    struct table_entry *entry = memory_alloc_zero(1, sizeof(*entry));
 
-    if (entry == NULL) {
-        entry = memory_alloc_zero(1, sizeof(*entry));
+    if (last == NULL) {
         map_insert(&table->ids, hash_of_id(from->definition.id), entry);
     } else {
-        entry_clear(table, entry);
+        while (last->rival != NULL) {
+            last = last->rival;
+        }
+        last->rival = entry;
     }
+    entry->text_hash = text_hash;
     entry->memory = memory_alloc(size + from->record_name.size);
     entry->cost = entry_cost(from);
     entry->shown.definition = from->definition;
@@ -193,6 +245,7 @@ static void version_add(struct schema_table *table, struct table_entry *entry, c
                                              .version = from->version,
                                              .deleted = from->deleted};
     entry->shown.versions = &version->shown;
+    entry_list_version(table, entry, &version->shown);
     list_append(&subject->versions, &version->link);
     map_insert(&table->versions, hash_of_version(subject->name, from->version), version);
     table->bytes += version_cost(subject->name);
@@ -213,14 +266,16 @@ struct schema_table *schema_table_create(enum schema_table_contents contents, si
 struct schema_table *schema_table_copy(const struct schema_table *table)
 {
     struct schema_table *copy = schema_table_create(table->contents, table->bytes_max);
-    const struct schema_entry *entry;
+    const struct table_entry *entry;
 
     copy->overflowed = table->overflowed;
     for (size_t at = 0; (entry = map_next(&table->ids, &at)) != NULL;) {
-        struct table_entry *copied = entry_put(copy, entry);
+        for (; entry != NULL; entry = entry->rival) {
+            struct table_entry *copied = entry_add(copy, &entry->shown, entry->text_hash);
 
-        for (const struct schema_version *version = entry->versions; version != NULL; version = version->next) {
-            version_add(copy, copied, version);
+            for (const struct schema_version *each = entry->shown.versions; each != NULL; each = each->next) {
+                version_add(copy, copied, each);
+            }
         }
     }
     return copy;
@@ -244,44 +299,16 @@ void schema_table_destroy(struct schema_table *table)
         return;
     }
     for (size_t at = 0; (entry = map_next(&table->ids, &at)) != NULL;) {
-        memory_free(entry->memory);
+        for (struct table_entry *rival; entry != NULL; entry = rival) {
+            rival = entry->rival;
+            entry_free(entry);
+        }
     }
-    free_values(&table->ids);
+    map_deinit(&table->ids);
     free_values(&table->subjects);
     free_values(&table->versions);
     map_deinit(&table->guids);
     memory_free(table);
-}
-
-static bool has_member(const struct json_value *object, const char *name)
-{
-    const struct json_value *member = json_find(object, name);
-
-    return member != NULL && member->kind != JSON_NULL;
-}
-
-/* The GUID that Confluent's registry derives for a record that has none: an MD5 of the text and the references. Zero if
- * OpenSSL offers no MD5. */
-static struct uuid derive_guid(const struct schema_definition *definition)
-{
-    struct buffer input = {0};
-    struct uuid guid = UUID_ZERO;
-
-    buffer_append(&input, definition->text.data, definition->text.size);
-    for (size_t i = 0; i < definition->reference_count; i++) {
-        const struct schema_reference *reference = &definition->references[i];
-        uint8_t version[sizeof(int32_t)];
-
-        store_i32(version, reference->version);
-        buffer_append(&input, reference->name.data, reference->name.size);
-        buffer_append(&input, reference->subject.data, reference->subject.size);
-        buffer_append(&input, version, sizeof(version));
-    }
-    if (EVP_Digest(input.data, input.size, guid.data, NULL, EVP_md5(), NULL) != 1) {
-        guid = UUID_ZERO;
-    }
-    buffer_deinit(&input);
-    return guid;
 }
 
 static struct string read_record_name(const struct schema_definition *definition, struct arena *arena)
@@ -289,7 +316,8 @@ static struct string read_record_name(const struct schema_definition *definition
     struct json_value *schema = NULL;
     size_t error_at = 0;
 
-    if (definition->type == SCHEMA_PROTOBUF || json_read(definition->text, arena, &schema, &error_at) != STATUS_OK) {
+    if (definition->type == SCHEMA_PROTOBUF ||
+        json_read(schema_blank_comments(definition->text, arena), arena, &schema, &error_at) != STATUS_OK) {
         return STRING_NULL;
     }
     if (definition->type != SCHEMA_AVRO) {
@@ -320,35 +348,41 @@ static enum status replay_schema(struct schema_table *table, struct schema_versi
     struct schema_entry entry = {0};
     struct schema_problem problem;
 
-    if (value != NULL && (schema_definition_read(value, arena, &entry.definition, &problem) != STATUS_OK ||
-                          entry.definition.id == SCHEMA_ID_NONE)) {
+    if (value == NULL) {
+        if (old != NULL) {
+            version_remove(table, old);
+        }
+        return STATUS_OK;
+    }
+    if (schema_definition_read(value, arena, &entry.definition, &problem) != STATUS_OK ||
+        entry.definition.id == SCHEMA_ID_NONE) {
         return STATUS_INVALID;
+    }
+    if (uuid_is_zero(entry.definition.guid)) {
+        entry.definition.guid = schema_guid_derive(&entry.definition, value, arena);
+    }
+    const uint64_t text_hash = hash_keyed(entry.definition.text.data, entry.definition.text.size);
+    struct table_entry *equal = find_equal(table, &entry.definition, text_hash);
+    const struct json_value *deleted = json_find(value, "deleted");
+
+    version.deleted = deleted != NULL && deleted->truth;
+    if (old != NULL && equal != NULL && old->shown.entry == &equal->shown) {
+        old->shown.deleted = version.deleted;
+        return STATUS_OK;
     }
     if (old != NULL) {
         version_remove(table, old);
-    }
-    if (value == NULL) {
-        return STATUS_OK;
-    }
-    /* Metadata and rules would be part of the hash. Registries that use GUIDs store them with such schemas. */
-    if (uuid_is_zero(entry.definition.guid) && !has_member(value, "metadata") && !has_member(value, "ruleSet")) {
-        entry.definition.guid = derive_guid(&entry.definition);
     }
     if (table->contents == SCHEMA_TABLE_NAMES) {
         entry.record_name = read_record_name(&entry.definition, arena);
         entry.definition.text = STRING_NULL;
         entry.definition.reference_count = 0;
     }
-    const struct table_entry *replaced = find_entry(table, entry.definition.id);
-    const struct json_value *deleted = json_find(value, "deleted");
-    const size_t others = table->bytes - (replaced != NULL ? replaced->cost : 0);
-
-    if (others + entry_cost(&entry) + version_cost(version.subject) > table->bytes_max) {
+    if (table->bytes + (equal != NULL ? 0 : entry_cost(&entry)) + version_cost(version.subject) > table->bytes_max) {
         table->overflowed = true;
         return STATUS_FULL;
     }
-    version.deleted = deleted != NULL && deleted->truth;
-    version_add(table, entry_put(table, &entry), &version);
+    version_add(table, equal != NULL ? equal : entry_add(table, &entry, text_hash), &version);
     return STATUS_OK;
 }
 
@@ -493,7 +527,14 @@ enum status schema_table_lookup(const struct schema_table *table, const struct s
         return schema_fail(problem, STATUS_NOT_FOUND, "%s is not in the topic %s", schema_key_describe(key, &name),
                            SCHEMAS_TOPIC);
     }
-    *definition = entry->definition;
+    /* What is encoded for a subject names only the id, so it must have the schema that readers find by that id. */
+    const struct table_entry *first = find_entry(table, entry->definition.id);
+
+    *definition = key->subject.data != NULL ? first->shown.definition : entry->definition;
+    if (key->versions) {
+        *definition = (struct schema_definition){.text = STRING(""), .references = (void *)first->versions.data};
+        definition->reference_count = first->versions.size / sizeof(struct schema_reference);
+    }
     return STATUS_OK;
 }
 

@@ -19,7 +19,8 @@ struct schema_version {
     bool deleted; /* softly: records with its id stay readable */
 };
 
-/* One id. It exists until its last version is deleted permanently. */
+/* One schema. It exists until its last version is deleted permanently. If several claim one id, the earliest has it, as
+ * in Confluent's registry, which then deletes the others. */
 struct schema_entry {
     struct schema_definition definition;
     /* The full name of an Avro schema's type, or a JSON Schema's title. Null if there is none, for Protobuf, and in a

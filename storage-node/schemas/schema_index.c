@@ -55,17 +55,6 @@ static void index_add(struct schema_index *index, const struct schema_definition
     }
 }
 
-/* Whether `subject` is *topic, a hyphen and `suffix`. */
-static bool subject_split(struct string subject, struct string suffix, struct string *topic)
-{
-    if (subject.size < suffix.size + 2) {
-        return false;
-    }
-    *topic = (struct string){subject.data, subject.size - suffix.size - 1};
-    return subject.data[topic->size] == '-' &&
-           string_equal((struct string){subject.data + topic->size + 1, suffix.size}, suffix);
-}
-
 /* A node does not parse Protobuf. A message's name has no hyphen, so whatever follows the subject's last hyphen is
  * taken for one. */
 static struct string record_name_of(const struct schema_version *version)
@@ -90,16 +79,16 @@ static void index_add_version(struct schema_index *index, const struct schema_ve
     const struct string name = record_name_of(version);
     struct string topic;
 
-    if (subject_split(version->subject, STRING("key"), &topic)) {
+    if (schema_name_split(version->subject, '-', STRING("key"), &topic)) {
         index_add(index, definition,
                   (struct schema_use){.topic = topic, .strategy = SUBJECT_TOPIC_NAME, .part = RECORD_KEY});
-    } else if (subject_split(version->subject, STRING("value"), &topic)) {
+    } else if (schema_name_split(version->subject, '-', STRING("value"), &topic)) {
         index_add(index, definition,
                   (struct schema_use){.topic = topic, .strategy = SUBJECT_TOPIC_NAME, .part = RECORD_VALUE});
     }
     if (name.size > 0 && string_equal(version->subject, name)) {
         index_add(index, definition, (struct schema_use){.strategy = SUBJECT_RECORD_NAME});
-    } else if (name.size > 0 && subject_split(version->subject, name, &topic)) {
+    } else if (schema_name_split(version->subject, '-', name, &topic)) {
         index_add(index, definition, (struct schema_use){.topic = topic, .strategy = SUBJECT_TOPIC_RECORD_NAME});
     }
 }

@@ -36,10 +36,10 @@ def create(api, topic, *values, **more):
         put(api, topic, value)
 
 
-def register(api, schema_id, subject, schema, kind='AVRO'):
+def register(api, schema_id, subject, schema, kind='AVRO', **more):
     key = {'keytype': 'SCHEMA', 'subject': subject, 'version': 1, 'magic': 1}
     value = {'subject': subject, 'version': 1, 'id': schema_id, 'schema': schema, 'schemaType': kind, 'deleted': False}
-    put(api, '_schemas', json.dumps(value).encode(), json.dumps(key).encode())
+    put(api, '_schemas', json.dumps(value | more).encode(), json.dumps(key).encode())
 
 
 def decoded(message, part='value'):
@@ -119,8 +119,21 @@ def json_is_encoded(world):
     page = api.must('POST', '/topics/encoded/search', {'value_schema': given}, limit=2, where='size = 4')
     expect('a search with the file', [(5, ZURICH), (4, ZURICH)],
            [(item['offset'], decoded(item)) for item in page['items']])
+    expect('unverified', [True, None], [item['value_decoded'].get('unverified') for item in page['items']])
     api.refuses(400, 'INVALID_REQUEST', 'POST', '/topics/encoded/search',
                 {'value_schema': {'files': [{'name': 'city.avsc', 'text': CITY[:-1]}]}})
+
+
+def records_keep_their_meaning(world):
+    api, key = world.api, b'\0\0\0\0\x14\4ab'
+    register(api, 20, 'sealed-key', '"string"', ruleSet={'domainRules': [{'name': 'seal', 'type': 'ENCRYPT'}]})
+    for topic, expected in (('counted', 0x14046162), ('west.sealed', 'ab')):
+        create(api, topic)
+        put(api, topic, b'x', key)
+        expect(f'the key in {topic}', expected, decoded(newest(api, topic), 'key'))
+    expect_in('the error', 'rule "seal"', api.refuses(400, 'INVALID_REQUEST', 'POST', '/topics/counted/messages',
+                                                      {'value': '"x"', 'value_schema': {'id': 20}}))
+    api.must('POST', '/topics/counted/messages', {'value': '"x"', 'value_schema': {'id': 20, 'ignore_rules': True}})
 
 
 def an_exact_key_and_an_end_time_narrow_a_search(world):
@@ -196,4 +209,4 @@ def schemas_come_from_a_registry(world_class):
 
 
 TESTS = (schemas_come_from_their_topic, json_is_encoded, an_exact_key_and_an_end_time_narrow_a_search,
-         a_topic_is_emptied)
+         records_keep_their_meaning, a_topic_is_emptied)

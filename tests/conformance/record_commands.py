@@ -287,6 +287,24 @@ class Records:
         expect_in('error', 'recor', self.call('consume', 'bare', '--schema', 'broken.avsc', code=2).stderr)
         expect_in('error', 'No such file', self.call('consume', 'bare', '--schema', 'none.avsc', code=2).stderr)
 
+    def records_keep_their_meaning(self):
+        self.register({'subject': 'sealed-key', 'version': 1, 'id': 20, 'schema': '"string"',
+                       'ruleSet': {'domainRules': [{'name': 'seal', 'type': 'ENCRYPT'}]}})
+        self.topic('kept', {'key': binary(framed(20, b'\4ab')), 'value': binary(framed(999, b'\2'))})
+        (self.folder / 'int.avsc').write_text('"int"')
+        rows, errors = self.read('kept', '--schema', 'int.avsc', '-f', '[%k, %s]\\n')
+        expect('a long key', [[0x14046162, 1]], rows)
+        expect_in('warning', 'not with the schema that it names', errors)
+        sealed = ('produce', 'kept', '--schema-id', '20')
+        expect_in('error', 'rule "seal"', self.call(*sealed, text='"x"', code=1).stderr)
+        expect_in('error', 'binary data', self.call('produce', 'kept', '--json', '--subject', 'names', code=1,
+                                                    text=lines([{'payload': framed(4, b'\2x').decode()}])).stderr)
+        self.call(*sealed, '--ignore-rules', text='"x"')
+        self.call('produce', 'kept', '--json', '--subject', 'payments-value',
+                  text=lines([{'payload': {}, 'value_schema': {'id': 999, 'name': 'shop.Payment'}}]))
+        expect('values', [framed(20, b'\2x'), framed(3, b'\2\2')],
+               [value.encode() for _, value, _ in self.stored('kept')[1:]])
+
     def exact_key(self):
         by_librdkafka = zlib.crc32(b'foobar') % 12  # 5; Java's partitioner chooses 6
         self.topic('keyed', {'key': 'foobar', 'value': 1}, {'key': 'foobar', 'value': 2, 'partition': by_librdkafka},
@@ -420,7 +438,7 @@ def run(suite):
                          records.a_terminal_is_told_of_decoding, records.omitted_warnings_are_marked,
                          records.decoded_exports_lose_nothing, records.follower_finds_a_new_schema,
                          records.follower_reads_an_added_partition, records.schemas_need_the_right_to_read,
-                         records.a_group_stays_at_a_record_that_it_cannot_search,
+                         records.a_group_stays_at_a_record_that_it_cannot_search, records.records_keep_their_meaning,
                          records.registry, records.schema_files, records.growing_waits_for_the_nodes,
                          records.exact_key, records.filters_and_end_time, records.a_waiting_search_warns,
                          records.uncommitted_records, records.table, records.emptying):

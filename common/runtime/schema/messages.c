@@ -125,6 +125,7 @@ void process_write_key(struct writer *out, const struct schema_key *key)
     write_uuid(out, key->guid);
     write_int32(out, key->version);
     write_int32(out, key->id);
+    write_bool(out, key->versions);
 }
 
 void process_read_key(struct reader *in, struct schema_key *key)
@@ -133,6 +134,7 @@ void process_read_key(struct reader *in, struct schema_key *key)
     key->guid = read_uuid(in);
     key->version = read_int32(in);
     key->id = read_int32(in);
+    key->versions = read_bool(in);
 }
 
 void process_write_record(struct writer *out, const struct record *record)
@@ -160,6 +162,7 @@ void process_write_decoded(struct writer *out, const struct decoded *decoded)
     write_int8(out, (int8_t)decoded->form);
     write_bool(out, decoded->in_header);
     write_bool(out, decoded->missing);
+    write_bool(out, decoded->unverified);
 }
 
 void process_read_decoded(struct reader *in, struct decoded *decoded)
@@ -173,6 +176,7 @@ void process_read_decoded(struct reader *in, struct decoded *decoded)
     decoded->form = (enum decoded_form)process_read_enum(in, DECODED_INTEGER);
     decoded->in_header = read_bool(in);
     decoded->missing = read_bool(in);
+    decoded->unverified = read_bool(in);
     if ((decoded->form == DECODED_RAW) != (decoded->json.size == 0)) {
         reader_fail(in);
     }
@@ -183,6 +187,8 @@ void process_write_request(struct writer *out, const struct encode_request *requ
     process_write_text(out, request->json);
     process_write_key(out, &request->schema);
     process_write_text(out, request->message);
+    process_write_text(out, request->decoded_as);
+    write_bool(out, request->ignore_rules);
     write_int8(out, (int8_t)request->part);
     write_bool(out, request->in_header);
 }
@@ -192,6 +198,8 @@ void process_read_request(struct reader *in, struct encode_request *request)
     request->json = process_read_text(in);
     process_read_key(in, &request->schema);
     request->message = process_read_text(in);
+    request->decoded_as = process_read_text(in);
+    request->ignore_rules = read_bool(in);
     request->part = (enum record_part)process_read_enum(in, RECORD_VALUE);
     request->in_header = read_bool(in);
 }
@@ -204,6 +212,7 @@ void process_write_options(struct writer *out, const struct schema_process_optio
     process_write_text(out, options->terms.header);
     process_write_text(out, options->terms.filter);
     write_bool(out, options->codec.source != NULL);
+    process_write_text(out, options->codec.topic);
     for (size_t part = 0; part < RECORD_PARTS; part++) {
         const struct given_schema *given = &options->codec.given[part];
 
@@ -225,6 +234,7 @@ void process_read_options(struct reader *in, struct schema_source *source, struc
     options->terms.header = process_read_text(in);
     options->terms.filter = process_read_text(in);
     options->codec.source = read_bool(in) ? source : NULL;
+    options->codec.topic = process_read_text(in);
     for (size_t part = 0; part < RECORD_PARTS; part++) {
         struct given_schema *given = &options->codec.given[part];
 

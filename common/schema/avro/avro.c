@@ -2,6 +2,7 @@
 #include "common/schema/avro/avro.h"
 
 #include "common/base/memory.h"
+#include "common/base/varint.h"
 #include "common/schema/avro/types.h"
 
 #include <stdarg.h>
@@ -96,6 +97,20 @@ static struct string format_name(void *parsed, const struct message_indexes *ind
     const struct avro_type *root = ((const struct avro_schema *)parsed)->root;
 
     return root->kind == AVRO_RECORD || root->kind == AVRO_ENUM || root->kind == AVRO_FIXED ? root->name : STRING_NULL;
+}
+
+struct string avro_branch_name(const void *parsed, struct bytes payload)
+{
+    const struct avro_type *root = ((const struct avro_schema *)parsed)->root;
+    uint64_t index = 0;
+
+    if (root->kind != AVRO_UNION || varint_read(payload.data, payload.data + payload.size, 32, &index) == 0 ||
+        (uint64_t)zigzag_decode(index) >= root->member_count) {
+        return STRING_NULL;
+    }
+    const struct avro_type *branch = root->members[zigzag_decode(index)].type;
+
+    return branch->kind == AVRO_RECORD ? branch->name : STRING_NULL;
 }
 
 static enum status format_decode(void *parsed, const struct message_indexes *indexes UNUSED, struct bytes payload,

@@ -18,4 +18,7 @@
 
 extern const struct schema_format AVRO_FORMAT;
 
+/* If the parsed schema is a union, the full name of the record that `payload` holds. Otherwise null. */
+struct string avro_branch_name(const void *parsed, struct bytes payload);
+
 #endif

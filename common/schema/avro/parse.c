@@ -329,7 +329,7 @@ static const struct avro_type *parse_file(struct avro_parser *parser, struct str
     size_t error_at;
 
     arena_init(&tree, TREE_MEMORY_MAX);
-    parser->status = json_read_deep(text, &tree, &json, &error_at);
+    parser->status = json_read_deep(schema_blank_comments(text, &tree), &tree, &json, &error_at);
     if (parser->status == STATUS_OK) {
         type = parse_type(parser, json, STRING_NULL);
     } else if (parser->status == STATUS_TOO_LARGE) {

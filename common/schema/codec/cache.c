@@ -6,6 +6,8 @@
 #include "common/schema/codec/json_schema.h"
 #include "common/schema/protobuf/protobuf.h"
 
+#include <stdio.h>
+
 /* A cache that exceeds one of these is emptied. A parsed schema takes several times the memory of its text. */
 #define CACHE_SCHEMAS_MAX 2048
 #define CACHE_BYTES_MAX (2 * (size_t)SCHEMA_TEXT_MAX)
@@ -140,6 +142,10 @@ static void load_schema(struct schema_cache *cache, struct parsed_schema *schema
     if (schema->status == STATUS_OK) {
         schema->id = definition.id;
         schema->type = definition.type;
+        schema->rule_encodes = definition.rule_encodes;
+        if (definition.rule.data != NULL) {
+            (void)snprintf(schema->rule, sizeof(schema->rule), "\"%.*s\"", STRING_ARGS(definition.rule));
+        }
         schema->status = collect_files(resolution, STRING(""), &definition);
         if (schema->status == STATUS_OK) {
             parsed_schema_init(schema, resolution->files, resolution->file_count);
@@ -187,6 +193,8 @@ static void drop_schemas(struct schema_cache *cache, bool only_missing)
     }
     map_deinit(&cache->schemas);
     cache->schemas = kept;
+    cache->recent[RECORD_KEY] = NULL;
+    cache->recent[RECORD_VALUE] = NULL;
     cache->bytes = only_missing ? cache->bytes : 0;
 }
 
@@ -211,10 +219,16 @@ void schema_cache_forget_missing(struct schema_cache *cache)
 const struct parsed_schema *schema_cache_get(struct schema_cache *cache, const struct schema_key *key,
                                              enum record_part part)
 {
+    const bool by_id = key->subject.data == NULL && key->id != SCHEMA_ID_NONE;
+
+    if (by_id && cache->recent[part] != NULL && cache->recent[part]->key.id == key->id) {
+        return cache->recent[part];
+    }
     struct parsed_schema *schema = map_find(&cache->schemas, hash_of_key(key), schema_has_key, key);
     struct schema_problem name;
 
     if (schema != NULL) {
+        cache->recent[part] = by_id ? schema : NULL;
         return schema;
     }
     if (cache->source == NULL || cache->misses[part] >= CACHE_MISSES_MAX) {

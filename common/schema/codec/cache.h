@@ -10,6 +10,8 @@ struct parsed_schema {
     void *parsed; /* NULL if it failed, with `status` and `problem` */
     struct schema_key key;
     struct schema_problem problem;
+    char rule[64]; /* the name of the definition's rule in quotes, cut to fit; empty if it has none */
+    bool rule_encodes;
     int32_t id;
     enum schema_type type;
     enum status status;
@@ -21,6 +23,7 @@ struct schema_cache {
     struct map schemas;
     size_t bytes; /* of their texts */
     size_t misses[RECORD_PARTS];
+    const struct parsed_schema *recent[RECORD_PARTS]; /* found last by an id; may be NULL */
     struct parsed_schema unasked; /* stands for every schema for which the source is not asked */
 };
 

@@ -6,9 +6,11 @@
 #include "common/base/memory.h"
 #include "common/json/json_deep.h"
 #include "common/json/json_text.h"
+#include "common/schema/avro/avro.h"
 #include "common/schema/codec/cache.h"
 #include "common/schema/codec/json_scan.h"
 #include "common/schema/codec/json_schema.h"
+#include "common/schema/codec/subjects.h"
 #include "common/schema/protobuf/protobuf.h"
 
 /* A longer name of a record or message is not reported. */
@@ -27,6 +29,7 @@ struct codec_part {
 
 struct codec {
     struct schema_cache cache;
+    struct topic_subjects subjects;
     struct arena scratch;
     struct codec_part parts[RECORD_PARTS];
 };
@@ -52,7 +55,7 @@ static bool has_suffix(struct string text, struct string suffix)
 static enum schema_type guess_type(const struct schema_file *file, struct arena *scratch)
 {
     static const char *const keywords[] = {"$schema", "$id", "$ref", "properties", "allOf", "anyOf", "oneOf"};
-    const struct string text = file->text.size > 0 ? file->text : STRING("");
+    const struct string text = file->text.size > 0 ? schema_blank_comments(file->text, scratch) : STRING("");
     const char *first = json_skip_space(text.data, text.data + text.size);
     struct json_value *value = NULL;
     size_t error_at = 0;
@@ -114,6 +117,8 @@ enum status codec_create(const struct codec_options *options, struct codec **cod
 {
     *codec = memory_alloc_zero(1, sizeof(**codec));
     schema_cache_init(&(*codec)->cache, options->source);
+    topic_subjects_init(&(*codec)->subjects, &(*codec)->cache);
+    codec_set_topic(*codec, options->topic);
     arena_init(&(*codec)->scratch, JSON_TREE_MAX);
     for (size_t i = 0; i < RECORD_PARTS; i++) {
         if (options->given[i].file_count > 0 &&
@@ -138,6 +143,7 @@ void codec_destroy(struct codec *codec)
         buffer_deinit(&part->data);
         buffer_deinit(&part->header);
     }
+    topic_subjects_deinit(&codec->subjects);
     schema_cache_deinit(&codec->cache);
     arena_deinit(&codec->scratch);
     memory_free(codec);
@@ -146,6 +152,19 @@ void codec_destroy(struct codec *codec)
 void codec_forget_missing(struct codec *codec)
 {
     schema_cache_forget_missing(&codec->cache);
+    topic_subjects_forget(&codec->subjects);
+}
+
+void codec_set_topic(struct codec *codec, struct string topic)
+{
+    topic_subjects_set_topic(&codec->subjects, topic);
+}
+
+/* An integer of eight bytes from 2^24 to 2^55 looks like a prefix and three bytes. */
+static bool may_be_integer(struct codec *codec, enum record_part part, const struct schema_frame *frame)
+{
+    return frame->payload.size == 3 && frame->header_rest.data == NULL &&
+           !topic_subjects_has_schema(&codec->subjects, part);
 }
 
 bool codec_is_needed(const struct record *record, enum record_part part)
@@ -162,7 +181,8 @@ struct string codec_excerpt(struct codec *codec, const struct record *record, en
     struct message_indexes indexes = {0};
     struct schema_frame frame;
 
-    if (state->given.parsed != NULL || schema_frame_read(record, part, &frame) != STATUS_OK) {
+    if (state->given.parsed != NULL || schema_frame_read(record, part, &frame) != STATUS_OK ||
+        may_be_integer(codec, part, &frame)) {
         return STRING_NULL;
     }
     const struct parsed_schema *schema = schema_cache_get(&codec->cache, &frame.key, part);
@@ -171,7 +191,7 @@ struct string codec_excerpt(struct codec *codec, const struct record *record, en
         return (struct string){(const char *)frame.payload.data, frame.payload.size};
     }
     buffer_clear(&state->json);
-    if (schema->parsed == NULL || selection->count == 0 ||
+    if (schema->parsed == NULL || schema->rule_encodes || selection->count == 0 ||
         (schema->type == SCHEMA_PROTOBUF && !schema_frame_take_indexes(&frame, &indexes)) ||
         schema->format->decode(schema->parsed, &indexes, frame.payload, selection, &state->json, &state->problem) !=
             STATUS_OK) {
@@ -192,7 +212,7 @@ static bool decode_by_schema(struct codec_part *part, const struct parsed_schema
         schema_fail(problem, STATUS_INVALID, "the message indexes are malformed");
         return false;
     }
-    const struct message_indexes *indexes = part->message.count > 0 ? &part->message : &named;
+    const struct message_indexes *indexes = schema == &part->given && part->message.count > 0 ? &part->message : &named;
 
     buffer_clear(&part->json);
     if (schema->format->decode(schema->parsed, indexes, rest.payload, NULL, &part->json, problem) != STATUS_OK) {
@@ -217,6 +237,7 @@ static void decode_by_given(struct codec_part *part, const struct schema_frame *
 
     decoded->type = part->given.type;
     if (decode_by_schema(part, &part->given, frame, bytes, decoded, &part->problem)) {
+        decoded->unverified = frame != NULL && part->given.type != SCHEMA_JSON;
         return;
     }
     if (frame != NULL && !decoded->in_header && decode_by_schema(part, &part->given, NULL, bytes, decoded, &unframed)) {
@@ -252,7 +273,10 @@ static void decode_by_named(struct codec *codec, enum record_part which, const s
     decoded->id = schema->id;
     decoded->type = schema->type;
     decoded->missing = schema->missing;
-    if (schema->parsed != NULL) {
+    if (schema->rule_encodes) {
+        schema_fail(&part->problem, STATUS_UNSUPPORTED, "the rule %s of %s has encrypted or transformed it",
+                    schema->rule, schema_key_describe(&frame->key, &name));
+    } else if (schema->parsed != NULL) {
         if (decode_by_schema(part, schema, frame, BYTES_NULL, decoded, &part->problem)) {
             return;
         }
@@ -267,6 +291,56 @@ static void decode_by_named(struct codec *codec, enum record_part which, const s
     decoded->problem = string_of(part->problem.text);
 }
 
+/* For a part that may_be_integer: takes back what decode_by_named has found, unless the schema is the topic's. */
+static void rule_out_chance(struct codec *codec, const struct record *record, enum record_part which,
+                            const struct schema_frame *frame, struct decoded *decoded)
+{
+    const struct parsed_schema *schema = schema_cache_get(&codec->cache, &frame->key, which);
+    struct schema_problem *problem = &codec->parts[which].problem;
+    const bool fits = decoded->form == DECODED_SCHEMA && !schema->missing;
+    enum topic_relation relation = RELATION_UNKNOWN;
+
+    if (fits) {
+        relation = topic_subjects_relate(&codec->subjects, record, which, schema->id, decoded->name);
+    } else if (schema->status == STATUS_OK || schema->status == STATUS_NOT_FOUND) {
+        relation = RELATION_FOREIGN;
+    }
+    if (relation == RELATION_FOREIGN && which == RECORD_KEY) {
+        *decoded = (struct decoded){.type = SCHEMA_UNKNOWN};
+    } else if (relation != RELATION_OWN && fits) {
+        schema_fail(problem, STATUS_INVALID,
+                    "it may be an integer: it fits schema %d, which is not known to be this topic's; to decode it, "
+                    "give that schema as a file", schema->id);
+        *decoded = (struct decoded){.problem = string_of(problem->text), .id = schema->id, .type = schema->type};
+    }
+}
+
+/* A file is usually the latest version, which misreads older records. So the registered schema wins, unless it has
+ * nothing to do with the file or the topic: then the id is another registry's. False if the given schema is due. */
+static bool decode_by_writer(struct codec *codec, const struct record *record, enum record_part which,
+                             const struct schema_frame *frame, struct decoded *decoded)
+{
+    const struct parsed_schema *schema = schema_cache_get(&codec->cache, &frame->key, which);
+    struct codec_part *part = &codec->parts[which];
+    struct decoded named = *decoded;
+
+    if (schema->parsed == NULL) {
+        return false;
+    }
+    decode_by_named(codec, which, frame, &named);
+    const bool wrote =
+        (named.form == DECODED_SCHEMA || schema->rule_encodes) &&
+        (frame->key.id == SCHEMA_ID_NONE ||
+         (named.name.size > 0 &&
+          string_equal(named.name, part->given.format->name(part->given.parsed, &part->message))) ||
+         topic_subjects_relate(&codec->subjects, record, which, schema->id, named.name) != RELATION_FOREIGN);
+
+    if (wrote) {
+        *decoded = named;
+    }
+    return wrote;
+}
+
 static void decode_without_schema(struct codec_part *part, bool is_key, const struct schema_frame *frame,
                                   struct bytes bytes, struct decoded *decoded)
 {
@@ -277,7 +351,6 @@ static void decode_without_schema(struct codec_part *part, bool is_key, const st
     if (frame == NULL && utf8_is_plain_text(bytes)) {
         return;
     }
-    /* An integer of eight bytes from 2^24 to 2^55 looks like a prefix, so a prefix does not rule it out. */
     if (is_key && !decoded->in_header && (bytes.size == sizeof(int32_t) || bytes.size == sizeof(int64_t))) {
         json_append_int64(&part->json, bytes.size == sizeof(int32_t) ? load_i32(bytes.data) : load_i64(bytes.data));
         decoded->form = DECODED_INTEGER;
@@ -304,9 +377,14 @@ void codec_decode(struct codec *codec, const struct record *record, enum record_
         return;
     }
     if (state->given.parsed != NULL) {
-        decode_by_given(state, frame, bytes, decoded);
+        if (frame == NULL || !decode_by_writer(codec, record, part, frame, decoded)) {
+            decode_by_given(state, frame, bytes, decoded);
+        }
     } else if (frame != NULL) {
         decode_by_named(codec, part, frame, decoded);
+        if (may_be_integer(codec, part, frame)) {
+            rule_out_chance(codec, record, part, frame, decoded);
+        }
     } else if (framing == STATUS_INVALID) {
         schema_fail(&state->problem, framing, "the header %s is malformed", schema_header_name(part));
         decoded->problem = string_of(state->problem.text);
@@ -334,20 +412,78 @@ static enum status write_frame(struct codec_part *part, const struct encode_requ
     return STATUS_OK;
 }
 
+static struct string simple_name(struct string name)
+{
+    const char *dot = name.size > 0 ? memrchr(name.data, '.', name.size) : NULL;
+
+    return dot != NULL ? (struct string){dot + 1, name.size - (size_t)(dot + 1 - name.data)} : name;
+}
+
+/* JSON of one type often fits another. It keeps its type, in whatever package, if the schema has that type. Otherwise
+ * it becomes only a type that the request names. */
+static enum status keep_type(const struct parsed_schema *schema, const struct encode_request *request,
+                             struct message_indexes *indexes, struct schema_problem *problem)
+{
+    const struct string chosen = schema->format->name(schema->parsed, indexes);
+    const struct string simple = simple_name(request->decoded_as);
+    const bool explicit = request->message.size > 0;
+    bool allowed = explicit;
+
+    if (schema->type != SCHEMA_PROTOBUF) {
+        allowed = explicit || chosen.size == 0 || string_equal(simple_name(chosen), simple);
+    } else {
+        struct message_indexes own;
+
+        if (choose_message(schema, request->decoded_as, &own, problem) == STATUS_OK ||
+            (simple.size > 0 && choose_message(schema, simple, &own, problem) == STATUS_OK)) {
+            allowed = !explicit || string_equal(chosen, schema->format->name(schema->parsed, &own));
+            *indexes = own;
+        }
+    }
+    if (allowed) {
+        return STATUS_OK;
+    }
+    return schema_fail(problem, STATUS_INVALID, "its type is %.*s, but it would be stored as %.*s%s",
+                       STRING_ARGS(request->decoded_as), STRING_ARGS(chosen),
+                       explicit ? "" : "; to convert it, name that type with --message or --key-message");
+}
+
+/* keep_type for an Avro union, whose branch is known only after encoding. */
+static enum status check_branch(const struct parsed_schema *schema, struct string decoded_as, struct bytes payload,
+                                struct schema_problem *problem)
+{
+    const struct string branch = avro_branch_name(schema->parsed, payload);
+
+    if (branch.size == 0 || string_equal(simple_name(branch), simple_name(decoded_as))) {
+        return STATUS_OK;
+    }
+    return schema_fail(problem, STATUS_INVALID, "its type is %.*s, but it would be stored as %.*s",
+                       STRING_ARGS(decoded_as), STRING_ARGS(branch));
+}
+
 enum status codec_encode(struct codec *codec, const struct encode_request *request, struct encoded *encoded,
                          struct schema_problem *problem)
 {
     const struct schema_key *key = &request->schema;
     const bool named = key->subject.data != NULL || key->id != SCHEMA_ID_NONE || !uuid_is_zero(key->guid);
     struct codec_part *part = &codec->parts[request->part];
-    const bool given = part->given.parsed != NULL && key->subject.data == NULL;
+    bool given = part->given.parsed != NULL && key->subject.data == NULL;
     struct message_indexes indexes = part->message;
     struct json_value *value = NULL;
 
     if (!named && !given) {
         return schema_fail(problem, STATUS_INVALID, "no schema is named or given");
     }
-    const struct parsed_schema *schema = given ? &part->given : schema_cache_get(&codec->cache, key, request->part);
+    const struct parsed_schema *schema = named ? schema_cache_get(&codec->cache, key, request->part) : &part->given;
+
+    if (schema->rule[0] != '\0' && !request->ignore_rules) {
+        return schema_fail(problem, STATUS_UNSUPPORTED,
+                           "the schema's rule %s encrypts or transforms records, and Millrace runs no rules; to store "
+                           "the data as it is: --ignore-rules, or ignore_rules in the HTTP API", schema->rule);
+    }
+    /* Readers go by the id, so the registered schema wins over a file. */
+    given = given && (!named || (schema->parsed == NULL && schema->status != STATUS_UNREACHABLE));
+    schema = given ? &part->given : schema;
     const int32_t id = given ? key->id : schema->id;
     enum status status = schema->status;
 
@@ -357,6 +493,9 @@ enum status codec_encode(struct codec *codec, const struct encode_request *reque
     if (status == STATUS_OK && (!given || indexes.count == 0 || request->message.size > 0)) {
         status = choose_message(schema, request->message, &indexes, problem);
     }
+    if (status == STATUS_OK && request->decoded_as.size > 0) {
+        status = keep_type(schema, request, &indexes, problem);
+    }
     if (status == STATUS_OK && (named || request->in_header)) {
         status = write_frame(part, request, id, &indexes, problem);
     }
@@ -364,8 +503,14 @@ enum status codec_encode(struct codec *codec, const struct encode_request *reque
         status = json_read_or_explain(request->json, request->part == RECORD_KEY ? "the key" : "the value",
                                       &codec->scratch, &value, problem);
     }
+    const size_t start = part->data.size;
+
     if (status == STATUS_OK) {
         status = schema->format->encode(schema->parsed, &indexes, value, &part->data, problem);
+    }
+    if (status == STATUS_OK && schema->type == SCHEMA_AVRO && request->decoded_as.size > 0) {
+        status = check_branch(schema, request->decoded_as,
+                              bytes_of(buffer_bytes(&part->data).data + start, part->data.size - start), problem);
     }
     arena_reset(&codec->scratch);
     *encoded = (struct encoded){.data = buffer_bytes(&part->data),

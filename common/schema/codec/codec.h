@@ -17,7 +17,8 @@ struct given_schema {
 
 struct codec_options {
     struct schema_source *source; /* NULL: there is none */
-    /* A given schema is used for every record, with or without framing, whatever id the record names. */
+    struct string topic;          /* see codec_set_topic */
+    /* For records that name no schema, or one that the source lacks, or one of another type and another topic. */
     struct given_schema given[RECORD_PARTS];
 };
 
@@ -41,14 +42,17 @@ struct decoded {
     enum decoded_form form;
     bool in_header; /* a header names the schema, not a prefix */
     bool missing;   /* the source did not supply the schema or one of its references: see codec_forget_missing */
+    bool unverified; /* decoded with the given schema, which may differ from the one that the record names */
 };
 
 struct encode_request {
     struct string json;
-    /* An id, a GUID or a subject. Without a subject, the part's given schema is used if there is one: the record then
-     * names the id or GUID unchecked, or has no framing if the key is all zero. */
+    /* An id, a GUID or a subject. The part's given schema stands in for an id or GUID that the source lacks or denies.
+     * It is also used, without framing, if the key is all zero. */
     struct schema_key schema;
-    struct string message; /* Protobuf; empty: the first */
+    struct string message;    /* Protobuf; empty: that of `decoded_as`, or else the first */
+    struct string decoded_as; /* the name of the record or message that the JSON came from; may be empty */
+    bool ignore_rules;        /* encode although the schema has a rule that transforms records */
     enum record_part part;
     bool in_header; /* name the schema in a header instead of a prefix: by GUID if `schema` has one, else by id */
 };
@@ -67,6 +71,9 @@ MUST_USE enum status codec_create(const struct codec_options *options, struct co
 /* NULL is allowed. */
 void codec_destroy(struct codec *codec);
 
+/* The topic of the records that follow; it is copied. An integer of eight bytes can look like a prefix and a payload,
+ * and is taken for those only if the schema belongs to the topic (subjects.h). Without a topic, every schema does. */
+void codec_set_topic(struct codec *codec, struct string topic);
 /* The views in *decoded live until the next call for the same part. */
 void codec_decode(struct codec *codec, const struct record *record, enum record_part part, struct decoded *decoded);
 /* False if codec_decode without a given schema would return DECODED_RAW and nothing else: the part is null, or text
@@ -79,8 +86,9 @@ struct string codec_excerpt(struct codec *codec, const struct record *record, en
                             const struct schema_selection *selection);
 
 /* The views in *encoded live until the next codec_encode for the same part. STATUS_INVALID if the text is not JSON or
- * does not fit the schema; otherwise the error of the source or the format. The JSON `null` is encoded like any value:
- * tombstones are the caller's business. A codec keeps the version that it found for "latest". */
+ * does not fit the schema, or would become another type; STATUS_UNSUPPORTED because of a rule; otherwise the error of
+ * the source or the format. The JSON `null` is encoded like any value: tombstones are the caller's business.
+ * A codec keeps the version that it found for "latest". */
 MUST_USE enum status codec_encode(struct codec *codec, const struct encode_request *request, struct encoded *encoded,
                                   struct schema_problem *problem);
 

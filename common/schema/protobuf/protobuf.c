@@ -46,14 +46,11 @@ static enum status parse_schema(const struct schema_file *files, size_t count, v
     return STATUS_OK;
 }
 
-static bool has_simple_name(struct string full, struct string name)
-{
-    return full.size > name.size && full.data[full.size - name.size - 1] == '.' &&
-           memcmp(full.data + full.size - name.size, name.data, name.size) == 0;
-}
-
 static void search_messages(const struct protobuf_message *parent, struct message_search *search)
 {
+    uint32_t declared = 0;
+    struct string scope;
+
     search->path.count++;
     for (uint32_t i = 0; i < parent->nested_count && !search->exact; i++) {
         const struct protobuf_message *message = parent->nested[i];
@@ -61,9 +58,9 @@ static void search_messages(const struct protobuf_message *parent, struct messag
         if (message->is_map_entry) {
             continue;
         }
-        search->path.at[search->path.count - 1] = i;
+        search->path.at[search->path.count - 1] = declared++;
         search->exact = string_equal(message->name, search->name);
-        if (search->exact || has_simple_name(message->name, search->name)) {
+        if (search->exact || schema_name_split(message->name, '.', search->name, &scope)) {
             search->found = search->path;
             search->matches++;
         }
@@ -98,19 +95,18 @@ static enum status find_message(void *parsed, struct string name, struct message
     return STATUS_OK;
 }
 
-/* A descriptor has a nested message for each map, which the schema's text does not declare. Such an entry is never a
- * record, so an index that names one was counted in the text. */
+/* A descriptor has a nested message for each map. Confluent's Java classes count only the messages that the text
+ * declares. An index beyond those is from a serializer that counted in the descriptor. */
 static const struct protobuf_message *nested_at(const struct protobuf_message *parent, uint32_t index)
 {
-    if (index < parent->nested_count && !parent->nested[index]->is_map_entry) {
-        return parent->nested[index];
-    }
+    uint32_t declared = 0;
+
     for (size_t i = 0; i < parent->nested_count; i++) {
-        if (!parent->nested[i]->is_map_entry && index-- == 0) {
+        if (!parent->nested[i]->is_map_entry && declared++ == index) {
             return parent->nested[i];
         }
     }
-    return NULL;
+    return index < parent->nested_count && !parent->nested[index]->is_map_entry ? parent->nested[index] : NULL;
 }
 
 static const struct protobuf_message *message_at(const struct protobuf_schema *schema,

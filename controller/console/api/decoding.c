@@ -39,6 +39,7 @@ static struct given_schema read_given(struct request *request, const struct json
 static void decoding_init_empty(struct decoding *decoding, struct request *request)
 {
     *decoding = (struct decoding){.request = request, .codec = {.source = &decoding->schemas.source}};
+    decoding->codec.topic = request->name;
     request_schemas_init(&decoding->schemas, request);
     arena_init(&decoding->scratch, SCRATCH_BYTES);
 }
@@ -213,6 +214,9 @@ static void write_decoded(struct json_writer *json, const char *name, const stru
     json_member_known(json, "schema_id", decoded->id != SCHEMA_ID_NONE ? decoded->id : UNKNOWN);
     json_member_text(json, "schema_guid", uuid_is_zero(decoded->guid) ? NULL : schema_guid_format(decoded->guid, guid));
     json_member_bool(json, "in_header", decoded->in_header);
+    if (decoded->unverified) {
+        json_member_bool(json, "unverified", true);
+    }
     json_member_string(json, "error", decoded->problem);
     json_end_object(json);
 }
@@ -248,15 +252,20 @@ static struct encode_request read_encoding(struct decoding *decoding, enum recor
     const struct json_value *schema = body_schema(request, part);
     struct encode_request wanted = {.part = part};
 
-    if (!value_has_only(request, schema, "id subject version files message in_header")) {
+    if (!value_has_only(request, schema, "id subject version files message in_header ignore_rules")) {
         return wanted;
     }
     const struct json_value *in_header = json_find(schema, "in_header");
+    const struct json_value *ignore_rules = json_find(schema, "ignore_rules");
     const struct given_schema given = read_given(request, schema);
 
     decoding->codec.given[part] = given;
     wanted.message = given.message;
     wanted.in_header = in_header != NULL && in_header->truth;
+    wanted.ignore_rules = ignore_rules != NULL && ignore_rules->truth;
+    if (ignore_rules != NULL && ignore_rules->kind != JSON_BOOL) {
+        (void)request_invalid(request, "ignore_rules must be true or false.");
+    }
     wanted.schema.id = (int32_t)value_integer(request, json_find(schema, "id"), "id",
                                               (struct bounds){1, INT32_MAX, SCHEMA_ID_NONE}, OPTIONAL);
     wanted.schema.subject = value_text(request, json_find(schema, "subject"), "subject", TEXT_MAX, OPTIONAL);

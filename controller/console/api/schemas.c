@@ -98,16 +98,8 @@ static int16_t cache_advance(struct schemas_copy *cache, struct request *request
 /* Makes the definition independent of the table, which other requests change. */
 static void copy_definition(struct schema_definition *definition, struct arena *arena)
 {
-    const struct schema_reference *shared = definition->references;
-
     arena_reset(arena);
-    definition->text = arena_copy_string(arena, definition->text);
-    definition->references = arena_need(arena, definition->reference_count + 1, sizeof(*shared));
-    for (size_t i = 0; i < definition->reference_count; i++) {
-        definition->references[i] = (struct schema_reference){.name = arena_copy_string(arena, shared[i].name),
-                                                              .subject = arena_copy_string(arena, shared[i].subject),
-                                                              .version = shared[i].version};
-    }
+    schema_definition_move(definition, arena_need(arena, schema_definition_size(definition) + 1, 1));
 }
 
 /* Registries write to the first partition only. */

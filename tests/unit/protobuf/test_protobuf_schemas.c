@@ -157,7 +157,7 @@ static void messages_are_found_by_name_and_by_indexes(void **state UNUSED)
     assert_int_equal(PROTOBUF_FORMAT.find_message(schema, STRING_NULL, &found, &problem), STATUS_OK);
     assert_true(string_is(PROTOBUF_FORMAT.name(schema, &found), "p.A"));
     assert_int_equal(PROTOBUF_FORMAT.find_message(schema, STRING("C"), &found, &problem), STATUS_OK);
-    assert_true(found.count == 2 && found.at[0] == 1 && found.at[1] == 1);
+    assert_true(found.count == 2 && found.at[0] == 1 && found.at[1] == 0);
     assert_int_equal(PROTOBUF_FORMAT.find_message(schema, STRING("p.B.X"), &found, &problem), STATUS_OK);
     assert_true(string_is(PROTOBUF_FORMAT.name(schema, &found), "p.B.X"));
     assert_int_equal(PROTOBUF_FORMAT.find_message(schema, STRING("X"), &found, &problem), STATUS_INVALID);
@@ -165,9 +165,11 @@ static void messages_are_found_by_name_and_by_indexes(void **state UNUSED)
     assert_int_equal(PROTOBUF_FORMAT.find_message(schema, STRING("MEntry"), &found, &problem), STATUS_INVALID);
     assert_contains(problem.text, "no message MEntry; its first is p.A");
 
-    /* A writer that does not count the map's entry. */
-    found = (struct message_indexes){.count = 2, .at = {1, 0}};
-    assert_true(string_is(PROTOBUF_FORMAT.name(schema, &found), "p.B.C"));
+    found = (struct message_indexes){.count = 2, .at = {1, 1}};
+    assert_true(string_is(PROTOBUF_FORMAT.name(schema, &found), "p.B.X"));
+    /* A writer that counts the map's entry. */
+    found.at[1] = 2;
+    assert_true(string_is(PROTOBUF_FORMAT.name(schema, &found), "p.B.X"));
     found.at[1] = 3;
     assert_null(PROTOBUF_FORMAT.name(schema, &found).data);
     assert_int_equal(PROTOBUF_FORMAT.decode(schema, &found, bytes_of("", 0), NULL, &out, &problem), STATUS_INVALID);

@@ -57,7 +57,7 @@ static enum status give(struct world *w, const char *name, const char *text, con
     const struct schema_file file = {.name = string_of(name), .text = quoted(&w->schemas, text)};
     const struct given_schema given = {
         .files = &file, .file_count = 1, .message = string_of(message), .type = SCHEMA_UNKNOWN};
-    const struct codec_options options = {.given[RECORD_VALUE] = given};
+    const struct codec_options options = {.source = &w->schemas.source, .given[RECORD_VALUE] = given};
 
     codec_destroy(w->codec);
     return codec_create(&options, &w->codec, &w->problem);
@@ -223,6 +223,116 @@ static void a_given_schema_reads_records_with_and_without_framing(void **state)
     assert_mentions(w->problem.text, "the AVRO schema cannot be used");
 }
 
+static void eight_bytes_are_decoded_only_with_a_schema_of_the_topic(void **state)
+{
+    struct world *w = *state;
+    const struct bytes both = BYTES(PREFIX("\5") "\4ab");
+    const struct record moved[] = {
+        {.key = both, .value = BYTES(PREFIX("\6") "\2")},
+        {.key = both, .headers = one_header(&w->schemas, "__dlq.errors.topic", BYTES("cars"))}};
+    const struct schema_selection selection = {.names = {STRING("a")}, .count = 1};
+    struct decoded decoded;
+
+    put_schema(&w->schemas, "cars-key", 1, 5, "'string'", "");
+    put_schema(&w->schemas, "cars-value", 1, 6, "'int'", "");
+    put_schema(&w->schemas, "plates", 1, 7, "'string'", "");
+    for (size_t i = 0; i < ARRAY_COUNT(moved); i++) {
+        codec_set_topic(w->codec, STRING("trips"));
+        assert_null(decode(w, RECORD_KEY, both, DECODED_INTEGER, "84173154").problem.data);
+        codec_set_topic(w->codec, STRING("failed"));
+        codec_decode(w->codec, &moved[i], RECORD_KEY, &decoded);
+        assert_text(decoded.json, "\"ab\"");
+    }
+    codec_set_topic(w->codec, STRING("trips"));
+    assert_null(codec_excerpt(w->codec, &(struct record){.key = both}, RECORD_KEY, &selection).data);
+    assert_null(decode(w, RECORD_KEY, BYTES(PREFIX("\5") "\0\0\0"), DECODED_INTEGER, "83886080").problem.data);
+    assert_null(decode(w, RECORD_KEY, BYTES(PREFIX("\x10") "\0\0\0"), DECODED_INTEGER, "268435456").problem.data);
+    assert_mentions(decode(w, RECORD_VALUE, both, DECODED_RAW, "").problem.data, "may be an integer");
+    decode(w, RECORD_KEY, BYTES(PREFIX("\7") "\4ab"), DECODED_SCHEMA, "'ab'");
+    codec_set_topic(w->codec, STRING("west.cars"));
+    decode(w, RECORD_KEY, both, DECODED_SCHEMA, "'ab'");
+    codec_set_topic(w->codec, STRING("cars"));
+    decode(w, RECORD_KEY, both, DECODED_SCHEMA, "'ab'");
+    assert_true(decode(w, RECORD_KEY, BYTES(PREFIX("\x10") "\0\0\0"), DECODED_INTEGER, "268435456").missing);
+}
+
+static void the_registered_schema_wins_over_a_file(void **state)
+{
+    struct world *w = *state;
+    struct encoded encoded;
+
+    put_schema(&w->schemas, "lights-value", 1, 5, "{'type':'enum','name':'L','symbols':['RED','GREEN']}", "");
+    put_schema(&w->schemas, "other-value", 1, 6, "'int'", "");
+    assert_int_equal(give(w, "", "{'type':'enum','name':'L','symbols':['RED','AMBER','GREEN']}", NULL), STATUS_OK);
+    codec_set_topic(w->codec, STRING("copied"));
+    assert_false(decode(w, RECORD_VALUE, BYTES(PREFIX("\5") "\2"), DECODED_SCHEMA, "'GREEN'").unverified);
+    assert_true(decode(w, RECORD_VALUE, BYTES(PREFIX("\6") "\2"), DECODED_SCHEMA, "'AMBER'").unverified);
+    assert_true(decode(w, RECORD_VALUE, BYTES(PREFIX("\7") "\2"), DECODED_SCHEMA, "'AMBER'").unverified);
+    assert_false(decode(w, RECORD_VALUE, BYTES("\2"), DECODED_SCHEMA, "'AMBER'").unverified);
+    assert_int_equal(encode(w, (struct schema_key){.id = 5}, "'GREEN'", &encoded), STATUS_OK);
+    assert_true(bytes_equal(encoded.data, BYTES(PREFIX("\5") "\2")));
+    assert_int_equal(give(w, "", PROTO_SCHEMA, "B"), STATUS_OK);
+    decode(w, RECORD_VALUE, BYTES(PREFIX("\2") "\0\x08\x05"), DECODED_SCHEMA, "{'x':5}");
+}
+
+static void avro_files_may_have_comments(void **state)
+{
+    struct world *w = *state;
+
+    assert_int_equal(give(w, "", "/*/ ' */ {'doc':'\\'http://x/*', // ,\n'type':'int'} // end", NULL), STATUS_OK);
+    decode(w, RECORD_VALUE, BYTES("\2"), DECODED_SCHEMA, "1");
+    assert_int_equal(give(w, "a.avsc", "'int' /* open", NULL), STATUS_INVALID);
+}
+
+static void encoding_keeps_the_type(void **state)
+{
+    static const struct {
+        int32_t id;
+        const char *decoded_as;
+        const char *message;
+        const char *stored; /* NULL: refused */
+    } cases[] = {{2, "p.B", "", "p.B"},          {2, "q.B", "", "p.B"}, {2, "p.B", "B", "p.B"},
+                 {2, "p.B", "A", NULL},          {2, "C", "", NULL},    {2, "C", "B", "p.B"},
+                 {1, "q.User", "", "shop.User"}, {1, "C", "", NULL},    {1, "C", "shop.User", "shop.User"},
+                 {5, "shop.User", "", ""},       {5, "C", "", NULL}};
+    struct world *w = *state;
+    struct encoded encoded;
+    struct decoded decoded;
+
+    put_schema(&w->schemas, "union", 1, 5, "['null'," USER_SCHEMA "]", "");
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        const struct encode_request request = {.json = string_of(cases[i].id == 2 ? "{}" : USER_JSON),
+                                               .schema = {.id = cases[i].id},
+                                               .message = string_of(cases[i].message),
+                                               .decoded_as = string_of(cases[i].decoded_as)};
+
+        assert_int_equal(codec_encode(w->codec, &request, &encoded, &w->problem),
+                         cases[i].stored != NULL ? STATUS_OK : STATUS_INVALID);
+        if (cases[i].stored != NULL) {
+            codec_decode(w->codec, &(struct record){.value = encoded.data}, RECORD_VALUE, &decoded);
+            assert_text(decoded.name, cases[i].stored);
+        }
+    }
+}
+
+static void rules_that_transform_are_not_skipped(void **state)
+{
+    struct world *w = *state;
+    struct encoded encoded;
+
+    put_schema(&w->schemas, "r", 1, 5, "'int'", ",'ruleSet':{'domainRules':[{'name':'mask','mode':'WRITE'}]}");
+    put_schema(&w->schemas, "r", 2, 6, "'int'", ",'ruleSet':{'encodingRules':[{'name':'seal'}]}");
+    put_schema(&w->schemas, "r", 3, 7, "'int'",
+               ",'ruleSet':{'domainRules':[{'disabled':true},{'mode':'READ'},{'kind':'CONDITION'}]}");
+    assert_int_equal(encode(w, (struct schema_key){.id = 5}, "1", &encoded), STATUS_UNSUPPORTED);
+    assert_mentions(w->problem.text, "mask");
+    assert_int_equal(encode(w, (struct schema_key){.id = 7}, "1", &encoded), STATUS_OK);
+    decode(w, RECORD_VALUE, BYTES(PREFIX("\5") "\2"), DECODED_SCHEMA, "1");
+    assert_mentions(decode(w, RECORD_VALUE, BYTES(PREFIX("\6") "\2"), DECODED_RAW, "").problem.data, "seal");
+    assert_int_equal(give(w, "", "'int'", NULL), STATUS_OK);
+    assert_int_equal(encode(w, (struct schema_key){.id = 6}, "1", &encoded), STATUS_UNSUPPORTED);
+}
+
 static void json_schema_refuses_only_invalid_values(void **state)
 {
     static const struct {
@@ -278,6 +388,11 @@ int main(void)
         TEST(without_a_schema_it_shows_what_it_can),
         TEST(keys_that_look_like_ids_neither_flood_the_source_nor_hide_values),
         TEST(a_given_schema_reads_records_with_and_without_framing),
+        TEST(eight_bytes_are_decoded_only_with_a_schema_of_the_topic),
+        TEST(the_registered_schema_wins_over_a_file),
+        TEST(avro_files_may_have_comments),
+        TEST(encoding_keeps_the_type),
+        TEST(rules_that_transform_are_not_skipped),
         TEST(json_schema_refuses_only_invalid_values),
     };
 

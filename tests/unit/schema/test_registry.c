@@ -100,6 +100,11 @@ static void schemas_are_found_by_id_guid_and_subject(void **state)
     assert_int_equal(look_up(source, (struct schema_key){.guid = {{0xab}}}, 200, plain), STATUS_OK);
     assert_mentions(server.request, "GET /api/schemas/guids/ab000000-0000-0000-0000-000000000000 ");
     assert_text(definition.text, "\"int\"");
+    assert_int_equal(look_up(source, (struct schema_key){.id = 7, .versions = true}, 200,
+                             "[{\"subject\":\"a-key\",\"version\":2}]"),
+                     STATUS_OK);
+    assert_mentions(server.request, "GET /api/schemas/ids/7/versions?deleted=true ");
+    assert_text(definition.references[0].subject, "a-key");
     registry_close(source);
 
     source = open_registry("", (struct registry_options){.token = "abc"});

@@ -117,6 +117,46 @@ static void a_copy_has_names_and_guids_without_texts(void **state)
     schema_table_destroy(copy);
 }
 
+static void the_first_schema_keeps_a_contested_id(void **state)
+{
+    const struct schema_key loser = {.subject = STRING("b"), .version = 1};
+    struct schema_definition definition;
+    struct schema_problem problem;
+    struct schemas s;
+
+    (void)state;
+    schemas_init(&s, SCHEMA_TABLE_TEXTS, SIZE_MAX);
+    put_schema(&s, "a", 1, 4, "first", "");
+    put_schema(&s, "b", 1, 4, "second", "");
+    put_schema(&s, "c", 1, 4, "third", "");
+    put_schema(&s, "a", 1, 4, "first", ",'deleted':true");
+    struct schema_table *copy = schema_table_copy(s.table);
+
+    assert_int_equal(schema_table_lookup(copy, &loser, &definition, &problem), STATUS_OK);
+    assert_text(definition.text, "first");
+    schema_table_destroy(copy);
+    replay(&s, "{'keytype':'SCHEMA','subject':'b','version':1}", NULL);
+    assert_text(by_id(s.table, 4)->definition.text, "first");
+    replay(&s, "{'keytype':'SCHEMA','subject':'a','version':1}", NULL);
+    assert_text(by_id(s.table, 4)->definition.text, "third");
+    schemas_deinit(&s);
+}
+
+static void guids_cover_metadata_and_rules(void **state)
+{
+    struct schemas s;
+
+    (void)state;
+    schemas_init(&s, SCHEMA_TABLE_NAMES, SIZE_MAX);
+    put_schema(&s, "a", 1, 1, "x", ",'metadata':{'properties':{'k':'v'},'tags':{'f':['P','Q']}}");
+    put_schema(&s, "a", 2, 2, "x", ",'ruleSet':{'domainRules':[{'disabled':true,'params':{'k':'v'},'name':'r'}]}");
+    put_schema(&s, "a", 3, 3, "x", ",'metadata':{'sensitive':['k']},'md5':'ASNFZ4mrze8BI0VniavN7w=='");
+    assert_int_equal(id_of_guid(s.table, "fb7f0ce6-4e76-edae-34bf-e2072c56d143"), 1); /* of x\1fPQkv */
+    assert_int_equal(id_of_guid(s.table, "3420dfc4-1948-26e1-f24e-f4659dcc12b6"), 2); /* of x\1rkv\1 */
+    assert_int_equal(id_of_guid(s.table, GUID), 3);
+    schemas_deinit(&s);
+}
+
 static void a_full_table_does_not_deny_that_a_schema_exists(void **state)
 {
     struct schema_definition definition;
@@ -184,6 +224,8 @@ int main(void)
         cmocka_unit_test(subjects_are_deleted_and_cleared),
         cmocka_unit_test(foreign_and_malformed_records_change_nothing),
         cmocka_unit_test(a_copy_has_names_and_guids_without_texts),
+        cmocka_unit_test(the_first_schema_keeps_a_contested_id),
+        cmocka_unit_test(guids_cover_metadata_and_rules),
         cmocka_unit_test(a_full_table_does_not_deny_that_a_schema_exists),
         cmocka_unit_test(frames_are_read_from_prefixes_and_headers),
     };
