@@ -34,9 +34,9 @@ enum status log_write_earlier_producers(struct partition_log *log, int64_t offse
     partition_log_encode_earlier_producers(log, offset, SIZE_MAX, &contents);
     enum status status = segment_write_part(&log->files, offset, SEGMENT_PRODUCERS, buffer_bytes(&contents));
 
-    /* Deleting is what frees a full disk, and it waits for this file. */
+    /* However small the segment is, its producers are worth all of the reserve that retention may use. */
     while (status == STATUS_NO_SPACE && partition_log_producer_count(log) > 0 &&
-           space_reserve_release_for(log->files.disk, log->files.directory)) {
+           space_reserve_release_for_retention(log->files.disk, log->files.directory, UINT64_MAX)) {
         released = true;
         status = segment_write_part(&log->files, offset, SEGMENT_PRODUCERS, buffer_bytes(&contents));
     }
@@ -56,6 +56,8 @@ enum status log_load_earlier_producers(struct partition_log *log)
     size_t size;
 
     log->earlier.missing = false;
+    /* Without a snapshot, the state that the file was to hold is gone. */
+    log->earlier.unsaved = log->earlier.unsaved && offset > 0 && log->saved.snapshot_offset != OFFSET_NONE;
     if (offset == 0 || log->saved.snapshot_offset != OFFSET_NONE) {
         return STATUS_OK;
     }

@@ -4,7 +4,9 @@
  * .snapshot is not enough for that: a roll may skip it, and a new replica has none. A tiered log therefore makes
  * OFFSET.producers durable before the segment at OFFSET becomes its first, and a follower that restarts its log gets
  * the file from the leader. The file has the format of a snapshot (producer_snapshot_encode_before). It lacks the
- * transactions that were open at OFFSET, so it is read only for the first segment, and only if no snapshot applies. */
+ * transactions that were open at OFFSET, so it is read only for the first segment, and only if no snapshot applies.
+ *
+ * If the disk is full and the reserve does not help, the order is reversed, since only deleting can make room. */
 #ifndef LOG_EARLIER_PRODUCERS_H
 #define LOG_EARLIER_PRODUCERS_H
 

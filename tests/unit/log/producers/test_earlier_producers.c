@@ -108,24 +108,47 @@ static void fail_next_call_for_space(struct world *world)
     world->faults.fail_at = world->faults.calls + 1;
 }
 
+/* Deletes the first segment on a full disk whose reserve has only this file. */
+static void delete_on_full_disk(struct world *world, const char *reserve)
+{
+    fill(world);
+    assert_int_equal(log_remove_snapshots(world->log), STATUS_OK);
+    assert_int_equal(disk_write_file(&world->memory.disk, reserve, FILE_WRITE | FILE_CREATE, bytes_of("x", 1)),
+                     STATUS_OK);
+    fail_next_call_for_space(world);
+    assert_int_equal(partition_log_delete_before(world->log, 6, 6), STATUS_OK);
+    world->log_start = 6;
+    world_work(world);
+    assert_int_equal(world_count_files(world, ".log"), 3);
+}
+
 static void on_a_full_disk_the_file_takes_space_from_the_reserve(void **state)
 {
     struct world *world = *state;
 
-    fill(world);
-    assert_int_equal(log_remove_snapshots(world->log), STATUS_OK);
-    fail_next_call_for_space(world);
-    assert_int_equal(partition_log_delete_before(world->log, 6, 6), STATUS_NO_SPACE);
-    assert_int_equal(world_count_files(world, ".log"), 4);
+    delete_on_full_disk(world, WORLD_AROUND "/.millrace_reserve.4");
+    assert_null(memory_disk_contents(&world->memory, WORLD_AROUND "/.millrace_reserve.4"));
+    world_crash(world, MEMORY_CRASH_LOSES);
+    world_open(world, false);
+    expect_earlier_batches(world);
+}
 
-    assert_int_equal(disk_write_file(&world->memory.disk, WORLD_AROUND "/.millrace_reserve.0", FILE_WRITE | FILE_CREATE,
-                                     bytes_of("x", 1)), STATUS_OK);
+/* The first four files of the reserve are for the next start. */
+static void without_a_reserve_the_segment_makes_room_for_the_file(void **state)
+{
+    struct world *world = *state;
+
+    delete_on_full_disk(world, WORLD_AROUND "/.millrace_reserve.3");
+    assert_non_null(memory_disk_contents(&world->memory, WORLD_AROUND "/.millrace_reserve.3"));
     fail_next_call_for_space(world);
     (void)partition_log_maintain(world->log, world->wall_ms, 6);
-    world->log_start = 6;
     world_work(world);
-    assert_null(memory_disk_contents(&world->memory, WORLD_AROUND "/.millrace_reserve.0"));
-    assert_int_equal(world_count_files(world, ".log"), 3);
+    assert_int_equal(world_count_files(world, ".deleted"), 0);
+    assert_int_equal(world_count_files(world, ".producers"), 0);
+
+    (void)partition_log_maintain(world->log, world->wall_ms, 6);
+    world_work(world);
+    assert_false(world->log->earlier.unsaved);
     world_crash(world, MEMORY_CRASH_LOSES);
     world_open(world, false);
     expect_earlier_batches(world);
@@ -178,6 +201,7 @@ int main(void)
         LOG_TEST(deleted_batches_are_known_after_a_power_failure),
         LOG_TEST(a_segment_stays_until_the_file_is_durable),
         LOG_TEST(on_a_full_disk_the_file_takes_space_from_the_reserve),
+        LOG_TEST(without_a_reserve_the_segment_makes_room_for_the_file),
         LOG_TEST(a_producer_whose_window_is_lost_resumes_in_order),
         LOG_TEST(a_restarted_follower_knows_the_batches_before_its_start),
         LOG_TEST(the_size_limit_leaves_out_the_oldest_batches),
