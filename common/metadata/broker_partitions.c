@@ -24,9 +24,10 @@ static int holdings_compare(const void *item, const void *key)
 static void *holdings_clone(const void *item)
 {
     const struct holdings_item *from = item;
-    struct holdings_item *copy = memory_copy(from, sizeof(*from));
+    struct holdings_item *copy = memory_alloc_zero(1, sizeof(*copy));
 
     counted_init(&copy->counted);
+    copy->image = from->image;
     ordered_copy(&copy->topics, &from->topics);
     copy->image.directories =
         memory_copy(from->image.directories, (size_t)from->image.directory_count * sizeof(*from->image.directories));
