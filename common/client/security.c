@@ -210,6 +210,7 @@ static enum status read_sasl(struct client_security *security, const struct prop
     if (identity->mechanism == SASL_OAUTHBEARER) {
         return read_bearer(security, given, problem);
     }
+    identity->cache = arena_need(&security->arena, 1, sizeof(*identity->cache));
     identity->delegated = jaas.delegated && name == NULL;
     identity->name = name != NULL ? string_of(name) : jaas.username;
     identity->password = password != NULL ? string_of(password) : jaas.password;

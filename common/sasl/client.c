@@ -3,6 +3,8 @@
 
 #include "common/base/base64.h"
 
+#include <stdatomic.h>
+
 #define ARENA_MAX ((size_t)1024 * 1024)
 #define MESSAGE_MAX 8192
 
@@ -37,6 +39,32 @@ static struct bytes write_first(struct sasl_client *client)
     return bytes_of_string(arena_format(&client->arena, "n,,%.*s", STRING_ARGS(client->first_bare)));
 }
 
+static void salt_password(const struct sasl_client *client, const struct scram_challenge *challenge,
+                          struct scram_key *salted)
+{
+    const struct bytes password = bytes_of_string(client->identity->password);
+    struct sasl_key_cache *cache = client->identity->cache;
+    struct scram_key source = {{0}};
+    bool cached = false;
+
+    scram_hmac(client->mechanism, password, challenge->salt, &source);
+    if (cache != NULL && !atomic_exchange(&cache->busy, true)) {
+        cached = cache->iterations == challenge->iterations && scram_equal(&cache->source, &source, sizeof(source));
+        *salted = cache->salted;
+        atomic_store(&cache->busy, false);
+    }
+    if (!cached) {
+        scram_salt_password(client->mechanism, password, challenge->salt, challenge->iterations, salted);
+    }
+    if (!cached && cache != NULL && !atomic_exchange(&cache->busy, true)) {
+        cache->iterations = challenge->iterations;
+        cache->source = source;
+        cache->salted = *salted;
+        atomic_store(&cache->busy, false);
+    }
+    scram_cleanse(&source, sizeof(source));
+}
+
 static enum status write_final(struct sasl_client *client, struct string answer, struct bytes *message)
 {
     const size_t size = scram_key_size(client->mechanism);
@@ -55,8 +83,7 @@ static enum status write_final(struct sasl_client *client, struct string answer,
     }
     final = arena_format(&client->arena, "c=biws,r=%.*s", STRING_ARGS(challenge.nonce));
     text = scram_signed_text(client->first_bare, answer, final, &client->arena);
-    scram_salt_password(client->mechanism, bytes_of_string(client->identity->password), challenge.salt,
-                        challenge.iterations, &salted);
+    salt_password(client, &challenge, &salted);
     scram_prove(client->mechanism, &salted, text, &proof);
     scram_make_keys(client->mechanism, &salted, &credential);
     scram_hmac(client->mechanism, bytes_of(credential.server_key.data, size), bytes_of_string(text),

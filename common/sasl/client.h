@@ -8,6 +8,15 @@
 /* A server that demands more SCRAM iterations is rejected. */
 #define SASL_CLIENT_ITERATIONS_MAX 1000000
 
+/* The salted password of an identity's last SCRAM exchange (RFC 5802, section 5.1). A node opens connections from each
+ * loop to each other node, and all of those name the same salt. All zero: it is empty. */
+struct sasl_key_cache {
+    _Atomic bool busy; /* a thread uses the other fields; others do without the cache meanwhile */
+    int32_t iterations;
+    struct scram_key source; /* the HMAC of the salt under the password */
+    struct scram_key salted;
+};
+
 /* The credentials with which a process authenticates to servers. */
 struct sasl_identity {
     enum sasl_mechanism mechanism;
@@ -18,6 +27,7 @@ struct sasl_identity {
      * there is none. Called on a worker for each authentication, so that a renewed token is used. */
     struct string (*bearer_token)(const struct sasl_identity *identity, struct arena *arena);
     bool delegated; /* SCRAM only: name and password are the id and the HMAC of a delegation token */
+    struct sasl_key_cache *cache; /* borrowed; may be NULL */
 };
 
 struct sasl_client {

@@ -30,7 +30,7 @@ struct authenticator {
     bool authenticated;  /* further bytes are the user's */
     bool handshake_done; /* the mechanism is agreed on */
     bool working;        /* a worker has the exchange */
-    bool user_closed;
+    _Atomic bool user_closed; /* the worker reads it */
     bool stream_closed;  /* while a worker had the exchange, so step_done frees the authenticator */
     enum status why;     /* the failure for which we closed the stream */
     uint64_t renewal_ns; /* when the session is due for renewal, on env_clock_ns; 0: never */
@@ -133,7 +133,10 @@ static void run_step(struct env_job *job)
 {
     struct authenticator *auth = CONTAINER_OF(job, struct authenticator, job);
 
-    auth->status = sasl_client_step(&auth->exchange, auth->challenge, &auth->message);
+    /* Hashing for connections that have timed out in the queue would make their successors time out too. */
+    if (!auth->user_closed) {
+        auth->status = sasl_client_step(&auth->exchange, auth->challenge, &auth->message);
+    }
 }
 
 static void step_done(struct env_job *job)

@@ -74,7 +74,7 @@ static void use_token(struct bytes input)
     const struct bytes name = fuzz_take(&input, fuzz_u16(&input) % SCRAM_NAME_MAX);
     const struct bytes extensions = fuzz_take(&input, input.size % SASL_MESSAGE_MAX);
     struct sasl_identity identity = {(flags & 1) != 0 ? SASL_SCRAM_SHA_512 : SASL_SCRAM_SHA_256,
-                                     {(const char *)name.data, name.size}, STRING_NULL, secret, NULL, false};
+                                     {(const char *)name.data, name.size}, STRING_NULL, secret, NULL, false, NULL};
     struct sasl_client client;
     struct sasl_server server;
     struct bytes message;
@@ -101,7 +101,8 @@ static void use_token(struct bytes input)
 
 static void talk_to_client(struct bytes input)
 {
-    const struct sasl_identity identity = {SASL_SCRAM_SHA_256, STRING(USER), STRING(PASSWORD), secret, NULL, false};
+    const struct sasl_identity identity = {
+        .mechanism = SASL_SCRAM_SHA_256, .name = STRING(USER), .password = STRING(PASSWORD), .secret = secret};
     struct sasl_client client;
     struct bytes message;
     struct buffer challenge;

@@ -224,7 +224,8 @@ static enum status sign_in(struct fixture *fixture, enum sasl_mechanism mechanis
         rpc_client_close(fixture->client);
         world_run(&fixture->world);
     }
-    fixture->identity = (struct sasl_identity){mechanism, string_of(name), string_of(password), secret, NULL, false};
+    fixture->identity =
+        (struct sasl_identity){mechanism, string_of(name), string_of(password), secret, NULL, false, NULL};
     fixture->opened = false;
     fixture->why = STATUS_OK;
     fixture->client = rpc_client_open(world_env(&fixture->world, 0), &options, &HANDLER, fixture);
@@ -269,6 +270,32 @@ static void a_client_may_go_while_it_signs_in(void **state)
     assert_false(fixture->opened);
 }
 
+static void nothing_is_hashed_for_a_closed_connection(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct rpc_client_options options = {.host = "here", .port = 9, .identity = &fixture->identity,
+                                               .client_id = "tester", .connect_timeout_ms = 3000,
+                                               .response_size_max = 100000};
+    static struct sasl_key_cache cache;
+
+    fixture->identity =
+        (struct sasl_identity){SASL_SCRAM_SHA_512, STRING("node"), STRING("shared"), secret, NULL, false, &cache};
+    for (uint32_t turns = 0; cache.iterations == 0; turns++) {
+        assert_true(turns < 100);
+        fixture->client = rpc_client_open(world_env(&fixture->world, 0), &options, &HANDLER, fixture);
+        for (uint32_t i = 0; i < turns; i++) {
+            fixture->world.hold_jobs = i + 1 == turns;
+            world_turn(&fixture->world, i % 2);
+        }
+        const int32_t before = cache.iterations;
+
+        rpc_client_close(fixture->client);
+        fixture->world.hold_jobs = false;
+        world_run(&fixture->world);
+        assert_int_equal(cache.iterations, before);
+    }
+}
+
 static void each_message_of_a_login_has_its_own_timeout(void **state)
 {
     struct fixture *fixture = *state;
@@ -278,7 +305,7 @@ static void each_message_of_a_login_has_its_own_timeout(void **state)
     uint32_t taken_ms = 0;
 
     fixture->identity =
-        (struct sasl_identity){SASL_SCRAM_SHA_512, STRING("node"), STRING("shared"), secret, NULL, false};
+        (struct sasl_identity){SASL_SCRAM_SHA_512, STRING("node"), STRING("shared"), secret, NULL, false, NULL};
     fixture->client = rpc_client_open(world_env(&fixture->world, 0), &options, &HANDLER, fixture);
     for (; !fixture->opened && fixture->client != NULL; taken_ms++) {
         fixture->world.now_ns += NS_PER_MS;
@@ -628,6 +655,7 @@ int main(void)
         TEST(clients_sign_in),
         TEST(each_message_of_a_login_has_its_own_timeout),
         TEST(a_client_may_go_while_it_signs_in),
+        TEST(nothing_is_hashed_for_a_closed_connection),
         TEST(a_storm_of_logins_serves_the_newest_and_none_that_has_left),
         TEST(the_second_message_of_scram_passes_new_logins),
         TEST(nothing_is_answered_before),

@@ -28,6 +28,7 @@ struct world {
     struct sasl_users users;
     struct sasl_server server;
     struct sasl_identity identity;
+    struct sasl_key_cache cache;
     struct sasl_client client;
 };
 
@@ -62,7 +63,8 @@ static void keep(struct world *world, enum sasl_mechanism mechanism)
     struct scram_key salted;
 
     world->kept.mechanism = mechanism;
-    scram_salt_password(mechanism, bytes_of_string(STRING(PASSWORD)), world->kept.credential.salt, 4096, &salted);
+    scram_salt_password(mechanism, bytes_of_string(STRING(PASSWORD)), world->kept.credential.salt,
+                        world->kept.credential.iterations, &salted);
     scram_make_keys(mechanism, &salted, &world->kept.credential);
 }
 
@@ -75,7 +77,7 @@ static enum sasl_result talk(struct world *world, enum sasl_mechanism mechanism,
     struct bytes message;
 
     sasl_server_init(&world->server, mechanism, number);
-    world->identity = (struct sasl_identity){mechanism, name, password, secret, NULL, false};
+    world->identity = (struct sasl_identity){mechanism, name, password, secret, NULL, false, &world->cache};
     sasl_client_init(&world->client, &world->identity, number);
     while (result == SASL_CONTINUE) {
         *client = sasl_client_step(&world->client, answer, &message);
@@ -100,6 +102,24 @@ static enum sasl_result sign_in(struct world *world, enum sasl_mechanism mechani
     sasl_server_deinit(&world->server);
     sasl_client_deinit(&world->client);
     return result;
+}
+
+/* A cached key is spoiled here, so that a login fails if it uses that. */
+static void a_password_is_hashed_again_only_for_another_challenge(void **state)
+{
+    struct world *world = *state;
+
+    for (int i = 0; i < 4; i++) {
+        const enum sasl_mechanism mechanism = i < 1 ? SASL_SCRAM_SHA_256 : SASL_SCRAM_SHA_512;
+
+        world->kept.credential.salt.size -= i == 2 ? 1 : 0;
+        world->kept.credential.iterations += i == 3 ? 1 : 0;
+        keep(world, mechanism);
+        assert_int_equal(sign_in(world, mechanism, "al,i=ce", PASSWORD), SASL_DONE);
+        assert_int_equal(sign_in(world, mechanism, "al,i=ce", PASSWORD), SASL_DONE);
+        world->cache.salted.data[0] ^= 1;
+        assert_int_not_equal(sign_in(world, mechanism, "al,i=ce", PASSWORD), SASL_DONE);
+    }
 }
 
 static void the_right_password_signs_in(void **state)
@@ -226,7 +246,7 @@ static void an_old_last_message_is_refused(void **state)
 
     keep(world, SASL_SCRAM_SHA_256);
     world->identity =
-        (struct sasl_identity){SASL_SCRAM_SHA_256, world->kept.name, STRING(PASSWORD), secret, NULL, false};
+        (struct sasl_identity){SASL_SCRAM_SHA_256, world->kept.name, STRING(PASSWORD), secret, NULL, false, NULL};
     sasl_client_init(&world->client, &world->identity, number);
     for (uint64_t i = 0; i < 2; i++) {
         sasl_server_init(&world->server, SASL_SCRAM_SHA_256, (uint64_t[2]){i, 0});
@@ -309,7 +329,7 @@ static void a_false_server_is_found_out(void **state)
 
     for (size_t i = 0; i < sizeof(answers) / sizeof(*answers); i++) {
         world->identity =
-            (struct sasl_identity){SASL_SCRAM_SHA_256, STRING("al"), STRING(PASSWORD), secret, NULL, false};
+            (struct sasl_identity){SASL_SCRAM_SHA_256, STRING("al"), STRING(PASSWORD), secret, NULL, false, NULL};
         sasl_client_init(&world->client, &world->identity, number);
         assert_int_equal(sasl_client_step(&world->client, BYTES_NULL, &message), STATUS_OK);
         challenge = arena_format(&world->client.arena, "r=%.*sxyz,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096",
@@ -325,6 +345,7 @@ int run_exchange_tests(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(the_right_password_signs_in, set_up),
+        cmocka_unit_test_setup(a_password_is_hashed_again_only_for_another_challenge, set_up),
         cmocka_unit_test_setup(plain_is_refused_in_kafkas_words, set_up),
         cmocka_unit_test_setup(broken_first_messages_are_refused, set_up),
         cmocka_unit_test_setup(nobody_has_a_salt_too, set_up),
