@@ -60,11 +60,6 @@ static void append_option(struct buffer *out, const char *name)
     }
 }
 
-static bool begins(struct string text, const char *with)
-{
-    return text.size >= strlen(with) && memcmp(text.data, with, strlen(with)) == 0;
-}
-
 /* What stands for "millrace " before `rest` of a command. Commands of `dev` and `profile` need no servers. */
 static void append_program(struct buffer *out, struct string rest)
 {
@@ -74,7 +69,8 @@ static void append_program(struct buffer *out, struct string rest)
     }
     text_append_word(out, string_of(called->program));
     buffer_append(out, " ", 1);
-    if (!begins(rest, "dev ") && !begins(rest, "profile ") && !begins(rest, "--")) {
+    if (!string_starts_with(rest, STRING("dev ")) && !string_starts_with(rest, STRING("profile ")) &&
+        !string_starts_with(rest, STRING("--"))) {
         append_option(out, "profile");
         append_option(out, "bootstrap");
         append_option(out, "controllers");

@@ -40,14 +40,9 @@ struct string acl_parse_host(struct string text, struct arena *arena)
     return string_equal(text, ACL_WILDCARD) ? ACL_WILDCARD : STRING_NULL;
 }
 
-static bool begins_with(struct string text, struct string prefix)
-{
-    return text.size >= prefix.size && memcmp(text.data, prefix.data, prefix.size) == 0;
-}
-
 bool acl_names_user(struct string principal)
 {
-    return begins_with(principal, STRING("User:")) && !string_is(principal, "User:");
+    return string_starts_with(principal, STRING("User:")) && !string_is(principal, "User:");
 }
 
 bool acl_operation_applies(const struct acl *acl)
@@ -88,10 +83,10 @@ const char *acl_input_problem(const struct acl *acl)
     if (acl->principal.data[acl->principal.size - 1] == '*' && !string_equal(acl->principal, ACL_EVERY_PRINCIPAL)) {
         return "a user is one name, or * for everybody; a prefix does not match users";
     }
-    if (begins_with(acl->principal, STRING("User: ")) || acl->principal.data[acl->principal.size - 1] == ' ') {
+    if (string_starts_with(acl->principal, STRING("User: ")) || acl->principal.data[acl->principal.size - 1] == ' ') {
         return "the user's name begins or ends with a space";
     }
-    if (begins_with(acl->principal, STRING("User:Group:"))) {
+    if (string_starts_with(acl->principal, STRING("User:Group:"))) {
         return "there are no groups of users; add the ACL for each user";
     }
     if (!string_equal(acl->host, ACL_WILDCARD) && !ip_address_parse(acl->host, &address)) {

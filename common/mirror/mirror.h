@@ -170,10 +170,6 @@ bool mirror_partition_find(const struct image *image, struct string topic, int32
 /* The number of the topic's stopped partitions. If there is one, *first is the lowest. */
 int32_t mirror_stopped_count(const struct image *image, const struct mirror_topic *topic,
                              struct mirror_partition *first);
-/* For image_changes.config_changed: the topic that a resource of the types CONFIG_MIRROR_TOPIC and
- * CONFIG_MIRROR_PARTITION belongs to, and its partition or -1 for the whole topic. Null for other types. */
-struct string mirror_resource_topic(enum config_resource type, struct string resource, int32_t *index);
-
 /* This cluster may have handed out the producer ids below the result before it had a range of its own. Copied
  * producers with such ids are forgotten at promotion. 0 for a cluster that was created with mirroring. */
 int64_t mirror_low_producer_ids_end(const struct image *image);

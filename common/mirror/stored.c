@@ -300,20 +300,6 @@ int32_t mirror_stopped_count(const struct image *image, const struct mirror_topi
     return count;
 }
 
-struct string mirror_resource_topic(enum config_resource type, struct string resource, int32_t *index)
-{
-    const char *slash =
-        type == CONFIG_MIRROR_PARTITION && resource.size > 0 ? memchr(resource.data, '/', resource.size) : NULL;
-    const size_t size = slash != NULL ? (size_t)(slash - resource.data) : 0;
-
-    *index = -1;
-    if (slash == NULL) {
-        return type == CONFIG_MIRROR_TOPIC ? resource : STRING_NULL;
-    }
-    *index = (int32_t)number_of((struct string){slash + 1, resource.size - size - 1});
-    return (struct string){resource.data, size};
-}
-
 int64_t mirror_low_producer_ids_end(const struct image *image)
 {
     return number_of(image_config(image, CONFIG_BROKER, PRODUCER_IDS_RESOURCE, PRODUCER_IDS_KEY));

@@ -3,6 +3,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/memory.h"
+#include "common/base/string_list.h"
 #include "common/metadata/features.h"
 #include "common/metadata/move_marks.h"
 
@@ -167,7 +168,7 @@ static enum roster_state state_of(const struct roster_node *node, const struct i
     char text[16];
     const struct string name = {text, (size_t)snprintf(text, sizeof(text), "%d", node->id)};
 
-    if (balancer_list_has(maintenance, name)) {
+    if (string_list_has(maintenance, name)) {
         return ROSTER_MAINTENANCE;
     }
     if (!node->active) {

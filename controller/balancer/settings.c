@@ -11,19 +11,6 @@ struct string balancer_setting(const struct image *image, const struct config *c
     return text.data != NULL ? text : config_find(config, string_of(key))->value.text;
 }
 
-bool balancer_list_has(struct string list, struct string item)
-{
-    for (size_t begin = 0, end = 0; begin < list.size; begin = end + 1) {
-        for (end = begin; end < list.size && list.data[end] != ',';) {
-            end++;
-        }
-        if (string_equal((struct string){list.data + begin, end - begin}, item)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 struct balancer_settings balancer_settings_read(const struct image *image, const struct config *config)
 {
     const struct topic_config_sources sources = {.image = image, .config = config, .broker_id = -1};

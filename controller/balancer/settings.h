@@ -23,7 +23,5 @@ struct balancer_settings {
 struct balancer_settings balancer_settings_read(const struct image *image, const struct config *config);
 /* The text of any of the settings, borrowed from the image or the config; null for a list that is not set. */
 struct string balancer_setting(const struct image *image, const struct config *config, const char *key);
-/* Whether the text of a list setting has this item. */
-bool balancer_list_has(struct string list, struct string item);
 
 #endif

@@ -4,6 +4,7 @@
 #include "common/balance/racks.h"
 #include "common/base/ids.h"
 #include "common/base/memory.h"
+#include "common/base/string_list.h"
 #include "common/base/threshold.h"
 #include "common/env/env.h"
 #include "common/metadata/move_marks.h"
@@ -316,7 +317,7 @@ static void fill_plan(struct survey *survey, struct reassignment_plan *plan)
         const struct topic_image *topic = image_topic_at(survey->image, i);
         const struct topic_rules rules = {.racks = racks,
                                           .wait_isr = survey->goals != 0 ? safe_isr(survey, topic) : 0,
-                                          .excluded = balancer_list_has(excluded, topic_image_name(topic))};
+                                          .excluded = string_list_has(excluded, topic_image_name(topic))};
 
         add_topic(survey, plan, topic, &rules);
     }

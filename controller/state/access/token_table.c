@@ -1,6 +1,7 @@
 /* See token_table.h. */
 #include "controller/state/access/token_table.h"
 
+#include "common/base/integers.h"
 #include "common/config/token_keys.h"
 #include "common/env/env.h"
 #include "common/metadata/tokens.h"
@@ -14,23 +15,18 @@
 
 #include <stdlib.h>
 
-static int64_t earlier(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* The end of a period that begins now. The setting is its default and its limit. */
 static int64_t end_of_period(const struct decision *decision, int64_t wanted_ms, const char *setting)
 {
     const int64_t limit_ms = config_int64(decision->config, setting);
 
-    return time_ms_after(decision->now_ms, wanted_ms > 0 ? earlier(wanted_ms, limit_ms) : limit_ms);
+    return time_ms_after(decision->now_ms, wanted_ms > 0 ? int64_min(wanted_ms, limit_ms) : limit_ms);
 }
 
 static int64_t renewed_expiry(const struct decision *decision, const struct delegation_token_record *token,
                               int64_t wanted_ms)
 {
-    return earlier(token->max_timestamp, end_of_period(decision, wanted_ms, "delegation.token.expiry.time.ms"));
+    return int64_min(token->max_timestamp, end_of_period(decision, wanted_ms, "delegation.token.expiry.time.ms"));
 }
 
 static bool has_expired(const struct decision *decision, const struct delegation_token_record *token)
@@ -300,7 +296,7 @@ void token_table_expire(const struct decision *decision, struct string sender,
     } else if (has_expired(decision, token)) {
         response->error_code = ERROR_DELEGATION_TOKEN_EXPIRED;
     } else {
-        response->expiry_timestamp_ms = earlier(managed ? token->max_timestamp : token->expiration_timestamp,
+        response->expiry_timestamp_ms = int64_min(managed ? token->max_timestamp : token->expiration_timestamp,
                                                 time_ms_after(decision->now_ms, request->expiry_time_period_ms));
         put_token(decision, token, response->expiry_timestamp_ms);
     }
