@@ -57,8 +57,6 @@ foreach(library ${libraries})
     endif()
     # Tests link these libraries without the console, and with a controller link of their own.
     list(FILTER sources EXCLUDE REGEX "/(controller_monitor|controller_link)\\.c$")
-    # This file and the others of its library include two headers that each define a struct consumer_limits.
-    list(FILTER sources EXCLUDE REGEX "/schema_replay\\.c$")
     if(sources)
         string(APPEND listing "${library};${sources}\n")
         # An edit may add a name that needs other groups.

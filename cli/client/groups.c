@@ -4,6 +4,7 @@
 #include "cli/client/group_topics.h"
 #include "cli/client/offsets.h"
 #include "common/base/memory.h"
+#include "common/client/group_offsets.h"
 #include "common/wire/error.h"
 #include "wire/delete_groups.h"
 #include "wire/find_coordinator.h"
@@ -12,11 +13,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* With one group and names of topics, which every server has. */
-#define OFFSETS_VERSION 7
-/* The first versions that take many groups; this OffsetFetch still has names of topics. */
+/* The first version that takes many groups. */
 #define FIND_MANY_VERSION 4
-#define OFFSETS_MANY_VERSION 8
 #define GROUPS_PER_REQUEST 500
 
 void coordinator_complain(const struct kafka_call *call, const char *what)
@@ -98,11 +96,6 @@ bool group_delete(struct session *session, struct string group, int16_t *code)
 
 /* --- positions --- */
 
-static int16_t fetched_error(const void *response)
-{
-    return ((const struct offset_fetch_response *)response)->error_code;
-}
-
 void group_positions_sort(struct group_positions *positions)
 {
     if (positions->count > 0) {
@@ -153,50 +146,51 @@ void group_positions_measure(struct session *session, struct group_positions *gr
     buffer_deinit(&all);
 }
 
-static void take_positions(const struct offset_fetch_response *body, struct group_positions *positions)
+static void add_position(void *positions, const struct kafka_group_offset *row)
 {
-    for (int32_t i = 0; i < body->topics_count; i++) {
-        const struct offset_fetch_response_topics *topic = &body->topics[i];
+    struct lag_position *position =
+        group_positions_add(positions, row->topic, row->partition, row->error == ERROR_NONE ? row->offset : -1);
 
-        for (int32_t k = 0; k < topic->partitions_count; k++) {
-            group_positions_add(positions, topic->name, topic->partitions[k].partition_index,
-                                topic->partitions[k].committed_offset);
-        }
+    position->facts.shared = row->share;
+    position->facts.share_lag = row->lag;
+}
+
+static void take_positions(const struct kafka_call *call, struct string group, struct group_positions *positions)
+{
+    if (kafka_group_offsets_read(call, group, add_position, positions) == ERROR_NONE) {
+        group_positions_sort(positions);
+        positions->coordinator = server_of(call->server);
     }
 }
 
-/* One group of a response about many, whose rows are of other types. */
-static void take_group_positions(const struct offset_fetch_response_groups *group, struct group_positions *positions)
+static bool fetch_alone(struct session *session, struct string group, bool share, struct group_positions *positions)
 {
-    for (int32_t i = 0; i < group->topics_count; i++) {
-        const struct offset_fetch_response_groups_topics *topic = &group->topics[i];
+    struct arena arena;
+    struct reply reply;
 
-        for (int32_t k = 0; k < topic->partitions_count; k++) {
-            group_positions_add(positions, topic->name, topic->partitions[k].partition_index,
-                                topic->partitions[k].committed_offset);
-        }
+    arena_init(&arena, SIZE_MAX / 2);
+    const struct kafka_call call = kafka_group_offsets_call(
+        &arena, (struct kafka_group_query){&group, 1, share, .version = OFFSET_FETCH_ONE_GROUP});
+    const bool done = group_call(session, group, share ? "fetch start offsets" : "fetch committed offsets", call.key,
+                                 call.version_max, call.request, call.error_of, &reply);
+
+    *positions = (struct group_positions){0};
+    if (done) {
+        take_positions(&reply.call, group, positions);
     }
+    reply_deinit(&reply);
+    arena_deinit(&arena);
+    return done;
 }
 
 bool group_positions_fetch(struct session *session, struct string group, struct group_positions *positions)
 {
-    struct offset_fetch_request request;
-    struct reply reply;
-    bool done;
+    return fetch_alone(session, group, false, positions);
+}
 
-    *positions = (struct group_positions){0};
-    offset_fetch_request_init(&request);
-    request.group_id = group;
-    request.topics_count = -1;
-    done = group_call(session, group, "fetch committed offsets", API_OFFSET_FETCH, OFFSETS_VERSION, &request,
-                      fetched_error, &reply);
-    if (done) {
-        take_positions(reply_body(&reply), positions);
-        group_positions_sort(positions);
-        positions->coordinator = server_of(reply.call.server);
-    }
-    reply_deinit(&reply);
-    return done;
+bool share_positions_fetch(struct session *session, struct string group, struct group_positions *positions)
+{
+    return fetch_alone(session, group, true, positions);
 }
 
 /* Groups that are asked for together. Those without a `coordinator` afterwards have to be asked for alone. */
@@ -204,7 +198,7 @@ struct group_batch {
     const struct string *names;
     struct group_positions *positions;
     int32_t count;
-    struct server *coordinators[GROUPS_PER_REQUEST]; /* NULL: not found, or asked already */
+    struct server *coordinators[GROUPS_PER_REQUEST]; /* NULL: not found */
 };
 
 /* Responses need not have the order of the request, but as a rule do: the search begins at `expected`. -1: the name is
@@ -244,58 +238,49 @@ static void batch_find_coordinators(struct server *node, struct group_batch *bat
     reply_deinit(&reply);
 }
 
-static void batch_take(struct server *coordinator, const struct offset_fetch_response *body, struct group_batch *batch)
-{
-    int32_t index = -1;
-
-    for (int32_t i = 0; body != NULL && i < body->groups_count; i++) {
-        index = batch_index(batch, body->groups[i].group_id, index + 1);
-        if (index >= 0 && body->groups[i].error_code == ERROR_NONE && batch->positions[index].coordinator == NULL) {
-            batch->positions[index].coordinator = coordinator;
-            take_group_positions(&body->groups[i], &batch->positions[index]);
-            group_positions_sort(&batch->positions[index]);
-        }
-    }
-}
-
 /* Sends one request to each coordinator, all at once. */
 static void batch_ask_coordinators(struct session *session, struct group_batch *batch)
 {
-    struct offset_fetch_request_groups groups[GROUPS_PER_REQUEST];
-    struct offset_fetch_request_groups *next = groups;
-    struct offset_fetch_request *requests = memory_alloc_zero((size_t)batch->count, sizeof(*requests));
-    struct reply *replies = memory_alloc_zero((size_t)batch->count, sizeof(*replies));
-    struct kafka_call call = {
-        .key = API_OFFSET_FETCH, .version_min = OFFSETS_MANY_VERSION, .version_max = OFFSETS_MANY_VERSION};
-    size_t asked = 0;
+    struct reply *replies[GROUPS_PER_REQUEST] = {NULL}; /* the groups of a coordinator share one */
+    struct string names[GROUPS_PER_REQUEST];
+    struct arena arena;
 
+    arena_init(&arena, SIZE_MAX / 2);
     for (int32_t first = 0; first < batch->count; first++) {
         const struct server *coordinator = batch->coordinators[first];
+        struct kafka_group_query query = {.groups = names, .version = OFFSET_FETCH_MANY_GROUPS};
 
-        if (coordinator == NULL) {
+        if (coordinator == NULL || replies[first] != NULL) {
             continue;
         }
-        offset_fetch_request_init(&requests[asked]);
-        requests[asked].groups = next;
+        replies[first] = arena_need(&arena, 1, sizeof(struct reply));
         for (int32_t i = first; i < batch->count; i++) {
             if (batch->coordinators[i] == coordinator) {
-                batch->coordinators[i] = NULL;
-                offset_fetch_request_groups_init(next);
-                next->group_id = batch->names[i];
-                next++->topics_count = -1;
-                requests[asked].groups_count++;
+                replies[i] = replies[first];
+                names[query.count++] = batch->names[i];
             }
         }
+        struct kafka_call call = kafka_group_offsets_call(&arena, query);
+
         call.route = (struct kafka_route){.kind = KAFKA_TO_SERVER, .server = coordinator->peer};
-        call.request = &requests[asked];
-        session_start(session, call, &replies[asked++]);
+        session_start(session, call, replies[first]);
     }
-    for (size_t i = 0; i < asked; i++) {
-        batch_take(server_of(replies[i].call.route.server), reply_await(session, &replies[i]), batch);
-        reply_deinit(&replies[i]);
+    for (int32_t first = 0; first < batch->count; first++) {
+        struct reply *reply = replies[first];
+
+        if (reply == NULL) {
+            continue;
+        }
+        (void)reply_await(session, reply);
+        for (int32_t i = first; i < batch->count; i++) {
+            if (replies[i] == reply) {
+                replies[i] = NULL;
+                take_positions(&reply->call, batch->names[i], &batch->positions[i]);
+            }
+        }
+        reply_deinit(reply);
     }
-    memory_free(replies);
-    memory_free(requests);
+    arena_deinit(&arena);
 }
 
 /* A group that gets an error here, because its coordinator moves or loads, is then asked for alone, with retries and an

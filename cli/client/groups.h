@@ -5,7 +5,6 @@
 #include "cli/client/session.h"
 #include "common/client/lag.h"
 #include "wire/describe_groups.h"
-#include "wire/offset_fetch.h"
 
 /* Error line "cannot WHAT: ..." for a call to a coordinator that has failed or has returned an error. */
 void coordinator_complain(const struct kafka_call *call, const char *what);
@@ -32,6 +31,8 @@ struct group_positions {
 
 /* Fetches the group's committed offsets, and does not measure them. False after an error line. */
 bool group_positions_fetch(struct session *session, struct string group, struct group_positions *positions);
+/* The same with the start offsets of a share group. */
+bool share_positions_fetch(struct session *session, struct string group, struct group_positions *positions);
 /* The measured positions of `count` groups, one struct group_positions each, in requests that cover hundreds of groups.
  * After an error line all are empty. */
 bool group_positions_fetch_many(struct session *session, const struct string *groups, size_t count,

@@ -2,11 +2,8 @@
 #include "cli/client/offsets.h"
 
 #include "common/base/memory.h"
+#include "common/client/fetch.h"
 #include "common/wire/error.h"
-#include "wire/fetch.h"
-
-/* With names of topics. */
-#define FETCH_VERSION 12
 
 void offsets_measure(struct session *session, struct lag_query query)
 {
@@ -137,33 +134,16 @@ struct partition_offsets *offsets_find(struct session *session, struct routes *r
 void offsets_read_record(struct server *leader, struct string topic_name, int32_t partition, int64_t offset,
                          consumer_emit emit, void *context)
 {
-    struct fetch_request_topics_partitions row;
-    struct fetch_request_topics topic = {.topic = topic_name, .partitions = &row, .partitions_count = 1};
-    struct fetch_request request;
-    struct reply reply;
+    const struct kafka_runner runner = session_runner(leader->session);
+    const struct kafka_position from = {.topic = topic_name, .partition = partition, .offset = offset};
+    const struct consumer_limits limits = {.offset_stop = INT64_MAX};
+    struct kafka_fetch fetch;
+    struct consumer consumer;
 
-    fetch_request_init(&request);
-    fetch_request_topics_partitions_init(&row);
-    request.max_bytes = 1; /* the first batch comes whole */
-    request.topics = &topic;
-    request.topics_count = 1;
-    row.partition = partition;
-    row.fetch_offset = offset;
-    row.partition_max_bytes = 1;
-    const struct fetch_response *body =
-        server_call(leader, API_FETCH, FETCH_VERSION, &request, &reply) == STATUS_OK ? reply_body(&reply) : NULL;
-
-    if (body != NULL && body->responses_count == 1 && body->responses[0].partitions_count == 1) {
-        const struct records records = body->responses[0].partitions[0].records;
-        const struct consumer_limits limits = {.offset_stop = INT64_MAX};
-        struct consumer consumer;
-
-        consumer_init(&consumer);
-        const enum status status =
-            consumer_read(&consumer, bytes_of(records.data, records.size), &limits, &offset, emit, context);
-
-        (void)status; /* a damaged batch yields no record */
-        consumer_deinit(&consumer);
+    consumer_init(&consumer);
+    if (kafka_fetch_run(&fetch, &runner, from, (struct kafka_fetch_options){.bytes = 1}) == ERROR_NONE) {
+        (void)!consumer_read(&consumer, fetch.records, &limits, &offset, emit, context);
     }
-    reply_deinit(&reply);
+    consumer_deinit(&consumer);
+    kafka_fetch_deinit(&fetch);
 }

@@ -3,7 +3,7 @@
 #define CLI_PROPERTIES_H
 
 #include "cli/client/cli.h"
-#include "cli/client/producer.h"
+#include "common/client/producer.h"
 
 struct client_properties {
     struct producer_options producer;

@@ -8,7 +8,6 @@
 #include "common/wire/error.h"
 #include "wire/alter_share_group_offsets.h"
 #include "wire/api_versions.h"
-#include "wire/describe_share_group_offsets.h"
 
 #define EARLIER_NODES_HINT "list the servers of earlier releases: millrace upgrade --dry-run"
 
@@ -38,49 +37,6 @@ bool share_group_describe(struct session *session, struct string name, const cha
 
     *group = body->groups->error_code == ERROR_NONE ? body->groups : NULL;
     return true;
-}
-
-static int16_t offsets_error(const void *response)
-{
-    const struct describe_share_group_offsets_response *body = response;
-
-    return body->groups_count == 1 ? body->groups->error_code : (int16_t)ERROR_UNKNOWN_SERVER_ERROR;
-}
-
-static void take_positions(const struct describe_share_group_offsets_response_groups *group,
-                           struct group_positions *positions)
-{
-    for (int32_t i = 0; i < group->topics_count; i++) {
-        for (int32_t k = 0; k < group->topics[i].partitions_count; k++) {
-            const struct describe_share_group_offsets_response_groups_topics_partitions *row =
-                &group->topics[i].partitions[k];
-            struct lag_position *position =
-                group_positions_add(positions, group->topics[i].topic_name, row->partition_index,
-                                    row->error_code == ERROR_NONE ? row->start_offset : -1);
-
-            position->facts.shared = true;
-            position->facts.share_lag = row->lag;
-        }
-    }
-}
-
-bool share_positions_fetch(struct session *session, struct string group, struct group_positions *positions)
-{
-    struct describe_share_group_offsets_request_groups asked = {.group_id = group, .topics_count = -1};
-    const struct describe_share_group_offsets_request request = {.groups = &asked, .groups_count = 1};
-    struct reply reply;
-    bool done = group_call(session, group, "fetch start offsets", API_DESCRIBE_SHARE_GROUP_OFFSETS, VERSION_ANY,
-                           &request, offsets_error, &reply);
-
-    *positions = (struct group_positions){0};
-    if (done) {
-        const struct describe_share_group_offsets_response *body = reply_body(&reply);
-
-        take_positions(body->groups, positions);
-        group_positions_sort(positions);
-    }
-    reply_deinit(&reply);
-    return done;
 }
 
 /* The refusal of seek_guard.h is left to share_seeks_apply, which prints its message. */

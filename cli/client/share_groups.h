@@ -12,9 +12,6 @@
 bool share_group_describe(struct session *session, struct string name, const char *what, struct reply *reply,
                           const struct share_group_describe_response_groups **group);
 
-/* Like group_positions_fetch. `committed` is the start offset. */
-bool share_positions_fetch(struct session *session, struct string group, struct group_positions *positions);
-
 /* New start offsets for partitions of one topic. */
 struct share_seeks {
     struct string group;

@@ -4,19 +4,17 @@
 #include "cli/cluster/cluster_commands.h"
 #include "common/base/memory.h"
 #include "common/batch/record_batch.h"
+#include "common/client/fetch.h"
 #include "common/env/disk.h"
 #include "common/metadata/records.h"
 #include "common/metadata/restore.h"
 #include "common/wire/error.h"
-#include "wire/fetch.h"
 #include "wire/fetch_snapshot.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
 #define WHAT "back up the metadata"
-/* The last version that names the topic. */
-#define FETCH_VERSION 12
 #define PIECE_BYTES (4 * 1024 * 1024)
 
 static bool check(const struct server *server, int16_t code)
@@ -97,37 +95,28 @@ static enum status replay(struct bytes records, struct image **image)
 static bool fetch_more(struct server *server, struct image **image, int64_t *end_offset)
 {
     const int64_t offset = image_offset(*image) + 1;
-    struct fetch_request_topics_partitions wanted;
-    struct fetch_request_topics topic = {
-        .topic = STRING(CLUSTER_METADATA_TOPIC), .partitions = &wanted, .partitions_count = 1};
-    struct fetch_request request;
+    struct kafka_fetch fetch;
     struct reply reply;
 
-    fetch_request_topics_partitions_init(&wanted);
-    wanted.fetch_offset = offset;
-    wanted.partition_max_bytes = PIECE_BYTES;
-    fetch_request_init(&request);
-    request.topics = &topic;
-    request.topics_count = 1;
-    bool good = server_call(server, API_FETCH, FETCH_VERSION, &request, &reply) == STATUS_OK;
-    const struct fetch_response *body = reply_body(&reply);
+    kafka_fetch_init(&fetch, (struct kafka_position){.topic = STRING(CLUSTER_METADATA_TOPIC), .offset = offset},
+                     (struct kafka_fetch_options){.bytes = PIECE_BYTES});
+    fetch.call.route = (struct kafka_route){.kind = KAFKA_TO_SERVER, .server = server->peer};
+    bool good = session_call(server->session, fetch.call, &reply) == STATUS_OK;
 
     if (!good) {
         server_complain_call(server, WHAT, API_FETCH, &reply);
     }
-    good = good && check(server, body->error_code) &&
-           replayed(server, body->responses_count == 1 && body->responses->partitions_count == 1 ? STATUS_OK
-                                                                                                 : STATUS_INVALID);
-    const struct fetch_response_responses_partitions *log = good ? body->responses->partitions : NULL;
-
-    good = good && check(server, log->error_code);
+    fetch.call = reply.call;
+    good = good && check(server, kafka_fetch_finish(&fetch));
     if (good) {
+        const struct fetch_response_responses_partitions *log = fetch.row;
+
         *end_offset = log->high_watermark < *end_offset ? log->high_watermark : *end_offset;
         good = log->snapshot_id.end_offset >= 0
                    ? load_snapshot(server, log->snapshot_id.end_offset, log->snapshot_id.epoch, image)
-                   : replayed(server, replay(bytes_of(log->records.data, log->records.size), image));
+                   : replayed(server, replay(fetch.records, image));
     }
-    reply_deinit(&reply);
+    kafka_fetch_deinit(&fetch);
     return good && replayed(server, image_offset(*image) >= offset ? STATUS_OK : STATUS_END);
 }
 

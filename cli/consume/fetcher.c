@@ -5,14 +5,13 @@
 #include "cli/consume/consume.h"
 
 #include "common/base/memory.h"
+#include "common/client/fetch.h"
 #include "common/wire/error.h"
-#include "wire/fetch.h"
 
 #include <inttypes.h>
 #include <time.h>
 
 #define RETRY_NS (100 * NS_PER_MS)
-#define ISOLATION_COMMITTED 1
 /* Printed text is handed on when it is this much. */
 #define OUT_SIZE 65536
 /* A reader that waits this long for a transaction says so. */
@@ -213,9 +212,6 @@ static void partition_fetched(struct fetch_call *fetch, struct consume_partition
     struct consume *consume = fetch->consume;
     const bool committed = consume->properties.read_committed && answer->last_stable_offset >= 0;
     const struct bytes records = {answer->records.data, answer->records.size};
-    const size_t aborted_count =
-        answer->aborted_transactions_count > 0 ? (size_t)answer->aborted_transactions_count : 0;
-    struct aborted_transaction *aborted = NULL;
     struct consumer_limits limits = {.check_crcs = consume->properties.check_crcs,
                                      .offset_stop = partition->offset_stop,
                                      .keep_aborted = !consume->properties.read_committed};
@@ -224,21 +220,13 @@ static void partition_fetched(struct fetch_call *fetch, struct consume_partition
     partition->needs_aborted = partition->needs_aborted && !fetch->committed;
     partition->followed = true;
     partition->code = ERROR_NONE;
-    if (fetch->committed) {
-        aborted = memory_alloc_zero(aborted_count + 1, sizeof(*aborted));
-        for (size_t i = 0; i < aborted_count; i++) {
-            aborted[i].producer_id = answer->aborted_transactions[i].producer_id;
-            aborted[i].first_offset = answer->aborted_transactions[i].first_offset;
-        }
-        limits.aborted = aborted;
-        limits.aborted_count = aborted_count;
-    }
+    limits.aborted = fetch->committed ? kafka_fetch_aborted(answer, &limits.aborted_count) : NULL;
     fetch->current = partition;
     fetch->stable_end = answer->last_stable_offset;
     const enum status status =
         consumer_read(&consume->consumer, records, &limits, &partition->offset, print_record, fetch);
 
-    memory_free(aborted);
+    memory_free(limits.aborted);
     if (status != STATUS_OK) {
         complain_damage(fetch, partition, status);
         return;
@@ -341,48 +329,42 @@ static bool partition_wanted(const struct consume *consume, const struct consume
 
 static void send_fetch(struct consume *consume, int32_t leader_id, struct server *server)
 {
-    struct fetch_request request;
-    struct fetch_request_topics topic;
+    const struct routes *routes = &consume->routes;
     struct fetch_call *fetch = memory_alloc_zero(1, sizeof(*fetch));
     const uint32_t timeout_ms =
         (uint32_t)consume->properties.request_timeout_ms + (uint32_t)consume->properties.fetch_max_wait_ms;
+    struct arena arena;
+    size_t count = 0;
 
-    fetch_request_init(&request);
-    fetch_request_topics_init(&topic);
-    request.replica_id = -1;
-    request.max_wait_ms = consume->until_end ? 0 : consume->properties.fetch_max_wait_ms;
-    request.min_bytes = consume->properties.fetch_min_bytes;
-    request.max_bytes = consume->properties.fetch_max_bytes;
-    request.rack_id = STRING("");
-    request.topics = &topic;
-    request.topics_count = 1;
-    topic.topic = consume->routes.topic;
-    topic.topic_id = consume->routes.topic_id;
-    topic.partitions = memory_alloc_zero(consume->partition_count, sizeof(*topic.partitions));
+    arena_init(&arena, SIZE_MAX / 2);
+    struct kafka_position *positions = arena_need(&arena, consume->partition_count, sizeof(*positions));
+
     for (size_t i = 0; i < consume->partition_count; i++) {
         struct consume_partition *partition = &consume->partitions[i];
 
         if (partition_wanted(consume, partition, leader_id)) {
-            struct fetch_request_topics_partitions *asked = &topic.partitions[topic.partitions_count++];
-
-            fetch_request_topics_partitions_init(asked);
-            asked->partition = partition->index;
-            asked->current_leader_epoch = consume->routes.leader_epochs[partition->index];
-            asked->fetch_offset = partition->offset;
-            asked->partition_max_bytes = consume->properties.partition_max_bytes;
+            positions[count++] = (struct kafka_position){
+                routes->topic, routes->topic_id, partition->index, partition->offset, .has_epochs = true,
+                .leader_epoch = routes->leader_epochs[partition->index], .last_epoch = -1};
             partition->fetch = fetch;
             fetch->committed = fetch->committed || consume->properties.read_committed || partition->needs_aborted;
         }
     }
-    request.isolation_level = fetch->committed ? ISOLATION_COMMITTED : 0;
+    const struct kafka_fetch_options options = {
+        .bytes = consume->properties.partition_max_bytes,
+        .total_bytes = consume->properties.fetch_max_bytes,
+        .min_bytes = consume->properties.fetch_min_bytes,
+        .wait_ms = consume->until_end ? 0 : consume->properties.fetch_max_wait_ms,
+        .read_committed = fetch->committed};
+
     fetch->consume = consume;
     fetch->server = server;
     fetch->leader_id = leader_id;
     fetch->sent_ns = env_now_ns(consume->session->env);
     rpc_call_init(&fetch->call, fetch_done, NULL);
-    rpc_client_call(server->peer->channel.client, &fetch->call, API_FETCH, server_version(server, API_FETCH), &request,
-                    timeout_ms);
-    memory_free(topic.partitions);
+    rpc_client_call(server->peer->channel.client, &fetch->call, API_FETCH, server_version(server, API_FETCH),
+                    kafka_fetch_call(&arena, positions, count, options).request, timeout_ms);
+    arena_deinit(&arena);
 }
 
 static bool leader_busy(const struct consume *consume, int32_t leader_id)

@@ -4,10 +4,10 @@
 #ifndef CLI_PRODUCE_H
 #define CLI_PRODUCE_H
 
-#include "cli/client/producer.h"
 #include "cli/client/properties.h"
 #include "cli/client/routes.h"
 #include "cli/text/produce_input.h"
+#include "common/client/producer.h"
 
 /* Error lines about records; further ones are only counted. */
 #define PRODUCE_COMPLAINTS_MAX 10
@@ -32,8 +32,6 @@ struct produce {
     int64_t old;          /* records that it will remove */
     /* Called for each acknowledged batch; may be NULL. */
     void (*acknowledged)(struct produce *produce, const struct producer_batch *batch);
-    /* Called when a leader has refused a batch for good; true suppresses the error line. May be NULL. */
-    bool (*refused)(struct produce *produce, int16_t code);
 };
 
 /* One iteration of a driver: prepare, add records to the producer, dispatch, wait. The first two return false after an

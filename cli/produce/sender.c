@@ -4,6 +4,7 @@
 
 #include "cli/client/node_watch.h"
 #include "common/base/memory.h"
+#include "common/client/produce_calls.h"
 #include "common/wire/error.h"
 #include "wire/init_producer_id.h"
 #include "wire/produce.h"
@@ -75,7 +76,7 @@ static void settle(struct produce *produce, const char *where, struct producer_b
             cli_hint("check the cluster: millrace status");
         }
     } else if (produce->producer.failed > failed) {
-        if (!produce->hopeless && (produce->refused == NULL || !produce->refused(produce, code))) {
+        if (!produce->hopeless) {
             produce_complain(produce, partition, where, code, answer->error_message);
         }
         /* A denial holds for the whole topic, and the input may never end. */
@@ -228,29 +229,16 @@ void produce_send(struct produce *produce)
     }
 }
 
-static int16_t identity_error(const void *response)
-{
-    return ((const struct init_producer_id_response *)response)->error_code;
-}
-
 bool produce_identify(struct produce *produce)
 {
     const uint64_t patience_ns = produce->producer.options.delivery_ns < produce->leader_patience_ns
                                      ? produce->producer.options.delivery_ns
                                      : produce->leader_patience_ns;
     const uint64_t patience_ms = patience_ns / NS_PER_MS;
-    struct init_producer_id_request request;
-    const struct kafka_call call = {.key = API_INIT_PRODUCER_ID,
-                                    .version_max = VERSION_ANY,
-                                    .request = &request,
-                                    .error_of = identity_error,
-                                    .retry = KAFKA_RETRY_RETRIABLE,
-                                    .timeout_ms = patience_ms < INT32_MAX ? (uint32_t)patience_ms : INT32_MAX};
+    struct kafka_call call = producer_identity_call();
     struct reply reply;
 
-    init_producer_id_request_init(&request);
-    request.transactional_id = STRING_NULL;
-    request.transaction_timeout_ms = INT32_MAX;
+    call.timeout_ms = patience_ms < INT32_MAX ? (uint32_t)patience_ms : INT32_MAX;
     const enum status status = session_call(produce->session, call, &reply);
     const struct init_producer_id_response *body = reply_body(&reply);
     const char *where = reply.call.server != NULL ? server_of(reply.call.server)->name : "the nodes";

@@ -4,8 +4,7 @@
 #define CLI_SCHEMAS_TOPIC_H
 
 #include "cli/client/routes.h"
-#include "common/batch/consumer.h"
-#include "common/schema/table.h"
+#include "common/client/schemas_log.h"
 
 struct schemas_topic {
     struct schema_source source;
@@ -16,10 +15,8 @@ struct schemas_topic {
     struct schema_problem problem; /* goes with `failure` */
     struct session *session;
     struct routes routes;
-    struct consumer consumer;
-    struct schema_table *table;
-    struct uuid topic_id;  /* of the topic that `table` is from */
-    struct buffer offsets; /* of int64_t: the next one to read in each partition */
+    struct schemas_log log;
+    uint64_t progress_ns; /* of the running read */
     uint32_t timeout_ms;
 };
 

@@ -3,10 +3,7 @@
 
 #include "common/batch/dead_letter.h"
 #include "common/wire/error.h"
-#include "wire/api_keys.h"
-#include "wire/fetch.h"
 
-#define LETTERS_FETCH_VERSION 12 /* the last with topic names */
 #define LETTERS_WAIT_MS 100
 #define REASON_FETCHES_MAX 16
 #define REASON_FETCH_BYTES (256 << 10)
@@ -47,51 +44,14 @@ struct string dead_letter_header(const struct record *record, const char *key)
                : STRING("");
 }
 
-static int16_t letters_fetch_error(const void *response)
+int16_t dead_letters_fetch(const struct kafka_runner *runner, const struct partition_offsets *partition, int64_t offset,
+                           int32_t bytes, enum kafka_retry retry, struct kafka_fetch *fetch)
 {
-    const struct fetch_response *body = response;
+    const struct kafka_position from = {.topic = partition->topic, .partition = partition->partition, .offset = offset};
+    const struct kafka_fetch_options options = {
+        .bytes = bytes, .min_bytes = 1, .wait_ms = LETTERS_WAIT_MS, .retry = retry};
 
-    if (body->responses_count == 1 && body->responses->partitions_count == 1) {
-        return body->responses->partitions->error_code;
-    }
-    /* A user who is over the fetch quota gets no partitions. */
-    return (int16_t)(body->throttle_time_ms > 0 ? ERROR_NONE : ERROR_UNKNOWN_SERVER_ERROR);
-}
-
-struct bytes dead_letters_fetch(const struct kafka_runner *runner, const struct partition_offsets *partition,
-                                int64_t offset, int32_t bytes, enum kafka_retry retry, struct kafka_call *call)
-{
-    struct fetch_request_topics_partitions row;
-    struct fetch_request_topics topic = {.topic = partition->topic, .partitions = &row, .partitions_count = 1};
-    struct fetch_request request;
-
-    fetch_request_init(&request);
-    fetch_request_topics_partitions_init(&row);
-    request.max_wait_ms = LETTERS_WAIT_MS;
-    request.min_bytes = 1;
-    request.topics = &topic;
-    request.topics_count = 1;
-    row.partition = partition->partition;
-    row.fetch_offset = offset;
-    row.partition_max_bytes = bytes;
-    *call = (struct kafka_call){.route = {.kind = KAFKA_TO_LEADER, .name = topic.topic, .id = row.partition},
-                                .key = API_FETCH,
-                                .version_max = LETTERS_FETCH_VERSION,
-                                .request = &request,
-                                .error_of = letters_fetch_error,
-                                .retry = retry};
-    runner->call(runner->context, call, 1);
-    call->request = NULL;
-    const struct fetch_response *body = call->response;
-
-    if (body == NULL || call->error != ERROR_NONE) {
-        return (struct bytes){NULL, 0};
-    }
-    if (body->responses_count != 1 || body->responses->partitions_count != 1 ||
-        body->responses->partitions->records.size == 0) {
-        return bytes_of("", 0);
-    }
-    return bytes_of(body->responses->partitions->records.data, body->responses->partitions->records.size);
+    return kafka_fetch_run(fetch, runner, from, options);
 }
 
 static enum consumer_verdict count_reason(void *context, const struct batch_header *batch, const struct record *record)
@@ -125,15 +85,16 @@ void dead_reasons_count(const struct kafka_runner *runner, struct string group,
         int64_t offset = partitions[i].start;
 
         while (offset < limits.offset_stop && fetches > 0) {
-            struct kafka_call call;
-            const struct bytes records =
-                dead_letters_fetch(runner, &partitions[i], offset, REASON_FETCH_BYTES, KAFKA_RETRY_NEVER, &call);
-            const bool read = records.size > 0 &&
-                              consumer_read(&consumer, records, &limits, &offset, count_reason, &counting) == STATUS_OK;
+            struct kafka_fetch fetch;
+            const int16_t error =
+                dead_letters_fetch(runner, &partitions[i], offset, REASON_FETCH_BYTES, KAFKA_RETRY_NEVER, &fetch);
+            const bool read =
+                error == ERROR_NONE && fetch.records.size > 0 &&
+                consumer_read(&consumer, fetch.records, &limits, &offset, count_reason, &counting) == STATUS_OK;
 
             /* Further requests would repeat a denial or a timeout, or wait for the quota. */
-            fetches = read && call.throttle_ms == 0 ? fetches - 1 : 0;
-            kafka_call_deinit(&call);
+            fetches = read && fetch.call.throttle_ms == 0 ? fetches - 1 : 0;
+            kafka_fetch_deinit(&fetch);
         }
         reasons[DEAD_UNEXAMINED] += offset < limits.offset_stop ? limits.offset_stop - offset : 0;
     }

@@ -3,7 +3,7 @@
 #define KAFKA_DEAD_LETTER_READER_H
 
 #include "common/batch/consumer.h"
-#include "common/client/runner.h"
+#include "common/client/fetch.h"
 
 #define DEAD_LETTER_TOPIC_KEY "errors.deadletterqueue.topic.name"
 #define DEAD_LETTER_COPY_KEY "errors.deadletterqueue.copy.record.enable"
@@ -29,9 +29,8 @@ void dead_reasons_count(const struct kafka_runner *runner, struct string group,
 
 /* For this folder: the text of a record's header, borrowed; empty if there is none. */
 struct string dead_letter_header(const struct record *record, const char *key);
-/* For this folder: fetches about `bytes` from `offset` on. The records live in the call, which needs kafka_call_deinit
- * in any case; they are null if it has failed. */
-struct bytes dead_letters_fetch(const struct kafka_runner *runner, const struct partition_offsets *partition,
-                                int64_t offset, int32_t bytes, enum kafka_retry retry, struct kafka_call *call);
+/* For this folder: kafka_fetch_run for about `bytes` from `offset` on. */
+int16_t dead_letters_fetch(const struct kafka_runner *runner, const struct partition_offsets *partition, int64_t offset,
+                           int32_t bytes, enum kafka_retry retry, struct kafka_fetch *fetch);
 
 #endif

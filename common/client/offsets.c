@@ -5,8 +5,8 @@
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/batch/consumer.h"
+#include "common/client/fetch.h"
 #include "common/wire/error.h"
-#include "wire/fetch.h"
 #include "wire/list_offsets.h"
 #include "wire/metadata.h"
 
@@ -20,7 +20,6 @@
 #define FETCHES_MAX 32
 /* Bounds the memory: each response has one batch. */
 #define FETCHES_AT_ONCE 16
-#define FETCH_VERSION 12 /* the last with topic names */
 #define TIME_LATEST (-1)
 #define TIME_EARLIEST (-2)
 
@@ -284,24 +283,15 @@ static void list_start(struct offsets_query *query)
 
 static void fetch_send(struct offsets_request *request, bool read_committed)
 {
-    const struct partition_offsets *partition = request->partition;
-    struct fetch_request *body = arena_need(&request->arena, 1, sizeof(*body));
-    struct fetch_request_topics_partitions *row = arena_need(&request->arena, 1, sizeof(*row));
+    const struct kafka_position from = {
+        .topic = request->partition->topic, .partition = request->partition->partition, .offset = request->position};
+    const struct kafka_call call = kafka_fetch_call(
+        &request->arena, &from, 1, (struct kafka_fetch_options){.bytes = 1, .read_committed = read_committed});
 
-    fetch_request_init(body);
-    fetch_request_topics_partitions_init(row);
-    row->partition = partition->partition;
-    row->fetch_offset = request->position;
-    row->partition_max_bytes = 1; /* the first batch comes whole */
-    body->max_bytes = 1;
-    body->isolation_level = (int8_t)read_committed;
-    body->topics = arena_need(&request->arena, 1, sizeof(*body->topics));
-    body->topics[body->topics_count++] =
-        (struct fetch_request_topics){.topic = partition->topic, .partitions = row, .partitions_count = 1};
     request->fetches++;
     kafka_call_deinit(&request->call);
-    request->call.request = body;
-    request->call.version_max = FETCH_VERSION;
+    request->call.request = call.request;
+    request->call.version_max = call.version_max;
     kafka_call_start(request->query->client, &request->call);
 }
 
@@ -319,20 +309,14 @@ static int64_t fetch_read(struct offsets_request *request, const struct fetch_re
     int64_t time = KAFKA_NO_RECORD;
     struct consumer consumer;
 
-    for (int32_t i = 0; i < row->aborted_transactions_count; i++) {
-        if (i == 0) {
-            limits.aborted =
-                arena_need(&request->arena, (size_t)row->aborted_transactions_count, sizeof(*limits.aborted));
-        }
-        limits.aborted[limits.aborted_count++] = (struct aborted_transaction){
-            row->aborted_transactions[i].producer_id, row->aborted_transactions[i].first_offset};
-    }
+    limits.aborted = kafka_fetch_aborted(row, &limits.aborted_count);
     consumer_init(&consumer);
     if (consumer_read(&consumer, bytes_of(row->records.data, row->records.size), &limits, &request->position, take_time,
                       &time) != STATUS_OK) {
         time = KAFKA_UNKNOWN;
     }
     consumer_deinit(&consumer);
+    memory_free(limits.aborted);
     return time;
 }
 

@@ -1,6 +1,7 @@
 /* See redrive.h. */
 #include "common/client/redrive.h"
 
+#include "common/base/string_list.h"
 #include "common/batch/dead_letter.h"
 #include "common/batch/delivery.h"
 #include "common/wire/error.h"
@@ -20,23 +21,25 @@
 /* Consecutive dead letters that go to one partition as one batch. */
 struct letter_chunk {
     const struct lag_position *origin;
-    struct redrive_target target;
+    struct string topic; /* of that partition */
+    int32_t partition;
     int64_t count;
     size_t bytes;
     int64_t untaken; /* the offset of a record that was read, but not taken; -1: none */
     bool empty;      /* the letters are empty, and go to the end of their own partition */
-    bool failed;
 };
 
 struct redrive_state {
     struct redrive *redrive;
     struct consumer consumer;
+    struct producer producer;
+    struct string producer_topic;            /* a producer serves one topic */
     struct buffer headers;                   /* of struct record_header, for one record */
     const struct partition_offsets *letters; /* the partition being read */
     struct letter_chunk chunk;
     size_t chunk_bytes_max;  /* a chunk takes no second letter beyond this size */
     int64_t chunk_count_max; /* lowered in a partition that has an invalid letter */
-    bool compress;           /* the next chunk */
+    bool compress;           /* the next chunk, which is one letter that is too large otherwise */
     bool stopped;            /* at an obstacle in this partition */
     bool ended;              /* by the limit or by `proceed` */
 };
@@ -83,17 +86,9 @@ static const struct lag_position *find_origin(const struct redrive *redrive, con
     return bsearch(&key, redrive->positions, redrive->position_count, sizeof(key), lag_position_compare);
 }
 
-static bool list_names(struct string list, struct string topic)
+static bool may_write_to(const struct redrive *redrive, struct string topic)
 {
-    for (size_t first = 0, at = 0; at <= list.size; at++) {
-        if (at == list.size || list.data[at] == ',') {
-            if (string_equal((struct string){list.data + first, at - first}, topic)) {
-                return true;
-            }
-            first = at + 1;
-        }
-    }
-    return false;
+    return redrive->topics.data != NULL ? string_list_has(redrive->topics, topic) : string_equal(redrive->group, topic);
 }
 
 static void stop_at(struct redrive_state *state, int64_t offset, const char *cause, struct string unnamed)
@@ -112,16 +107,40 @@ static void stop_at(struct redrive_state *state, int64_t offset, const char *cau
 
 static bool check_origin(struct redrive_state *state, const struct lag_position *origin, int64_t offset)
 {
+    const struct redrive *redrive = state->redrive;
+    const struct string named = redrive->topics.data != NULL ? redrive->topics : redrive->group;
     char cause[CAUSE_SIZE];
 
     if (origin == NULL) {
         stop_at(state, offset, "it is not a dead letter of this queue", STRING_NULL);
-    } else if (!list_names(state->redrive->topics, origin->topic)) {
+    } else if (!may_write_to(redrive, origin->topic)) {
         (void)snprintf(cause, sizeof(cause), "its headers name the topic %.*s, not %.*s", STRING_ARGS(origin->topic),
-                       STRING_ARGS(state->redrive->topics));
+                       STRING_ARGS(named));
         stop_at(state, offset, cause, origin->topic);
     }
     return origin != NULL && !state->stopped;
+}
+
+/* False if the letter exceeds any batch. */
+static bool add_letter(struct redrive_state *state, const struct record_draft *draft)
+{
+    struct producer_options options = state->redrive->producer;
+    struct producer *producer = &state->producer;
+
+    /* The producer must not split a chunk, and the topic decides which letter is too large. */
+    options.batch_size = options.request_size_max = CONSUMER_RECORDS_MAX;
+    if (state->compress) {
+        options.compression = COMPRESSION_ZSTD;
+        options.compression_level = compression_level_default(COMPRESSION_ZSTD);
+    }
+    if (!string_equal(state->producer_topic, state->chunk.topic)) {
+        producer_deinit(producer);
+        producer_init(producer, &options, 0);
+        state->producer_topic = state->chunk.topic;
+    }
+    producer->options = options;
+    producer_set_partition_count(producer, state->chunk.partition + 1);
+    return producer_add(producer, state->chunk.partition, draft, 0) == STATUS_OK;
 }
 
 static enum consumer_verdict take_letter(void *context, const struct batch_header *batch, const struct record *record)
@@ -148,14 +167,14 @@ static enum consumer_verdict take_letter(void *context, const struct batch_heade
         }
         chunk->origin = origin;
         chunk->empty = empty;
-        chunk->target = (struct redrive_target){empty ? state->letters->topic : origin->topic,
-                                                empty ? state->letters->partition : origin->partition, state->compress};
+        chunk->topic = empty ? state->letters->topic : origin->topic;
+        chunk->partition = empty ? state->letters->partition : origin->partition;
     } else if (origin != chunk->origin || empty != chunk->empty || state->compress ||
                chunk->bytes + size > state->chunk_bytes_max || chunk->count >= state->chunk_count_max) {
         return CONSUMER_ENOUGH;
     }
-    if (!redrive->dry_run && !redrive->ops->add(redrive->context, &chunk->target, &draft)) {
-        chunk->failed = true;
+    if (!redrive->dry_run && !add_letter(state, &draft)) {
+        stop_at(state, record->offset, "it does not fit into a batch", STRING_NULL);
         return CONSUMER_ENOUGH;
     }
     chunk->untaken = -1;
@@ -164,16 +183,16 @@ static enum consumer_verdict take_letter(void *context, const struct batch_heade
 }
 
 /* Chooses how the refused chunk that begins at `offset` is tried next. A single letter may have come compressed. */
-static void shrink_chunks(struct redrive_state *state, enum redrive_result refusal, int64_t offset)
+static void shrink_chunks(struct redrive_state *state, int16_t refusal, int64_t offset)
 {
     const struct letter_chunk *chunk = &state->chunk;
     char cause[CAUSE_SIZE];
 
-    if (refusal == REDRIVE_INVALID && chunk->count > 1) {
+    if (refusal == ERROR_INVALID_RECORD && chunk->count > 1) {
         state->chunk_count_max = chunk->count / 2;
-    } else if (refusal == REDRIVE_INVALID) {
+    } else if (refusal == ERROR_INVALID_RECORD) {
         (void)snprintf(cause, sizeof(cause), "%.*s refuses it (INVALID_RECORD), as schema validation does if a record "
-                                             "lacks a registered schema id", STRING_ARGS(chunk->target.topic));
+                                             "lacks a registered schema id", STRING_ARGS(chunk->topic));
         stop_at(state, offset, cause, STRING_NULL);
     } else if (chunk->count > 1) {
         state->chunk_bytes_max = chunk->bytes / 2;
@@ -181,9 +200,34 @@ static void shrink_chunks(struct redrive_state *state, enum redrive_result refus
         state->compress = true;
     } else {
         (void)snprintf(cause, sizeof(cause), "its %zu bytes exceed the max.message.bytes of %.*s", chunk->bytes,
-                       STRING_ARGS(chunk->target.topic));
+                       STRING_ARGS(chunk->topic));
         stop_at(state, offset, cause, STRING_NULL);
     }
+}
+
+static bool refuses_contents(int16_t error)
+{
+    return error == ERROR_MESSAGE_TOO_LARGE || error == ERROR_RECORD_LIST_TOO_LARGE || error == ERROR_INVALID_RECORD;
+}
+
+/* Returns Kafka's error code if a smaller chunk may pass. Any other is reported, and becomes UNKNOWN_SERVER_ERROR. */
+static int16_t send_chunk(struct redrive_state *state)
+{
+    const struct redrive *redrive = state->redrive;
+    const struct letter_chunk *chunk = &state->chunk;
+    struct kafka_call call;
+
+    if (chunk->count == 0 || redrive->dry_run) {
+        return ERROR_NONE;
+    }
+    int16_t error = producer_deliver(&state->producer, &redrive->runner, chunk->topic, chunk->partition, &call);
+
+    if (error != ERROR_NONE && !(call.key == API_PRODUCE && refuses_contents(error))) {
+        error = ERROR_UNKNOWN_SERVER_ERROR;
+        redrive->ops->failed(redrive->context, "write to", &call);
+    }
+    kafka_call_deinit(&call);
+    return error;
 }
 
 static void check_end(struct redrive_state *state)
@@ -208,16 +252,14 @@ static bool write_letters(struct redrive_state *state, struct bytes records, int
 
         *chunk = (struct letter_chunk){.untaken = -1};
         const enum status status = consumer_read(&state->consumer, records, &limits, &next, take_letter, state);
-        const enum redrive_result result = chunk->count > 0 && !redrive->dry_run
-                                               ? redrive->ops->send(redrive->context, &chunk->target)
-                                               : REDRIVE_STORED;
+        const int16_t error = send_chunk(state);
 
-        if (result == REDRIVE_FAILED) {
-            return false;
-        }
-        if (result != REDRIVE_STORED) {
-            shrink_chunks(state, result, *offset);
+        if (refuses_contents(error)) {
+            shrink_chunks(state, error, *offset);
             continue;
+        }
+        if (error != ERROR_NONE) {
+            return false;
         }
         /* The last batch may reach past the records that were taken. */
         next = next < limits.offset_stop ? next : limits.offset_stop;
@@ -230,8 +272,8 @@ static bool write_letters(struct redrive_state *state, struct bytes records, int
                     STRING_NULL);
         }
         check_end(state);
-    } while (chunk->count > 0 && !chunk->failed && !state->ended && !state->stopped);
-    return !chunk->failed;
+    } while (chunk->count > 0 && !state->ended && !state->stopped);
+    return true;
 }
 
 static int16_t deletion_error(const void *response)
@@ -285,16 +327,17 @@ static bool redrive_partition(struct redrive_state *state, struct partition_offs
     bool going = letters->start >= letters->end || delete_before(state, letters->start);
 
     while (going && letters->start < letters->end && !state->ended) {
-        struct kafka_call call;
+        struct kafka_fetch fetch;
         int64_t offset = letters->start;
-        const struct bytes records =
-            dead_letters_fetch(&redrive->runner, letters, offset, REDRIVE_FETCH_BYTES, KAFKA_RETRY_RETRIABLE, &call);
+        const int16_t error =
+            dead_letters_fetch(&redrive->runner, letters, offset, REDRIVE_FETCH_BYTES, KAFKA_RETRY_RETRIABLE, &fetch);
 
-        if (records.data == NULL) {
-            redrive->ops->failed(redrive->context, "read", &call);
+        going = error == ERROR_NONE || error == ERROR_THROTTLING_QUOTA_EXCEEDED;
+        if (!going) {
+            redrive->ops->failed(redrive->context, "read", &fetch.call);
         }
-        going = records.data != NULL && write_letters(state, records, &offset);
-        kafka_call_deinit(&call);
+        going = going && write_letters(state, fetch.records, &offset);
+        kafka_fetch_deinit(&fetch);
         if (offset > letters->start && !delete_before(state, offset)) {
             return false;
         }
@@ -305,32 +348,19 @@ static bool redrive_partition(struct redrive_state *state, struct partition_offs
     return going;
 }
 
-enum redrive_result redrive_result_of(int16_t error)
-{
-    switch (error) {
-    case ERROR_NONE:
-        return REDRIVE_STORED;
-    case ERROR_MESSAGE_TOO_LARGE:
-    case ERROR_RECORD_LIST_TOO_LARGE:
-        return REDRIVE_TOO_LARGE;
-    case ERROR_INVALID_RECORD:
-        return REDRIVE_INVALID;
-    default:
-        return REDRIVE_FAILED;
-    }
-}
-
 bool redrive_run(struct redrive *redrive)
 {
     struct redrive_state state = {.redrive = redrive, .chunk_bytes_max = REDRIVE_BATCH_BYTES};
     bool going = true;
 
     consumer_init(&state.consumer);
+    producer_init(&state.producer, &redrive->producer, 0);
     buffer_init(&state.headers);
     for (size_t i = 0; going && !state.ended && i < redrive->partition_count; i++) {
         going = redrive_partition(&state, &redrive->letters[i]);
     }
     buffer_deinit(&state.headers);
+    producer_deinit(&state.producer);
     consumer_deinit(&state.consumer);
     return going;
 }

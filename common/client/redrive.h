@@ -4,6 +4,8 @@
  * delete what was read (DeleteRecords). A failure or a kill may therefore return a record twice, but loses none. Dead
  * letters that arrive meanwhile are left for the next run, so records that fail again cannot keep it going.
  *
+ * The producer is idempotent, so a change of leaders neither ends a run nor repeats a record.
+ *
  * Only one batch is in flight, and it holds consecutive dead letters. So when a topic refuses one, exactly the letters
  * before it are stored, and those are deleted. The topic's size limit is learned from its refusals, because the user
  * may lack the right to read it. A letter that the topic finds invalid is isolated by halving the batch.
@@ -15,18 +17,10 @@
 
 #include "common/client/dead_letter_reader.h"
 #include "common/client/lag.h"
+#include "common/client/produce_calls.h"
 
 /* Why a dead letter is empty. */
 #define REDRIVE_EMPTY_CAUSE "the original was empty, deleted or too large, or " DEAD_LETTER_COPY_KEY " was off"
-
-/* Where a batch goes. The topic's name is borrowed from the redrive's `positions` or `letters`. */
-struct redrive_target {
-    struct string topic;
-    int32_t partition;
-    bool compress; /* with zstd: it is one letter, which is too large otherwise */
-};
-
-enum redrive_result { REDRIVE_STORED, REDRIVE_TOO_LARGE, REDRIVE_INVALID, REDRIVE_FAILED };
 
 /* A record that cannot be returned. It and those after it stay in their partition; other partitions go on. */
 struct redrive_obstacle {
@@ -36,14 +30,9 @@ struct redrive_obstacle {
     struct string unnamed; /* the topic that `topics` lacks, if that is the cause; else null */
 };
 
-/* The owner's producer and its error reports. Whatever returns a failure has reported it. */
 struct redrive_ops {
-    /* Copies a record into the next batch, all of whose records have one target. */
-    bool (*add)(void *context, const struct redrive_target *target, const struct record_draft *draft);
-    /* Produces those records as one batch with acks=all, waits, and forgets them. */
-    enum redrive_result (*send)(void *context, const struct redrive_target *target);
     void (*obstacle)(void *context, const struct redrive_obstacle *obstacle);
-    /* A call to a leader of the dead-letter topic has failed. `action` fits "cannot ACTION TOPIC-N". */
+    /* A call to a leader has failed. `action` fits "cannot ACTION TOPIC-N". */
     void (*failed)(void *context, const char *action, const struct kafka_call *call);
     int64_t (*now_ms)(void *context); /* the timestamp of a returned record */
     /* Optional; asked after each batch and each fetch. False ends the run without a failure. */
@@ -53,6 +42,7 @@ struct redrive_ops {
 /* The owner zeroes it and sets the first fields. What they point to is borrowed. */
 struct redrive {
     struct kafka_runner runner; /* needs only `call` */
+    struct producer_options producer; /* only its idempotence and compression apply */
     const struct redrive_ops *ops;
     void *context;
     struct string group;
@@ -60,7 +50,8 @@ struct redrive {
     size_t position_count;
     /* The only topics to which letters are returned, separated by commas. Whoever may write to the dead-letter topic
      * chooses a letter's headers, and a member gives the group a position in any topic that it may describe. Neither
-     * must direct the rights of the user who redrives, so that user names the topics. */
+     * must direct the rights of the user who redrives, so that user names the topics. Null: the topic that has the
+     * group's name, which is no list even if it has a comma. */
     struct string topics;
     /* The dead letters to handle, from `start` to before `end` of each partition. The run advances `start` past those
      * that it has deleted or, in a dry run, would delete; at an obstacle it lowers `end` to `start`. */
@@ -77,8 +68,6 @@ struct redrive {
     int64_t obstacles;
 };
 
-/* What a Produce error code means for a redrive. Only REDRIVE_FAILED is the owner's to report. */
-enum redrive_result redrive_result_of(int16_t error);
 /* False after a failure that has ended the run. */
 bool redrive_run(struct redrive *redrive);
 

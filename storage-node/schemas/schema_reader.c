@@ -2,7 +2,7 @@
 #include "storage-node/schemas/schema_reader.h"
 
 #include "common/base/memory.h"
-#include "common/client/call.h"
+#include "common/client/schemas_log.h"
 #include "common/metadata/features.h"
 #include "common/metadata/records.h"
 #include "common/rpc/problems.h"
@@ -10,10 +10,8 @@
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/cluster/controller_link.h"
-#include "storage-node/schemas/schema_replay.h"
 #include "storage-node/server/shard/service.h"
 #include "wire/describe_quorum.h"
-#include "wire/fetch.h"
 #include "wire/list_offsets.h"
 
 /* A round fails if it makes no progress for this long. */
@@ -27,8 +25,7 @@
 #define CONFIRMATION_INTERVAL_NS (20 * NS_PER_MS)
 #define CONNECT_TIMEOUT_MS 3000
 #define RECONNECT_MS 50
-#define FETCH_BYTES THRESHOLD("schemas.fetch_bytes", 1024 * 1024, 1, 1000)
-#define FETCH_VERSION 15
+#define TABLE_BYTES_MAX ((size_t)256 << 20)
 #define LIST_OFFSETS_VERSION 4
 #define EARLIEST_TIMESTAMP (-2)
 /* The id by which the client knows whichever controller is active. */
@@ -37,16 +34,15 @@
 enum reader_state {
     READER_IDLE,
     READER_READING,
-    READER_REPLAYING, /* a worker has `replay` and the response */
+    READER_REPLAYING, /* a worker has `log` and `fetch` */
     READER_CONFIRMING,
     READER_AWAITING_METADATA
 };
 
-/* One call of schema_replay_run on a worker. */
+/* One call of schemas_log_replay on a worker. */
 struct replay_job {
     struct env_job job;
-    struct bytes records;
-    struct schema_index *index;
+    struct schema_index *index; /* a new one if the end was reached and something has changed; else NULL */
     int64_t from; /* the replay's offset before it */
     enum status status;
 };
@@ -60,10 +56,11 @@ struct schema_reader {
     struct replay_job work;
     struct list queued; /* of struct schema_request, for the next round */
     struct list served; /* ... by this round */
-    struct schema_replay replay;
+    struct schemas_log log; /* `changed`: the index is older; a zero `topic_id`: there is no topic */
+    struct kafka_fetch fetch;
+    int64_t end; /* the last stable offset in the last response; -1: not known */
     struct schema_index *index;
-    struct uuid topic_id; /* zero: there is no topic */
-    const char *failure;  /* why the last round could not read; static; NULL: it could */
+    const char *failure; /* why the last round could not read; static; NULL: it could */
     uint64_t progress_ns;
     uint64_t confirmed_ns;
     int64_t metadata_end; /* -1: this round has not asked the controller yet */
@@ -73,6 +70,18 @@ struct schema_reader {
 };
 
 static void reader_read(struct schema_reader *reader);
+
+static void reader_cancel(struct schema_reader *reader)
+{
+    kafka_call_deinit(&reader->call);
+    kafka_fetch_deinit(&reader->fetch);
+}
+
+static void reader_restart(struct schema_reader *reader, struct uuid topic_id)
+{
+    schemas_log_restart(&reader->log, topic_id);
+    reader->end = -1;
+}
 
 /* --- rounds --- */
 
@@ -102,7 +111,7 @@ static void round_end(struct schema_reader *reader, bool complete)
         request_finish(reader, LIST_ENTRY(link, struct schema_request, link), complete);
     }
     env_timer_stop(reader->shard->env, &reader->timer);
-    kafka_call_deinit(&reader->call);
+    reader_cancel(reader);
     reader->state = READER_IDLE;
     round_begin(reader);
 }
@@ -110,7 +119,7 @@ static void round_end(struct schema_reader *reader, bool complete)
 static void round_fail_reading(struct schema_reader *reader, const char *why)
 {
     if (reader->failure == NULL) {
-        trace_warn("schemas_read_failed", T_INT("offset", reader->replay.offset), T_TEXT("reason", why));
+        trace_warn("schemas_read_failed", T_INT("offset", reader->log.offsets[0]), T_TEXT("reason", why));
     }
     reader->failure = why;
     round_end(reader, false);
@@ -119,7 +128,7 @@ static void round_fail_reading(struct schema_reader *reader, const char *why)
 /* Repeats the present step soon, or fails the round. `why` is static. */
 static void round_retry(struct schema_reader *reader, const char *why)
 {
-    kafka_call_deinit(&reader->call);
+    reader_cancel(reader);
     kafka_client_drop_stalled(&reader->client);
     if (env_now_ns(reader->shard->env) + RETRY_NS < reader->progress_ns + ROUND_PATIENCE_NS) {
         env_timer_start(reader->shard->env, &reader->timer, RETRY_NS);
@@ -133,7 +142,7 @@ static void round_retry(struct schema_reader *reader, const char *why)
 
 static void reader_call(struct schema_reader *reader, struct kafka_call call)
 {
-    kafka_call_deinit(&reader->call);
+    reader_cancel(reader);
     reader->call = call;
     reader->call.version_max = call.version_min;
     reader->call.context = reader;
@@ -160,7 +169,7 @@ static void confirmation_check(struct schema_reader *reader)
     env_timer_stop(reader->shard->env, &reader->timer);
     if (image_offset(reader->shard->image) + 1 < reader->metadata_end) {
         round_retry(reader, "the node's metadata is behind");
-    } else if (topic_find(reader, &topic_id) == reader->leader_epoch && uuid_equal(topic_id, reader->topic_id)) {
+    } else if (topic_find(reader, &topic_id) == reader->leader_epoch && uuid_equal(topic_id, reader->log.topic_id)) {
         round_end(reader, true);
     } else {
         reader_read(reader);
@@ -213,12 +222,17 @@ static void confirmation_ask(struct schema_reader *reader)
 
 static void reader_reached_end(struct schema_reader *reader)
 {
-    if (reader->replay.full) {
+    if (reader->log.full) {
         round_fail_reading(reader, "it has more schemas than a node keeps");
         return;
     }
+    /* A registration after the transaction's start may be acknowledged, so its id must not be refused for good. */
+    if (reader->fetch.row != NULL && reader->end < reader->fetch.row->high_watermark) {
+        round_fail_reading(reader, "a transaction is open in it");
+        return;
+    }
     if (reader->failure != NULL) {
-        trace_info("schemas_read_resumed", T_INT("offset", reader->replay.offset));
+        trace_info("schemas_read_resumed", T_INT("offset", reader->log.offsets[0]));
         reader->failure = NULL;
     }
     for (struct list *link = reader->served.next, *next; link != &reader->served; link = next) {
@@ -245,13 +259,17 @@ static void replay_work(struct env_job *job)
 {
     struct schema_reader *reader = CONTAINER_OF(job, struct schema_reader, work.job);
 
-    reader->work.status = schema_replay_run(&reader->replay, reader->work.records, &reader->work.index);
+    reader->work.status = schemas_log_replay(&reader->log, &reader->fetch);
+    if (reader->work.status == STATUS_OK && reader->log.offsets[0] >= reader->end && reader->log.changed) {
+        reader->work.index = schema_index_create(reader->log.table);
+        reader->log.changed = false;
+    }
 }
 
 static void replay_done(struct env_job *job)
 {
     struct schema_reader *reader = CONTAINER_OF(job, struct schema_reader, work.job);
-    const struct schema_replay *replay = &reader->replay;
+    const int64_t offset = reader->log.offsets[0];
     const struct replay_job *work = &reader->work;
 
     reader->state = READER_READING;
@@ -259,16 +277,16 @@ static void replay_done(struct env_job *job)
         schema_index_unref(reader->index);
         reader->index = work->index;
     }
-    if (replay->offset > work->from) {
+    if (offset > work->from) {
         reader->progress_ns = env_now_ns(reader->shard->env);
     }
     if (reader->stopping) {
         round_end(reader, false);
     } else if (work->status != STATUS_OK) {
         round_retry(reader, work->status == STATUS_TOO_LARGE ? "a batch is too large" : "a batch is corrupt");
-    } else if (replay->offset >= replay->end) {
+    } else if (offset >= reader->end) {
         reader_reached_end(reader);
-    } else if (replay->offset > work->from) {
+    } else if (offset > work->from) {
         reader_read(reader);
     } else {
         round_retry(reader, "the leader returns no records");
@@ -276,16 +294,16 @@ static void replay_done(struct env_job *job)
 }
 
 /* After a restart of the replay, the present index stays until the log has been read to its end again. */
-static void replay_start(struct schema_reader *reader, struct bytes records, int64_t end)
+static void replay_start(struct schema_reader *reader, int64_t end)
 {
-    reader->replay.end = end;
-    if (reader->replay.offset >= end && !reader->replay.changed) {
+    reader->end = end;
+    if (reader->log.offsets[0] >= end && !reader->log.changed) {
         reader_reached_end(reader);
         return;
     }
     reader->state = READER_REPLAYING;
     reader->work = (struct replay_job){
-        .job = {.work = replay_work, .done = replay_done}, .records = records, .from = reader->replay.offset};
+        .job = {.work = replay_work, .done = replay_done}, .from = reader->log.offsets[0]};
     env_submit(reader->shard->env, ENV_LANE_COMPUTE, &reader->work.job);
 }
 
@@ -293,62 +311,41 @@ static void replay_start(struct schema_reader *reader, struct bytes records, int
 
 /* Whether the records that were replayed are no longer a prefix of the log: it was truncated by an unclean election,
  * its start has passed the reader, or compaction has removed tombstones that the reader has not seen. */
-static bool log_has_diverged(const struct schema_replay *replay, const struct fetch_response_responses_partitions *row)
+static bool log_has_diverged(const struct schemas_log *log, const struct fetch_response_responses_partitions *row)
 {
     return row->error_code == ERROR_OFFSET_OUT_OF_RANGE ||
            (row->error_code == ERROR_NONE &&
-            (row->diverging_epoch.epoch >= 0 || (!replay->changed && row->purged_end > replay->offset)));
+            (row->diverging_epoch.epoch >= 0 || (!log->changed && row->purged_end > log->offsets[0])));
 }
 
 static void fetch_answered(struct kafka_call *call)
 {
     struct schema_reader *reader = call->context;
-    const struct fetch_response *response = call->response;
+    const int16_t error = kafka_fetch_finish(&reader->fetch);
+    const struct fetch_response_responses_partitions *row = reader->fetch.row;
 
-    if (response == NULL || response->responses_count != 1 || response->responses->partitions_count != 1) {
-        round_retry(reader, kafka_error_name(response != NULL ? response->error_code : kafka_call_error(call)));
-        return;
-    }
-    const struct fetch_response_responses_partitions *row = response->responses->partitions;
-
-    if (log_has_diverged(&reader->replay, row)) {
-        schema_replay_restart(&reader->replay);
+    if (row != NULL && log_has_diverged(&reader->log, row)) {
+        reader_restart(reader, reader->log.topic_id);
         round_retry(reader, "the log has changed");
-    } else if (row->error_code != ERROR_NONE) {
-        round_retry(reader, kafka_error_name(row->error_code));
+    } else if (row == NULL || error != ERROR_NONE) {
+        round_retry(reader, kafka_error_name(error));
     } else if (row->high_watermark < 0) {
         round_retry(reader, "the new leader does not know the end of the log yet");
     } else {
-        replay_start(reader, bytes_of(row->records.data, row->records.size), row->high_watermark);
+        replay_start(reader, row->last_stable_offset);
     }
 }
 
-static void fetch_ask(struct schema_reader *reader, struct kafka_route route)
+static void fetch_ask(struct schema_reader *reader)
 {
-    struct fetch_request *request = arena_need(&reader->arena, 1, sizeof(*request));
-    struct fetch_request_topics *topic = arena_need(&reader->arena, 1, sizeof(*topic));
-    struct fetch_request_topics_partitions *partition = arena_need(&reader->arena, 1, sizeof(*partition));
-    const bool behind = reader->replay.offset < reader->replay.end;
+    const bool behind = reader->log.offsets[0] < reader->end;
+    struct kafka_call *call = &reader->fetch.call;
 
-    fetch_request_topics_partitions_init(partition);
-    partition->current_leader_epoch = reader->leader_epoch;
-    partition->fetch_offset = reader->replay.offset;
-    partition->last_fetched_epoch = reader->replay.last_epoch;
-    partition->partition_max_bytes = FETCH_BYTES;
-    *topic =
-        (struct fetch_request_topics){.topic_id = reader->topic_id, .partitions = partition, .partitions_count = 1};
-    fetch_request_init(request);
-    request->max_wait_ms = behind ? CALL_TIMEOUT_MS : 0;
-    request->min_bytes = behind ? 1 : 0;
-    request->wants_purged_end = true;
-    request->topics = topic;
-    request->topics_count = 1;
-    reader_call(reader, (struct kafka_call){.route = route,
-                                            .key = API_FETCH,
-                                            .version_min = FETCH_VERSION,
-                                            .request = request,
-                                            .timeout_ms = behind ? RECORDS_TIMEOUT_MS : CALL_TIMEOUT_MS,
-                                            .done = fetch_answered});
+    schemas_log_prepare(&reader->log, 0, reader->leader_epoch, behind ? CALL_TIMEOUT_MS : 0, &reader->fetch);
+    call->timeout_ms = behind ? RECORDS_TIMEOUT_MS : CALL_TIMEOUT_MS;
+    call->done = fetch_answered;
+    call->context = reader;
+    kafka_call_start(&reader->client, call);
 }
 
 static void start_offset_answered(struct kafka_call *call)
@@ -361,7 +358,7 @@ static void start_offset_answered(struct kafka_call *call)
     } else if (response->topics->partitions->error_code != ERROR_NONE || response->topics->partitions->offset < 0) {
         round_retry(reader, kafka_error_name(response->topics->partitions->error_code));
     } else {
-        reader->replay.offset = response->topics->partitions->offset;
+        reader->log.offsets[0] = response->topics->partitions->offset;
         reader_read(reader);
     }
 }
@@ -391,18 +388,17 @@ static void reader_read(struct schema_reader *reader)
 
     reader->state = READER_READING;
     reader->leader_epoch = topic_find(reader, &topic_id);
-    if (!uuid_equal(topic_id, reader->topic_id)) {
-        reader->topic_id = topic_id;
-        schema_replay_restart(&reader->replay);
+    if (!uuid_equal(topic_id, reader->log.topic_id)) {
+        reader_restart(reader, topic_id);
     }
-    kafka_call_deinit(&reader->call);
+    reader_cancel(reader);
     arena_reset(&reader->arena);
     if (uuid_is_zero(topic_id)) {
-        replay_start(reader, BYTES_NULL, -1);
-    } else if (reader->replay.offset < 0) {
+        replay_start(reader, -1);
+    } else if (reader->log.offsets[0] < 0) {
         start_offset_ask(reader, route);
     } else {
-        fetch_ask(reader, route);
+        fetch_ask(reader);
     }
 }
 
@@ -489,7 +485,8 @@ void schema_reader_create(struct shard *shard)
     env_timer_init(&reader->timer, reader_on_timer, reader);
     list_init(&reader->queued);
     list_init(&reader->served);
-    schema_replay_restart(&reader->replay);
+    schemas_log_init(&reader->log, SCHEMA_TABLE_NAMES, TABLE_BYTES_MAX);
+    reader->end = -1;
     shard->schema_reader = reader;
 }
 
@@ -535,7 +532,7 @@ void schema_reader_destroy(struct shard *shard)
     }
     kafka_client_deinit(&reader->client);
     arena_deinit(&reader->arena);
-    schema_replay_deinit(&reader->replay);
+    schemas_log_deinit(&reader->log);
     schema_index_unref(reader->index);
     memory_free(reader);
     shard->schema_reader = NULL;

@@ -1,16 +1,15 @@
 /* A queue's dead letters: why they failed, and their return by common/client/redrive.h. */
-#include "common/batch/batch_builder.h"
 #include "common/client/redrive.h"
 #include "common/wire/error.h"
 #include "controller/console/api/groups.h"
 #include "controller/console/api/handlers.h"
 #include "controller/console/sample/clock.h"
 #include "controller/console/sample/queue_counts.h"
-#include "wire/produce.h"
 
 #include <inttypes.h>
 
-#define LETTERS_PRODUCE_VERSION 12
+/* A step of a redrive is retried for this long, which covers the replacement of a leader that hangs. */
+#define LETTERS_RETRY_MS 15000
 /* A request starts no further batch after this time; its response says how to continue. */
 #define REDRIVE_SLICE_MS 2000
 #define REDRIVES_PER_USER 1
@@ -22,7 +21,6 @@
 struct redrive_request {
     struct request *request;
     struct redrive redrive;
-    struct batch_builder builder;
     struct buffer problems; /* of struct string, in the request's arena */
     int64_t deadline_ms;
     /* The failure that has ended the run. */
@@ -30,25 +28,32 @@ struct redrive_request {
     struct string failure;
 };
 
-/* The directory of a link does not change, so a retry needs the current metadata. */
+/* Pauses and takes the current metadata, unless the step's time is over. A cancelled request still gets a moment, so
+ * that it deletes what it has returned. */
+static bool letters_retry(struct request *request, int64_t begun_ms)
+{
+    if (clock_now_ms() - begun_ms >= (http_request_is_cancelled(request->http) ? CALL_TIMEOUT_MS : LETTERS_RETRY_MS)) {
+        return false;
+    }
+    request_pause(request, LETTERS_RETRY_PAUSE_MS);
+    return true;
+}
+
+/* The directory of a link does not change during a call, so the call cannot retry by itself. */
 static void letters_call(void *context, struct kafka_call *calls, size_t count)
 {
     struct request *request = context;
 
     for (size_t i = 0; i < count; i++) {
         const bool retries = calls[i].retry == KAFKA_RETRY_RETRIABLE;
-        const int64_t until_ms = clock_now_ms() + CALL_TIMEOUT_MS;
+        const int64_t begun_ms = clock_now_ms();
 
         calls[i].retry = KAFKA_RETRY_NEVER;
-        for (;;) {
+        do {
+            kafka_call_deinit(&calls[i]);
             link_call(request->link, &calls[i], 1, calls[i].key == API_FETCH ? CALL_TIMEOUT_MS : CHANGE_TIMEOUT_MS);
             request_note_throttle(request, calls[i].key);
-            if (!retries || !kafka_error_retriable(kafka_call_error(&calls[i])) || clock_now_ms() >= until_ms) {
-                break;
-            }
-            kafka_call_deinit(&calls[i]);
-            request_pause(request, LETTERS_RETRY_PAUSE_MS);
-        }
+        } while (retries && kafka_error_retriable(kafka_call_error(&calls[i])) && letters_retry(request, begun_ms));
     }
 }
 
@@ -116,62 +121,6 @@ static void letters_failed(void *context, const char *action, const struct kafka
     run->error = kafka_call_error(call);
     run->failure = arena_format(run->request->arena, "Cannot %s %.*s-%d", action, STRING_ARGS(call->route.name),
                                 call->route.id);
-}
-
-static bool letters_add(void *context, const struct redrive_target *target, const struct record_draft *draft)
-{
-    struct redrive_request *run = context;
-    struct batch_options options = batch_options_default();
-
-    if (run->builder.record_count == 0) {
-        options.compression = target->compress ? COMPRESSION_ZSTD : COMPRESSION_NONE;
-        options.compression_level = compression_level_default(options.compression);
-        batch_builder_reset(&run->builder, &options);
-    }
-    if (batch_builder_append(&run->builder, draft) != STATUS_OK) {
-        run->error = ERROR_MESSAGE_TOO_LARGE;
-        run->failure = STRING("A dead letter does not fit into a batch");
-    }
-    return run->error == ERROR_NONE;
-}
-
-static int16_t letters_produce_error(const void *response)
-{
-    const struct produce_response *body = response;
-
-    if (body->responses_count != 1 || body->responses->partition_responses_count != 1) {
-        return ERROR_UNKNOWN_SERVER_ERROR;
-    }
-    return body->responses->partition_responses->error_code;
-}
-
-/* The batch is not sent again, because without a producer id that could store it twice. */
-static enum redrive_result letters_send(void *context, const struct redrive_target *target)
-{
-    struct redrive_request *run = context;
-    const struct batch_options options = batch_options_default();
-    const struct space batch = batch_builder_finish(&run->builder);
-    struct produce_request_topic_data_partition_data data = {.index = target->partition,
-                                                             .records = {.data = batch.data, .size = batch.size}};
-    struct produce_request_topic_data topic = {
-        .name = target->topic, .partition_data = &data, .partition_data_count = 1};
-    const struct produce_request body = {
-        .acks = -1, .timeout_ms = CHANGE_TIMEOUT_MS / 2, .topic_data = &topic, .topic_data_count = 1};
-    struct kafka_call call = {.route = {.kind = KAFKA_TO_LEADER, .name = target->topic, .id = target->partition},
-                              .key = API_PRODUCE,
-                              .version_max = LETTERS_PRODUCE_VERSION,
-                              .request = &body,
-                              .error_of = letters_produce_error};
-
-    letters_call(run->request, &call, 1);
-    const enum redrive_result result = redrive_result_of(kafka_call_error(&call));
-
-    if (result == REDRIVE_FAILED) {
-        letters_failed(run, "write to", &call);
-    }
-    kafka_call_deinit(&call);
-    batch_builder_reset(&run->builder, &options);
-    return result;
 }
 
 static void letters_obstacle(void *context, const struct redrive_obstacle *obstacle)
@@ -242,14 +191,12 @@ static void run_redrive(struct redrive_request *run)
 {
     struct request *request = run->request;
     struct redrive *redrive = &run->redrive;
-    const struct batch_options options = batch_options_default();
     const int64_t dead = dead_letters_count(redrive->letters, redrive->partition_count);
 
     apply_until(request, redrive->letters, redrive->partition_count);
     if (request->failed) {
         return;
     }
-    batch_builder_init(&run->builder, &options);
     buffer_init(&run->problems);
     run->deadline_ms = clock_now_ms() + REDRIVE_SLICE_MS;
     const bool done = redrive_run(redrive);
@@ -267,29 +214,45 @@ static void run_redrive(struct redrive_request *run)
                                          STRING_ARGS(run->failure), redrive->returned));
     }
     buffer_deinit(&run->problems);
-    batch_builder_deinit(&run->builder);
+}
+
+/* Sets the queue's partitions and dead letters, or fails the request. Each request of a long redrive does this, so it
+ * must outlast a change of leaders too: a 503 is withdrawn while there is time for another attempt. */
+static void find_queue(struct request *request, struct redrive *redrive)
+{
+    const unsigned code = request->answer->code;
+    struct named_group group;
+
+    do {
+        request->failed = false;
+        request->answer->code = code;
+        buffer_clear(request->answer->body);
+        if (queue_need(request, &group)) {
+            group.unavailable = true;
+            redrive->group = group.row.id;
+            redrive->positions = group_positions(request, &group, &redrive->position_count);
+        }
+        redrive->letters = request->failed ? NULL : find_letters(request, group.row.id, &redrive->partition_count);
+    } while (request->answer->code == 503 && letters_retry(request, request->begun_ms));
 }
 
 void redrive_dead_letters(struct request *request)
 {
-    static const struct redrive_ops OPS = {.add = letters_add,
-                                           .send = letters_send,
-                                           .obstacle = letters_obstacle,
-                                           .failed = letters_failed,
-                                           .now_ms = letters_now_ms,
-                                           .proceed = letters_proceed};
+    static const struct redrive_ops OPS = {
+        .obstacle = letters_obstacle, .failed = letters_failed, .now_ms = letters_now_ms, .proceed = letters_proceed};
     const struct string topics = body_text(request, "topics", REDRIVE_TOPICS_SIZE_MAX, OPTIONAL);
     struct redrive_request run = {
         .request = request,
         .redrive = {.runner = {.call = letters_call, .context = request},
+                    .producer = producer_options_default(),
                     .ops = &OPS,
                     .context = &run,
+                    .topics = topics,
                     .limit = body_integer(request, "count", (struct bounds){1, INT64_MAX, INT64_MAX}, OPTIONAL),
                     .records_max = LINK_RESPONSE_MAX}};
     struct redrive *redrive = &run.redrive;
-    struct named_group group;
 
-    if (request->failed || !queue_need(request, &group)) {
+    if (request->failed) {
         return;
     }
     struct hold *hold = request_hold(request, HOLD_REDRIVE, REDRIVES_PER_USER, REDRIVES_MAX);
@@ -298,10 +261,7 @@ void redrive_dead_letters(struct request *request)
         (void)request_fail(request, 429, "TOO_MANY_REQUESTS", "Other dead letters are being returned; try again.");
         return;
     }
-    redrive->group = group.row.id;
-    redrive->topics = topics.data != NULL ? topics : group.row.id;
-    redrive->positions = group_positions(request, &group, &redrive->position_count);
-    redrive->letters = request->failed ? NULL : find_letters(request, group.row.id, &redrive->partition_count);
+    find_queue(request, redrive);
     if (redrive->letters != NULL && request_authorize(request, ACL_READ, ACL_TOPIC, redrive->letters->topic) &&
         request_authorize(request, ACL_DELETE, ACL_TOPIC, redrive->letters->topic) &&
         request_within_quota(request, API_FETCH) && request_within_quota(request, API_PRODUCE)) {

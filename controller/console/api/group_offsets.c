@@ -23,7 +23,7 @@ struct lag_position *group_positions(struct request *request, struct named_group
 {
     struct group_batch batch = {
         &group->row, 1, group->describe_key, group->description, request->viewer.acls, .timeout_ms = CALL_TIMEOUT_MS,
-        .unstarted = group->unstarted};
+        .unstarted = group->unstarted, .unavailable = group->unavailable};
     struct lag_position *positions = NULL;
     struct buffer found;
 

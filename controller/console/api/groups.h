@@ -14,7 +14,8 @@ struct named_group {
     struct member_list members;
     bool exists;
     bool share;
-    bool unstarted; /* group_positions includes the partitions from which a share group has not fetched yet */
+    bool unstarted;   /* group_positions includes the partitions from which a share group has not fetched yet */
+    bool unavailable; /* and those whose offsets cannot be found now */
     int16_t describe_key;
     const void *description; /* the response of that API */
 };

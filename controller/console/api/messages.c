@@ -219,15 +219,16 @@ static bool find_positions(struct reading *reading)
 static void fetch(struct reading *reading, const struct scan_partition *from, int64_t offset)
 {
     const bool stable = offset < reading->ends[from - reading->partitions].stable;
-    struct fetched fetched;
+    struct kafka_fetch fetched;
     const int16_t error = request_fetch(reading->request, reading->topic, from->index, offset, stable, &fetched);
 
     if (error != ERROR_NONE) {
         scan_fail(&reading->scan, error);
-    } else if (!fetched.downloading) {
+    } else if (fetched.records.size > 0 || offset >= fetched.row->last_stable_offset) {
+        /* Otherwise the leader is still getting the records from the store. */
         scan_feed(&reading->scan, fetched.records, fetched.aborted, fetched.aborted_count);
     }
-    fetched_release(&fetched);
+    kafka_fetch_deinit(&fetched);
 }
 
 static void run_scan(struct reading *reading)

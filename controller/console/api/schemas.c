@@ -1,13 +1,11 @@
 /* See schemas.h. Requests fetch what the cache lacks as their own callers and without its lock, so a user that is
- * throttled delays nobody else. Records that another request has replayed meanwhile are skipped by their offsets. */
+ * throttled delays nobody else. */
 #include "controller/console/api/schemas.h"
 
 #include "common/base/memory.h"
+#include "common/client/schemas_log.h"
 #include "common/runtime/schema/registry.h"
-#include "common/schema/table.h"
 #include "common/wire/error.h"
-#include "controller/console/api/fetch.h"
-#include "controller/console/api/scan.h"
 #include "controller/console/sample/clock.h"
 
 #define CACHE_BYTES_MAX (128U << 20)
@@ -20,11 +18,8 @@
 
 struct schemas_copy {
     pthread_mutex_t lock; /* of the rest */
-    struct schema_table *table;
-    struct uuid topic_id;
-    int64_t position;    /* the next offset to replay */
-    int64_t created_ms;  /* of `table` */
-    uint64_t generation; /* counts the tables */
+    struct schemas_log log;
+    int64_t expires_ms;
 };
 
 struct schemas_copy *schemas_copy_create(void)
@@ -32,66 +27,47 @@ struct schemas_copy *schemas_copy_create(void)
     struct schemas_copy *cache = memory_alloc_zero(1, sizeof(*cache));
 
     pthread_mutex_init(&cache->lock, NULL);
+    schemas_log_init(&cache->log, SCHEMA_TABLE_TEXTS, CACHE_BYTES_MAX);
     return cache;
 }
 
 void schemas_copy_destroy(struct schemas_copy *cache)
 {
-    schema_table_destroy(cache->table);
+    schemas_log_deinit(&cache->log);
     pthread_mutex_destroy(&cache->lock);
     memory_free(cache);
 }
 
-/* Under the lock. Empties the cache unless it holds a recent beginning of `topic`. */
-static void cache_renew(struct schemas_copy *cache, const struct topic_image *topic, int64_t start)
+/* The runner of the cache. Called under its lock, which it releases meanwhile. */
+static void cache_call(void *context, struct kafka_call *call, size_t count)
 {
-    if (cache->table == NULL || !uuid_equal(cache->topic_id, topic_image_id(topic)) || cache->position < start ||
-        clock_now_ms() - cache->created_ms > CACHE_AGE_MAX_MS) {
-        schema_table_destroy(cache->table);
-        cache->table = schema_table_create(SCHEMA_TABLE_TEXTS, CACHE_BYTES_MAX);
-        cache->topic_id = topic_image_id(topic);
-        cache->position = start;
-        cache->created_ms = clock_now_ms();
-        cache->generation++;
-    }
-}
-
-static enum consumer_verdict cache_replay(void *context, const struct batch_header *batch, const struct record *record)
-{
-    (void)batch;
-    (void)schema_table_replay(context, record); /* a lookup reports what is missing */
-    return CONSUMER_MORE;
-}
-
-/* Called under the lock, which it releases during the fetch. Returns Kafka's error code. */
-static int16_t cache_advance(struct schemas_copy *cache, struct request *request, const struct topic_image *topic)
-{
-    const uint64_t generation = cache->generation;
-    const int64_t offset = cache->position;
+    struct request *request = context;
     const int64_t deadline_ms = request->begun_ms + LOOKUPS_MS;
-    struct consumer consumer;
-    struct fetched fetched;
 
-    pthread_mutex_unlock(&cache->lock);
-    if (clock_now_ms() >= deadline_ms || !request_await_quota(request, API_FETCH, deadline_ms)) {
-        pthread_mutex_lock(&cache->lock);
-        return ERROR_REQUEST_TIMED_OUT;
+    pthread_mutex_unlock(&request->service->schemas->lock);
+    if (clock_now_ms() < deadline_ms && request_await_quota(request, API_FETCH, deadline_ms)) {
+        link_call(request->link, call, count, CALL_TIMEOUT_MS);
+        request_note_throttle(request, API_FETCH);
+    } else {
+        call->error = ERROR_REQUEST_TIMED_OUT;
     }
-    int16_t error = request_fetch(request, topic, 0, offset, true, &fetched);
-    const struct consumer_limits limits = {.check_crcs = true,
-                                           .offset_stop = INT64_MAX,
-                                           .aborted = fetched.aborted,
-                                           .aborted_count = fetched.aborted_count,
-                                           .records_max = SCAN_BATCH_MAX};
+    pthread_mutex_lock(&request->service->schemas->lock);
+}
 
-    consumer_init(&consumer);
-    pthread_mutex_lock(&cache->lock);
-    if (error == ERROR_NONE && cache->generation == generation &&
-        consumer_read(&consumer, fetched.records, &limits, &cache->position, cache_replay, cache->table) != STATUS_OK) {
-        error = ERROR_CORRUPT_MESSAGE;
+/* Under the lock. Returns Kafka's error code. */
+static int16_t cache_update(struct schemas_copy *cache, const struct request_schemas *schemas, struct uuid topic_id)
+{
+    const struct kafka_runner runner = {.call = cache_call, .context = schemas->request};
+    const struct partition_offsets bounds = {.start = schemas->start, .end = schemas->end};
+    int16_t error;
+
+    if (clock_now_ms() >= cache->expires_ms) {
+        cache->expires_ms = clock_now_ms() + CACHE_AGE_MAX_MS;
+        schemas_log_restart(&cache->log, topic_id);
     }
-    consumer_deinit(&consumer);
-    fetched_release(&fetched);
+    do {
+        error = schemas_log_catch_up(&cache->log, &runner, topic_id, &bounds, 1);
+    } while (error == ERROR_OFFSET_NOT_AVAILABLE); /* the leader has waited for records, as for a download */
     return error;
 }
 
@@ -132,13 +108,11 @@ static enum status find_in_topic(struct request_schemas *schemas, const struct s
         error = ask_schemas_end(schemas);
     }
     pthread_mutex_lock(&cache->lock);
-    while (error == ERROR_NONE) {
-        cache_renew(cache, topic, schemas->start);
-        if (cache->position >= schemas->end) {
-            status = schema_table_lookup(cache->table, key, definition, problem);
-            break;
-        }
-        error = cache_advance(cache, schemas->request, topic);
+    if (error == ERROR_NONE) {
+        error = cache_update(cache, schemas, topic_image_id(topic));
+    }
+    if (error == ERROR_NONE) {
+        status = schema_table_lookup(cache->log.table, key, definition, problem);
     }
     if (status == STATUS_OK) {
         copy_definition(definition, &schemas->found);

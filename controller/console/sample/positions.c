@@ -1,14 +1,12 @@
 /* See positions.h. */
 #include "controller/console/sample/positions.h"
 
+#include "common/client/group_offsets.h"
 #include "common/client/subscriptions.h"
 #include "common/wire/error.h"
-#include "wire/describe_share_group_offsets.h"
-#include "wire/offset_fetch.h"
 
 #include <stdlib.h>
 
-#define OFFSET_FETCH_VERSION 8
 #define SHARE_OFFSETS_VERSION 1
 
 struct lag_position position_of(const struct topic_image *topic, int32_t partition, int64_t committed)
@@ -20,54 +18,26 @@ struct lag_position position_of(const struct topic_image *topic, int32_t partiti
                                  .lag = {LAG_UNMEASURED, KAFKA_UNKNOWN, KAFKA_UNKNOWN}};
 }
 
-/* Like the next function, this returns the error for the group at `index`. */
-static int16_t take_commits(const struct image *image, const struct offset_fetch_response *response, int32_t index,
-                            struct string id, struct buffer *found)
+struct position_list {
+    const struct image *image;
+    struct buffer *found;
+    const struct group_batch *batch;
+};
+
+static void take_position(void *context, const struct kafka_group_offset *row)
 {
-    if (index >= response->groups_count || !string_equal(response->groups[index].group_id, id)) {
-        return ERROR_UNKNOWN_SERVER_ERROR;
+    const struct position_list *list = context;
+    const struct topic_image *topic = image_topic_by_name(list->image, row->topic);
+    const bool wanted = row->error == ERROR_NONE ? row->offset >= 0 || (row->share && list->batch->unstarted)
+                                                 : list->batch->unavailable && kafka_error_retriable(row->error);
+
+    if (topic != NULL && wanted) {
+        struct lag_position position = position_of(topic, row->partition, row->offset);
+
+        position.facts.shared = row->share;
+        position.facts.share_lag = row->lag;
+        buffer_append(list->found, &position, sizeof(position));
     }
-    const struct offset_fetch_response_groups *group = &response->groups[index];
-
-    for (int32_t t = 0; t < group->topics_count; t++) {
-        const struct topic_image *topic = image_topic_by_name(image, group->topics[t].name);
-
-        for (int32_t p = 0; topic != NULL && p < group->topics[t].partitions_count; p++) {
-            const struct offset_fetch_response_groups_topics_partitions *row = &group->topics[t].partitions[p];
-            const struct lag_position position = position_of(topic, row->partition_index, row->committed_offset);
-
-            if (row->error_code == ERROR_NONE && row->committed_offset >= 0) {
-                buffer_append(found, &position, sizeof(position));
-            }
-        }
-    }
-    return group->error_code;
-}
-
-static int16_t take_starts(const struct image *image, const struct describe_share_group_offsets_response *response,
-                           int32_t index, struct string id, bool unstarted, struct buffer *found)
-{
-    if (index >= response->groups_count || !string_equal(response->groups[index].group_id, id)) {
-        return ERROR_UNKNOWN_SERVER_ERROR;
-    }
-    const struct describe_share_group_offsets_response_groups *group = &response->groups[index];
-
-    for (int32_t t = 0; t < group->topics_count; t++) {
-        const struct topic_image *topic = image_topic_by_name(image, group->topics[t].topic_name);
-
-        for (int32_t p = 0; topic != NULL && p < group->topics[t].partitions_count; p++) {
-            const struct describe_share_group_offsets_response_groups_topics_partitions *row =
-                &group->topics[t].partitions[p];
-            struct lag_position position = position_of(topic, row->partition_index, row->start_offset);
-
-            position.facts.shared = true;
-            position.facts.share_lag = row->lag;
-            if (row->error_code == ERROR_NONE && (row->start_offset >= 0 || unstarted)) {
-                buffer_append(found, &position, sizeof(position));
-            }
-        }
-    }
-    return group->error_code;
 }
 
 static int compare_names(const void *left, const void *right)
@@ -124,29 +94,29 @@ static size_t merge(struct lag_position *positions, size_t count)
 
 struct call *positions_fetch(struct link *link, struct group_batch *batch, struct buffer *found)
 {
-    struct describe_share_group_offsets_request_groups shared[NAMES_PER_REQUEST];
-    struct offset_fetch_request_groups others[NAMES_PER_REQUEST];
-    const struct describe_share_group_offsets_request starts = {.groups = shared, .groups_count = batch->count};
-    const struct offset_fetch_request commits = {.groups = others, .groups_count = batch->count};
-    const struct server_id server = node_server((int32_t)batch->groups->coordinator);
     const bool share = batch->describe_key == API_SHARE_GROUP_DESCRIBE;
-    struct call *call = share ? link_add(link, server, API_DESCRIBE_SHARE_GROUP_OFFSETS, SHARE_OFFSETS_VERSION, &starts)
-                              : link_add(link, server, API_OFFSET_FETCH, OFFSET_FETCH_VERSION, &commits);
+    const int16_t version = share ? SHARE_OFFSETS_VERSION : OFFSET_FETCH_MANY_GROUPS;
+    struct position_list list = {link_image(link), found, batch};
+    struct string ids[NAMES_PER_REQUEST];
+    struct arena arena;
 
     for (int32_t i = 0; i < batch->count; i++) {
-        const struct string id = batch->groups[i].id;
-
-        shared[i] = (struct describe_share_group_offsets_request_groups){.group_id = id, .topics_count = -1};
-        others[i] = (struct offset_fetch_request_groups){.group_id = id, .member_epoch = -1, .topics_count = -1};
+        ids[i] = batch->groups[i].id;
         batch->groups[i].partitions = UNKNOWN;
     }
+    arena_init(&arena, SIZE_MAX / 2);
+    const struct kafka_call query = kafka_group_offsets_call(
+        &arena, (struct kafka_group_query){ids, (size_t)batch->count, share, .version = version});
+    struct call *call =
+        link_add(link, node_server((int32_t)batch->groups->coordinator), query.key, version, query.request);
+
     link_wait(link, batch->timeout_ms);
+    arena_deinit(&arena);
     (void)buffer_reserve(found, 1);
     for (int32_t i = 0; call->response != NULL && i < batch->count; i++) {
         struct group_row *group = &batch->groups[i];
         const size_t first = found->size;
-        int error = share ? take_starts(link_image(link), call->response, i, group->id, batch->unstarted, found)
-                          : take_commits(link_image(link), call->response, i, group->id, found);
+        int error = kafka_group_offsets_read(&call->kafka, group->id, take_position, &list);
 
         if (error == ERROR_NONE && !share && batch->description != NULL) {
             error = take_subscriptions(link_image(link), batch, i, first, found);

@@ -18,7 +18,8 @@ struct group_batch {
     const void *description;     /* its response for these groups; NULL: only committed offsets are wanted */
     const struct acl_view *acls; /* hides subscribed topics; NULL: none */
     uint32_t timeout_ms;
-    bool unstarted; /* a share group's partitions without a start offset are wanted too */
+    bool unstarted;   /* a share group's partitions without a start offset are wanted too */
+    bool unavailable; /* and those with a retriable error */
     int16_t error; /* set to the coordinator's error for a group */
 };
 

@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/integers.h"
 #include "common/batch/record_batch.h"
+#include "common/client/fetch.h"
 #include "common/metadata/features.h"
 #include "common/metadata/records.h"
 #include "common/wire/error.h"
@@ -16,12 +17,10 @@
 #include "wire/describe_log_dirs.h"
 #include "wire/describe_quorum.h"
 #include "wire/describe_user_scram_credentials.h"
-#include "wire/fetch.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define FETCH_WITH_TOPIC_NAMES 12 /* the last */
 #define PROBES_PER_REQUEST 100
 #define FETCH_WITH_ZSTD 10        /* of Kafka 2.1 */
 #define BATCH_MAGIC_AT 16
@@ -205,7 +204,7 @@ static void take_first_batch(struct round *round, const struct round_call *call,
 
 static void take_probes(struct round *round, struct round_call *call)
 {
-    const struct fetch_request *request = call->item;
+    const struct fetch_request *request = call->call.request;
     const struct fetch_response *response = call->call.response;
 
     for (int32_t i = 0; i < request->topics_count; i++) {
@@ -241,28 +240,17 @@ static int compare_probes(const void *a, const void *b)
 static size_t send_probes(struct round *round, const struct probe *probes, size_t left)
 {
     const size_t most = left < PROBES_PER_REQUEST ? left : PROBES_PER_REQUEST;
-    struct fetch_request *request = round_alloc(round, 0, sizeof(*request));
-    struct fetch_request_topics_partitions *positions = round_alloc(round, most, sizeof(*positions));
+    struct kafka_position *positions = round_alloc(round, most, sizeof(*positions));
+    const struct kafka_fetch_options options = {.bytes = 1};
+    size_t count = 0;
 
-    fetch_request_init(request);
-    request->max_bytes = 1;
-    request->topics = round_alloc(round, most, sizeof(*request->topics));
-    for (size_t i = 0; i < most && probes[i].leader == probes->leader; i++) {
-        fetch_request_topics_partitions_init(&positions[i]);
-        positions[i].partition = probes[i].partition;
-        positions[i].fetch_offset = probes[i].offset;
-        positions[i].partition_max_bytes = 1;
-        request->topics[request->topics_count++] =
-            (struct fetch_request_topics){.topic = probes[i].topic, .partitions = &positions[i], .partitions_count = 1};
+    for (; count < most && probes[count].leader == probes->leader; count++) {
+        positions[count] = (struct kafka_position){
+            .topic = probes[count].topic, .partition = probes[count].partition, .offset = probes[count].offset};
     }
-    round_send(round, &(struct round_call){
-                          .call = {.route = {.kind = KAFKA_TO_LEADER, .name = probes->topic, .id = probes->partition},
-                                   .key = API_FETCH,
-                                   .version_max = FETCH_WITH_TOPIC_NAMES,
-                                   .request = request},
-                          .take = take_probes,
-                          .item = request});
-    return (size_t)request->topics_count;
+    round_send(round, &(struct round_call){.call = kafka_fetch_call(&round->arena, positions, count, options),
+                                           .take = take_probes});
+    return count;
 }
 
 /* A broker returns the whole first batch for only one partition of a request. It is needed for the format of a new

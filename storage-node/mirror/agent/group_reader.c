@@ -2,20 +2,16 @@
 #include "storage-node/mirror/agent/group_reader.h"
 
 #include "common/base/assert.h"
+#include "common/client/group_offsets.h"
 #include "common/wire/error.h"
 #include "storage-node/server/shard/coordinator_route.h"
 
-#include "wire/describe_share_group_offsets.h"
 #include "wire/find_coordinator.h"
 
 #include <stdlib.h>
 
 #define GROUPS_PER_REQUEST THRESHOLD("mirror.groups_per_request", 100, 1, 3)
 #define FIND_COORDINATOR_MANY_KEYS 4
-#define OFFSET_FETCH_ALL_TOPICS 2
-#define OFFSET_FETCH_STABLE 7
-#define OFFSET_FETCH_MANY_GROUPS 8
-#define OFFSET_FETCH_TOPIC_NAMES 9 /* the last */
 
 static const char *side_text(bool local)
 {
@@ -147,8 +143,12 @@ struct reading {
     int16_t error;
 };
 
-static void reading_add(struct reading *reading, struct group_offset offset, int16_t error)
+static void reading_add(void *context, const struct kafka_group_offset *row)
 {
+    struct reading *reading = context;
+    struct group_offset offset = {row->topic, row->partition, row->epoch, row->offset, row->metadata,
+                                  .schedule_floor = row->schedule_floor, .due_ms = row->due_ms,
+                                  .due_offset = row->due_offset, .own = row->own, .outdated = row->outdated};
     const struct mirror_topic *topic = round_topic(reading->round, offset.topic);
 
     if (reading->round->group_sync->survey) {
@@ -168,97 +168,13 @@ static void reading_add(struct reading *reading, struct group_offset offset, int
     if (topic == NULL || offset.partition < 0 || offset.partition >= topic->partition_count) {
         return;
     }
-    if (error != ERROR_NONE) {
-        reading->error = error;
+    if (row->error != ERROR_NONE) {
+        reading->error = row->error;
     } else if (offset.offset >= 0) {
         offset.topic = topic->name;
         offset.metadata =
             offset.metadata.size > 0 ? arena_copy_string(&reading->round->arena, offset.metadata) : STRING("");
         buffer_append(&reading->offsets, &offset, sizeof(offset));
-    }
-}
-
-static void read_single(struct reading *reading, const struct offset_fetch_response *response)
-{
-    reading->error = response->error_code;
-    for (int32_t i = 0; i < response->topics_count; i++) {
-        for (int32_t k = 0; k < response->topics[i].partitions_count; k++) {
-            const struct offset_fetch_response_topics_partitions *row = &response->topics[i].partitions[k];
-
-            reading_add(reading,
-                        (struct group_offset){.topic = response->topics[i].name,
-                                              .partition = row->partition_index,
-                                              .epoch = row->committed_leader_epoch,
-                                              .offset = row->committed_offset,
-                                              .metadata = row->metadata},
-                        row->error_code);
-        }
-    }
-}
-
-static void read_batched(struct reading *reading, const struct offset_fetch_response_groups *group)
-{
-    reading->error = group->error_code;
-    for (int32_t i = 0; i < group->topics_count; i++) {
-        for (int32_t k = 0; k < group->topics[i].partitions_count; k++) {
-            const struct offset_fetch_response_groups_topics_partitions *row = &group->topics[i].partitions[k];
-
-            reading_add(reading,
-                        (struct group_offset){.topic = group->topics[i].name,
-                                              .partition = row->partition_index,
-                                              .epoch = row->committed_leader_epoch,
-                                              .offset = row->committed_offset,
-                                              .metadata = row->metadata,
-                                              .own = row->own,
-                                              .outdated = row->outdated},
-                        row->error_code);
-        }
-    }
-}
-
-static void read_share(struct reading *reading, const struct describe_share_group_offsets_response_groups *group)
-{
-    reading->error = group->error_code;
-    for (int32_t i = 0; i < group->topics_count; i++) {
-        for (int32_t k = 0; k < group->topics[i].partitions_count; k++) {
-            const struct describe_share_group_offsets_response_groups_topics_partitions *row =
-                &group->topics[i].partitions[k];
-
-            reading_add(reading,
-                        (struct group_offset){.topic = group->topics[i].topic_name,
-                                              .partition = row->partition_index,
-                                              .epoch = -1,
-                                              .offset = row->start_offset,
-                                              .schedule_floor = row->schedule_floor,
-                                              .due_ms = row->due_ms,
-                                              .due_offset = row->due_offset},
-                        row->error_code);
-        }
-    }
-}
-
-/* Kafka does not keep the order of a request's groups. */
-static void read_response(struct reading *reading, const struct kafka_call *call)
-{
-    const struct describe_share_group_offsets_response *shares = call->response;
-    const struct offset_fetch_response *offsets = call->response;
-
-    if (call->response == NULL) {
-        reading->error = kafka_call_error(call);
-    } else if (call->key == API_DESCRIBE_SHARE_GROUP_OFFSETS) {
-        for (int32_t i = 0; i < shares->groups_count; i++) {
-            if (string_equal(shares->groups[i].group_id, reading->group->id)) {
-                read_share(reading, &shares->groups[i]);
-            }
-        }
-    } else if (call->version_max < OFFSET_FETCH_MANY_GROUPS) {
-        read_single(reading, offsets);
-    } else {
-        for (int32_t i = 0; i < offsets->groups_count; i++) {
-            if (string_equal(offsets->groups[i].group_id, reading->group->id)) {
-                read_batched(reading, &offsets->groups[i]);
-            }
-        }
     }
 }
 
@@ -268,10 +184,12 @@ static void take_offsets(struct round *round, struct round_call *call)
 
     for (size_t i = 0; i < call->count; i++) {
         struct group_presence *presence = &groups[i]->sides[call->local ? SIDE_LOCAL : SIDE_SOURCE];
-        struct reading reading = {.round = round, .group = groups[i], .error = ERROR_UNKNOWN_SERVER_ERROR};
+        struct reading reading = {.round = round, .group = groups[i]};
 
         buffer_init(&reading.offsets);
-        read_response(&reading, &call->call);
+        const int16_t error = kafka_group_offsets_read(&call->call, groups[i]->id, reading_add, &reading);
+
+        reading.error = (int16_t)(error != ERROR_NONE ? error : reading.error);
         presence->error = (int16_t)(reading.error == ERROR_GROUP_ID_NOT_FOUND ? ERROR_NONE : reading.error);
         presence->read = presence->error == ERROR_NONE;
         presence->count = presence->error == ERROR_NONE ? reading.offsets.size / sizeof(struct group_offset) : 0;
@@ -292,42 +210,6 @@ static void take_offsets(struct round *round, struct round_call *call)
 
 /* --- requests --- */
 
-static const void *share_request_for(struct round *round, struct followed_group **groups, size_t count)
-{
-    struct describe_share_group_offsets_request *request = round_alloc(round, 0, sizeof(*request));
-
-    request->groups = round_alloc(round, count, sizeof(*request->groups));
-    for (size_t i = 0; i < count; i++) {
-        request->groups[request->groups_count++] =
-            (struct describe_share_group_offsets_request_groups){.group_id = groups[i]->id, .topics_count = -1};
-    }
-    return request;
-}
-
-static const void *offsets_request_for(struct round *round, struct followed_group **groups, size_t count,
-                                       int16_t version, bool local)
-{
-    struct offset_fetch_request *request = round_alloc(round, 0, sizeof(*request));
-    const bool returning = round->task != NULL && round->task->kind == MIRROR_TASK_OFFSETS_TO_SOURCE;
-
-    offset_fetch_request_init(request);
-    /* A busy exactly-once application nearly always has offsets in an open transaction. The regular copy takes the
-     * last committed ones instead, which a later round replaces. */
-    request->require_stable = version >= OFFSET_FETCH_STABLE && (round->closing || (local && returning));
-    request->wants_own = local;
-    if (version < OFFSET_FETCH_MANY_GROUPS) {
-        request->group_id = groups[0]->id;
-        request->topics_count = -1;
-        return request;
-    }
-    request->groups = round_alloc(round, count, sizeof(*request->groups));
-    for (size_t i = 0; i < count; i++) {
-        request->groups[request->groups_count++] =
-            (struct offset_fetch_request_groups){.group_id = groups[i]->id, .member_epoch = -1, .topics_count = -1};
-    }
-    return request;
-}
-
 /* The request's form depends on the version, which is known because the broker has just listed its groups. */
 static int16_t offset_fetch_version(const struct kafka_server *server, bool local)
 {
@@ -344,26 +226,25 @@ static size_t ask_coordinator(struct round *round, struct followed_group **group
 {
     const int32_t node = groups[0]->sides[side].node;
     const bool local = side == SIDE_LOCAL;
-    struct round_call call = {.call.route = round_to_node(round, node, local),
-                              .take = take_offsets,
-                              .item = (void *)groups,
-                              .local = local};
-    const int16_t version = offset_fetch_version(call.call.route.server, local);
+    const bool returning = round->task != NULL && round->task->kind == MIRROR_TASK_OFFSETS_TO_SOURCE;
+    const struct kafka_route route = round_to_node(round, node, local);
+    const int16_t version = offset_fetch_version(route.server, local);
     const size_t most = version < OFFSET_FETCH_MANY_GROUPS ? 1 : (size_t)GROUPS_PER_REQUEST;
+    struct string *ids = round_alloc(round, most, sizeof(*ids));
+    struct kafka_group_query query = {.groups = ids, .share = groups[0]->share, .version = version, .wants_own = local};
+    struct round_call call = {.take = take_offsets, .item = (void *)groups, .local = local};
 
     ASSERT(node >= 0);
     while (call.count < left && call.count < most && groups[call.count]->sides[side].node == node &&
-           groups[call.count]->share == groups[0]->share) {
-        call.count++;
+           groups[call.count]->share == query.share) {
+        ids[query.count++] = groups[call.count++]->id;
     }
-    if (groups[0]->share) {
-        call.call.key = API_DESCRIBE_SHARE_GROUP_OFFSETS;
-        call.call.request = share_request_for(round, groups, call.count);
-    } else {
-        call.call.key = API_OFFSET_FETCH;
-        call.call.version_min = call.call.version_max = version;
-        call.call.request = offsets_request_for(round, groups, call.count, version, local);
-    }
+    /* A busy exactly-once application nearly always has offsets in an open transaction. The regular copy takes the
+     * last committed ones instead, which a later round replaces. */
+    query.stable = round->closing || (local && returning);
+    call.call = kafka_group_offsets_call(&round->arena, query);
+    call.call.route = route;
+    call.call.error_of = NULL; /* one group's error must not delay the others */
     round_send(round, &call);
     return call.count;
 }

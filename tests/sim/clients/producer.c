@@ -512,7 +512,7 @@ static enum status producer_start(struct sim_process *process, void *context)
     return STATUS_OK;
 }
 
-void producer_init(struct producer *producer, const struct producer_options *options)
+void producer_open(struct producer *producer, const struct producer_options *options)
 {
     ASSERT(options->window > 0 && options->window <= PRODUCER_WINDOW_MAX);
     *producer = (struct producer){.program = {.start = producer_start, .context = producer}, .options = *options};

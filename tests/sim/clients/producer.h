@@ -35,7 +35,7 @@ struct producer {
     uint64_t acknowledged_again; /* of them, sent more than once */
 };
 
-void producer_init(struct producer *producer, const struct producer_options *options);
+void producer_open(struct producer *producer, const struct producer_options *options);
 /* From now on: what is under way, and one more batch to each partition of a topic that nobody deletes; then it is
  * finished. Its process must run. */
 void producer_finish(struct producer *producer);

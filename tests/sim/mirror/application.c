@@ -93,7 +93,7 @@ void application_init(struct application *application, struct pair *pair)
             .window = i > 0 ? (unsigned)pair_draw(pair, 1, PRODUCER_WINDOW_MAX) : 1,
             .pace_most_ns = i > 0 ? PRODUCER_PACE_NS : 2 * PRODUCER_PACE_NS};
 
-        producer_init(&application->producers[i], &options);
+        producer_open(&application->producers[i], &options);
         application->producer_processes[i] =
             sim_process_add(pair->world, names[i], 1, &application->producers[i].program);
     }

@@ -85,7 +85,7 @@ static void scene_add_clients(struct scene *scene)
                                                      i > 0 ? 1 + (unsigned)prng_below(prng, PRODUCER_WINDOW_MAX) : 1,
                                                  .pace_most_ns = 150 * NS_PER_MS};
 
-        producer_init(&core->producers[i], &options);
+        producer_open(&core->producers[i], &options);
         scene_add_client(scene, "producer", i + 1, &core->producers[i].program);
     }
     for (unsigned i = 0; i < CONSUMERS; i++) {

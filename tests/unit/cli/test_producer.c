@@ -1,6 +1,6 @@
 /* The producer's decisions: batches, order, retries, identities. A small leader in here keeps what a Kafka leader keeps
  * of an idempotent producer, and tells duplicates and gaps. */
-#include "cli/client/producer.h"
+#include "common/client/producer.h"
 #include "common/batch/record.h"
 #include "common/wire/error.h"
 #include "tests/unit/cli/tests.h"

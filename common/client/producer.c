@@ -1,5 +1,5 @@
 /* The producer's decisions: see producer.h. */
-#include "cli/client/producer.h"
+#include "common/client/producer.h"
 
 #include "common/base/assert.h"
 #include "common/base/endian.h"

@@ -1,5 +1,5 @@
 /* What a producer decides, without network and clock: which partition a record goes to, when a batch is full or old
- * enough, what may be sent to a leader, what happens after an answer. The driver (produce_command.c) sends and tells.
+ * enough, what may be sent to a leader, what happens after an answer. Its drivers are cli/produce and produce_calls.h.
  *
  *     producer_add -> open batch -> (full, or linger over) -> queued -> producer_next -> in flight
  *                                                               ^                          |
@@ -12,8 +12,8 @@
  *      then what waits is numbered anew from 0 (KIP-360), but what was sent before only when its leader says by the old
  *      sequence that it is not stored
  *   P4 every added record ends in exactly one of `delivered` and `failed` */
-#ifndef CLI_PRODUCER_H
-#define CLI_PRODUCER_H
+#ifndef KAFKA_PRODUCER_H
+#define KAFKA_PRODUCER_H
 
 #include "common/base/list.h"
 #include "common/base/prng.h"
