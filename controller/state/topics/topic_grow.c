@@ -10,6 +10,11 @@
 
 #include "wire/create_partitions.h"
 
+/* librdkafka rejects a whole Metadata response if one topic has more, and a topic cannot shrink. */
+#define TOPIC_PARTITIONS_MAX 100000
+
+_Static_assert(ASSIGNMENT_PARTITIONS_MAX <= TOPIC_PARTITIONS_MAX, "only growth can pass a topic's limit");
+
 struct growth {
     const struct decision *decision;
     const struct create_partitions_request *request;
@@ -71,6 +76,11 @@ static bool may_grow(const struct decision *decision, const struct topic_image *
         fail(result, ERROR_POLICY_VIOLATION, mirrored);
     } else if (tiered.data != NULL) {
         fail(result, ERROR_INVALID_PARTITIONS, tiered);
+    } else if (count > TOPIC_PARTITIONS_MAX) {
+        fail(result, ERROR_INVALID_PARTITIONS,
+             arena_format(decision->arena,
+                          "A topic can have at most %d partitions, not %d: clients based on librdkafka could no "
+                          "longer list the topics.", TOPIC_PARTITIONS_MAX, count));
     } else if (awaits_restore(decision->image, topic)) {
         fail(result, ERROR_INVALID_PARTITIONS,
              STRING("The metadata was restored, and the nodes may have more partitions of the topic than it lists. "

@@ -459,6 +459,21 @@ static int16_t grow(struct fixture *fixture, const char *name, int32_t count, in
     return response.results[0].error_code;
 }
 
+static void a_topic_grows_no_further_than_librdkafka_can_list(void **state)
+{
+    struct fixture *fixture = *state;
+
+    start_nodes(fixture, 1);
+    must_create(fixture, "a", 1);
+    for (int32_t count = 20000; count <= 100000; count += 20000) {
+        assert_int_equal(grow(fixture, "a", count, -1, 0), ERROR_NONE);
+        commit(fixture);
+    }
+    assert_int_equal(grow(fixture, "a", 100001, -1, 0), ERROR_INVALID_PARTITIONS);
+    assert_int_equal(grow(fixture, "a", 100001, 1, 1), ERROR_INVALID_PARTITIONS);
+    assert_int_equal(fixture->records.count, 0);
+}
+
 static void partitions_are_added_behind_those_there_are(void **state)
 {
     struct fixture *fixture = *state;
@@ -625,6 +640,7 @@ int run_topic_tests(void)
         TEST(one_topic_may_have_twenty_thousand_partitions),
         TEST(topics_are_deleted_by_name_and_by_id),
         TEST(deleting_what_is_not_there_or_not_clear_is_refused),
+        TEST(a_topic_grows_no_further_than_librdkafka_can_list),
         TEST(partitions_are_added_behind_those_there_are),
         TEST(a_cluster_holds_a_million_partitions),
         TEST(a_walk_without_changes_pauses_too_and_keeps_its_position),
