@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/runtime/descriptors.h"
 #include "common/runtime/host_cache.h"
 
 #include <errno.h>
@@ -190,6 +191,7 @@ static enum status connect_attempt(struct tcp_stream *stream, const struct addre
     int error = 0;
 
     if (descriptor < 0) {
+        descriptors_note_error(errno);
         return status_from_errno(errno);
     }
     connect_tune_socket(descriptor);

@@ -5,6 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/runtime/descriptors.h"
 #include "common/tls/session.h"
 #include "common/trace/trace.h"
 
@@ -85,6 +86,7 @@ static void listener_handle(struct turn_event *event)
             if (accept_error_is_of_peer(errno)) {
                 continue;
             }
+            descriptors_note_error(errno);
             listener_complain(listener, errno);
             uv_poll_stop(&listener->poll);
             env_timer_start(&listener->loop->env, &listener->rest, ACCEPT_REST_NS);

@@ -28,6 +28,8 @@ struct node_options {
     struct env *watch_env; /* a further loop that uses no disk, for cluster/stall_watch.h; NULL: there is no watch */
     const struct config *config; /* of node_config_schema; borrowed for the node's life */
     uint64_t descriptor_limit;   /* how many files the process may have open */
+    uint64_t descriptors_needed; /* for all the loops of num.loops; above the limit, `envs` has fewer. 0: unknown */
+    bool (*descriptors_ran_out)(void); /* within the last minute; NULL: unknown */
     uint64_t memory_limit;       /* bytes that the process may use; 0: unknown */
     /* What other machines reach this one by, for listeners on every interface that advertise nothing; NULL: by
      * nothing. */

@@ -12,6 +12,8 @@
 #include "storage-node/server/share/dead_letters.h"
 #include "storage-node/tier/report.h"
 
+#include <inttypes.h>
+
 static void check_controllers(const struct node *node, struct problems *problems)
 {
     if (controller_link_history_differs(node->service.link)) {
@@ -104,11 +106,27 @@ static void check_copies(const struct service *service, struct problems *problem
     }
 }
 
+static void check_descriptors(const struct node_options *options, struct problems *problems)
+{
+    if (options->descriptors_needed > options->descriptor_limit) {
+        problems_add(problems, PROBLEM_NOTICE, "loops_limited",
+                     "the open file limit of %" PRIu64 " allows only %" PRIu32 " event loops: raise it to at least "
+                     "%" PRIu64 " (ulimit -n, LimitNOFILE) or lower num.loops, and restart",
+                     options->descriptor_limit, options->env_count, options->descriptors_needed);
+    }
+    if (options->descriptors_ran_out != NULL && options->descriptors_ran_out()) {
+        problems_add(problems, PROBLEM_UNHEALTHY, "out_of_descriptors",
+                     "file descriptors ran out within the last minute, so connections and writes can fail: raise the "
+                     "open file limit (ulimit -n, LimitNOFILE) and restart");
+    }
+}
+
 void node_find_problems(struct service *service, struct problems *problems)
 {
     struct node *node = CONTAINER_OF(service, struct node, service);
 
     check_controllers(node, problems);
+    check_descriptors(&node->options, problems);
     node_report_strays(node, problems);
     node_check_upgrade(node->image, problems);
     problems_add_restore(problems, node->image);

@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import re
+import resource
 import subprocess
 import tempfile
 
@@ -53,6 +54,24 @@ def check_opens_key_files():
         expect_in(f'errors of the {role}', 'absent.pem', errors)
 
 
+def problems_of(cluster):
+    """Returns the exit code of `status`, and the messages of its problems by name."""
+    done = subprocess.run([MILLRACE, '-b', cluster.bootstrap, 'status', '-o', 'json'], capture_output=True, text=True,
+                          timeout=SECONDS, check=False)
+    return done.returncode, {problem['name']: problem['message'] for problem in json.loads(done.stdout)['problems']}
+
+
+def exhaust_descriptors(cluster):
+    """Leaves node 1 without a free descriptor until it has failed to accept a connection."""
+    pid = int(pathlib.Path(cluster.directory, 'node-1.pid').read_text().split()[0])
+    log = pathlib.Path(cluster.directory, 'node-1.log')
+    limits = resource.prlimit(pid, resource.RLIMIT_NOFILE)
+    resource.prlimit(pid, resource.RLIMIT_NOFILE, (3, limits[1]))
+    with wire.Connection(cluster.bootstrap):
+        wait_until('a failed accept', SECONDS, lambda: 'event=accept_failed' in log.read_text())
+    resource.prlimit(pid, resource.RLIMIT_NOFILE, limits)
+
+
 def loops_fit_the_open_file_limit():
     with tempfile.TemporaryDirectory(prefix='health-', dir=BUILD) as folder:
         cluster = Cluster(directory=os.path.join(folder, 'cluster'))
@@ -61,6 +80,13 @@ def loops_fit_the_open_file_limit():
                      '--controllers', '1', '--port', str(cluster_port()), '--set', 'num.loops=64'], UP_SECONDS)
             command([MILLRACE, '-b', cluster.bootstrap, 'topic', 'create', 'written'], SECONDS)
             command([MILLRACE, '-b', cluster.bootstrap, 'produce', 'written'], SECONDS, input='one\n')
+            code, problems = problems_of(cluster)
+            expect('exit code with fewer loops', 0, code)
+            expect_in('the notice', 'only 3 event loops: raise it to at least 8192', problems['loops_limited'])
+            exhaust_descriptors(cluster)
+            code, problems = problems_of(cluster)
+            expect('exit code after descriptors ran out', 1, code)
+            expect_in('the problem', 'raise the open file limit', problems['out_of_descriptors'])
         finally:
             cluster.dev('down')
         expect_in('the log', 'event=loops_limited loops=3 wanted=64 open_files_needed=8192',

@@ -205,7 +205,8 @@ HEAP_OWNERS = ("common/base/memory.c", "controller/quorum/", "common/runtime/")
 NOTES = re.compile(r"\b(TODO|FIXME|XXX|HACK)\b|\bnot (yet )?implemented\b", re.IGNORECASE)
 NOTES_UPPER = ("TODO", "FIXME", "XXX", "HACK")
 # Each says why what it keeps is the process's.
-GLOBALS_ALLOWED = {"common/trace/trace.c", "common/base/memory.c", "common/base/hash.c", "controller/quorum/heap.c"}
+GLOBALS_ALLOWED = {"common/trace/trace.c", "common/base/memory.c", "common/base/hash.c", "controller/quorum/heap.c",
+                   "common/runtime/descriptors.c"}
 
 # The file in storage-node/replica that writes each part of struct partition, and the file that creates all parts.
 REPLICA = "storage-node/replica"
