@@ -4,6 +4,7 @@
 /* March 1973. From there to the year 5138, a number's magnitude tells its unit. */
 #define EPOCH_SECONDS_MIN INT64_C(100000000)
 #define EPOCH_NANOS 1000000000
+#define UTC_MINUTE_SIZE (sizeof("2026-03-01T08:00") - 1)
 
 /* Whole seconds, milliseconds, microseconds or nanoseconds since 1970. */
 static bool read_epoch(struct string text, struct json_time *time)
@@ -42,7 +43,7 @@ static struct string remove_separators(struct string text, struct arena *arena)
     const size_t first = text.size > 0 && text.data[0] == '-' ? 1 : 0;
     size_t size = 0;
 
-    if (whole < first + 5 || memchr(",_' ", text.data[whole - 4], 4) == NULL) {
+    if (whole < first + 5 || text.data[whole - 4] == '\0' || strchr(",_' ", text.data[whole - 4]) == NULL) {
         return STRING_NULL;
     }
     char *digits = arena_need(arena, text.size, 1);
@@ -62,6 +63,23 @@ static bool is_boolean_word(struct string word)
     return string_is(word, "true") || string_is(word, "false");
 }
 
+static bool looks_like_utc(struct string text)
+{
+    return text.size > UTC_MINUTE_SIZE && text.data[text.size - 1] == 'Z' && text.data[4] == '-' &&
+           text.data[10] == 'T' && text.data[13] == ':';
+}
+
+static struct string print_utc_minute(struct json_time time, struct arena *arena)
+{
+    struct buffer json = {0};
+
+    json_append_time(&json, JSON_TIME_INSTANT, time, 0);
+    const struct string text = arena_copy_string(arena, (struct string){(const char *)json.data + 1, json.size - 2});
+
+    buffer_deinit(&json);
+    return looks_like_utc(text) ? (struct string){text.data, UTC_MINUTE_SIZE} : STRING_NULL;
+}
+
 void filter_literal_read(struct filter_literal *literal, struct arena *arena)
 {
     literal->ungrouped = remove_separators(literal->text, arena);
@@ -71,6 +89,9 @@ void filter_literal_read(struct filter_literal *literal, struct arena *arena)
     literal->is_duration = !literal->is_number && read_seconds(literal->text, &literal->number);
     literal->is_epoch = literal->is_number && read_epoch(digits, &literal->time);
     literal->is_time = !literal->is_number && json_time_detect(literal->text, &literal->form, &literal->time);
+    if (literal->is_epoch || (literal->is_time && literal->form != JSON_TIME_OF_DAY)) {
+        literal->utc_minute = print_utc_minute(literal->time, arena);
+    }
     literal->kind = JSON_STRING;
     if (literal->quoted || literal->ungrouped.data != NULL) {
         return;
@@ -182,6 +203,15 @@ bool filter_compare(const struct comparison *comparison, struct string text, boo
     if (is_null || literal->kind == JSON_NULL) {
         return is_null && literal->kind == JSON_NULL;
     }
+    /* Most times are in UTC and in another minute, so that their text decides without being parsed. */
+    if (literal->utc_minute.data != NULL && looks_like_utc(text)) {
+        const int order = memcmp(text.data, literal->utc_minute.data, UTC_MINUTE_SIZE);
+
+        if (order != 0) {
+            *findings |= literal->is_epoch || literal->form != JSON_TIME_INSTANT ? MET_UTC_LITERAL : 0;
+            return satisfies(comparison, order);
+        }
+    }
     if (literal->is_time && literal->form != JSON_TIME_OF_DAY && read_epoch(text, &time)) {
         *findings |= MET_EPOCH_FIELD;
         return compare_time(comparison, time, JSON_TIME_INSTANT, findings);
@@ -192,7 +222,8 @@ bool filter_compare(const struct comparison *comparison, struct string text, boo
     if (literal->is_number && exact_number_read(text, &number)) {
         return number_satisfies(comparison, &number, findings);
     }
-    if (is_boolean_word(text) && is_boolean_word(literal->text)) {
+    /* Some producers write NaN without quotes. */
+    if (string_equal(text, literal->text) || (is_boolean_word(text) && is_boolean_word(literal->text))) {
         return satisfies(comparison, string_compare(text, literal->text));
     }
     *findings |= is_boolean_word(text) ? MET_BOOLEAN : MET_NUMBER;

@@ -36,6 +36,7 @@ enum filter_finding {
 struct filter_literal {
     struct string text;
     struct string ungrouped;    /* the text without separators of thousands; null if it has none */
+    struct string utc_minute;   /* 2026-03-01T08:00 if `time` has a date with such a year, else null */
     struct exact_number number; /* if `is_number`; the seconds if `is_duration` */
     struct json_time time;      /* if `is_time` or `is_epoch` */
     enum json_time_form form;   /* if `is_time` */

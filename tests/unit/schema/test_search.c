@@ -83,6 +83,7 @@ static void filters_compare_fields(void **state)
     assert_int_equal(filtered("value = null", BYTES("")), SEARCH_MISS);
     assert_int_equal(filtered("value > 9", BYTES("10")), SEARCH_MATCH);
     assert_int_equal(filtered("value = '[INFO] ready'", BYTES("[INFO] ready")), SEARCH_MATCH);
+    assert_int_equal(filtered("[0] = NaN", BYTES("[NaN]")), SEARCH_MATCH);
     assert_int_equal(filtered("[1] = 2", BYTES("[1, 2]")), SEARCH_MATCH);
 }
 
