@@ -26,6 +26,7 @@ struct seek {
     struct session *session;
     const char *group;
     bool share; /* it is a share group */
+    bool creates; /* a consumer group without any offset; its name may be mistyped */
     struct position to;
     struct routes routes;
     int32_t *partitions;
@@ -50,6 +51,7 @@ static bool seek_find_committed(struct seek *seek)
                                                    .partition = seek->partitions[i],
                                                    .facts.committed = row != NULL ? row->facts.committed : -1};
     }
+    seek->creates = !seek->share && all.count == 0;
     group_positions_free(&all);
     return true;
 }
@@ -278,6 +280,9 @@ static int seek_run(struct seek *seek)
 
     if (!seek_find_kind(seek) || !seek_choose(seek) || !seek_find_committed(seek) || !seek_plan(seek)) {
         return EXIT_FAILED;
+    }
+    if (seek->creates) {
+        cli_note("warning: group %s does not exist or has no offsets; the reset creates it", seek->group);
     }
     seek_warn_of_clamps(seek);
     if (seek->share && !seek_count_unfinished(seek)) {

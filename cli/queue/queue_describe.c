@@ -16,7 +16,9 @@
 #define SUMMARY_COLUMNS "NAME CONSUMERS> " COUNT_COLUMNS " DEAD> REASONS"
 #define KEY_SHOWN_MAX 128
 
-enum { COUNT_WAITING, COUNT_IN_FLIGHT, COUNT_DELAYED, COUNT_SCHEDULED, COUNTS };
+enum { COUNT_WAITING, COUNT_IN_FLIGHT, COUNT_DELAYED, COUNT_SCHEDULED, COUNT_DYING, COUNTS };
+/* The records that wait for the dead-letter topic have no column. */
+#define COUNTS_IN_COLUMNS COUNT_DYING
 
 struct report {
     struct queue queue;
@@ -71,12 +73,13 @@ static void count_records(struct report *report)
 static int64_t count_of(const struct share_inspection *partition, size_t kind)
 {
     const struct share_acknowledge_response_responses_partitions_counts *counts = &partition->counts;
-    const int64_t values[COUNTS] = {counts->waiting, counts->in_flight, counts->retrying, counts->scheduled};
+    const int64_t values[COUNTS] = {counts->waiting, counts->in_flight, counts->retrying, counts->scheduled,
+                                    counts->dying};
 
     return partition->leader != NULL ? values[kind] : -1;
 }
 
-static const struct report unknown_report = {.sums = {-1, -1, -1, -1}, .dead = -1};
+static const struct report unknown_report = {.sums = {-1, -1, -1, -1, -1}, .dead = -1};
 
 /* Fills in the report of a queue that exists. */
 static void report_measure(struct report *report)
@@ -129,13 +132,14 @@ static void show_count(struct cli *cli, struct table *table, const char *name, i
     }
 }
 
-static const char *const count_names[COUNTS] = {"waiting", "in_flight", "delayed", "scheduled"};
+static const char *const count_names[COUNTS_IN_COLUMNS] = {"waiting", "in_flight", "delayed", "scheduled"};
 
 static void show_reasons(struct cli *cli, struct table *table, const struct report *report)
 {
     struct buffer text;
 
     if (cli->json) {
+        json_member_known(&cli->writer, "dying", report->sums[COUNT_DYING]);
         json_name(&cli->writer, "dead_reasons");
         json_begin_object(&cli->writer);
         for (int i = 0; i < DEAD_REASONS; i++) {
@@ -152,6 +156,10 @@ static void show_reasons(struct cli *cli, struct table *table, const struct repo
                                  i == DEAD_OUT_OF_ATTEMPTS ? "out of attempts" : dead_reason_name((enum dead_reason)i));
         }
     }
+    if (report->sums[COUNT_DYING] > 0) {
+        buffer_append_format(&text, "%s%" PRId64 " waiting for the dead-letter topic", text.size > 0 ? "; " : "",
+                             report->sums[COUNT_DYING]);
+    }
     table_string(table, text.size > 0 ? (struct string){(const char *)text.data, text.size} : STRING("-"));
     buffer_deinit(&text);
 }
@@ -167,7 +175,7 @@ static void show_summary(struct cli *cli, struct table *table, const struct repo
         table_string(table, report->queue.name);
     }
     show_count(cli, table, "consumers", group != NULL ? group->members_count : -1);
-    for (size_t kind = 0; kind < COUNTS; kind++) {
+    for (size_t kind = 0; kind < COUNTS_IN_COLUMNS; kind++) {
         show_count(cli, table, count_names[kind], report->sums[kind]);
     }
     show_count(cli, table, "dead", report->dead);
@@ -313,12 +321,12 @@ static void show_partition(struct cli *cli, struct table *table, const struct la
     show_count(cli, table, "partition", position->partition);
     show_count(cli, table, "start_offset",
                partition->leader != NULL ? partition->counts.start_offset : position->facts.committed);
-    for (size_t kind = 0; kind < COUNTS; kind++) {
+    for (size_t kind = 0; kind < COUNTS_IN_COLUMNS; kind++) {
         show_count(cli, table, count_names[kind], count_of(partition, kind));
     }
     show_blocker(cli, table, position, partition);
     if (cli->json) {
-        json_member_known(&cli->writer, "dying", partition->leader != NULL ? partition->counts.dying : -1);
+        json_member_known(&cli->writer, "dying", count_of(partition, COUNT_DYING));
         json_member_bool(&cli->writer, "window_full", partition->counts.window_full);
         json_end_object(&cli->writer);
         return;

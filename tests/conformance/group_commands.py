@@ -185,6 +185,20 @@ class GroupCommands:
             expect_in('warning', reason, done.stderr)
         expect('warning', False, 'warning' in self.call('group', 'seek', 'g1', 'orders', '--to=1', '--dry-run').stderr)
 
+    def repeated_options_select_all(self):
+        self.call('topic', 'create', 'three', '--partitions', '3')
+        for words in (('group', 'seek', 'g1', 'three', '--to=end', '--dry-run'), ('topic', 'empty', 'three', '--yes')):
+            rows = json.loads(self.call(*words, '-p2', '-p0', '-p2').stdout)['partitions']
+            expect('partitions', [0, 2], sorted(row['partition'] for row in rows))
+            self.call(*words, '-p3', '-p0', code=1)
+        expect('servers', 2, len(json.loads(self.call('log-level', '--node=1', '--node=2').stdout)['servers']))
+        expect_in('warning', '--output is repeated', self.call('topic', 'ls', '--output=table').stderr)
+
+    def seek_says_that_it_creates_a_group(self):
+        expect('warnings', [False, True], [
+            'creates it' in self.call('group', 'seek', group, 'orders', '--to=1', '--dry-run').stderr
+            for group in ('g1', 'mistyped')])
+
     def lag_counts_partitions_without_a_commit(self):
         subscription = b'\0\0\0\0\0\1\0\6orders\xff\xff\xff\xff'
         for address in self.cluster.bootstrap.split(','):
@@ -270,6 +284,7 @@ def run(suite):
                          commands.lag_follows_every_change, commands.groups_are_sorted, commands.errors_name_the_item,
                          commands.refused_seek_has_no_result, commands.delete_prints_json,
                          commands.seek_warns_of_clamps, commands.lag_counts_partitions_without_a_commit,
+                         commands.repeated_options_select_all, commands.seek_says_that_it_creates_a_group,
                          commands.settings_come_from_a_node, commands.a_slow_scrape_is_current,
                          commands.missing_coordinator_fails, commands.waits_end):
                 suite.test(test.__name__, test)

@@ -206,8 +206,13 @@ def create_adds_what_a_queue_lacks(suite):
     expect('added and kept', ['key', '7'], [settings['share.ordering'], settings['share.retry.backoff.ms']])
     set_topic(cluster, dead, 'errors.deadletterqueue.group.enable', 'false')
     expect_in('opted out', '--if-not-exists', millrace(cluster, 'queue', 'describe', name).stderr)
+    millrace(cluster, 'produce', name, text='stuck\n')
+    take(cluster, name, 1, '--ack', 'reject')
+    await_counts(cluster, name, dying=1, dead=1)
+    expect_in('the list', '1 rejected; 1 waiting for the dead-letter topic',
+              millrace(cluster, 'queue', 'ls', code=None).stdout)
     expect('opted in again', True, complete())
-    await_counts(cluster, name, waiting=0, dead=1)
+    await_counts(cluster, name, waiting=0, dying=0, dead=2)
     with DELETING:
         millrace(cluster, 'topic', 'delete', name, dead, '--yes')
         wait_until('the note', HANG_SECONDS,
