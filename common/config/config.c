@@ -6,6 +6,7 @@
 #include "common/base/buffer.h"
 #include "common/base/memory.h"
 #include "common/config/properties.h"
+#include "common/config/tls_config.h"
 #include "common/env/disk.h"
 
 #include <stdio.h>
@@ -313,15 +314,22 @@ static struct string without_mechanism(const struct config *config, struct strin
                : key;
 }
 
-/* "listener.name.NAME.KEY"; a listener's name has no dot. */
+/* A listener's name has no dot. */
+struct string config_listener_key(struct string name, struct string *listener)
+{
+    const size_t start = strlen(LISTENER_PREFIX);
+    const char *dot =
+        string_starts_with(name, STRING(LISTENER_PREFIX)) ? memchr(name.data + start, '.', name.size - start) : NULL;
+
+    *listener = dot != NULL ? (struct string){name.data + start, (size_t)(dot - name.data) - start} : STRING_NULL;
+    return dot != NULL ? (struct string){dot + 1, name.size - start - listener->size - 1} : STRING_NULL;
+}
+
 static enum status config_set_of_listener(struct config *config, struct string name, struct string text,
                                           const struct origin *origin, struct config_problem *problem)
 {
-    const struct string rest = {name.data + strlen(LISTENER_PREFIX), name.size - strlen(LISTENER_PREFIX)};
-    const char *dot = memchr(rest.data, '.', rest.size);
-    const struct string listener = {rest.data, dot != NULL ? (size_t)(dot - rest.data) : 0};
-    const struct string key =
-        dot != NULL ? without_mechanism(config, (struct string){dot + 1, rest.size - listener.size - 1}) : STRING_NULL;
+    struct string listener;
+    const struct string key = without_mechanism(config, config_listener_key(name, &listener));
     const struct config_entry *entry = listener.size > 0 ? config_find(config, key) : NULL;
     struct listener_setting *setting;
     struct config_value value;

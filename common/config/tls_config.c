@@ -296,3 +296,18 @@ void tls_config_warn_replication(const struct config *config, struct arena *aren
         }
     }
 }
+
+const char *tls_config_store_key(struct string name, struct string *listener)
+{
+    static const char *const keys[] = {"ssl.keystore.location",   "ssl.keystore.password",   "ssl.keystore.type",
+                                       "ssl.truststore.location", "ssl.truststore.password", "ssl.truststore.type",
+                                       "ssl.key.password"};
+    const struct string key = config_listener_key(name, listener);
+
+    for (size_t i = 0; key.data != NULL && i < ARRAY_COUNT(keys); i++) {
+        if (string_is(key, keys[i])) {
+            return keys[i];
+        }
+    }
+    return NULL;
+}

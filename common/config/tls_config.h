@@ -37,5 +37,10 @@ void tls_config_check(struct config *config, struct disk *disk, struct arena *ar
 void tls_config_warn(const struct config *config, const struct tls_listener *secured, struct tls *tls);
 /* Logs that replication takes a listener named PLAINTEXT by default, although an encrypted one is listed before it. */
 void tls_config_warn_replication(const struct config *config, struct arena *arena);
+/* config.c: splits listener.name.NAME.KEY. Returns KEY and sets *listener to NAME; both are null for other names. */
+struct string config_listener_key(struct string name, struct string *listener);
+/* If `name` is listener.name.NAME.KEY and KEY describes a keystore or truststore file: returns KEY, which is static,
+ * and sets *listener to NAME, which borrows from `name`. Otherwise NULL. */
+const char *tls_config_store_key(struct string name, struct string *listener);
 
 #endif

@@ -33,6 +33,8 @@ struct keystore {
     struct string controllers; /* name of their listener; null: they are spoken to in plain text */
     struct env_job job;
     struct env_timer timer;
+    struct list waiters;      /* for the reload in flight */
+    struct list next_waiters; /* for the one after it */
     bool reloading;
     bool reload_pending; /* another reload was requested while one was in flight */
     bool stopped;
@@ -98,14 +100,24 @@ static void log_reload(struct listener_keys *keys, int64_t now_ms)
     warn_of_expiry(keys, now_ms);
 }
 
+static void notify_waiters(struct list *waiters)
+{
+    for (struct list *link; (link = list_take_first(waiters)) != NULL;) {
+        struct keystore_waiter *waiter = LIST_ENTRY(link, struct keystore_waiter, link);
+
+        waiter->done(waiter);
+    }
+}
+
 static void reload_done(struct env_job *job)
 {
     struct keystore *keystore = CONTAINER_OF(job, struct keystore, job);
 
-    keystore->reloading = false;
     for (size_t i = 0; i < keystore->count; i++) {
         log_reload(&keystore->keys[i], env_wall_ms(keystore->env));
     }
+    notify_waiters(&keystore->waiters); /* while `reloading`, so that none of them starts the next reload */
+    keystore->reloading = false;
     if (keystore->reload_pending) {
         keystore->reload_pending = false;
         keystore_reload(keystore);
@@ -119,6 +131,7 @@ static void start_reload(void *context)
     struct keystore *keystore = context;
 
     keystore->reloading = true;
+    list_move_all(&keystore->waiters, &keystore->next_waiters);
     keystore->job.work = reload_all;
     keystore->job.done = reload_done;
     env_submit(keystore->env, ENV_LANE_BACKGROUND, &keystore->job);
@@ -140,6 +153,31 @@ void keystore_reload(struct keystore *keystore)
     start_reload(keystore);
 }
 
+void keystore_reload_and_notify(struct keystore *keystore, struct keystore_waiter *waiter)
+{
+    if (keystore->count == 0 || keystore->stopped) {
+        waiter->done(waiter);
+        return;
+    }
+    list_init(&waiter->link);
+    list_append(&keystore->next_waiters, &waiter->link);
+    keystore_reload(keystore);
+}
+
+const char *keystore_problem(const struct keystore *keystore, struct string name)
+{
+    /* After the stop, a worker may still be writing the results. */
+    if (keystore->stopped) {
+        return "the server is stopping";
+    }
+    for (size_t i = 0; i < keystore->count; i++) {
+        if (string_equal(keystore->keys[i].name, name) && keystore->keys[i].status != STATUS_OK) {
+            return keystore->keys[i].problem;
+        }
+    }
+    return NULL;
+}
+
 /* --- beginning and end --- */
 
 enum status keystore_create(struct env *env, const struct config *config, struct keystore **out,
@@ -154,6 +192,8 @@ enum status keystore_create(struct env *env, const struct config *config, struct
     *out = NULL;
     keystore->env = env;
     keystore->config = config;
+    list_init(&keystore->waiters);
+    list_init(&keystore->next_waiters);
     arena_init(&keystore->arena, SIZE_MAX / 2);
     env_timer_init(&keystore->timer, start_reload, keystore);
     secured = tls_config_listeners(config, &keystore->arena, &count);
@@ -182,6 +222,8 @@ void keystore_stop(struct keystore *keystore)
     keystore->stopped = true;
     keystore->reload_pending = false;
     env_timer_stop(keystore->env, &keystore->timer);
+    notify_waiters(&keystore->waiters);
+    notify_waiters(&keystore->next_waiters);
 }
 
 void keystore_destroy(struct keystore *keystore)

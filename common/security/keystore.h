@@ -4,6 +4,7 @@
 #ifndef SECURITY_KEYSTORE_H
 #define SECURITY_KEYSTORE_H
 
+#include "common/base/list.h"
 #include "common/config/config.h"
 #include "common/env/env.h"
 #include "common/tls/tls.h"
@@ -20,6 +21,17 @@ void keystore_stop(struct keystore *keystore);
 void keystore_destroy(struct keystore *keystore);
 /* Starts reloading all files on a worker. Call on the keystore's loop. */
 void keystore_reload(struct keystore *keystore);
+
+struct keystore_waiter {
+    struct list link;
+    void (*done)(struct keystore_waiter *waiter);
+};
+
+/* keystore_reload, and then `done` on the same loop: after a reload that began after this call, or without one if the
+ * keystore is empty or stops. It may be called before this returns. Borrows the waiter until then. */
+void keystore_reload_and_notify(struct keystore *keystore, struct keystore_waiter *waiter);
+/* Why the last reload has refused this listener's files; NULL: it has not. Call on the keystore's loop, in `done`. */
+const char *keystore_problem(const struct keystore *keystore, struct string name);
 
 /* The TLS context for incoming and outgoing connections of this listener; NULL: plaintext. Borrowed; may be called on
  * any loop. */

@@ -9,6 +9,7 @@
 #include "common/config/cluster/topic_config.h"
 #include "common/config/controller_config.h"
 #include "common/config/node_config.h"
+#include "common/config/tls_config.h"
 #include "common/metadata/topic_name.h"
 #include "controller/state/dead_letter_config.h"
 #include "controller/state/mirror/mirror_table.h"
@@ -73,11 +74,19 @@ static const struct config_definition *find_node_definition(struct alteration *a
     const struct config_definition *definition = node_config_definition(key);
     const struct config_foreign_key *foreign = config_foreign_find(node_config_schema(), key);
     struct config_definition *made;
+    struct string listener;
+    const struct string listener_key = config_listener_key(key, &listener);
 
     if (definition != NULL && (definition->flags & CONFIG_FLAG_DYNAMIC) != 0) {
         return definition;
     }
-    if (definition != NULL) {
+    if (tls_config_store_key(key, &listener) != NULL) {
+        fail(alteration, ERROR_INVALID_CONFIG,
+             arena_format(arena, "%.*s cannot be changed while nodes are running: replace the contents of the store, "
+                          "which a node reloads by itself within 10 seconds", STRING_ARGS(key)));
+        return NULL;
+    }
+    if (definition != NULL || (foreign == NULL && listener.size > 0 && node_config_definition(listener_key) != NULL)) {
         fail(alteration, ERROR_INVALID_REQUEST,
              arena_format(arena, "%.*s cannot be changed while nodes are running", STRING_ARGS(key)));
         return NULL;

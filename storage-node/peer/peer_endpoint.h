@@ -14,7 +14,7 @@ struct keystore;
 /* The settings that all connections between nodes share. What they point to must outlive their user. */
 struct peer_settings {
     struct string listener;           /* inter.broker.listener.name; null: see peer_endpoint_of */
-    const struct keystore *security;  /* TLS certificates; NULL: none */
+    struct keystore *security;        /* TLS certificates; NULL: none */
     const struct credentials *logins; /* the SASL identities to authenticate with; NULL: none */
 };
 

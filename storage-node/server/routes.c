@@ -411,7 +411,7 @@ static const struct rpc_route ROUTES[] = {
     {RPC_SHARED_API(API_CREATE_ACLS), handle_forward, forwarded_access},
     {RPC_SHARED_API(API_DELETE_ACLS), handle_forward, forwarded_access},
     {RPC_SHARED_API(API_DESCRIBE_CONFIGS), handle_describe_configs},
-    {RPC_SHARED_API(API_ALTER_CONFIGS), handle_forward, forwarded_access},
+    {RPC_SHARED_API(API_ALTER_CONFIGS), handle_alter_configs, forwarded_access},
     {RPC_API(API_ALTER_REPLICA_LOG_DIRS, 1, 2, rpc_cluster_alter, fail_alter_replica_log_dirs, rpc_order_nothing,
      &AUDIT_ALTER_REPLICA_LOG_DIRS), handle_alter_replica_log_dirs},
     /* Before version 3 the response has no error code, and that of a failure is empty as Kafka's is. */

@@ -14,6 +14,7 @@ from suite import BUILD, HANG_SECONDS, Failure, expect, expect_in
 
 PASSWORD = 'scraper: hidden 51c2'
 SERVERS = (NODE, 1)
+CLUSTER_AUTHORIZATION_FAILED = 31
 NOT_CONTROLLER = 41
 RAFT_PREAMBLE = b'MLRAFT\0\1'
 
@@ -103,6 +104,26 @@ def certificate_is_renewed(cluster):
 
     wait_until('the new certificate', HANG_SECONDS, lambda: presented() == certificate)
     expect('a probe', 200, get(cluster, NODE, '/livez')[0])
+
+
+def a_request_reloads_the_certificate(cluster):
+    store = Path(cluster.path('server.pem'))
+
+    def alter(api, path, *login):
+        change = {'name': 'listener.name.ssl.ssl.keystore.location', 'value': str(path)}
+        with cluster.login(*login) as connection:
+            result = connection.ask(api, resources=[
+                {'resource_type': 4, 'resource_name': str(NODE), 'configs': [change]}])['responses'][0]
+        return result['error_code'], result['error_message']
+
+    for api in ('IncrementalAlterConfigs', 'AlterConfigs'):
+        store.write_text('no certificate')
+        expect_in('an unusable file', 'previous certificate stays', alter(api, store)[1])
+        expect('without the right', CLUSTER_AUTHORIZATION_FAILED, alter(api, store, 'scraper', 'another')[0])
+        certificate = cluster.issue('server')
+        expect_in('another path', 'reloads by itself', alter(api, cluster.path('ca.pem'))[1])
+        expect('the same path', 0, alter(api, store)[0])
+        expect('the certificate', certificate, ssl.get_server_certificate(('127.0.0.1', cluster.port(NODE, 2))))
 
 
 def generate_says_what_to_set(cluster):
@@ -269,7 +290,7 @@ def run(suite):
         cluster.await_http()
         for test in (probes_are_open, metrics_need_a_password, metrics_need_describe, failures_are_slowed,
                      certificate_is_renewed, generate_says_what_to_set, keystore_of_its_own,
-                     bad_settings_refuse_the_start):
+                     a_request_reloads_the_certificate, bad_settings_refuse_the_start):
             suite.test(test.__name__.replace('_', ' '), test, cluster)
     finally:
         cluster.kill_all()

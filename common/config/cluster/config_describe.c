@@ -226,6 +226,26 @@ static void add_foreign_rows(const struct description *description, struct strin
     }
 }
 
+/* Tools choose their features by this key, or else by metadata.version, whose levels above Kafka's they do not know. */
+static void add_protocol_version(const struct description *description)
+{
+    static const struct config_definition definition = {
+        .name = "inter.broker.protocol.version",
+        .type = CONFIG_TYPE_STRING,
+        .doc = "The release of Apache Kafka whose protocol this server offers. Setting it has no effect."};
+    const struct topic_config_value value = {
+        .key = string_of(definition.name), .text = STRING("4.3-IV0"), .source = TOPIC_CONFIG_FROM_DEFAULT};
+
+    for (int32_t i = 0; i < description->result->configs_count; i++) {
+        if (string_equal(description->result->configs[i].name, value.key)) {
+            return; /* it was set dynamically */
+        }
+    }
+    if (wanted(description, value.key)) {
+        set_values(description, add_row(description, &definition), &value, 1);
+    }
+}
+
 static void describe_broker(const struct description *description)
 {
     const struct config *config = description->options->config;
@@ -241,13 +261,16 @@ static void describe_broker(const struct description *description)
     }
     description->result->configs =
         arena_need(description->arena,
-                   config_count(config) + image_config_count(image, CONFIG_BROKER, resource) +
+                   config_count(config) + 1 + image_config_count(image, CONFIG_BROKER, resource) +
                        image_config_count(image, CONFIG_BROKER, STRING("")),
                    sizeof(*description->result->configs));
     if (id >= 0) {
         add_foreign_rows(description, resource, TOPIC_CONFIG_FROM_BROKER);
     }
     add_foreign_rows(description, STRING(""), TOPIC_CONFIG_FROM_BROKER_DEFAULT);
+    if (own) {
+        add_protocol_version(description);
+    }
     for (size_t i = 0; i < config_count(config); i++) {
         const struct config_entry *entry = config_at(config, i);
         struct topic_config_value values[4];

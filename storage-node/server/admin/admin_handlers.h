@@ -21,6 +21,9 @@ void handle_forward(struct rpc_request *request);
  * sent. */
 void forward_and_amend(struct rpc_request *request, void (*amend)(struct rpc_request *request, void *context),
                        void *context);
+void handle_alter_configs(struct rpc_request *request);
 void handle_incremental_alter_configs(struct rpc_request *request);
+/* Takes over an IncrementalAlterConfigs that asks this node to reload certificates. False if it does not ask that. */
+bool certificate_reload_take(struct rpc_request *request);
 
 #endif

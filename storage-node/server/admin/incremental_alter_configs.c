@@ -62,7 +62,7 @@ void handle_incremental_alter_configs(struct rpc_request *request)
         shard_of_request(request)->service->run_mirror_task(request);
         return;
     }
-    if (rpc_alter_log_level(request, shard_of_request(request)->service->config)) {
+    if (rpc_alter_log_level(request, shard_of_request(request)->service->config) || certificate_reload_take(request)) {
         return;
     }
     *refused = (struct refused_groups){0};

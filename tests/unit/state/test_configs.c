@@ -592,7 +592,10 @@ static void a_node_describes_its_file_and_others_what_is_dynamic(void **state)
     assert_int_equal(response.results[0].configs_count, 1);
     assert_null(response.results[0].configs[0].value.data); /* it is not set, and not empty either */
     assert_int_equal(describe(fixture, CONFIG_BROKER, "1000", NULL, 1000).results[0].configs_count,
-                     config_count(fixture->config));
+                     config_count(fixture->config) + 1);
+    response = describe(fixture, CONFIG_BROKER, "1000", "inter.broker.protocol.version", 1000);
+    assert_int_equal(response.results[0].configs_count, 1);
+    assert_true(string_is(response.results[0].configs[0].value, "4.3-IV0"));
 }
 
 /* Programs that manage clusters set them, and look whether they are there. */
