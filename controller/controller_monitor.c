@@ -188,8 +188,8 @@ struct controller_monitor *controller_monitor_start(struct env *env, struct cont
     static const struct monitor_pages pages = {
         .health = controller_health, .metrics = controller_metrics, .image = monitor_image};
     struct monitor_server server = {config, controller_security(controller), controller_credentials(controller),
-                                    controller_audit(controller), NULL};
-    const struct machine *machine = controller_machine(controller);
+                                    controller_audit(controller), NULL, MONITOR_SPARE_PORT_CONTROLLER};
+    struct machine *machine = controller_machine(controller);
     struct controller_monitor *monitor = memory_alloc_zero(1, sizeof(*monitor));
 
     monitor->env = env;
@@ -213,6 +213,7 @@ struct controller_monitor *controller_monitor_start(struct env *env, struct cont
                                                                 console_descriptors, env, console_look, monitor});
     server.application = console_application(monitor->console);
     monitor->pages = monitor_start(&server, &pages, monitor);
+    machine->http_port = monitor_port(monitor->pages);
     return monitor;
 }
 

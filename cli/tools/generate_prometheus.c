@@ -8,6 +8,8 @@
 #include <stdio.h>
 
 #define HTTP_PORT 9644
+/* Short, because controllers are often out of a client's reach. */
+#define PORT_PROBE_MS 1000
 /* From a member's port to its HTTP port, where several are on one machine: as `dev up` has it. */
 #define HTTP_PORT_ABOVE (HTTP_PORT - 9092)
 
@@ -62,6 +64,19 @@ static void read_http_settings(const struct describe_configs_response_results *r
     }
 }
 
+/* The port on which the server says that it listens, which differs from the default if that was in use. */
+static int64_t reported_http_port(struct server *server, int8_t role, int64_t otherwise)
+{
+    const struct describe_cluster_request request = {.endpoint_type = role, .include_self = true};
+    struct reply reply = {.done = false};
+    const struct describe_cluster_response *body =
+        server_wait(server, PORT_PROBE_MS) ? server_query(server, API_DESCRIBE_CLUSTER, &request, &reply) : NULL;
+    const int64_t port = body != NULL && body->self_count > 0 ? body->self->http_port : 0;
+
+    reply_deinit(&reply);
+    return port > 0 ? port : otherwise;
+}
+
 /* The node's http.port; 0: it has no HTTP listener. A guess if the node does not report it. */
 static int64_t node_http_port(struct session *session, const struct describe_cluster_response *nodes,
                               const struct describe_cluster_response_brokers *node)
@@ -82,12 +97,13 @@ static int64_t node_http_port(struct session *session, const struct describe_clu
         cli_note("node %d did not report its http.port; assuming %d", node->broker_id, (int)port);
     } else if (result != NULL) {
         read_http_settings(result, node->broker_id, &port);
+        port = reported_http_port(server, CLUSTER_NODES, port);
     }
     reply_deinit(&reply);
     return port;
 }
 
-/* A guess, since controllers do not report it: derived from the controller's port if a node shares its host. */
+/* A guess for a controller that does not report it: derived from its port if a node shares its host. */
 static int64_t controller_http_port(const struct describe_cluster_response *nodes, struct string host, uint16_t port)
 {
     for (int32_t i = 0; i < nodes->brokers_count; i++) {
@@ -172,8 +188,10 @@ static void write_controllers(struct server *server, const struct describe_clust
 
         if (node->listeners_count > 0) {
             const struct string host = node->listeners[0].host;
+            struct server *controller = server_at_host(server->session, host, node->listeners[0].port);
+            const int64_t guess = controller_http_port(nodes, host, node->listeners[0].port);
             const struct member member = {"controller", node->node_id, host,
-                                          controller_http_port(nodes, host, node->listeners[0].port)};
+                                          reported_http_port(controller, CLUSTER_CONTROLLERS, guess)};
 
             write_member(out, &member);
         }

@@ -82,8 +82,8 @@ static const struct config_definition network_rows[] = {
     CONFIG_INT32("request.timeout.ms", MS, NONE, "30000", 1, INT32_MAX,
                  "Timeout of a request to another server, after which the connection is closed."),
     CONFIG_INT32("http.port", PLAIN, OWN, "9644", 0, 65535,
-                 "Port of the HTTP listener for metrics and health probes; 0 disables it. If the port is in use, the "
-                 "server runs without the listener."),
+                 "Port of the HTTP listener for metrics and health probes; 0 disables it. If it is not set and the "
+                 "default is in use, a controller takes 9645 and a node 9646."),
     CONFIG_TEXT("http.host", OWN, "127.0.0.1", NULL,
                 "Address of the HTTP listener; empty binds to all interfaces. See also http.authentication."),
     CONFIG_INT32("http.max.connections", PLAIN, OWN, "32", 1, 1000,

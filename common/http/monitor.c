@@ -221,7 +221,7 @@ struct monitor *monitor_start(const struct monitor_server *server, const struct 
         &config_of_listener(config, HTTP_LISTENER_NAME, "ssl.enabled.protocols")->value;
     const char *host = config_string(config, "http.host");
     struct monitor *monitor = memory_alloc_zero(1, sizeof(*monitor));
-    const struct http_options options = {
+    struct http_options options = {
         .host = host,
         .port = (uint16_t)config_int32(config, "http.port"),
         .costly_paths = "/metrics",
@@ -244,6 +244,10 @@ struct monitor *monitor_start(const struct monitor_server *server, const struct 
         monitor->auth = monitor_auth_create(server);
     }
     status = options.port == 0 ? STATUS_CLOSED : http_server_start(&options, &monitor->server);
+    if (status == STATUS_ADDRESS_IN_USE && server->spare_port != 0 && !config_is_given(config, "http.port")) {
+        options.port = server->spare_port;
+        status = http_server_start(&options, &monitor->server);
+    }
     if (status == STATUS_OK) {
         trace_info("http_listening", T_TEXT("host", host), T_UINT("port", http_server_port(monitor->server)));
         if (monitor->auth != NULL && options.tls == NULL) {
@@ -258,6 +262,11 @@ struct monitor *monitor_start(const struct monitor_server *server, const struct 
     }
     monitor_stop(monitor);
     return NULL;
+}
+
+uint16_t monitor_port(const struct monitor *monitor)
+{
+    return monitor != NULL ? http_server_port(monitor->server) : 0;
 }
 
 void monitor_stop(struct monitor *monitor)

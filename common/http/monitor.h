@@ -64,7 +64,12 @@ struct monitor_server {
     const struct credentials *credentials;
     struct audit_log *audit; /* may be NULL */
     const struct http_application *application; /* served beside the monitoring pages; may be NULL */
+    uint16_t spare_port; /* used if http.port is not set and its default is in use; 0: none */
 };
+
+/* One for each role, so that a node never takes the port that controllers are usually given. */
+#define MONITOR_SPARE_PORT_CONTROLLER 9645
+#define MONITOR_SPARE_PORT_NODE 9646
 
 struct monitor;
 
@@ -72,6 +77,7 @@ struct monitor;
  * without it. Borrows all but `server` itself. */
 struct monitor *monitor_start(const struct monitor_server *server, const struct monitor_pages *pages, void *context);
 void monitor_stop(struct monitor *monitor); /* NULL is allowed */
+uint16_t monitor_port(const struct monitor *monitor); /* 0 for NULL */
 
 /* A password check against this server's users, for memory_free. */
 struct basic_auth *monitor_auth_create(const struct monitor_server *server);

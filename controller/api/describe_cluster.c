@@ -101,6 +101,7 @@ void api_describe_cluster(struct rpc_request *request)
     rpc_report_self(request, &(struct self_facts){.config = machine->options.config,
                                                   .image = machine->image,
                                                   .env = request->env,
+                                                  .http_port = machine->http_port,
                                                   .tls = machine->options.quorum.self.tls});
     rpc_request_complete(request);
 }

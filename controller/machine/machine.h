@@ -92,6 +92,7 @@ struct machine {
     struct image *image;   /* committed */
     struct image *offered; /* of a snapshot that a leader has sent, until it is restored; or NULL */
     bool failed;
+    uint16_t http_port; /* on which the HTTP listener has opened; 0: none */
 
     bool active;
     bool closing;

@@ -304,7 +304,8 @@ struct node_monitor *node_monitor_start(struct node *node, struct env *env)
 {
     static const struct monitor_pages pages = {
         .health = node_health, .metrics = node_metrics, .partitions = node_partitions, .image = node_image};
-    const struct monitor_server server = {node->options.config, node->security, node->logins, node->audit, NULL};
+    const struct monitor_server server = {node->options.config, node->security, node->logins, node->audit, NULL,
+                                          MONITOR_SPARE_PORT_NODE};
     struct node_monitor *monitor = memory_alloc_zero(1, sizeof(*monitor));
 
     monitor->node = node;
@@ -327,6 +328,7 @@ struct node_monitor *node_monitor_start(struct node *node, struct env *env)
     lag_service_init(&monitor->lag, env, &node->service);
     handoffs_add(&monitor->handoffs, &monitor->lag.handoff);
     monitor->pages = monitor_start(&server, &pages, monitor);
+    node->http_port = monitor_port(monitor->pages);
     return monitor;
 }
 

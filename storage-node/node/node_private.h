@@ -52,6 +52,7 @@ struct node {
     struct arena arena; /* what lives as long as the node */
     struct credentials *logins;
     struct keystore *security; /* keys and certificates */
+    _Atomic uint16_t http_port; /* on which the HTTP listener has opened; 0: none */
     struct audit_log *audit;   /* NULL: none */
     int32_t id;
     struct incarnation incarnation;

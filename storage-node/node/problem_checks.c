@@ -150,6 +150,7 @@ void node_report_self(struct service *service, struct rpc_request *request)
         .env = node->env,
         .tls = keystore_of_listener(node->security, service->listener_names[request->listener]),
         .gate = &node->gate,
+        .http_port = node->http_port,
         .descriptor_limit = node->options.descriptor_limit,
     };
 

@@ -51,7 +51,7 @@ void rpc_report_self(struct rpc_request *request, const struct self_facts *facts
         self->certificate_expiry_ms = tls_expires_ms(facts->tls);
     }
     if (rpc_is_allowed(request, ACL_DESCRIBE, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
-        self->http_port = config_int32(facts->config, "http.port");
+        self->http_port = facts->http_port;
         self->open_files_limit = facts->descriptor_limit > 0 ? (int64_t)facts->descriptor_limit : -1;
         if (facts->gate != NULL) {
             self->connections = facts->gate->places;

@@ -15,6 +15,7 @@ struct self_facts {
     struct tls *tls;             /* of the request's listener; NULL: none */
     const struct rpc_gate *gate; /* must belong to the calling loop; NULL: connections are not reported */
     uint64_t descriptor_limit;   /* 0: not reported */
+    uint16_t http_port;          /* 0: there is no HTTP listener */
 };
 
 /* Fills the field if the request asks for it. Does not complete the request. */
