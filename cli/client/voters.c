@@ -11,6 +11,8 @@
 /* By default a controller that runs responds to the active one ten times in this time. A long round trip delays the
  * responses, but does not space them out. */
 #define SILENCE_MS 1000
+/* A voter that is silent or behind for longer is reported. */
+#define VOTER_LAG_MAX_MS 3000
 
 /* The three responses have the same fields. */
 #define OUTCOME(type, body) ((struct outcome){((const struct type *)(body))->error_code,                              \
@@ -20,6 +22,68 @@ struct outcome {
     int16_t code;
     struct string message;
 };
+
+const struct describe_quorum_response_topics_partitions *quorum_of(const struct describe_quorum_response *response)
+{
+    return response != NULL && response->topics_count == 1 && response->topics[0].partitions_count == 1
+               ? response->topics[0].partitions
+               : NULL;
+}
+
+/* -1: never, or it is no voter. */
+static int64_t voter_heard_ms(const struct describe_quorum_response_topics_partitions *quorum, int32_t id)
+{
+    for (int32_t i = 0; i < quorum->current_voters_count; i++) {
+        if (quorum->current_voters[i].replica_id == id) {
+            return quorum->current_voters[i].last_fetch_timestamp;
+        }
+    }
+    return -1;
+}
+
+/* By the active controller's clock, which all the times are of; -1: unknown. */
+static int64_t quorum_now_ms(const struct describe_quorum_response_topics_partitions *quorum)
+{
+    return voter_heard_ms(quorum, quorum->leader_id);
+}
+
+bool quorum_hears(const struct describe_quorum_response_topics_partitions *quorum, int32_t id)
+{
+    const int64_t now_ms = quorum_now_ms(quorum);
+
+    return now_ms >= 0 && voter_heard_ms(quorum, id) >= now_ms - VOTER_LAG_MAX_MS;
+}
+
+static void voter_reasons(const struct describe_quorum_response_topics_partitions *quorum, struct buffer *reasons)
+{
+    const int64_t now_ms = quorum_now_ms(quorum);
+
+    for (int32_t i = 0; now_ms >= 0 && i < quorum->current_voters_count; i++) {
+        const struct describe_quorum_response_topics_partitions_current_voters *voter = &quorum->current_voters[i];
+        const bool silent = !quorum_hears(quorum, voter->replica_id);
+        const bool behind = voter->log_end_offset < quorum->high_watermark &&
+                            voter->last_caught_up_timestamp < now_ms - VOTER_LAG_MAX_MS;
+
+        if (silent || behind) {
+            buffer_append_format(reasons, "%scontroller %d %s the active one", reasons->size > 0 ? "; " : "",
+                                 voter->replica_id, silent ? "does not respond to" : "has not caught up with");
+        }
+    }
+}
+
+void quorum_reasons(const struct describe_quorum_response *response, struct buffer *reasons)
+{
+    const struct describe_quorum_response_topics_partitions *quorum = quorum_of(response);
+    const int error = response->error_code == ERROR_NONE && quorum != NULL ? quorum->error_code : response->error_code;
+
+    /* A user who may not describe the quorum learns nothing about its health from that. */
+    if (error != ERROR_NONE && error != ERROR_CLUSTER_AUTHORIZATION_FAILED) {
+        buffer_append_format(reasons, "%sno active controller responds (%s)", reasons->size > 0 ? "; " : "",
+                             kafka_error_name((int16_t)error));
+    } else if (error == ERROR_NONE && quorum != NULL) {
+        voter_reasons(quorum, reasons);
+    }
+}
 
 /* Repeats the request while no controller is active; it has certainly had no effect then. */
 static bool change(struct server *server, const char *what, int16_t key, const void *request)
@@ -76,8 +140,7 @@ int32_t voters_successor(struct server *server)
     int32_t id = -1;
 
     if (body != NULL && server_check(server, what, body->error_code, body->error_message)) {
-        const struct describe_quorum_response_topics_partitions *quorum =
-            body->topics_count == 1 && body->topics[0].partitions_count == 1 ? body->topics[0].partitions : NULL;
+        const struct describe_quorum_response_topics_partitions *quorum = quorum_of(body);
 
         for (int32_t i = 0; quorum != NULL && i < quorum->current_voters_count; i++) {
             if (quorum->current_voters[i].replica_id != quorum->leader_id &&
@@ -112,17 +175,10 @@ static bool observer_is_heard(struct server *server, int32_t id)
     struct reply reply;
     const struct describe_quorum_response *body =
         server_query(server, API_DESCRIBE_QUORUM, &cluster_quorum_request, &reply);
-    const struct describe_quorum_response_topics_partitions *quorum =
-        body != NULL && body->topics_count == 1 && body->topics[0].partitions_count == 1 ? body->topics[0].partitions
-                                                                                         : NULL;
-    int64_t now_ms = -1; /* by the active controller's clock */
+    const struct describe_quorum_response_topics_partitions *quorum = quorum_of(body);
+    const int64_t now_ms = quorum != NULL ? quorum_now_ms(quorum) : -1;
     bool heard = false;
 
-    for (int32_t i = 0; quorum != NULL && i < quorum->current_voters_count; i++) {
-        if (quorum->current_voters[i].replica_id == quorum->leader_id) {
-            now_ms = quorum->current_voters[i].last_fetch_timestamp;
-        }
-    }
     for (int32_t i = 0; now_ms >= SILENCE_MS && i < quorum->observers_count; i++) {
         const struct describe_quorum_response_topics_partitions_observers *observer = &quorum->observers[i];
 

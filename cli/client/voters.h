@@ -1,9 +1,18 @@
-/* Changes of the controllers' quorum (KIP-853). Each returns false after an error line. `server` is any server of the
- * cluster. */
+/* The controllers' quorum: its state, and changes (KIP-853), which return false after an error line. `server` is any
+ * server of the cluster. */
 #ifndef CLI_VOTERS_H
 #define CLI_VOTERS_H
 
 #include "cli/client/session.h"
+#include "wire/describe_quorum.h"
+
+/* The quorum in a response; NULL if that is NULL or has none. */
+const struct describe_quorum_response_topics_partitions *quorum_of(const struct describe_quorum_response *response);
+/* Whether the active controller has heard from voter `id` in the last seconds. */
+bool quorum_hears(const struct describe_quorum_response_topics_partitions *quorum, int32_t id);
+/* Appends to `reasons` what a DescribeQuorum response (version 1 or later) shows: no active controller, or voters that
+ * have been silent or behind for some seconds. */
+void quorum_reasons(const struct describe_quorum_response *response, struct buffer *reasons);
 
 /* Waits until the controller, which observes the quorum, has caught up and votes. */
 bool voters_add(struct server *server, int32_t id);

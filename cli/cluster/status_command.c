@@ -6,6 +6,7 @@
 #include "cli/client/cluster.h"
 #include "cli/client/mirrors.h"
 #include "cli/client/tier_status.h"
+#include "cli/client/voters.h"
 #include "cli/cluster/balance_command.h"
 #include "cli/cluster/cluster_commands.h"
 #include "cli/cluster/status_problems.h"
@@ -36,6 +37,9 @@ struct health {
     struct buffer reasons; /* "; "-separated, empty if healthy */
     int64_t controllers;
     int64_t controllers_up;
+    bool voters_listed;               /* a controller has listed the voters, and the two numbers count those */
+    int32_t unreached[ADDRESSES_MAX]; /* voters that were not named and do not respond to this command */
+    size_t unreached_count;
     int32_t leader; /* of the controllers, -1: none or unknown */
     int64_t nodes;
     int64_t nodes_up;
@@ -56,6 +60,7 @@ struct probe {
     struct server *server;
     struct reply problems;
     struct reply details; /* of a controller: its leader; of a node: its log directories */
+    bool online;          /* of a controller that was named */
 };
 
 /* What one node is asked about the whole cluster. */
@@ -85,18 +90,24 @@ static void reason(struct health *health, const char *format, ...)
     buffer_append_format(&health->reasons, "%s%s", health->reasons.size > 0 ? "; " : "", text);
 }
 
-static struct probe *probe_controllers(struct session *session)
+static void probe_controller(struct probe *probe, struct server *server)
 {
     static const struct describe_cluster_request problems = {.endpoint_type = CLUSTER_CONTROLLERS,
                                                              .include_problems = true};
-    static const struct describe_cluster_request leader = {.endpoint_type = CLUSTER_CONTROLLERS};
+    static const struct describe_cluster_request leader = {.endpoint_type = CLUSTER_CONTROLLERS, .include_self = true};
+
+    probe->server = server;
+    server_start(server, API_DESCRIBE_CLUSTER, 1, &problems, &probe->problems);
+    server_start(server, API_DESCRIBE_CLUSTER, 1, &leader, &probe->details);
+}
+
+static struct probe *probe_controllers(struct session *session)
+{
     const struct address_list *known = &session->cli->controllers;
     struct probe *probes = memory_alloc_zero(known->count + 1, sizeof(*probes));
 
     for (size_t i = 0; i < known->count; i++) {
-        probes[i].server = server_at(session, &known->items[i]);
-        server_start(probes[i].server, API_DESCRIBE_CLUSTER, 1, &problems, &probes[i].problems);
-        server_start(probes[i].server, API_DESCRIBE_CLUSTER, 1, &leader, &probes[i].details);
+        probe_controller(&probes[i], server_at(session, &known->items[i]));
     }
     return probes;
 }
@@ -171,9 +182,82 @@ static bool follow_voters(struct session *session, struct probe *probe)
     return false;
 }
 
+/* The probe that leads to a voter, at its listed address or at another; NULL: none. */
+static const struct probe *probe_of_voter(struct probe *probes, const struct server *listed, int32_t id)
+{
+    for (struct probe *probe = probes; probe->server != NULL; probe++) {
+        const struct describe_cluster_response *body =
+            probe->online ? reply_await(listed->session, &probe->details) : NULL;
+
+        if (probe->server == listed || (body != NULL && body->self_count > 0 && body->self->id == id)) {
+            return probe;
+        }
+    }
+    return NULL;
+}
+
+/* Counts the voters of `cluster`, and asks those that `named` lacks. They need not be within this machine's reach, so
+ * their silence is left to the active controller to judge. */
+static void look_at_voters(struct session *session, const struct describe_cluster_response *cluster,
+                           struct probe *named, struct health *health)
+{
+    struct probe *others = memory_alloc_zero((size_t)cluster->brokers_count + 1, sizeof(*others));
+    int32_t ids[ADDRESSES_MAX];
+    size_t count = 0;
+
+    health->voters_listed = true;
+    health->controllers = cluster->brokers_count;
+    health->controllers_up = 0;
+    for (int32_t i = 0; i < cluster->brokers_count && count < ADDRESSES_MAX; i++) {
+        struct server *server = server_at_host(session, cluster->brokers[i].host, cluster->brokers[i].port);
+        const struct probe *probe = probe_of_voter(named, server, cluster->brokers[i].broker_id);
+
+        if (probe == NULL) {
+            ids[count] = cluster->brokers[i].broker_id;
+            probe_controller(&others[count++], server);
+        } else if (probe->online) {
+            health->controllers_up++;
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        const struct describe_cluster_response *body =
+            probe_connects(&others[i]) ? reply_await(session, &others[i].details) : NULL;
+        char name[sizeof("controller ") + sizeof(others->server->name)];
+
+        if (body == NULL || !string_equal(body->cluster_id, cluster->cluster_id)) {
+            health->unreached[health->unreached_count++] = ids[i];
+            continue;
+        }
+        health->controllers_up++;
+        snprintf(name, sizeof(name), "controller %s", others[i].server->name);
+        collect_problems(&others[i], name, health);
+    }
+    probes_free(others);
+}
+
+/* Takes the active controller's word for the voters that this command has not reached. `quorum` may be NULL. */
+static void count_heard_voters(const struct describe_quorum_response_topics_partitions *quorum, struct health *health)
+{
+    if (quorum == NULL || quorum->error_code != ERROR_NONE) {
+        return;
+    }
+    for (size_t i = 0; i < health->unreached_count; i++) {
+        health->controllers_up += quorum_hears(quorum, health->unreached[i]) ? 1 : 0;
+    }
+    if (!health->voters_listed) {
+        health->leader = quorum->leader_id;
+        health->controllers = quorum->current_voters_count;
+        health->controllers_up = 0;
+        for (int32_t i = 0; i < quorum->current_voters_count; i++) {
+            health->controllers_up += quorum_hears(quorum, quorum->current_voters[i].replica_id) ? 1 : 0;
+        }
+    }
+}
+
 /* Controllers as the active one lists them, or those of the command line. */
 static void look_at_controllers(struct session *session, struct probe *probes, struct health *health)
 {
+    const struct describe_cluster_response *cluster = NULL;
     bool responded = false;
 
     health->leader = -1;
@@ -191,6 +275,7 @@ static void look_at_controllers(struct session *session, struct probe *probes, s
             continue;
         }
         health->controllers_up++;
+        probe->online = true;
         snprintf(name, sizeof(name), "controller %s", server->name);
         collect_problems(probe, name, health);
         if (health->leader >= 0) {
@@ -201,9 +286,13 @@ static void look_at_controllers(struct session *session, struct probe *probes, s
         responded = responded || body != NULL;
         session->controllers_deny = body != NULL && body->error_code == ERROR_CLUSTER_AUTHORIZATION_FAILED;
         if (body != NULL && body->error_code == ERROR_NONE) {
+            cluster = body;
             health->leader = body->controller_id;
             snprintf(health->cluster_id, sizeof(health->cluster_id), "%.*s", STRING_ARGS(body->cluster_id));
         }
+    }
+    if (cluster != NULL && cluster->brokers_count > 0) {
+        look_at_voters(session, cluster, probes, health);
     }
     /* Controllers that deny us do not name their leader; the nodes report if there is none. */
     if (responded && health->leader < 0 && !session->controllers_deny) {
@@ -431,6 +520,7 @@ static void look_at_nodes(struct session *session, struct overview *overview, st
     }
     if (quorum_asked && sees_all && session_wait(session, &overview->quorum.done, PROBE_MS)) {
         balance_describe_briefly(reply_body(&overview->quorum), health->balancer, sizeof(health->balancer));
+        count_heard_voters(quorum_of(reply_body(&overview->quorum)), health);
     }
 }
 

@@ -3,12 +3,9 @@
 
 #include "cli/text/text.h"
 #include "common/rpc/problems.h"
-#include "common/wire/error.h"
 
 /* Text names this many servers of one problem and counts the rest; JSON names all. */
 #define SERVERS_SHOWN_MAX 3
-/* Voters respond to the active controller ten times a second by default. */
-#define VOTER_LAG_MAX_MS 3000
 
 struct reporter {
     struct reporter *next;
@@ -135,42 +132,4 @@ void problem_list_json(const struct problem_list *list, struct json_writer *json
         json_end_object(json);
     }
     json_end_array(json);
-}
-
-static void voter_reasons(const struct describe_quorum_response_topics_partitions *quorum, struct buffer *reasons)
-{
-    int64_t now_ms = -1; /* by the active controller's clock, which all the times are of */
-
-    for (int32_t i = 0; i < quorum->current_voters_count; i++) {
-        if (quorum->current_voters[i].replica_id == quorum->leader_id) {
-            now_ms = quorum->current_voters[i].last_fetch_timestamp;
-        }
-    }
-    for (int32_t i = 0; now_ms >= 0 && i < quorum->current_voters_count; i++) {
-        const struct describe_quorum_response_topics_partitions_current_voters *voter = &quorum->current_voters[i];
-        const bool silent = voter->last_fetch_timestamp < now_ms - VOTER_LAG_MAX_MS;
-        const bool behind = voter->log_end_offset < quorum->high_watermark &&
-                            voter->last_caught_up_timestamp < now_ms - VOTER_LAG_MAX_MS;
-
-        if (silent || behind) {
-            buffer_append_format(reasons, "%scontroller %d %s the active one", reasons->size > 0 ? "; " : "",
-                                 voter->replica_id, silent ? "does not respond to" : "has not caught up with");
-        }
-    }
-}
-
-void quorum_reasons(const struct describe_quorum_response *response, struct buffer *reasons)
-{
-    const struct describe_quorum_response_topics_partitions *quorum =
-        response->topics_count == 1 && response->topics[0].partitions_count == 1 ? response->topics[0].partitions
-                                                                                 : NULL;
-    const int error = response->error_code == ERROR_NONE && quorum != NULL ? quorum->error_code : response->error_code;
-
-    /* A user who may not describe the quorum learns nothing about its health from that. */
-    if (error != ERROR_NONE && error != ERROR_CLUSTER_AUTHORIZATION_FAILED) {
-        buffer_append_format(reasons, "%sno active controller responds (%s)", reasons->size > 0 ? "; " : "",
-                             kafka_error_name((int16_t)error));
-    } else if (error == ERROR_NONE && quorum != NULL) {
-        voter_reasons(quorum, reasons);
-    }
 }

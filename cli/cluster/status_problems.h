@@ -4,7 +4,6 @@
 
 #include "common/json/json.h"
 #include "wire/describe_cluster.h"
-#include "wire/describe_quorum.h"
 
 struct reported_problem;
 
@@ -25,9 +24,5 @@ void problem_list_reasons(const struct problem_list *list, struct buffer *reason
 void problem_list_notices(const struct problem_list *list, struct buffer *text);
 /* Writes the member "problems": an array of {name, severity, message, servers}. */
 void problem_list_json(const struct problem_list *list, struct json_writer *json);
-
-/* Appends to `reasons` what a DescribeQuorum response (version 1 or later) shows: no active controller, or voters that
- * have been silent or behind for some seconds. */
-void quorum_reasons(const struct describe_quorum_response *response, struct buffer *reasons);
 
 #endif

@@ -2,6 +2,7 @@
  * about itself. findings.c draws the conclusions. */
 #include "cli/client/mirrors.h"
 #include "cli/client/tier_status.h"
+#include "cli/client/voters.h"
 #include "cli/diagnose/diagnose_commands.h"
 #include "cli/diagnose/findings.h"
 #include "cli/diagnose/inventory.h"
@@ -302,6 +303,55 @@ static struct server *responsive_node(const struct doctor *doctor)
     return NULL;
 }
 
+/* Nobody has said that the controllers are reachable if their address is only the default. */
+static bool has_controllers(struct doctor *doctor)
+{
+    if (strcmp(doctor->cli->servers_from, CLI_DEFAULT_SERVERS) != 0) {
+        return doctor->cli->controllers.count > 0;
+    }
+    struct server *server = session_first_open(doctor->session, &doctor->cli->controllers);
+    const char *expected = doctor->inventory.cluster_id;
+    struct reply reply = {.done = false};
+    const struct describe_cluster_response *body =
+        server != NULL && server_is_controller(server) ? cluster_describe(server, CLUSTER_CONTROLLERS, &reply) : NULL;
+    const bool found = body != NULL && body->error_code == ERROR_NONE &&
+                       (expected[0] == '\0' || string_is(body->cluster_id, expected));
+
+    reply_deinit(&reply);
+    return found;
+}
+
+/* The voters as the active controller sees them, which needs no connection to a controller. */
+static void check_quorum(struct doctor *doctor, struct server *node)
+{
+    struct findings *findings = &doctor->findings;
+    struct reply reply;
+    struct buffer reasons;
+
+    server_start(node, API_DESCRIBE_QUORUM, 1, &cluster_quorum_request, &reply);
+    const struct describe_quorum_response *body = reply_await(doctor->session, &reply);
+    const struct describe_quorum_response_topics_partitions *quorum = quorum_of(body);
+
+    findings->subject = "controllers";
+    buffer_init(&reasons);
+    if (body != NULL) {
+        quorum_reasons(body, &reasons);
+    }
+    if (reasons.size > 0) {
+        findings_add(findings, SEVERITY_ERROR, "quorum",
+                     "start the controllers that are down, or check their logs and the network between them", "%.*s",
+                     (int)reasons.size, (const char *)reasons.data);
+    } else if (quorum != NULL && quorum->error_code == ERROR_NONE) {
+        findings_add(findings, SEVERITY_OK, "quorum", NULL, "%d of %d voters are online",
+                     quorum->current_voters_count, quorum->current_voters_count);
+    } else {
+        findings_add(findings, SEVERITY_UNCHECKED, "quorum", NULL, "%s did not describe the quorum (%s)", node->name,
+                     body != NULL ? "that needs Describe on the cluster" : status_text(reply.call.status));
+    }
+    buffer_deinit(&reasons);
+    reply_deinit(&reply);
+}
+
 static void check_uploads(struct doctor *doctor, struct server *node)
 {
     struct findings *findings = &doctor->findings;
@@ -404,14 +454,18 @@ int doctor_command(struct cli *cli)
     }
     findings_init(&doctor.findings);
     check_role(&doctor, &cli->nodes, CLUSTER_NODES);
-    /* Nobody has said that the controllers are reachable if their address is only the default. */
-    if (strcmp(cli->servers_from, CLI_DEFAULT_SERVERS) != 0) {
+    const size_t node_count = doctor.inventory.count;
+
+    if (has_controllers(&doctor)) {
         check_role(&doctor, &cli->controllers, CLUSTER_CONTROLLERS);
     }
     struct server *node = responsive_node(&doctor);
 
     if (node != NULL && check_mirrors(&doctor, node)) {
         check_uploads(&doctor, node);
+        if (doctor.inventory.count == node_count) {
+            check_quorum(&doctor, node);
+        }
     }
     if (cli->nodes.count == 0) {
         doctor.findings.subject = "nodes";

@@ -93,13 +93,50 @@ def loops_fit_the_open_file_limit():
                   pathlib.Path(cluster.directory, 'node-1.log').read_text())
 
 
+def await_voters(cluster, online):
+    """With the address of one controller, and with that of a node only."""
+    def ask(*words):
+        return subprocess.run([MILLRACE, *words], capture_output=True, text=True, timeout=SECONDS, check=False).stdout
+
+    for given in (('-C', cluster.controllers.split(',')[-1]), ('-b', cluster.bootstrap)):
+        wait_until(f'{online} voters with {given}', SECONDS,
+                   lambda given=given: f'Controllers   {online} of 3 online' in ask('status', *given))
+    finding = '3 of 3 voters' if online == 3 else 'does not respond to the active one'
+    wait_until(finding, SECONDS, lambda: finding in ask('doctor', '-b', cluster.bootstrap))
+
+
+def default_http_ports_do_not_collide():
+    """Each order of starting has a network namespace of its own."""
+    script = """
+        ip link set lo up
+        for role in "$@"; do
+            "$0-$role" --config $role.properties >$role.log 2>&1 &
+            until grep -qs 'event=http_.*listening' $role.log; do sleep 0.05; done
+        done
+        "$0" -b localhost status --wait --timeout 60 >&2
+        "$0" -b localhost generate prometheus -o json"""
+    isolated = ['unshare', '--map-root-user', '--net', '--pid', '--kill-child']
+    if subprocess.run([*isolated, 'ip', 'link'], capture_output=True, check=False).returncode != 0:
+        raise Skip('network namespaces are not available')
+    for order, ports in ((('node', 'controller'), ['9644', '9645']), (('controller', 'node'), ['9646', '9644'])):
+        with tempfile.TemporaryDirectory(prefix='health-', dir=BUILD) as folder:
+            for role, own in (('node', 'PLAINTEXT://localhost:9092\nlog.dirs'),
+                              ('controller', 'CONTROLLER://localhost:9093\nmetadata.log.dir')):
+                pathlib.Path(folder, f'{role}.properties').write_text(
+                    f'node.id=1\ncontroller.quorum.voters=1@localhost:9093\nlisteners={own}={role}\n')
+            done = subprocess.run([*isolated, 'sh', '-ec', script, os.path.abspath(MILLRACE), *order], cwd=folder,
+                                  capture_output=True, text=True, timeout=SECONDS, check=False)
+            expect(f'ports of node and controller ({done.stderr})', ports, re.findall(r':(96\d\d)"', done.stdout))
+
+
 def quorum_asks_for_a_majority():
     with tempfile.TemporaryDirectory(prefix='health-', dir=BUILD) as folder:
         cluster = Cluster(directory=os.path.join(folder, 'cluster'))
         try:
             command([MILLRACE, 'dev', 'up', '--dir', cluster.directory, '--nodes', '1',
                      '--port', str(cluster_port())], UP_SECONDS)
-            for member in cluster.members('controller')[:2]:
+            for online, member in zip((3, 2), cluster.members('controller'), strict=False):
+                await_voters(cluster, online)
                 cluster.kill('controller', member)
             words = [MILLRACE, 'quorum', '--controllers', cluster.controllers, '--timeout', '1']
             wait_until('a hint about the majority', SECONDS, lambda: 'a majority of the controllers' in subprocess.run(
@@ -214,7 +251,8 @@ class Health:
 
 def run(suite):
     for test in (check_reports_all_problems, check_names_keys_without_effect, check_opens_key_files,
-                 loops_fit_the_open_file_limit, quorum_asks_for_a_majority, commands_ask_the_servers_side_by_side):
+                 loops_fit_the_open_file_limit, default_http_ports_do_not_collide, quorum_asks_for_a_majority,
+                 commands_ask_the_servers_side_by_side):
         suite.test(test.__name__, test)
     with tempfile.TemporaryDirectory(prefix='health-', dir=BUILD) as folder:
         health = Health(folder)

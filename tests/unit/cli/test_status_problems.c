@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "cli/client/voters.h"
 #include "cli/cluster/status_problems.h"
 #include "common/rpc/problems.h"
 #include "common/wire/error.h"
