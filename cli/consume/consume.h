@@ -59,6 +59,7 @@ struct consume {
     bool interrupted;
     bool by_hand;    /* by Ctrl-C, which the exit code tells */
     struct format format;
+    struct csv_form csv_form;
     bool json;
     bool csv;
     bool until_end;  /* -e */

@@ -104,9 +104,13 @@ static bool take_format(const struct cli *cli, struct consume *consume)
     size_t error_at;
 
     consume->json = arguments_has(&cli->arguments, "json") || cli->json;
-    consume->csv = arguments_has(&cli->arguments, "csv");
+    consume->csv_form.excel = arguments_has(&cli->arguments, "excel");
+    consume->csv_form.decimal_comma = arguments_has(&cli->arguments, "decimal-comma");
+    consume->csv = arguments_has(&cli->arguments, "csv") || arguments_has(&cli->arguments, "columns") ||
+                   consume->csv_form.excel || consume->csv_form.decimal_comma;
     if (consume->csv && (consume->json || text != NULL || delimiter != NULL || key_delimiter != NULL)) {
         cli_error("--csv cannot be used with --json, --format or a delimiter");
+        cli_hint("--excel, --columns and --decimal-comma imply --csv");
         return false;
     }
     if (text == NULL) {
@@ -420,6 +424,19 @@ static void report_records(struct consume *consume)
     }
 }
 
+static bool take_columns(struct consume *consume)
+{
+    struct csv_form *form = &consume->csv_form;
+    struct schema_problem problem;
+
+    if (columns_init(&form->columns, string_of(arguments_value(&consume->cli->arguments, "columns")),
+                     form->excel ? search_filter(consume->view.search) : NULL, &problem) != STATUS_OK) {
+        cli_error("--columns: %s", problem.text);
+        return false;
+    }
+    return true;
+}
+
 static int consume_prepared(struct consume *consume)
 {
     const bool queue = arguments_has(&consume->cli->arguments, "queue");
@@ -429,14 +446,15 @@ static int consume_prepared(struct consume *consume)
         return EXIT_USAGE;
     }
     if (!record_view_open(&consume->view, consume->session,
-                          consume->json || consume->csv || format_has_verb(&consume->format, 'k'))) {
+                          consume->json || consume->csv || format_has_verb(&consume->format, 'k')) ||
+        !take_columns(consume)) {
         return EXIT_USAGE;
     }
     if (!routes_learn(consume->session, &consume->routes, ROUTES_PATIENCE_MS)) {
         return EXIT_FAILED;
     }
     if (consume->csv) {
-        buffer_append_format(&consume->out, FORMAT_CSV_HEADING);
+        format_print_csv_heading(&consume->csv_form, &consume->out);
     }
     if (queue || arguments_has(&consume->cli->arguments, "group")) {
         if (!consume_as_member(consume)) {
@@ -463,6 +481,7 @@ void consume_free(struct consume *consume)
     record_view_close(&consume->view);
     consumer_deinit(&consume->consumer);
     routes_deinit(&consume->routes);
+    columns_deinit(&consume->csv_form.columns);
     format_deinit(&consume->format);
     buffer_deinit(&consume->out);
     memory_free(consume->partitions);

@@ -81,7 +81,7 @@ enum consumer_verdict consume_print(struct consume *consume, struct placed_recor
     if (consume->sink != NULL) {
         consume->sink(consume->sink_context, placed->record);
     } else if (consume->csv) {
-        format_print_csv(placed, &consume->out);
+        format_print_csv(&consume->csv_form, placed, &consume->out);
     } else if (consume->json) {
         format_print_json(placed, &consume->out);
     } else {

@@ -131,18 +131,21 @@ enum part_state queue_topic_check(struct session *session, struct string topic, 
     return state;
 }
 
-bool dead_letters_load(struct dead_letters *letters, struct session *session, struct string topic)
+bool dead_letters_load(struct dead_letters *letters, const struct queue *queue, struct string topic)
 {
+    struct session *session = queue->session;
+
     *letters = (struct dead_letters){0};
     routes_init(&letters->routes, topic);
     if (!routes_learn(session, &letters->routes, ROUTES_PATIENCE_MS)) {
         return false;
     }
     letters->partition_count = letters->routes.partition_count;
+    letters->resolved = (struct resolved_letters){queue_config(queue, RESOLVED_LETTERS_KEY), letters->routes.topic_id};
     letters->offsets =
         offsets_find(session, &letters->routes, NULL, 0, (struct offsets_options){.start = true, .end = true});
     if (letters->offsets != NULL) {
-        letters->count = dead_letters_count(letters->offsets, (size_t)letters->partition_count);
+        letters->count = dead_letters_count(letters->offsets, (size_t)letters->partition_count, &letters->resolved);
     }
     return letters->offsets != NULL;
 }

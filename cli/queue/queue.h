@@ -54,11 +54,12 @@ struct dead_letters {
     struct routes routes;
     int32_t partition_count; /* of `offsets`; the routes may grow */
     struct partition_offsets *offsets;
-    int64_t count; /* of all partitions */
+    struct resolved_letters resolved; /* borrows from the queue */
+    int64_t count;                    /* of the others, in all partitions */
 };
 
 /* False after an error line. dead_letters_deinit must follow in any case. */
-bool dead_letters_load(struct dead_letters *letters, struct session *session, struct string topic);
+bool dead_letters_load(struct dead_letters *letters, const struct queue *queue, struct string topic);
 void dead_letters_deinit(struct dead_letters *letters);
 
 #endif

@@ -105,12 +105,12 @@ static void report_measure(struct report *report)
     if (dead_topic.size > 0 && report->dead_topic != PART_MISSING) {
         struct dead_letters letters;
 
-        report->dead = dead_letters_load(&letters, report->queue.session, dead_topic) ? letters.count : -1;
+        report->dead = dead_letters_load(&letters, &report->queue, dead_topic) ? letters.count : -1;
         if (report->dead > 0) {
             const struct kafka_runner runner = session_runner(report->queue.session);
 
-            dead_reasons_count(&runner, report->queue.name, letters.offsets, (size_t)letters.partition_count,
-                               report->reasons);
+            dead_reasons_count(&runner, report->queue.name, &letters.resolved, letters.offsets,
+                               (size_t)letters.partition_count, report->reasons);
         }
         dead_letters_deinit(&letters);
     }

@@ -82,7 +82,7 @@ static bool redrive_queue(struct redrive_command *command)
         cli_error("queue %.*s has no dead-letter topic (" DEAD_LETTER_TOPIC_KEY ")", STRING_ARGS(redrive->group));
         return false;
     }
-    if (!dead_letters_load(&command->letters, command->queue.session, topic)) {
+    if (!dead_letters_load(&command->letters, &command->queue, topic)) {
         return false;
     }
     redrive->runner = session_runner(command->queue.session);
@@ -91,6 +91,7 @@ static bool redrive_queue(struct redrive_command *command)
     redrive->positions = command->queue.positions.rows;
     redrive->position_count = command->queue.positions.count;
     redrive->letters = command->letters.offsets;
+    redrive->resolved = command->letters.resolved;
     redrive->partition_count = (size_t)command->letters.partition_count;
     const bool done = redrive_run(redrive);
 

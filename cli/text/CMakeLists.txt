@@ -5,4 +5,4 @@ millrace_library(cli_text
         integrity_text.c mirror_text.c
         text_file.c
     LINK mirror acl wire batch json base)
-target_link_libraries(cli_text PUBLIC schema json_text)
+target_link_libraries(cli_text PUBLIC schema_codec schema json_text)

@@ -7,10 +7,12 @@
 #include "common/base/endian.h"
 #include "common/base/memory.h"
 #include "common/json/json_text.h"
+#include "common/schema/codec/json_scan.h"
 
 #include <inttypes.h>
 
 #define VERBS "sSRkKhtpoTx"
+#define EXCEL_DIGITS_MAX 15
 
 /* Adds a character of plain text, to the last step if that is text too. */
 static void add_text(struct format *format, char *to, char c)
@@ -305,16 +307,37 @@ static bool resembles_formula(struct bytes text)
     return at < text.size && strchr("=+-@\t\r\n", text.data[at]) != NULL;
 }
 
-/* Appends a comma and the cell. */
-static void print_cell(struct bytes bytes, struct buffer *out)
+/* Whether Excel would drop leading zeros or round the last digits. */
+static bool has_fragile_digits(const struct csv_form *form, struct bytes text)
 {
-    buffer_append(out, ",", 1);
+    if (!form->excel || text.size < 2) {
+        return false;
+    }
+    const size_t sign = text.data[0] == '-' ? 1 : 0;
+
+    for (size_t at = sign; at < text.size; at++) {
+        if (text.data[at] < '0' || text.data[at] > '9') {
+            return false;
+        }
+    }
+    return text.data[0] == '0' || text.size - sign > EXCEL_DIGITS_MAX;
+}
+
+static const char *separator_of(const struct csv_form *form)
+{
+    return form->decimal_comma ? ";" : ",";
+}
+
+/* Appends a separator and the cell. */
+static void print_cell(const struct csv_form *form, struct bytes bytes, struct buffer *out)
+{
+    buffer_append(out, separator_of(form), 1);
     if (bytes.data == NULL) {
         return;
     }
     buffer_append(out, "\"", 1);
     if (utf8_is_plain_text(bytes)) {
-        buffer_append(out, "'", resembles_formula(bytes) ? 1 : 0);
+        buffer_append(out, "'", resembles_formula(bytes) || has_fragile_digits(form, bytes) ? 1 : 0);
         for (const uint8_t *quote; (quote = memchr(bytes.data, '"', bytes.size)) != NULL;) {
             const size_t size = (size_t)(quote - bytes.data) + 1;
 
@@ -330,26 +353,62 @@ static void print_cell(struct bytes bytes, struct buffer *out)
     buffer_append(out, "\"", 1);
 }
 
-void format_print_csv(const struct placed_record *placed, struct buffer *out)
+static void print_field(const struct csv_form *form, struct string json, struct buffer *out)
+{
+    struct exact_number number;
+    struct buffer scratch;
+
+    buffer_init(&scratch);
+    if (json.size == 0 || string_is(json, "null")) {
+        print_cell(form, BYTES_NULL, out);
+    } else if (json.size >= 2 && json.data[0] == '"') {
+        print_cell(form, bytes_of_string(json_unescape((struct string){json.data + 1, json.size - 2}, &scratch)), out);
+    } else if (exact_number_read(json, &number) && !has_fragile_digits(form, bytes_of_string(json))) {
+        buffer_append(out, separator_of(form), 1);
+        for (size_t i = 0; i < json.size; i++) {
+            buffer_append(out, json.data[i] == '.' && form->decimal_comma ? "," : &json.data[i], 1);
+        }
+    } else {
+        print_cell(form, bytes_of_string(json), out);
+    }
+    buffer_deinit(&scratch);
+}
+
+void format_print_csv_heading(const struct csv_form *form, struct buffer *out)
+{
+    const char *gap = separator_of(form);
+
+    buffer_append_format(out, "%spartition%soffset%stime%skey", form->excel ? "\xef\xbb\xbf" : "", gap, gap, gap);
+    for (size_t i = 0; i < form->columns.count; i++) {
+        print_cell(form, bytes_of_string(form->columns.names[i]), out);
+    }
+    buffer_append_format(out, "%svalue%sheaders%stransaction\r\n", gap, gap, gap);
+}
+
+void format_print_csv(struct csv_form *form, const struct placed_record *placed, struct buffer *out)
 {
     const struct record *record = placed->record;
     struct json_writer json;
     struct buffer headers;
+    const char *gap = separator_of(form);
 
-    buffer_append_format(out, "%" PRId32 ",%" PRId64 ",", placed->partition, record->offset);
+    buffer_append_format(out, "%" PRId32 "%s%" PRId64 "%s", placed->partition, gap, record->offset, gap);
     if (record->timestamp >= 0) {
         const struct json_time time = {record->timestamp / 1000, (int32_t)(record->timestamp % 1000) * 1000000};
 
         json_append_time(out, JSON_TIME_INSTANT, time, 3);
     }
-    print_cell(shown_part(placed, RECORD_KEY), out);
-    print_cell(shown_part(placed, RECORD_VALUE), out);
+    print_cell(form, shown_part(placed, RECORD_KEY), out);
+    for (size_t i = 0; i < form->columns.count; i++) {
+        print_field(form, columns_cell(&form->columns, i, record, placed->decoded), out);
+    }
+    print_cell(form, shown_part(placed, RECORD_VALUE), out);
     buffer_init(&headers);
     if (record->header_count > 0) {
         json_writer_init(&json, &headers);
         write_headers(&json, record);
     }
-    print_cell(bytes_of(headers.data, headers.size), out);
+    print_cell(form, bytes_of(headers.data, headers.size), out);
     buffer_deinit(&headers);
-    buffer_append_format(out, ",%s\r\n", mark_of(placed) != NULL ? mark_of(placed) : "");
+    buffer_append_format(out, "%s%s\r\n", gap, mark_of(placed) != NULL ? mark_of(placed) : "");
 }

@@ -11,7 +11,7 @@
 #include "common/base/buffer.h"
 #include "common/base/status.h"
 #include "common/batch/consumer.h"
-#include "common/schema/codec/codec.h"
+#include "common/schema/codec/columns.h"
 
 struct format_step {
     char verb;           /* one of the letters above; 0: the text */
@@ -52,9 +52,15 @@ void format_print(const struct format *format, const struct placed_record *place
  * without loss; what is known of it is in key_decoded, key_schema_id and key_error, or those of the value. */
 void format_print_json(const struct placed_record *placed, struct buffer *out);
 
-#define FORMAT_CSV_HEADING "partition,offset,time,key,value,headers,transaction\r\n"
+struct csv_form {
+    struct columns columns; /* follow the key; they need decoded records */
+    bool excel;             /* a byte-order mark, and an apostrophe before digits that a number would not keep */
+    bool decimal_comma;     /* in the columns' numbers, with semicolons between the cells */
+};
+
+void format_print_csv_heading(const struct csv_form *form, struct buffer *out);
 /* One row of RFC 4180. Null is an empty cell, and binary data is "base64:...". An apostrophe precedes text that a
  * spreadsheet would take for a formula. */
-void format_print_csv(const struct placed_record *placed, struct buffer *out);
+void format_print_csv(struct csv_form *form, const struct placed_record *placed, struct buffer *out);
 
 #endif

@@ -13,6 +13,8 @@
 struct reason_count {
     struct string group;
     int64_t *reasons;
+    const struct resolved_letters *resolved;
+    int32_t partition;
 };
 
 const char *dead_reason_name(enum dead_reason reason)
@@ -22,7 +24,8 @@ const char *dead_reason_name(enum dead_reason reason)
     return NAMES[reason];
 }
 
-int64_t dead_letters_count(const struct partition_offsets *partitions, size_t count)
+int64_t dead_letters_count(const struct partition_offsets *partitions, size_t count,
+                           const struct resolved_letters *resolved)
 {
     int64_t sum = 0;
 
@@ -30,7 +33,8 @@ int64_t dead_letters_count(const struct partition_offsets *partitions, size_t co
         if (partitions[i].start < 0 || partitions[i].end < 0) {
             return KAFKA_UNKNOWN;
         }
-        sum += partitions[i].end - partitions[i].start;
+        sum += partitions[i].end - partitions[i].start -
+               resolved_letters_count(resolved, partitions[i].partition, partitions[i].start, partitions[i].end);
     }
     return sum;
 }
@@ -67,14 +71,14 @@ static enum consumer_verdict count_reason(void *context, const struct batch_head
     while (reason < DEAD_OTHER && !string_is(message, MESSAGES[reason])) {
         reason++;
     }
-    count->reasons[reason]++;
+    count->reasons[reason] += resolved_letters_has(count->resolved, count->partition, record) ? 0 : 1;
     return CONSUMER_MORE;
 }
 
-void dead_reasons_count(const struct kafka_runner *runner, struct string group,
+void dead_reasons_count(const struct kafka_runner *runner, struct string group, const struct resolved_letters *resolved,
                         const struct partition_offsets *partitions, size_t count, int64_t reasons[DEAD_REASONS])
 {
-    struct reason_count counting = {group, reasons};
+    struct reason_count counting = {group, reasons, resolved, 0};
     struct consumer consumer;
     int fetches = REASON_FETCHES_MAX;
 
@@ -84,6 +88,7 @@ void dead_reasons_count(const struct kafka_runner *runner, struct string group,
         const struct consumer_limits limits = {.offset_stop = partitions[i].end, .records_max = REASON_BATCH_BYTES_MAX};
         int64_t offset = partitions[i].start;
 
+        counting.partition = partitions[i].partition;
         while (offset < limits.offset_stop && fetches > 0) {
             struct kafka_fetch fetch;
             const int16_t error =
@@ -97,6 +102,7 @@ void dead_reasons_count(const struct kafka_runner *runner, struct string group,
             kafka_fetch_deinit(&fetch);
         }
         reasons[DEAD_UNEXAMINED] += offset < limits.offset_stop ? limits.offset_stop - offset : 0;
+        reasons[DEAD_UNEXAMINED] -= resolved_letters_count(resolved, counting.partition, offset, limits.offset_stop);
     }
     consumer_deinit(&consumer);
 }

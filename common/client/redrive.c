@@ -25,6 +25,7 @@ struct letter_chunk {
     int32_t partition;
     int64_t count;
     size_t bytes;
+    int64_t first;   /* the offset of its first letter */
     int64_t untaken; /* the offset of a record that was read, but not taken; -1: none */
     bool empty;      /* the letters are empty, and go to the end of their own partition */
 };
@@ -160,11 +161,15 @@ static enum consumer_verdict take_letter(void *context, const struct batch_heade
     const size_t size = record_size(&draft, 0, 0);
 
     (void)batch;
+    if (resolved_letters_has(&redrive->resolved, state->letters->partition, record)) {
+        return CONSUMER_MORE;
+    }
     chunk->untaken = record->offset;
     if (chunk->count == 0) {
         if (!check_origin(state, origin, record->offset)) {
             return CONSUMER_ENOUGH;
         }
+        chunk->first = record->offset;
         chunk->origin = origin;
         chunk->empty = empty;
         chunk->topic = empty ? state->letters->topic : origin->topic;
@@ -255,6 +260,7 @@ static bool write_letters(struct redrive_state *state, struct bytes records, int
         const int16_t error = send_chunk(state);
 
         if (refuses_contents(error)) {
+            *offset = chunk->first;
             shrink_chunks(state, error, *offset);
             continue;
         }

@@ -57,6 +57,7 @@ struct redrive {
      * that it has deleted or, in a dry run, would delete; at an obstacle it lowers `end` to `start`. */
     struct partition_offsets *letters;
     size_t partition_count;
+    struct resolved_letters resolved; /* are deleted, but neither returned nor counted */
     int64_t limit;      /* of `returned`; positive */
     size_t records_max; /* as in struct consumer_limits */
     bool dry_run;       /* counts, and neither writes nor deletes */

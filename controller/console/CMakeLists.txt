@@ -3,9 +3,10 @@ millrace_library(console
     SOURCES admission.c assets.c console.c logins.c routes.c
         api/acls.c api/balancer.c api/calls.c api/cluster.c api/group_offsets.c api/groups.c
         api/hot_keys.c api/input.c
-        api/messages.c api/overview.c api/produce.c api/queue.c api/quotas.c api/request.c api/scan.c api/settings.c
+        api/messages.c api/overview.c api/produce.c api/quotas.c api/request.c api/scan.c api/settings.c
         api/topics.c api/users.c
-        api/dead_letters.c sample/queue_counts.c sample/survey_queues.c sample/survey_trends.c
+        api/queue/dead_letters.c api/queue/queue.c api/queue/resolve.c
+        sample/queue_counts.c sample/survey_queues.c sample/survey_trends.c
         api/decoding.c api/fetch.c api/schemas.c
         api/mirror_changes.c api/mirrors.c sample/mirror_rows.c
         api/deleted_topics.c

@@ -4,6 +4,7 @@
 #include "controller/console/api/handlers.h"
 
 #define PREFIX "/api/v1"
+#define MESSAGE_MEMBERS "key value headers encoding partition timestamp key_schema value_schema"
 
 #define SHOW(path, handler, access, needs) {"GET", path, handler, ACCESS_##access, needs, NULL, HANDLE}
 #define CHANGE(method, path, handler, members) {method, path, handler, ACCESS_WRITE, 0, members, HANDLE}
@@ -29,8 +30,7 @@ static const struct route routes[] = {
     CHANGE("PATCH", "/topics/*/settings", change_topic_settings, "settings validate_only"),
     SHOW("/topics/*/messages", read_messages, READ, 0),
     {"POST", "/topics/*/search", read_messages, ACCESS_READ, 0, "key_schema value_schema", HANDLE},
-    CHANGE("POST", "/topics/*/messages", produce_message,
-           "key value headers encoding partition timestamp key_schema value_schema"),
+    CHANGE("POST", "/topics/*/messages", produce_message, MESSAGE_MEMBERS),
     CHANGE("DELETE", "/topics/*/messages", empty_topic, NULL),
     SHOW("/topics/*/keys", list_hot_keys, READ, ACL_DESCRIBE),
     SHOW("/deleted-topics", list_deleted_topics, READ, 0),
@@ -43,6 +43,8 @@ static const struct route routes[] = {
     CHANGE("POST", "/group/offsets", reset_group_offsets, "to value topic partition apply"),
     SHOW("/queues", list_queues, READ, 0),
     SHOW("/queue", get_queue, READ, 0),
+    CHANGE("POST", "/queue/dead-letter", return_dead_letter, MESSAGE_MEMBERS),
+    CHANGE("DELETE", "/queue/dead-letter", discard_dead_letter, NULL),
     SHOW("/queue/dead-letters", get_dead_letters, READ, 0),
     CHANGE("POST", "/queue/redrive", redrive_dead_letters, "topics count until"),
     SHOW("/mirrors", list_mirror_links, READ, ACL_DESCRIBE),

@@ -193,8 +193,9 @@ static struct string present_list(const struct alteration *alteration, const str
         topic_config_values(&sources, topic_config_find(string_of(definition->name)), decision->arena, values);
         return values[0].text;
     }
-    value = image_config(decision->image, CONFIG_BROKER, alteration->name, string_of(definition->name));
-    if (value.data == NULL) {
+    value = image_config(decision->image, (enum config_resource)alteration->type, alteration->name,
+                         string_of(definition->name));
+    if (value.data == NULL && alteration->type == CONFIG_BROKER) {
         value = image_config(decision->image, CONFIG_BROKER, STRING(""), string_of(definition->name));
     }
     return value.data != NULL ? value : string_of(definition->standard != NULL ? definition->standard : "");

@@ -148,5 +148,8 @@ def dead_letters_need_their_rights(cluster, admin, user, allow):
         allow(*right)
     await_equal('the reasons', NO_REASONS | {'rejected': 1},
                 lambda: user.get('/queue/dead-letters', id=name)['reasons'])
+    for method, body in (('POST', {'value': 'corrected'}), ('DELETE', None)):
+        expect(f'{method} of one letter without AlterConfigs', 403,
+               user.ask(method, '/queue/dead-letter', body, id=name, partition=0, offset=0)[0])
     await_equal('the redrive', 1, lambda: user.ask('POST', '/queue/redrive', {}, id=name)[1].get('returned'))
     await_equal('returned once', [(1, dead, 0)], listed)

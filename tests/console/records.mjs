@@ -23,7 +23,7 @@ const binary = (...parts) => ({ base64: Buffer.concat(parts.map((part) => Buffer
 const city = (prefix, name) => binary(prefix, [2 * Buffer.byteLength(name)], name, ID_BYTES);
 const cityJson = (name) => `{"name":"${name}","id":${ID}}`;
 
-async function fill(cluster, topic, records, partitions = 1) {
+export async function fill(cluster, topic, records, partitions = 1) {
     await cluster.run(`topic create ${topic} -p ${partitions} -c retention.ms=-1`);
     await cluster.run(
         `produce ${topic} -J`,
@@ -37,7 +37,7 @@ async function stored(cluster, topic) {
     return records.map(({ key, payload, headers }) => ({ key, payload, headers }));
 }
 
-async function exported(tab, fields) {
+export async function exported(tab, fields) {
     await tab.press("Export");
     const download = tab.page.waitForEvent("download");
     await tab.submit("Export", fields);

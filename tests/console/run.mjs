@@ -10,6 +10,7 @@ import { hostileTests } from "./hostile.mjs";
 import { messageTests } from "./messages.mjs";
 import { mirrorTests } from "./mirrors.mjs";
 import { recordTests } from "./records.mjs";
+import { resultTests } from "./results.mjs";
 import { homeTests, screenTests } from "./screens.mjs";
 import { textTests } from "./text.mjs";
 import { tieringTests } from "./tiering.mjs";
@@ -22,6 +23,7 @@ const SUITES = {
     groups: groupTests,
     messages: messageTests,
     records: recordTests,
+    results: resultTests,
     hostile: hostileTests,
     usage: usageTests,
     screens: screenTests,

@@ -102,6 +102,7 @@ void seeds_of_batches(void)
     }
     transaction_marker_write(&marker, control);
     batch_seed("marker", 1, bytes_of(control, sizeof(control)));
+    seed_write("resolved_letters", "two", bytes_of_string(STRING("0:3:0,AQAAAAAAAAAAAAAAAAAAAA:0:1:5")));
     seed_write("delivery", "absolute", bytes_of_string(STRING("timestmp0 1700000000000\n2 1700000009000\n")));
     seed_write("delivery", "relative", bytes_of_string(STRING("timestmp1 500\n3 999999999999999999\n4 other\n")));
 }

@@ -55,6 +55,7 @@ LAYERS = {
     "controller/console/sample": 9,
     "controller/machine": 10,
     "controller/console/api": 10,
+    "controller/console/api/queue": 11,
     "controller/balancer": 11,
     "controller/store": 11,
     "controller/api": 12,

@@ -51,6 +51,9 @@ static const struct group_config_definition rows[] = {
         "Time without a heartbeat after which a member is removed from the consumer group."),
     {.definition = CONFIG_BOOLEAN("errors.deadletterqueue.copy.record.enable", DYNAMIC, "false",
                                   "Copy the key, value and headers of a record into its dead letter.")},
+    {.definition = CONFIG_LIST("errors.deadletterqueue.resolved", OWN, "", NULL, NULL,
+                               "Dead letters that were returned or discarded one by one, and that a redrive deletes "
+                               "without returning them. The console maintains this list.")},
     {.definition = CONFIG_TEXT("errors.deadletterqueue.topic.name", DYNAMIC, "", check_dead_letter_topic,
                                "Topic that receives the records which the share group rejects or gives up on; empty "
                                "means none. The topic needs errors.deadletterqueue.group.enable.")},

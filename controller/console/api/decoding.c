@@ -55,8 +55,9 @@ void decoding_init(struct decoding *decoding, struct request *request)
                               .value = query_text(request, "value", TEXT_MAX, OPTIONAL),
                               .header = query_text(request, "header", TEXT_MAX, OPTIONAL),
                               .filter = query_text(request, "where", FILTER_TEXT_MAX, OPTIONAL)};
-    decoding->enabled =
-        query_word(request, "decode", truths) == 1 || decoding->terms.filter.size > 0 || request->body != NULL;
+    decoding->column_list = query_text(request, "columns", FILTER_TEXT_MAX, OPTIONAL);
+    decoding->enabled = query_word(request, "decode", truths) == 1 || decoding->terms.filter.size > 0 ||
+                        decoding->column_list.data != NULL || request->body != NULL;
     for (enum record_part part = RECORD_KEY; part < RECORD_PARTS; part++) {
         const struct json_value *schema = body_schema(request, part);
 
@@ -72,6 +73,7 @@ void decoding_init(struct decoding *decoding, struct request *request)
 void decoding_deinit(struct decoding *decoding)
 {
     schema_process_destroy(decoding->process);
+    columns_deinit(&decoding->columns);
     search_destroy(decoding->search);
     request_schemas_deinit(&decoding->schemas);
     arena_deinit(&decoding->scratch);
@@ -123,9 +125,13 @@ bool decoding_begin(struct decoding *decoding, const char *task)
                             "This controller runs %d reads at a time, and %d for one user; try again.", READS_MAX,
                             READS_PER_USER);
     }
-    const enum status status = decoding->enabled ? schema_process_create(&options, &decoding->process, &problem)
-                                                 : search_create(&decoding->terms, &decoding->search, &problem);
+    enum status status = decoding->enabled ? schema_process_create(&options, &decoding->process, &problem)
+                                           : search_create(&decoding->terms, &decoding->search, &problem);
 
+    if (status == STATUS_OK && decoding->column_list.data != NULL) {
+        status =
+            columns_init(&decoding->columns, decoding->column_list, schema_process_filter(decoding->process), &problem);
+    }
     return decoding_check(decoding, status, task, &problem);
 }
 
@@ -221,6 +227,38 @@ static void write_decoded(struct json_writer *json, const char *name, const stru
     json_end_object(json);
 }
 
+void decoding_write_columns(const struct decoding *decoding)
+{
+    struct json_writer *json = decoding->request->json;
+
+    json_name(json, "columns");
+    json_begin_array(json);
+    for (size_t i = 0; i < decoding->columns.count; i++) {
+        json_string(json, decoding->columns.names[i]);
+    }
+    json_end_array(json);
+}
+
+/* If `left_out` bytes of the message were too many to hold, a field that is not found is truncated, not absent. */
+static void write_cells(struct decoding *decoding, const struct record *record, const struct decoded *decoded,
+                        size_t left_out, size_t bytes_max)
+{
+    struct json_writer *json = decoding->request->json;
+
+    json_name(json, "cells");
+    json_begin_array(json);
+    for (size_t i = 0; i < decoding->columns.count; i++) {
+        const struct string cell = columns_cell(&decoding->columns, i, record, decoded);
+
+        if (left_out > 0 && (cell.data == NULL || string_is(cell, "null"))) {
+            member_data(json, NULL, bytes_of("", 0), left_out);
+        } else {
+            member_data(json, NULL, bytes_of(cell.data, cell.size < bytes_max ? cell.size : bytes_max), cell.size);
+        }
+    }
+    json_end_array(json);
+}
+
 void decoding_write(struct decoding *decoding, const struct scan_message *message, size_t bytes_max)
 {
     static const char *const members[RECORD_PARTS] = {"key_decoded", "value_decoded"};
@@ -243,6 +281,11 @@ void decoding_write(struct decoding *decoding, const struct scan_message *messag
             decoded[part].problem = STRING("it is too large for a page of this many messages");
         }
         write_decoded(decoding->request->json, members[part], &decoded[part], bytes_max);
+    }
+    if (decoding->columns.count > 0) {
+        const size_t left_out = message->key_size + message->value_size - whole.key.size - whole.value.size;
+
+        write_cells(decoding, &whole, decoded, left_out, bytes_max / decoding->columns.count);
     }
 }
 

@@ -4,6 +4,7 @@
 #define CONSOLE_DECODING_H
 
 #include "common/runtime/schema/process.h"
+#include "common/schema/codec/columns.h"
 #include "controller/console/api/scan.h"
 #include "controller/console/api/schemas.h"
 
@@ -19,6 +20,8 @@ struct decoding {
     struct codec_options codec;
     struct schema_process *process; /* if `enabled` */
     struct search *search;          /* if not */
+    struct string column_list;      /* null: no columns are wanted */
+    struct columns columns;
     struct arena scratch;
 };
 
@@ -34,7 +37,9 @@ bool decoding_search(struct decoding *decoding, const struct record *records, si
                      enum search_verdict *verdicts);
 /* Writes the members filter_fields and filter_notices if there is a filter. Call it once, after the search. */
 void decoding_write_filter(struct decoding *decoding);
-/* Writes the members key_decoded and value_decoded, unless there is nothing to tell. A failure becomes their error. */
+/* Writes the member columns. */
+void decoding_write_columns(const struct decoding *decoding);
+/* Writes key_decoded, value_decoded and cells, unless there is nothing to tell. A failure becomes a part's error. */
 void decoding_write(struct decoding *decoding, const struct scan_message *message, size_t bytes_max);
 
 /* The body's member key_schema or value_schema; NULL if there is none. */

@@ -28,6 +28,8 @@ bool group_need(struct request *request, struct named_group *group);
 bool queue_need(struct request *request, struct named_group *group);
 /* The start and end offsets of each partition of a dead-letter topic, as far as its leaders tell the caller. */
 struct partition_offsets *queue_dead_letters(struct request *request, const struct topic_image *topic);
+/* The same for the group's dead-letter topic, and all known. NULL if the request has failed. */
+struct partition_offsets *queue_find_letters(struct request *request, struct string group, size_t *count);
 /* The positions that the caller may see, which include subscribed partitions if the group has a `description`: sorted,
  * in the request's arena and not measured. NULL if the request has failed. */
 struct lag_position *group_positions(struct request *request, struct named_group *group, size_t *count);

@@ -3,6 +3,7 @@
 #ifndef CONSOLE_HANDLERS_H
 #define CONSOLE_HANDLERS_H
 
+#include "common/batch/consumer.h"
 #include "controller/console/api/request.h"
 
 /* overview.c */
@@ -51,7 +52,8 @@ void respond_created(struct request *request, const struct config_image *setting
 /* messages.c, produce.c */
 void read_messages(struct request *request);
 void produce_message(struct request *request);
-/* A member of the schema Data. `kept` is the beginning of a key or value of `size` bytes, or null. */
+/* A member of the schema Data. `kept` is the beginning of a key or value of `size` bytes, or null. Without a
+ * name (NULL), it is an element of an array. */
 void member_data(struct json_writer *json, const char *name, struct bytes kept, size_t size);
 
 /* groups.c, group_offsets.c, queue.c */
@@ -63,7 +65,13 @@ void delete_group(struct request *request);
 void list_group_offsets(struct request *request);
 void reset_group_offsets(struct request *request);
 
-/* dead_letters.c */
+/* queue/resolve.c */
+void return_dead_letter(struct request *request);
+void discard_dead_letter(struct request *request);
+/* Writes the member dead_letter if this record of the request's topic is one, and the caller may see its queue. */
+void member_dead_letter(struct request *request, int32_t partition, const struct record *record);
+
+/* queue/dead_letters.c */
 void get_dead_letters(struct request *request);
 void redrive_dead_letters(struct request *request);
 

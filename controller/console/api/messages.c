@@ -13,6 +13,7 @@
 /* A scan ends after the first time, or after the second if it is in the middle of a window. */
 #define SCAN_MS 2000
 #define SCAN_MS_MAX 5000
+#define CLOCK_SKEW_MS 60000
 #define LIMIT_DEFAULT 50
 #define LIMIT_MAX 500
 #define BYTES_DEFAULT 8192
@@ -72,6 +73,7 @@ static void read_options(struct reading *reading)
     decoding_init(&reading->decoding, request);
     options->search = decoding_has_terms(&reading->decoding) ? search_records : NULL;
     options->context = reading;
+    options->future_ms = clock_wall_ms() + CLOCK_SKEW_MS;
     /* A scan holds a page and a window of limit + 1 messages. */
     options->bytes_max = reading->decoding.enabled ? DECODED_BYTES_HELD / (2 * options->limit + 1) : reading->bytes_max;
 }
@@ -276,7 +278,9 @@ void member_data(struct json_writer *json, const char *name, struct bytes kept, 
     const size_t text = text_size(kept, kept.size < size);
     struct buffer encoded;
 
-    json_name(json, name);
+    if (name != NULL) {
+        json_name(json, name);
+    }
     if (kept.data == NULL) {
         json_null(json);
         return;
@@ -323,6 +327,7 @@ static void write_message(struct reading *reading, const struct scan_message *me
     json_member_text(json, "compression", compression_name((enum compression)message->compression));
     json_member_bool(json, "transactional", message->outcome != OUTCOME_NONE);
     json_member_text(json, "transaction", record_outcome_name(message->outcome));
+    member_dead_letter(reading->request, message->partition->index, &message->record);
     json_end_object(json);
 }
 
@@ -371,6 +376,39 @@ static void member_key_partitions(const struct reading *reading)
     }
 }
 
+/* A cursor cannot skip records, so more than a page of old ones hides what precedes them. The time index finds that. */
+static void member_hidden_newer(const struct reading *reading)
+{
+    struct request *request = reading->request;
+    struct partition_offsets *rows = arena_need(request->arena, reading->count, sizeof(*rows));
+    struct offsets_options options = {.by_time = true, .timeout_ms = CALL_TIMEOUT_MS};
+    size_t count = 0;
+
+    /* Only without a search is each such record one that the page lacks, and each partition at its own index. */
+    for (size_t i = 0; i < reading->count && reading->options.search == NULL; i++) {
+        const int64_t time = scan_passed_over(&reading->scan, &reading->partitions[i]);
+
+        if (time >= 0) {
+            options.time_ms = time;
+            rows[count++] = (struct partition_offsets){.topic = reading->offsets[i].topic, .partition = (int32_t)i};
+        }
+    }
+    if (count > 0) {
+        link_offsets(request->link, options, rows, count);
+    }
+    json_name(request->json, "hidden_newer");
+    json_begin_array(request->json);
+    for (size_t i = 0; i < count; i++) {
+        if (rows[i].at_time >= 0 && rows[i].at_time < reading->partitions[rows[i].partition].position) {
+            json_begin_object(request->json);
+            json_member_number(request->json, "partition", rows[i].partition);
+            json_member_number(request->json, "offset", rows[i].at_time);
+            json_end_object(request->json);
+        }
+    }
+    json_end_array(request->json);
+}
+
 static void write_page(struct reading *reading)
 {
     struct json_writer *json = reading->request->json;
@@ -401,8 +439,10 @@ static void write_page(struct reading *reading)
         }
     }
     json_end_array(json);
+    member_hidden_newer(reading);
     member_open_transactions(reading);
     member_key_partitions(reading);
+    decoding_write_columns(&reading->decoding);
     json_member_number(json, "undecoded_records", scan->undecoded_records);
     json_member_string(json, "decode_error",
                        scan->undecoded_records > 0 ? reading->decoding.first_problem : STRING_NULL);

@@ -1,5 +1,8 @@
 /* See scan.h. A message's rank is its timestamp, inverted when scanning backwards, and raised to that of the
- * partition's previous match. The lowest ranks are kept. */
+ * partition's previous match. The lowest ranks are kept.
+ *
+ * Backwards, a record counts as no older than those that were read before it in its window: it was appended after them,
+ * and by its own timestamp it would hide them all. */
 #include "controller/console/api/scan.h"
 
 #include "common/base/memory.h"
@@ -14,6 +17,8 @@
 #define WINDOW_BYTES_LOW (4 << 20)
 #define WINDOW_BYTES_HIGH (32 << 20)
 #define WINDOW_GROWTH 4
+/* So many offsets before a window are read only for their timestamps, which date its first records. */
+#define WINDOW_LEAD_IN 8
 #define CHUNK_RECORDS 4096
 #define CHUNK_BYTES (1 << 20)
 
@@ -109,10 +114,26 @@ bool scan_is_complete(const struct scan *scan)
     return true;
 }
 
+int64_t scan_passed_over(const struct scan *scan, const struct scan_partition *partition)
+{
+    if (!scan->options.backward || !partition->closed || scan_remaining(scan, partition) == 0 ||
+        scan->message_count == 0) {
+        return -1;
+    }
+    for (size_t i = 0; i < scan->message_count; i++) {
+        if (scan->messages[i]->partition == partition) {
+            return -1;
+        }
+    }
+    const int64_t oldest = ~scan->messages[scan->message_count - 1]->rank;
+
+    return oldest < INT64_MAX ? oldest + 1 : -1;
+}
+
 /* An abandoned window is followed by a smaller one, down to one offset, which a single fetch finishes. */
 struct scan_pace scan_next_pace(const struct scan *scan)
 {
-    const int64_t covered = scan->window.open ? scan->next - scan->window.low : 0;
+    const int64_t covered = scan->window.open ? scan->next - scan->window.first : 0;
 
     return (struct scan_pace){
         .turn = scan->current == NULL || scan_is_complete(scan) ? 0 : scan->current - scan->partitions,
@@ -129,6 +150,12 @@ static void begin_partition(struct scan *scan, struct scan_partition *partition)
         scan->next -= partition->window < left ? partition->window : left;
         scan->window.open = true;
         scan->window.low = scan->next;
+        if (scan->options.pace.window == 0 && scan->partition_count > 1) {
+            scan->next -= WINDOW_LEAD_IN;
+            scan->next = scan->next > partition->start ? scan->next : partition->start;
+        }
+        scan->window.first = scan->next;
+        scan->window.latest = INT64_MIN;
         scan->window.bytes = 0;
         scan->window.matches = 0;
         scan->window.oldest_rank = INT64_MIN;
@@ -192,7 +219,8 @@ static void move_data(struct record *record, uint8_t *to)
     }
 }
 
-static struct scan_message *message_copy(const struct scan *scan, struct batch_facts facts, const struct record *record)
+static struct scan_message *message_copy(const struct scan *scan, struct batch_facts facts, const struct record *record,
+                                         int64_t rank)
 {
     const struct record kept = scan_truncate(record, scan->options.bytes_max);
     struct scan_message *message = memory_alloc(sizeof(*message) + data_size(&kept));
@@ -202,14 +230,22 @@ static struct scan_message *message_copy(const struct scan *scan, struct batch_f
                                      .value_size = record->value.size,
                                      .partition = scan->current,
                                      .compression = facts.compression,
-                                     .outcome = facts.outcome};
+                                     .outcome = facts.outcome,
+                                     .rank = rank};
     move_data(&message->record, message->data);
     return message;
 }
 
-static int64_t rank_of(const struct scan *scan, int64_t timestamp)
+/* Takes each record's timestamp in the order of their offsets. */
+static int64_t next_rank(struct scan *scan, int64_t timestamp)
 {
-    return scan->options.backward ? ~timestamp : timestamp;
+    if (!scan->options.backward) {
+        return timestamp;
+    }
+    if (timestamp > scan->window.latest && timestamp < scan->options.future_ms) {
+        scan->window.latest = timestamp;
+    }
+    return ~(timestamp > scan->window.latest ? timestamp : scan->window.latest);
 }
 
 /* Whether a message of the current partition with this rank would be kept. */
@@ -230,10 +266,9 @@ static void close_at(const struct scan *scan, struct scan_partition *partition, 
 /* Takes a wanted message. The one that it displaces has a higher rank, so it is of another partition, and its last. */
 static void keep(struct scan *scan, struct scan_message *message)
 {
-    const int64_t rank = rank_of(scan, message->record.timestamp);
     size_t at = scan->message_count;
 
-    message->rank = rank > scan->current->rank ? rank : scan->current->rank;
+    message->rank = message->rank > scan->current->rank ? message->rank : scan->current->rank;
     scan->current->rank = message->rank;
     if (at == scan->options.limit) {
         close_at(scan, scan->messages[at - 1]->partition, scan->messages[at - 1]->record.offset);
@@ -250,7 +285,7 @@ static void keep(struct scan *scan, struct scan_message *message)
 /* Takes the current partition's next record, or closes the partition before it. */
 static void take(struct scan *scan, struct batch_facts facts, const struct record *record, enum search_verdict verdict)
 {
-    const int64_t rank = rank_of(scan, record->timestamp);
+    const int64_t rank = next_rank(scan, record->timestamp);
 
     if (!scan->options.backward && !is_wanted(scan, rank)) {
         close_at(scan, scan->current, record->offset);
@@ -264,9 +299,9 @@ static void take(struct scan *scan, struct batch_facts facts, const struct recor
         struct scan_message **slot = &scan->window.ring[scan->window.matches++ % (scan->options.limit + 1)];
 
         memory_free(*slot);
-        *slot = message_copy(scan, facts, record);
+        *slot = message_copy(scan, facts, record, rank);
     } else if (verdict == SEARCH_MATCH) {
-        keep(scan, message_copy(scan, facts, record));
+        keep(scan, message_copy(scan, facts, record, rank));
     }
 }
 
@@ -308,7 +343,9 @@ static enum consumer_verdict on_record(void *context, const struct batch_header 
                                       .outcome = committed ? OUTCOME_COMMITTED : scan->consumer.outcome};
     bool more = true;
 
-    if (scan->chunk != NULL) {
+    if (scan->window.open && record->offset < scan->window.low) {
+        (void)next_rank(scan, record->timestamp);
+    } else if (scan->chunk != NULL) {
         more = chunk_add(scan, facts, record);
     } else {
         take(scan, facts, record, SEARCH_MATCH);
@@ -327,7 +364,7 @@ static void window_finish(struct scan *scan)
     for (size_t i = 0; i < scan->window.matches && i < capacity && !partition->closed; i++) {
         struct scan_message **slot = &scan->window.ring[(scan->window.matches - 1 - i) % capacity];
 
-        if (is_wanted(scan, rank_of(scan, (*slot)->record.timestamp))) {
+        if (is_wanted(scan, (*slot)->rank)) {
             keep(scan, *slot);
             *slot = NULL;
         } else {

@@ -27,6 +27,7 @@ struct scan_options {
     void *context;
     size_t limit;
     size_t bytes_max; /* of a message's value, and of its key and headers together */
+    int64_t future_ms; /* timestamps from here on are wrong, and say nothing about the records that follow them */
     bool backward;
     bool keep_aborted; /* as in struct consumer_limits */
     struct scan_pace pace;
@@ -75,7 +76,9 @@ struct scan {
     int64_t next; /* the offset to fetch */
     struct {
         bool open;
+        int64_t first; /* of the lead-in */
         int64_t low;
+        int64_t latest; /* timestamp so far */
         int64_t bytes;
         int64_t oldest_rank;
         struct scan_message **ring; /* its last limit + 1 matches */
@@ -98,6 +101,9 @@ void scan_fail(struct scan *scan, int16_t error);
 bool scan_is_in_window(const struct scan *scan);
 /* Whether no readable partition can have a better message than those held. If not, the scan was interrupted. */
 bool scan_is_complete(const struct scan *scan);
+/* If a backward page has nothing of the partition because it ends with old records: the time from which any record
+ * further back would have belonged on the page. Otherwise negative. */
+int64_t scan_passed_over(const struct scan *scan, const struct scan_partition *partition);
 /* For the scan that continues this one. Call it after scan_next. */
 struct scan_pace scan_next_pace(const struct scan *scan);
 /* Offsets that are left in a partition. */

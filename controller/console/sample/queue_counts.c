@@ -123,3 +123,12 @@ struct string queue_dead_letter_topic(const struct image *image, struct string g
 
     return name.size > 0 ? name : STRING_NULL;
 }
+
+struct resolved_letters queue_resolved_letters(const struct image *image, struct string group)
+{
+    const struct string name = queue_dead_letter_topic(image, group);
+    const struct topic_image *topic = name.data != NULL ? image_topic_by_name(image, name) : NULL;
+
+    return (struct resolved_letters){image_config(image, CONFIG_GROUP, group, STRING(RESOLVED_LETTERS_KEY)),
+                                     topic != NULL ? topic_image_id(topic) : UUID_ZERO};
+}

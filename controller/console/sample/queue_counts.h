@@ -4,6 +4,7 @@
 #define CONSOLE_QUEUE_COUNTS_H
 
 #include "common/client/reset.h"
+#include "common/client/resolved_letters.h"
 #include "controller/console/sample/positions.h"
 #include "wire/share_acknowledge.h"
 
@@ -33,5 +34,7 @@ struct share_counts queue_counts_sum(const struct share_counts *const *counts, s
 
 /* Null if the group has none. Borrowed from the image. */
 struct string queue_dead_letter_topic(const struct image *image, struct string group);
+/* Borrows from the image. */
+struct resolved_letters queue_resolved_letters(const struct image *image, struct string group);
 
 #endif

@@ -1,5 +1,6 @@
 millrace_test(test_client_rules SOURCES test_rules.c LINK kafka_client)
 target_link_libraries(test_client_rules PRIVATE metadata)
+millrace_test(test_resolved_letters SOURCES test_resolved_letters.c LINK kafka_client)
 millrace_test(test_mirror_rules SOURCES test_mirror_rules.c LINK kafka_client mirror)
 millrace_test(test_lag_details SOURCES test_lag_details.c LINK kafka_client)
 millrace_test(test_client_records SOURCES test_records.c LINK kafka_client)

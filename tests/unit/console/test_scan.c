@@ -96,6 +96,7 @@ static int64_t read_page(struct world *world, bool backward, bool ordered)
                                          .context = world,
                                          .limit = 1 + (size_t)below(world, 12),
                                          .bytes_max = 4,
+                                         .future_ms = 40,
                                          .backward = backward};
     const struct scan_partition *partition;
     struct scan scan;
@@ -144,6 +145,45 @@ static void every_match_comes_once(void **state)
             assert_true(pages < 10000);
         }
         assert_int_equal(world.matches_left, 0);
+    }
+}
+
+/* The partitions take turns in time, but one record of the first is far older, or from the future. */
+static void a_stray_timestamp_hides_no_partition(void **state)
+{
+    enum { EACH = 3 };
+
+    (void)state;
+    for (int run = 0; run < 4 * (OFFSETS - 1); run++) {
+        const int every = (run & 1) != 0 ? 10 : 1;
+        struct world world = {0};
+        const struct scan_options options = {.search = find_needles, .context = &world, .limit = EACH * PARTITIONS,
+                                             .future_ms = 5000, .backward = true};
+        const struct scan_partition *partition;
+        int shown[PARTITIONS] = {0};
+        struct scan scan;
+        int64_t offset;
+
+        prng_init(&world.prng, (uint64_t)run);
+        for (int p = 0; p < PARTITIONS; p++) {
+            world.partitions[p] = (struct scan_partition){.index = p, .end = OFFSETS, .position = OFFSETS};
+            for (int at = 0; at < OFFSETS; at++) {
+                world.contents[p][at] = at % every == 0 ? MATCH : OTHER;
+                world.times[p][at] = 1000 + at * PARTITIONS - p;
+            }
+        }
+        world.times[0][1 + run / 4] = (run & 2) != 0 ? 1 : 9000;
+        scan_init(&scan, &options, world.partitions, PARTITIONS);
+        while ((partition = scan_next(&scan, &offset)) != NULL) {
+            fetch(&world, &scan, partition, offset);
+        }
+        for (size_t i = 0; i < scan.message_count; i++) {
+            shown[scan.messages[i]->partition->index]++;
+        }
+        for (int p = 0; p < PARTITIONS; p++) {
+            assert_true(shown[p] >= EACH - 1);
+        }
+        scan_deinit(&scan);
     }
 }
 
@@ -262,7 +302,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_match_comes_once), cmocka_unit_test(the_shortest_scans_advance_every_partition),
-        cmocka_unit_test(a_large_batch_is_searched_in_chunks),
+        cmocka_unit_test(a_large_batch_is_searched_in_chunks), cmocka_unit_test(a_stray_timestamp_hides_no_partition),
         cmocka_unit_test(a_pace_is_taken_off_its_cursor), cmocka_unit_test(cursors_are_checked)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);

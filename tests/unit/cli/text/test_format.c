@@ -185,9 +185,45 @@ static void no_cell_is_a_formula(void **state)
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
         make_record(fixture, &(struct record_draft){.timestamp = 1, .value = bytes_of_string(string_of(rows[i][0]))});
         buffer_clear(&fixture->out);
-        format_print_csv(&fixture->placed, &fixture->out);
+        format_print_csv(&(struct csv_form){0}, &fixture->placed, &fixture->out);
         snprintf(expected, sizeof(expected), "3,42,\"1970-01-01T00:00:00.001Z\",,%s,,\r\n", rows[i][1]);
         assert_text(&fixture->out, expected);
+    }
+}
+
+static void fields_keep_their_types_in_columns(void **state)
+{
+    static const char *const rows[][3] = {
+        {"a, a", "{\"a\":-1.5}", "-1,5"},
+        {"a", "{\"a\":\"-1.5\"}", "\"'-1.5\""},
+        {"a", "{\"a\":\"\\u003d1\"}", "\"'=1\""},
+        {"a", "{\"a\":9007199254740993}", "\"'9007199254740993\""},
+        {"a,b.c", "{\"a\":{\"long\":7},\"b\":{\"x.Y\":{\"c\":8}}}", "7;8"},
+        {"a.b,c,d", "{\"a\":[{},{\"b\":1},{\"b\":2}],\"c\":null}", "\"[1,2]\";;"},
+        {"value,\"a,b\",key", "{\"value\":1,\"a,b\":2}", "1;2;\"k\""}};
+    static const char *const wrong[] = {",", "a,", "a b", "a[", "\"a"};
+    struct csv_form form = {.excel = true, .decimal_comma = true};
+    struct fixture *fixture = *state;
+    struct schema_problem problem;
+    char expected[100];
+
+    make_record(fixture, &(struct record_draft){.key = bytes_of("k", 1), .value = bytes_of("v", 1)});
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        const struct decoded decoded[RECORD_PARTS] = {
+            [RECORD_VALUE] = {.form = DECODED_SCHEMA, .type = SCHEMA_AVRO, .json = string_of(rows[i][1])}};
+
+        fixture->placed.decoded = decoded;
+        assert_int_equal(columns_init(&form.columns, string_of(rows[i][0]), NULL, &problem), STATUS_OK);
+        buffer_clear(&fixture->out);
+        format_print_csv(&form, &fixture->placed, &fixture->out);
+        fixture->placed.decoded = NULL;
+        snprintf(expected, sizeof(expected), ";\"k\";%s;\"{", rows[i][2]);
+        assert_non_null(memmem(fixture->out.data, fixture->out.size, expected, strlen(expected)));
+        columns_deinit(&form.columns);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(wrong); i++) {
+        assert_int_equal(columns_init(&form.columns, string_of(wrong[i]), NULL, &problem), STATUS_INVALID);
+        columns_deinit(&form.columns);
     }
 }
 
@@ -201,6 +237,7 @@ int test_format(void)
         cmocka_unit_test_setup_teardown(the_envelope_is_kcats, setup, teardown),
         cmocka_unit_test_setup_teardown(decoded_parts_are_json_and_other_bytes_are_kept, setup, teardown),
         cmocka_unit_test_setup_teardown(no_cell_is_a_formula, setup, teardown),
+        cmocka_unit_test_setup_teardown(fields_keep_their_types_in_columns, setup, teardown),
     };
 
     return cmocka_run_group_tests_name("format", tests, NULL, NULL);

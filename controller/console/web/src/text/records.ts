@@ -49,24 +49,61 @@ export function jsonLine(topic: string, message: Message): string {
     return `${oneLine(members.slice(0, -1) + decoded.join(""))}}\n`;
 }
 
-export const CSV_HEAD = "partition,offset,time,key,value,headers,transaction\r\n";
+/** `excel` is as `--excel`, and `semicolons` as `--excel --decimal-comma`. */
+type CsvForm = "csv" | "excel" | "semicolons";
+
+const FORMULA = /^ *[=+\-@\t\r\n]/;
+/** As a number, it would lose its leading zeros or its last digits. */
+const FRAGILE_DIGITS = /^(0\d+|-?\d{16,})$/;
+const NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$/;
+
+const isFragile = (text: string, form: CsvForm) => form !== "csv" && FRAGILE_DIGITS.test(text);
 
 /** The apostrophe keeps a spreadsheet from evaluating the text. */
-const cell = (text?: string) =>
-    text === undefined ? "" : `"${text.replace(/^(?= *[=+\-@\t\r\n])/, "'").replaceAll('"', '""')}"`;
+function cell(text: string | undefined, form: CsvForm): string {
+    if (text === undefined) return "";
+    return `"${FORMULA.test(text) || isFragile(text, form) ? "'" : ""}${text.replaceAll('"', '""')}"`;
+}
+
+/** A field's JSON, but a string without its quotes and escapes. */
+export function cellText(data: Data): string {
+    const json = textOf(data);
+    if (data.truncated) return `${json.replace(/^"/, "")}…`;
+    try {
+        return json.startsWith('"') ? JSON.parse(json) : json;
+    } catch {
+        return json; // from a record that only resembles JSON
+    }
+}
+
+function fieldCell(data: Schema<"Data">, form: CsvForm): string {
+    if (!data || data.data === "null") return "";
+    if (!NUMBER.test(textOf(data)) || isFragile(data.data, form)) return cell(cellText(data), form);
+    return form === "semicolons" ? data.data.replace(".", ",") : data.data;
+}
+
+const row = (cells: unknown[], form: CsvForm) => `${cells.join(form === "semicolons" ? ";" : ",")}\r\n`;
+
+/** Excel reads a file as UTF-8 only if it begins with a byte-order mark. */
+export function csvHead(columns: string[], form: CsvForm): string {
+    const fields = columns.map((name) => cell(name, form));
+    const names = ["partition", "offset", "time", "key", ...fields, "value", "headers", "transaction"];
+    return (form === "csv" ? "" : "\ufeff") + row(names, form);
+}
 
 function readableText(data: Schema<"Data">, decoded?: Schema<"Decoded">): string | undefined {
     if (decoded?.json) return oneLine(textOf(decoded.json));
     return data?.encoding === "base64" ? `base64:${data.data}` : data?.data;
 }
 
-export function csvLine(message: Message): string {
-    const texts = [
+export function csvLine(message: Message, form: CsvForm): string {
+    const [key, ...rest] = [
         readableText(message.key, message.key_decoded),
         readableText(message.value, message.value_decoded),
         message.headers.length ? oneLine(JSON.stringify(headerList(message))) : undefined,
         mark(message),
-    ];
+    ].map((text) => cell(text, form));
+    const fields = (message.cells ?? []).map((data) => fieldCell(data, form));
     const time = message.timestamp < 0 ? null : new Date(Number(message.timestamp)).toJSON();
-    return `${[message.partition, message.offset, time, ...texts.map(cell)].join(",")}\r\n`;
+    return row([message.partition, message.offset, time, key, ...fields, ...rest], form);
 }

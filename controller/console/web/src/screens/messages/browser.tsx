@@ -5,12 +5,14 @@ import type { Schema } from "../../api/types";
 import { hrefWith, navigate, type Params, topicHref, useAddress } from "../../shell/address";
 import { queryString } from "../../text/bytes";
 import { bytes, dateTime, parseInteger, parseNumber } from "../../text/format";
+import { cellText } from "../../text/records";
 import { visible } from "../../text/visible";
 import { Empty } from "../../ui/states";
+import { Text } from "../../ui/text";
 import { Preview, readable } from "./data";
 import { Export } from "./export";
 import { Filters, scanQuery } from "./filters";
-import { MessageView, TransactionTag } from "./message";
+import { MessageView, type Refusals, TransactionTag } from "./message";
 import type { Reader, ScanQuery } from "./read";
 import { Scan, type ScanState, START } from "./scan";
 import { ScanButton, ScanStatus } from "./scan_status";
@@ -22,7 +24,7 @@ const ROWS_WITHOUT_SECOND_BUTTON = 15;
 
 const position = (message: Message) => `${message.partition}-${message.offset}`;
 
-function Row({ message, base }: { message: Message; base: string }) {
+function Row({ message, columns, base }: { message: Message; columns: string[]; base: string }) {
     const error = message.value_decoded?.error;
     return (
         <li>
@@ -33,7 +35,13 @@ function Row({ message, base }: { message: Message; base: string }) {
                 <span class="key">
                     <Preview data={readable(message.key, message.key_decoded)} max={60} />
                 </span>
+                {message.cells?.map((cell, i) => (
+                    <span key={columns[i]} class="cell" data-name={visible(columns[i] ?? "")}>
+                        {cell && <Text value={cellText(cell)} max={60} />}
+                    </span>
+                ))}
                 <span class="value">
+                    {message.dead_letter?.resolved && <span class="tag info">resolved</span>}
                     <TransactionTag message={message} />
                     {error && (
                         <span class="tag warn" title={visible(error)}>
@@ -48,20 +56,28 @@ function Row({ message, base }: { message: Message; base: string }) {
     );
 }
 
-function Rows({ messages }: { messages: Message[] }) {
+const heading = (title: string) => (
+    <span key={title} class={title.toLowerCase()}>
+        {title}
+    </span>
+);
+
+function Rows({ messages, columns }: ScanState) {
     const base = hrefWith({ message: undefined });
     const prefix = `${base}${base.includes("?") ? "&" : "?"}message=`;
     return (
-        <ol class="messages" aria-label="Messages">
+        <ol class="messages" aria-label="Messages" style={{ "--fields": columns.length + 1 }}>
             <li class="head" aria-hidden="true">
-                {["Time", "Partition", "Offset", "Key", "Value", "Size"].map((title) => (
-                    <span key={title} class={title.toLowerCase()}>
-                        {title}
+                {["Time", "Partition", "Offset", "Key"].map(heading)}
+                {columns.map((name) => (
+                    <span key={name} class="cell">
+                        <Text value={name} max={60} />
                     </span>
                 ))}
+                {["Value", "Size"].map(heading)}
             </li>
             {messages.map((message) => (
-                <Row key={position(message)} message={message} base={prefix} />
+                <Row key={position(message)} message={message} columns={columns} base={prefix} />
             ))}
         </ol>
     );
@@ -88,7 +104,7 @@ function NoMessages({ phase, query }: { phase: ScanState["phase"]; query: ScanQu
     );
 }
 
-function Results({ reader, query }: { reader: Reader; query: ScanQuery }) {
+function Results({ reader, query, restart }: { reader: Reader; query: ScanQuery; restart: () => void }) {
     const [state, setState] = useState(START);
     const scan = useMemo(() => new Scan(reader, query, setState), []);
     const live = query.from === "end";
@@ -98,6 +114,8 @@ function Results({ reader, query }: { reader: Reader; query: ScanQuery }) {
         return () => scan.stop();
     }, []);
     const { messages, phase } = state;
+    const changeable = query.from === "newest" || (!live && messages.some((message) => message.dead_letter));
+    useEffect(() => changed.listen(() => changeable && restart()), [changeable]);
     // The partitioners hash a key's bytes, so one that only decodes to the typed text is in some other partition.
     const elsewhere = phase === "end" && !state.matched && state.keyPartitions !== undefined;
     useEffect(() => {
@@ -106,7 +124,7 @@ function Results({ reader, query }: { reader: Reader; query: ScanQuery }) {
     return (
         <>
             <ScanStatus {...{ state, scan, live }} backwards={query.from === "newest"} />
-            {messages.length ? <Rows messages={messages} /> : <NoMessages phase={phase} query={query} />}
+            {messages.length ? <Rows {...state} /> : <NoMessages phase={phase} query={query} />}
             {!live && messages.length > ROWS_WITHOUT_SECOND_BUTTON && phase !== "end" && (
                 <div class="pager">
                     <ScanButton {...{ state, scan, live }} />
@@ -116,7 +134,7 @@ function Results({ reader, query }: { reader: Reader; query: ScanQuery }) {
     );
 }
 
-export function Browser({ topic, produceRefusal }: { topic: Schema<"Topic">; produceRefusal?: string }) {
+export function Browser({ topic, ...refusals }: { topic: Schema<"Topic"> } & Refusals) {
     const [files, setFiles] = useState<Reader["files"]>();
     const [dialog, setDialog] = useState<"export" | "schema">();
     const reader = { topic: topic.name, files };
@@ -125,7 +143,7 @@ export function Browser({ topic, produceRefusal }: { topic: Schema<"Topic">; pro
     const identity = queryString(query);
     // The same search again, a new schema, and a change of the topic start a new scan. A tail sees the message anyway.
     const [run, setRun] = useState(0);
-    useEffect(() => changed.listen(() => query.from === "newest" && setRun((last) => last + 1)), [query.from]);
+    const restart = () => setRun((last) => last + 1);
     // The form keeps its fields and the focus through its own searches, and starts afresh after the Back button.
     const form = useRef({ shows: identity, generation: 0, submitted: "" }).current;
     if (form.shows !== identity && form.submitted !== identity) form.generation++;
@@ -152,7 +170,7 @@ export function Browser({ topic, produceRefusal }: { topic: Schema<"Topic">; pro
                     Export
                 </button>
             </Filters>
-            <Results key={`${run}${identity}`} {...{ reader, query }} />
+            <Results key={`${run}${identity}`} {...{ reader, query, restart }} />
             {dialog === "export" && <Export {...{ reader, query }} onClose={() => setDialog(undefined)} />}
             {dialog === "schema" && (
                 <SchemaFile reader={reader} onChange={onFiles} onClose={() => setDialog(undefined)} />
@@ -160,7 +178,7 @@ export function Browser({ topic, produceRefusal }: { topic: Schema<"Topic">; pro
             {partition !== undefined && offset !== undefined && (
                 <MessageView
                     key={params.message}
-                    {...{ topic, reader, partition, offset, produceRefusal }}
+                    {...{ topic, reader, partition, offset, ...refusals }}
                     onClose={close}
                 />
             )}

@@ -2,14 +2,14 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
 import type { Schema } from "../../api/types";
 import { bytes, count, plural } from "../../text/format";
-import { CSV_HEAD, csvLine, jsonLine } from "../../text/records";
+import { csvHead, csvLine, jsonLine } from "../../text/records";
 import { type Closable, Dialog } from "../../ui/dialog";
 import { download } from "../../ui/download";
 import { Field, Select, useSubmit } from "../../ui/form";
 import { toast } from "../../ui/toast";
-import { BYTES_MAX, continued, isWhole, type Reader, readPage, type ScanQuery } from "./read";
+import { BYTES_MAX, continued, FilterNotices, isWhole, type Reader, readPage, type ScanQuery } from "./read";
 
-const FORMATS = { jsonl: "JSON lines", csv: "CSV" };
+const FORMATS = { jsonl: "JSON lines", csv: "CSV", excel: "CSV for Excel (1.5)", semicolons: "CSV for Excel (1,5)" };
 const MESSAGES_MAX = 100_000;
 const CHARACTERS_MAX = 100 << 20;
 const PAGE_MESSAGES = 500;
@@ -57,21 +57,25 @@ export function Export({ reader, query, onClose }: { reader: Reader; query: Scan
         const lines: string[] = [];
         let [size, scanned, undecoded] = [0, 0, 0];
         let notes: string[] = [];
+        let columns: string[] = [];
+        const notices = new FilterNotices();
         for await (const page of wholePages(reader, { ...query, from }, Number(value("count")), abort.signal)) {
             for (const message of page.items) {
-                const line = format === "csv" ? csvLine(message) : jsonLine(reader.topic, message);
+                const line = format === "jsonl" ? jsonLine(reader.topic, message) : csvLine(message, format);
                 lines.push(line);
                 size += line.length;
             }
             scanned += page.scanned_records;
             undecoded += page.undecoded_records;
-            notes = gaps(page);
+            notes = [...gaps(page), ...notices.add(page)];
+            columns = page.columns ?? [];
             setProgress(`Matched ${count(lines.length)}, scanned ${plural(scanned, "record")}.`);
             if (size > CHARACTERS_MAX) break;
         }
         if (undecoded) notes.push(`${plural(undecoded, "record")} could not be decoded for the search.`);
         if (from === "newest") lines.reverse();
-        download([format === "csv" ? CSV_HEAD : "", lines.join("")], `${reader.topic}.${format}`);
+        if (format === "jsonl") download([lines.join("")], `${reader.topic}.jsonl`);
+        else download([csvHead(columns, format), lines.join("")], `${reader.topic}.csv`);
         toast([`Exported ${plural(lines.length, "message")}.`, ...notes].join(" "), notes.length ? "warn" : "good");
         onClose();
     });
@@ -80,10 +84,16 @@ export function Export({ reader, query, onClose }: { reader: Reader; query: Scan
             <form onSubmit={onSubmit}>
                 <p>
                     The file has the matches of the last search, oldest first. <code>millrace produce --json</code>{" "}
-                    reads JSON lines back.
+                    reads JSON lines back. CSV has the columns of the list.
                 </p>
                 <div class="fields">
-                    <Select label="Format" options={FORMATS} value={format} onChange={setFormat} />
+                    <Select
+                        label="Format"
+                        options={FORMATS}
+                        value={format}
+                        onChange={setFormat}
+                        hint="For Excel, choose how it writes decimals."
+                    />
                     <Field
                         label="Messages at most"
                         name="count"

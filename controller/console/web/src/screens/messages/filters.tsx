@@ -20,6 +20,7 @@ export function scanQuery(params: Params): ScanQuery & { from: Start } {
         exact_key: params.exact_key || undefined,
         all_partitions: params.all_partitions === "true" || undefined,
         where: params.where || undefined,
+        columns: params.columns ?? "",
         key: params.key || undefined,
         value: params.value || undefined,
         header: params.header || undefined,
@@ -46,7 +47,7 @@ export function Filters({ query, partitions, onApply, children }: FiltersProps) 
         event.preventDefault();
         const value = readForm(event.currentTarget);
         const start = (event.submitter as HTMLButtonElement | null)?.value || from;
-        const names = ["partition", "exact_key", "key", "value", "header", "where"];
+        const names = ["partition", "exact_key", "key", "value", "header", "where", "columns"];
         const texts = names.map((name) => [name, value(name) || undefined]);
         onApply({
             from: start === "newest" ? undefined : start,
@@ -107,8 +108,17 @@ export function Filters({ query, partitions, onApply, children }: FiltersProps) 
                 name="where"
                 type="search"
                 maxLength={1000}
-                placeholder='total > 100 and customer.city = "Zürich"'
+                placeholder='total > 100 and (city = "Köln" or not paid = true)'
                 defaultValue={query.where}
+            />
+            <Field
+                label="Columns"
+                name="columns"
+                type="search"
+                maxLength={1000}
+                placeholder="total, customer.city"
+                title="Fields, separated by commas. If empty, those of Where."
+                defaultValue={query.columns}
             />
             <Check label="Committed only" checked={committed} onChange={setCommitted} />
             <div class="buttons">

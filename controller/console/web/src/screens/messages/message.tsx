@@ -12,6 +12,7 @@ import { download } from "../../ui/download";
 import { Empty, Loaded, Notice } from "../../ui/states";
 import { Text } from "../../ui/text";
 import { DataBlock, FORMATS, type Format, Preview, readable } from "./data";
+import { DeadLetterActions } from "./dead_letter";
 import { Produce } from "./produce";
 import { BYTES_MAX, isWhole, type Reader, readPage, type ScanQuery } from "./read";
 
@@ -93,6 +94,9 @@ function Part({ title, data, decoded, format, file }: PartProps) {
                     Not decoded: <Text value={decoded.error} />
                 </Notice>
             )}
+            {decoded?.unverified && (
+                <Notice tone="info">Decoded with your file, which may differ from the schema that wrote it.</Notice>
+            )}
             <DataBlock data={format === "json" ? readable(data, decoded) : data} format={format} />
         </section>
     );
@@ -155,34 +159,51 @@ function Details({ message, file }: { message: Message; file: string }) {
     );
 }
 
-interface ViewProps extends Position, Closable {
-    topic: Schema<"Topic">;
+export interface Refusals {
     produceRefusal?: string;
+    deleteRefusal?: string;
 }
 
-export function MessageView({ topic, produceRefusal, onClose, ...position }: ViewProps) {
+interface ViewProps extends Position, Refusals, Closable {
+    topic: Schema<"Topic">;
+}
+
+export function MessageView({ topic, produceRefusal, deleteRefusal, onClose, ...position }: ViewProps) {
     const { reader, partition, offset } = position;
     useEffect(() => changed.listen(onClose), []); // the drawer would hide the report that a copy was sent
     const editRefusal = (message: Message) =>
-        produceRefusal ?? (isWhole(message) ? undefined : "The console has only a part of this message.");
+        isWhole(message) ? undefined : "The console has only a part of this message.";
     return (
         <Dialog kind="drawer" title={`Partition ${partition}, offset ${offset}`} onClose={onClose}>
             <Loaded resource={useMessage(position)}>
                 {(message) =>
                     message ? (
                         <>
-                            <div class="buttons">
-                                <Action label="Edit and send again" refusal={editRefusal(message)}>
-                                    {(close) => (
-                                        <Produce
-                                            topic={topic}
-                                            original={message}
-                                            files={reader.files}
-                                            onClose={close}
-                                        />
-                                    )}
-                                </Action>
-                            </div>
+                            {message.dead_letter ? (
+                                <DeadLetterActions
+                                    {...{ topic, message }}
+                                    letter={message.dead_letter}
+                                    files={reader.files}
+                                    refusal={deleteRefusal}
+                                    editRefusal={editRefusal(message)}
+                                />
+                            ) : (
+                                <div class="buttons">
+                                    <Action
+                                        label="Edit and send again"
+                                        refusal={produceRefusal ?? editRefusal(message)}
+                                    >
+                                        {(close) => (
+                                            <Produce
+                                                topic={topic}
+                                                original={message}
+                                                files={reader.files}
+                                                onClose={close}
+                                            />
+                                        )}
+                                    </Action>
+                                </div>
+                            )}
                             <Details message={message} file={`${topic.name}-${partition}-${offset}`} />
                         </>
                     ) : (

@@ -1,7 +1,8 @@
 // The form that produces one message: a new one, or an edited copy of an existing one.
+import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { send } from "../../api/client";
-import type { BodyOf, Schema } from "../../api/types";
+import type { Schema } from "../../api/types";
 import { parseNumber, ZONE_NAME } from "../../text/format";
 import { type Closable, FormDialog } from "../../ui/dialog";
 import { Check, Field, type FormValue, Select, TextArea } from "../../ui/form";
@@ -51,34 +52,33 @@ function SchemaFields({ part, draft }: { part: "Key" | "Value"; draft: ReturnTyp
     );
 }
 
-export function Produce({ topic, onClose, ...origin }: { topic: Schema<"Topic"> } & Origin & Closable) {
+interface MessageFormProps extends Origin, Closable {
+    title: string;
+    verb: string;
+    partitions?: number;
+    /** Returns the sentence that reports the change. */
+    onSend: (body: Schema<"NewMessage">) => Promise<string>;
+    /** Warnings. */
+    children: ComponentChildren;
+}
+
+export function MessageForm({ title, verb, partitions, onSend, onClose, children, ...origin }: MessageFormProps) {
     const { original } = origin;
     const [encoding, setEncoding] = useState<Encoding>(original ? "escaped" : "utf8");
     const [tombstone, setTombstone] = useState(original?.value === null);
     const [drafts] = useState(() => ({ key: partDraft(origin, "key"), value: partDraft(origin, "value") }));
-    const schemas = useNewestSchemas(topic.name, !original);
-    const produce = async (value: FormValue) => {
-        const body: BodyOf<"post", "/topics/{topic}/messages"> = {
+    const produce = async (value: FormValue) =>
+        onSend({
             ...readDraft(value, encoding, origin, tombstone),
             partition: parseNumber(value("partition")),
             timestamp: value("time") ? Date.parse(value("time")) : undefined,
-        };
-        const { partition, offset } = await send("post", "/topics/{topic}/messages", {
-            path: { topic: topic.name },
-            body,
         });
-        return `Produced to partition ${partition} at offset ${offset}.`;
-    };
     return (
-        <FormDialog kind="wide" title={`Produce to ${topic.name}`} verb="Produce" action={produce} onClose={onClose}>
+        <FormDialog kind="wide" {...{ title, verb, onClose }} action={produce}>
             <Field label="Key" name="key" placeholder="Null" defaultValue={drafts.key.text} />
             <TextArea label="Value" name="value" rows={6} disabled={tombstone} defaultValue={drafts.value.text} />
             <Check label="Null value (tombstone)" checked={tombstone} onChange={setTombstone} />
-            {schemas && (
-                <Notice tone="warn">
-                    The newest message has {schemas}. Name a schema below, or consumers may fail to read yours.
-                </Notice>
-            )}
+            {children}
             <details open={!!(drafts.key.schema || drafts.value.schema)}>
                 <summary>Encode JSON with a schema</summary>
                 <div class="fields">
@@ -101,7 +101,7 @@ export function Produce({ topic, onClose, ...origin }: { topic: Schema<"Topic"> 
                     name="partition"
                     type="number"
                     min={0}
-                    max={topic.partitions - 1}
+                    max={partitions && partitions - 1}
                     placeholder="By key"
                     defaultValue={original?.partition.toString()}
                     hint={original && "Clear it if you change the key."}
@@ -122,5 +122,22 @@ export function Produce({ topic, onClose, ...origin }: { topic: Schema<"Topic"> 
                 />
             </div>
         </FormDialog>
+    );
+}
+
+export function Produce({ topic: { name, partitions }, ...form }: { topic: Schema<"Topic"> } & Origin & Closable) {
+    const schemas = useNewestSchemas(name, !form.original);
+    const onSend = async (body: Schema<"NewMessage">) => {
+        const { partition, offset } = await send("post", "/topics/{topic}/messages", { path: { topic: name }, body });
+        return `Produced to partition ${partition} at offset ${offset}.`;
+    };
+    return (
+        <MessageForm title={`Produce to ${name}`} verb="Produce" {...{ partitions, onSend }} {...form}>
+            {schemas && (
+                <Notice tone="warn">
+                    The newest message has {schemas}. Name a schema below, or consumers may fail to read yours.
+                </Notice>
+            )}
+        </MessageForm>
     );
 }

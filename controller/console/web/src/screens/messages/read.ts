@@ -6,6 +6,7 @@ export type ScanQuery = QueryOf<"/topics/{topic}/messages">;
 
 /** The most that the API returns of one value, and of all values on a page. */
 export const BYTES_MAX = 4 << 20;
+const NOTICES_MAX = 8;
 
 export interface Reader {
     topic: string;
@@ -28,7 +29,30 @@ export const continued = (query: ScanQuery, cursor?: string): ScanQuery =>
     cursor === undefined ? query : { ...query, cursor, from: undefined, offset: undefined, time: undefined };
 
 /** Whether nothing of the message was truncated or left out. */
-export function isWhole({ key, value, key_decoded, value_decoded, headers, header_count }: Schema<"Message">): boolean {
-    const parts = [key, value, key_decoded?.json, value_decoded?.json];
+export function isWhole({
+    key,
+    value,
+    key_decoded,
+    value_decoded,
+    headers,
+    header_count,
+    cells = [],
+}: Schema<"Message">): boolean {
+    const parts = [key, value, key_decoded?.json, value_decoded?.json, ...cells];
     return headers.length === header_count && !parts.some((part) => part?.truncated);
+}
+
+/** Collects what the pages of one search say about its filter. */
+export class FilterNotices {
+    private readonly found = new Map<string, boolean>();
+    private readonly notices = new Set<string>();
+
+    /** Returns the sentences for all pages so far. */
+    add({ filter_fields = [], filter_notices = [] }: Schema<"Messages">): string[] {
+        for (const { name, found } of filter_fields)
+            if (found !== null && !this.found.get(name)) this.found.set(name, found);
+        for (const notice of filter_notices) if (this.notices.size < NOTICES_MAX) this.notices.add(notice);
+        const absent = [...this.found].flatMap(([name, found]) => (found ? [] : `No record had the field ${name}.`));
+        return [...absent, ...[...this.notices].map((notice) => `Filter: ${notice}.`)];
+    }
 }

@@ -2,7 +2,7 @@
 import type { ApiError } from "../../api/client";
 import { poll } from "../../api/poll";
 import type { Schema } from "../../api/types";
-import { continued, type Reader, readPage, type ScanQuery } from "./read";
+import { continued, FilterNotices, type Reader, readPage, type ScanQuery } from "./read";
 
 type Messages = Schema<"Messages">;
 
@@ -19,6 +19,9 @@ const PREVIEW_BYTES = 2048;
 export interface ScanState {
     phase: Messages["stopped"] | "scanning" | "live" | "cancelled" | "failed";
     messages: Schema<"Message">[];
+    columns: string[];
+    notices: string[];
+    hiddenNewer: NonNullable<Messages["hidden_newer"]>;
     matched: number;
     scanned: number;
     bytes: number;
@@ -37,6 +40,9 @@ export interface ScanState {
 export const START: ScanState = {
     phase: "scanning",
     messages: [],
+    columns: [],
+    notices: [],
+    hiddenNewer: [],
     matched: 0,
     scanned: 0,
     bytes: 0,
@@ -49,6 +55,7 @@ export const START: ScanState = {
 
 export class Scan {
     private state = START;
+    private readonly notices = new FilterNotices();
     private cursor: string | undefined;
     /** Stops the requests without reporting anything. */
     stop = () => {};
@@ -71,6 +78,9 @@ export class Scan {
 
     private totals(page: Messages): Partial<ScanState> {
         return {
+            columns: page.columns ?? [],
+            notices: this.notices.add(page),
+            hiddenNewer: page.hidden_newer ?? [],
             matched: this.state.matched + page.items.length,
             scanned: this.state.scanned + page.scanned_records,
             bytes: this.state.bytes + page.scanned_bytes,

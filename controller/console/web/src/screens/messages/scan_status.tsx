@@ -6,7 +6,7 @@ import { Status, type Tone } from "../../ui/status";
 import { Text } from "../../ui/text";
 import { LIVE_MESSAGES_PER_POLL, PAGE_MESSAGES, type Scan, type ScanState, SEARCH_SECONDS } from "./scan";
 
-const UNAVAILABLE_SHOWN = 10;
+const PARTITIONS_SHOWN = 10;
 
 function describe({ phase }: ScanState, backwards: boolean): [Tone, string] {
     const phases: Record<ScanState["phase"], [Tone, string]> = {
@@ -44,9 +44,7 @@ export function ScanButton({ state: { phase }, scan, live }: { state: ScanState;
 
 export function ScanStatus(props: { state: ScanState; scan: Scan; live: boolean; backwards: boolean }) {
     const { state, live } = props;
-    const unavailable = state.unavailable
-        .slice(0, UNAVAILABLE_SHOWN)
-        .map((each) => `${each.partition} (${each.error})`);
+    const unavailable = state.unavailable.slice(0, PARTITIONS_SHOWN).map((each) => `${each.partition} (${each.error})`);
     const withheld = state.openTransactions.reduce((sum, each) => sum + Number(each.withheld_records), 0);
     const blocked = !live && state.phase === "end" && withheld > 0 && !props.backwards;
     const [tone, reason]: [Tone, string] = blocked
@@ -73,6 +71,24 @@ export function ScanStatus(props: { state: ScanState; scan: Scan; live: boolean;
                     Searched only partition{state.keyPartitions.length > 1 && "s"} {state.keyPartitions.join(" and ")},
                     where the default partitioners put this key. An encoded key, or one from before partitions were
                     added, may be elsewhere. <a href={hrefWith({ all_partitions: true })}>Search all partitions</a>
+                </Notice>
+            )}
+            {state.notices.map((notice) => (
+                <Notice key={notice} tone="warn">
+                    <Text value={notice} />
+                </Notice>
+            ))}
+            {state.hiddenNewer.length > 0 && (
+                <Notice tone="warn">
+                    Newer messages lie behind many old ones in {plural(state.hiddenNewer.length, "partition")}. Show
+                    those of
+                    {state.hiddenNewer.slice(0, PARTITIONS_SHOWN).map(({ partition, offset }, i) => (
+                        <>
+                            {i ? ", " : " "}
+                            <a href={hrefWith({ from: "offset", partition, offset })}>partition {partition}</a>
+                        </>
+                    ))}
+                    .
                 </Notice>
             )}
             {state.undecoded > 0 && (

@@ -155,7 +155,14 @@ function Content({ detail, tab }: { detail: Detail; tab: Tab }) {
         (tab === "keys" && viewRefusal(session, "Describe"));
     if (reason) return <Refused reason={reason} />;
     if (tab === "keys") return <HotKeys topic={path.topic} />;
-    if (tab === "messages") return <Browser topic={detail.topic} produceRefusal={produceRefusal(detail)} />;
+    if (tab === "messages")
+        return (
+            <Browser
+                topic={detail.topic}
+                produceRefusal={produceRefusal(detail)}
+                deleteRefusal={refusal(detail, "Delete")}
+            />
+        );
     return (
         <Settings
             of={`topic ${path.topic}`}

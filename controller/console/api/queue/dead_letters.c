@@ -57,8 +57,7 @@ static void letters_call(void *context, struct kafka_call *calls, size_t count)
     }
 }
 
-/* The start and end offsets of the group's dead-letter topic. NULL if the request has failed. */
-static struct partition_offsets *find_letters(struct request *request, struct string group, size_t *count)
+struct partition_offsets *queue_find_letters(struct request *request, struct string group, size_t *count)
 {
     const struct string name = queue_dead_letter_topic(request->loop.image, group);
 
@@ -74,7 +73,7 @@ static struct partition_offsets *find_letters(struct request *request, struct st
     struct partition_offsets *rows = queue_dead_letters(request, topic);
 
     *count = (size_t)topic_image_partition_count(topic);
-    if (dead_letters_count(rows, *count) < 0) {
+    if (dead_letters_count(rows, *count, &(struct resolved_letters){0}) < 0) {
         (void)request_fail(request, 503, "UNAVAILABLE", "A leader of %.*s does not respond.", STRING_ARGS(name));
         return NULL;
     }
@@ -87,17 +86,18 @@ void get_dead_letters(struct request *request)
     const struct string group = query_text(request, "id", INT16_MAX, REQUIRED);
     struct json_writer *json = request->json;
     size_t count = 0;
-    const struct partition_offsets *letters = request->failed ? NULL : find_letters(request, group, &count);
+    const struct partition_offsets *letters = request->failed ? NULL : queue_find_letters(request, group, &count);
 
     if (letters == NULL) {
         return;
     }
-    const int64_t dead = dead_letters_count(letters, count);
+    const struct resolved_letters resolved = queue_resolved_letters(request->loop.image, group);
+    const int64_t dead = dead_letters_count(letters, count, &resolved);
     int64_t reasons[DEAD_REASONS] = {[DEAD_UNEXAMINED] = dead};
 
     if (acl_view_allows(request->viewer.acls, ACL_READ, ACL_TOPIC, letters->topic) &&
         request_await_quota(request, API_FETCH, clock_now_ms())) {
-        dead_reasons_count(&runner, group, letters, count, reasons);
+        dead_reasons_count(&runner, group, &resolved, letters, count, reasons);
     }
     json_begin_object(json);
     json_member_string(json, "topic", letters->topic);
@@ -191,7 +191,7 @@ static void run_redrive(struct redrive_request *run)
 {
     struct request *request = run->request;
     struct redrive *redrive = &run->redrive;
-    const int64_t dead = dead_letters_count(redrive->letters, redrive->partition_count);
+    const int64_t dead = dead_letters_count(redrive->letters, redrive->partition_count, &redrive->resolved);
 
     apply_until(request, redrive->letters, redrive->partition_count);
     if (request->failed) {
@@ -232,7 +232,8 @@ static void find_queue(struct request *request, struct redrive *redrive)
             redrive->group = group.row.id;
             redrive->positions = group_positions(request, &group, &redrive->position_count);
         }
-        redrive->letters = request->failed ? NULL : find_letters(request, group.row.id, &redrive->partition_count);
+        redrive->letters =
+            request->failed ? NULL : queue_find_letters(request, group.row.id, &redrive->partition_count);
     } while (request->answer->code == 503 && letters_retry(request, request->begun_ms));
 }
 
@@ -265,6 +266,7 @@ void redrive_dead_letters(struct request *request)
     if (redrive->letters != NULL && request_authorize(request, ACL_READ, ACL_TOPIC, redrive->letters->topic) &&
         request_authorize(request, ACL_DELETE, ACL_TOPIC, redrive->letters->topic) &&
         request_within_quota(request, API_FETCH) && request_within_quota(request, API_PRODUCE)) {
+        redrive->resolved = queue_resolved_letters(request->loop.image, redrive->group);
         run_redrive(&run);
     }
     request_release(request, hold);

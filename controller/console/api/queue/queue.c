@@ -100,7 +100,8 @@ static struct string member_settings(struct json_writer *json, const struct desc
         const struct describe_configs_response_results_configs *config = &response->results->configs[i];
 
         if (string_starts_with(config->name, STRING("share.")) ||
-            string_starts_with(config->name, STRING(DEAD_LETTER_KEYS))) {
+            (string_starts_with(config->name, STRING(DEAD_LETTER_KEYS)) &&
+             !string_is(config->name, RESOLVED_LETTERS_KEY))) {
             json_begin_object(json);
             json_member_string(json, "name", config->name);
             json_member_string(json, "value", config->value);
@@ -156,11 +157,12 @@ void get_queue(struct request *request)
     member_partitions(json, &queue);
     const struct string name = member_settings(json, configs);
     const struct topic_image *topic = name.size > 0 ? image_topic_by_name(request->loop.image, name) : NULL;
+    const struct resolved_letters resolved = queue_resolved_letters(request->loop.image, group.row.id);
 
     json_member_string(json, "dead_letter_topic", name);
     json_member_known(json, "dead",
                       topic != NULL ? dead_letters_count(queue_dead_letters(request, topic),
-                                                         (size_t)topic_image_partition_count(topic))
+                                                         (size_t)topic_image_partition_count(topic), &resolved)
                                     : UNKNOWN);
     json_end_object(json);
 }

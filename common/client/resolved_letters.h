@@ -1,0 +1,31 @@
+/* The dead letters of a queue that were returned or discarded one by one. DeleteRecords cannot remove a record from the
+ * middle of a log, so they stay in their topic, and a group config lists them as TOPIC_ID:PARTITION:OFFSET:TIMESTAMP.
+ * The id and the timestamp keep an entry from naming a later record that gets the same offset, in a topic that was
+ * created again or truncated. Malformed entries name nothing. */
+#ifndef KAFKA_RESOLVED_LETTERS_H
+#define KAFKA_RESOLVED_LETTERS_H
+
+#include "common/base/arena.h"
+#include "common/base/uuid.h"
+#include "common/batch/consumer.h"
+#include "common/client/offsets.h"
+
+#define RESOLVED_LETTERS_KEY "errors.deadletterqueue.resolved"
+
+/* Zeroed, it names no letter. */
+struct resolved_letters {
+    struct string list;   /* the config's value; borrowed */
+    struct uuid topic_id; /* of the dead-letter topic */
+};
+
+/* The entry that names a record, in `arena`. */
+struct string resolved_letters_entry(const struct resolved_letters *resolved, int32_t partition,
+                                     const struct record *record, struct arena *arena);
+bool resolved_letters_has(const struct resolved_letters *resolved, int32_t partition, const struct record *record);
+/* How many are at the offsets from `start` to before `end`. */
+int64_t resolved_letters_count(const struct resolved_letters *resolved, int32_t partition, int64_t start, int64_t end);
+/* The list of the entries that can name no record any more, in `arena`. `partitions` are indexed by their numbers. */
+struct string resolved_letters_obsolete(const struct resolved_letters *resolved,
+                                        const struct partition_offsets *partitions, size_t count, struct arena *arena);
+
+#endif

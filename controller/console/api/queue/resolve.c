@@ -1,0 +1,203 @@
+/* Returning or discarding one dead letter, which common/client/resolved_letters.h then lists. The copy is stored before
+ * the letter is listed, so a failure may return it twice, but cannot lose it. */
+#include "common/batch/dead_letter.h"
+#include "common/client/dead_letter_reader.h"
+#include "common/wire/error.h"
+#include "controller/console/api/fetch.h"
+#include "controller/console/api/groups.h"
+#include "controller/console/api/handlers.h"
+#include "controller/console/sample/queue_counts.h"
+#include "wire/incremental_alter_configs.h"
+
+/* Below CONFIG_ITEMS_MAX, so that concurrent requests that have passed the check still fit. */
+#define RESOLVED_LETTERS_MAX 240
+
+enum list_operation { LIST_APPEND = 2, LIST_SUBTRACT = 3 };
+
+struct chosen_letter {
+    struct request *request;
+    struct string group;
+    struct resolved_letters resolved;
+    int32_t partition;
+    int64_t offset;
+    /* In the request's arena; null until the letter is found. */
+    struct string entry;
+    struct string origin; /* the topic that its headers name */
+};
+
+OUTCOME_OF_FIRST(list_outcome, incremental_alter_configs_response, responses)
+
+/* The active controller edits the list, so concurrent requests do not overwrite each other. */
+static bool change_list(const struct chosen_letter *letter, enum list_operation operation, struct string entries,
+                        bool validate_only)
+{
+    struct incremental_alter_configs_request_resources_configs config = {
+        .name = STRING(RESOLVED_LETTERS_KEY), .config_operation = (int8_t)operation, .value = entries};
+    struct incremental_alter_configs_request_resources resource = {
+        .resource_type = CONFIG_GROUP, .resource_name = letter->group, .configs = &config, .configs_count = 1};
+    const struct incremental_alter_configs_request body = {
+        .resources = &resource, .resources_count = 1, .validate_only = validate_only};
+
+    (void)request_change(letter->request,
+                         &(struct api_call){API_INCREMENTAL_ALTER_CONFIGS, 1, true, &body, list_outcome},
+                         validate_only);
+    return !letter->request->failed;
+}
+
+static enum consumer_verdict examine_letter(void *context, const struct batch_header *batch UNUSED,
+                                            const struct record *record)
+{
+    struct chosen_letter *letter = context;
+    struct request *request = letter->request;
+
+    if (resolved_letters_has(&letter->resolved, letter->partition, record)) {
+        (void)request_fail(request, 409, kafka_error_name(ERROR_INVALID_RECORD_STATE),
+                           "This dead letter has already been returned or discarded.");
+    } else if (record->offset == letter->offset &&
+               string_equal(dead_letter_header(record, DEAD_LETTER_HEADER_GROUP), letter->group)) {
+        letter->entry = resolved_letters_entry(&letter->resolved, letter->partition, record, request->arena);
+        letter->origin = arena_copy_string(request->arena, dead_letter_header(record, DEAD_LETTER_HEADER_TOPIC));
+    }
+    return CONSUMER_ENOUGH;
+}
+
+static void read_letter(struct chosen_letter *letter, const struct topic_image *topic)
+{
+    const struct consumer_limits limits = {
+        .check_crcs = true, .offset_stop = letter->offset + 1, .records_max = LINK_RESPONSE_MAX};
+    struct request *request = letter->request;
+    int64_t next = letter->offset;
+    struct consumer consumer;
+    struct kafka_fetch fetched;
+    int16_t error = request_fetch(request, topic, letter->partition, next, false, &fetched);
+
+    consumer_init(&consumer);
+    if (error == ERROR_NONE && fetched.records.size == 0) {
+        error = ERROR_OFFSET_NOT_AVAILABLE;
+    } else if (error == ERROR_NONE &&
+               consumer_read(&consumer, fetched.records, &limits, &next, examine_letter, letter) != STATUS_OK) {
+        error = ERROR_CORRUPT_MESSAGE;
+    }
+    (void)request_check(request, error, STRING_NULL);
+    consumer_deinit(&consumer);
+    kafka_fetch_deinit(&fetched);
+}
+
+/* Finds the letter that the query names, and makes room for its entry. False if the request has failed. */
+static bool choose_letter(struct request *request, struct chosen_letter *letter)
+{
+    *letter = (struct chosen_letter){
+        .request = request,
+        .group = query_text(request, "id", INT16_MAX, REQUIRED),
+        .partition = (int32_t)query_integer(request, "partition", (struct bounds){0, INT32_MAX, UNKNOWN}),
+        .offset = query_integer(request, "offset", (struct bounds){0, INT64_MAX, UNKNOWN})};
+    if (request->failed || letter->partition < 0 || letter->offset < 0) {
+        return request_invalid(request, "partition and offset are required.");
+    }
+    size_t count = 0;
+    const struct partition_offsets *rows = queue_find_letters(request, letter->group, &count);
+    const struct topic_image *topic = rows != NULL ? request_topic(request, rows->topic, ACL_READ) : NULL;
+
+    if (topic == NULL || !request_authorize(request, ACL_DELETE, ACL_TOPIC, rows->topic) ||
+        !request_within_quota(request, API_FETCH)) {
+        return false;
+    }
+    letter->resolved = queue_resolved_letters(request->loop.image, letter->group);
+    if ((size_t)letter->partition < count && letter->offset >= rows[letter->partition].start &&
+        letter->offset < rows[letter->partition].end) {
+        read_letter(letter, topic);
+    }
+    if (request->failed || letter->entry.data == NULL) {
+        return request_check(request, ERROR_RESOURCE_NOT_FOUND, STRING("The queue has no dead letter at this offset."));
+    }
+    const struct string obsolete = resolved_letters_obsolete(&letter->resolved, rows, count, request->arena);
+    int64_t listed = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        listed += resolved_letters_count(&letter->resolved, rows[i].partition, rows[i].start, INT64_MAX);
+    }
+    if (listed >= RESOLVED_LETTERS_MAX) {
+        return request_invalid(request, "%.*s holds %d resolved dead letters: redrive or trim it to delete them.",
+                               STRING_ARGS(rows->topic), RESOLVED_LETTERS_MAX);
+    }
+    return obsolete.size == 0 || change_list(letter, LIST_SUBTRACT, obsolete, false);
+}
+
+static bool resolve_letter(const struct chosen_letter *letter)
+{
+    const bool done = change_list(letter, LIST_APPEND, letter->entry, false);
+
+    sampler_refresh(letter->request->service->sampler);
+    return done;
+}
+
+void discard_dead_letter(struct request *request)
+{
+    struct chosen_letter letter;
+
+    if (choose_letter(request, &letter) && resolve_letter(&letter)) {
+        respond_done(request);
+    }
+}
+
+static bool queue_has_topic(struct request *request, struct string topic)
+{
+    struct named_group group;
+    size_t count = 0;
+    const struct lag_position *positions =
+        queue_need(request, &group) ? group_positions(request, &group, &count) : NULL;
+
+    for (size_t i = 0; positions != NULL && i < count; i++) {
+        if (string_equal(positions[i].topic, topic)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void return_dead_letter(struct request *request)
+{
+    const struct string topic = query_text(request, "topic", TOPIC_NAME_LENGTH_MAX, OPTIONAL);
+    struct chosen_letter letter;
+
+    /* The validation keeps a user who may not list the letter from sending a copy of it. */
+    if (!choose_letter(request, &letter) || !change_list(&letter, LIST_APPEND, letter.entry, true)) {
+        return;
+    }
+    /* As in a redrive, the headers alone must not direct the caller's right to write. */
+    request->name = topic.data != NULL ? topic : letter.group;
+    if (!string_equal(letter.origin, request->name) || !queue_has_topic(request, request->name)) {
+        (void)request_invalid(request, "The dead letter does not come from %.*s.", STRING_ARGS(request->name));
+        return;
+    }
+    produce_message(request);
+    if (!request->failed && !resolve_letter(&letter)) {
+        request->failed = false; /* replaces the error, which would invite a second copy */
+        (void)request_fail(request, 503, "UNAVAILABLE",
+                           "The message was returned, but its dead letter may remain: discard it.");
+    }
+}
+
+void member_dead_letter(struct request *request, int32_t partition, const struct record *record)
+{
+    const struct string group = dead_letter_header(record, DEAD_LETTER_HEADER_GROUP);
+    struct json_writer *json = request->json;
+    int64_t origin = 0;
+
+    if (group.size == 0 || !string_equal(queue_dead_letter_topic(request->loop.image, group), request->name) ||
+        !acl_view_allows(request->viewer.acls, ACL_DESCRIBE_CONFIGS, ACL_GROUP, group) ||
+        !decimal_parse(dead_letter_header(record, DEAD_LETTER_HEADER_PARTITION), &origin)) {
+        return;
+    }
+    const struct resolved_letters resolved = queue_resolved_letters(request->loop.image, group);
+    struct string topic = dead_letter_header(record, DEAD_LETTER_HEADER_TOPIC);
+
+    topic.size = topic.size < TEXT_MAX ? topic.size : TEXT_MAX;
+    json_name(json, "dead_letter");
+    json_begin_object(json);
+    json_member_string(json, "queue", group);
+    json_member_string(json, "topic", topic);
+    json_member_number(json, "partition", origin);
+    json_member_bool(json, "resolved", resolved_letters_has(&resolved, partition, record));
+    json_end_object(json);
+}
