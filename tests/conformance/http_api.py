@@ -387,7 +387,7 @@ def failures_are_explained(world):
     api.must('POST', '/topics', {'name': 'single', 'partitions': 3, 'replication_factor': 1})
     api.must('POST', '/group/offsets', {'topic': 'single', 'to': 'earliest', 'apply': True}, id='stranded')
     wait_until('the lag', HANG_SECONDS, lambda: api.column('/groups', 'lag', search='stranded') == [0])
-    world.kill('node', 2)
+    http_api_groups.a_redrive_outlasts(world, lambda: world.kill('node', 2))
     world.await_verdict('node 2 is fenced; 1 partition is offline')
     await_equal('states', ['online', 'down', 'online'], lambda: api.column('/nodes', 'state'))
     await_equal('the worst topic', ['single'],

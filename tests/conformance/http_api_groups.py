@@ -117,6 +117,19 @@ def dead_letters_are_explained_and_returned(world):
         api.must('DELETE', f'/topics/{topic}')
 
 
+def a_redrive_outlasts(world, kill):
+    """Every node leads a partition of both topics, and `kill` ends one of them."""
+    name, values = 'outlasting', ['0', '1', '2']
+    world.run('queue', 'create', name, '-p', '3')
+    for value in values:
+        world.run('produce', name, '-p', value, input=value)
+    world.run('consume', name, '--queue', '-c', '3', '--ack', 'reject')
+    await_equal('the dead letters', 3, lambda: world.api.ask('GET', '/queue/dead-letters', id=name)[1].get('dead'))
+    kill()
+    expect('the redrive', (3, 0, []), redrive(world.api, name))
+    expect('each once', values, sorted(world.run('consume', name, '--from', '1', '-e').split()))
+
+
 def dead_letters_need_their_rights(cluster, admin, user, allow):
     """`user` is the API of somebody without rights on the queue, and `allow` grants that user one."""
     name, dead = 'guarded', 'dlq.guarded'

@@ -187,6 +187,13 @@ def redrive_writes_only_to_topics_that_it_is_given(suite):
     millrace(cluster, 'queue', 'redrive', name, '--topic', f'{name},{other}')
     expect('when it is named', 'forged\n', millrace(cluster, 'consume', other, '-e').stdout)
 
+    both = f'{name},{other}'
+    millrace(cluster, 'config', 'set', 'group', both, 'errors.deadletterqueue.topic.name=dlq.' + name)
+    millrace(cluster, 'consume', other, '--queue', '--group', both, '-e')
+    millrace(cluster, 'produce', 'dlq.' + name, '-H', '__dlq.errors.group=' + both,
+             '-H', '__dlq.errors.topic=' + other, '-H', '__dlq.errors.partition=0', text='forged\n')
+    expect_in('a comma in the name', f'--topic {other}', millrace(cluster, 'queue', 'redrive', both, code=1).stderr)
+
 
 def create_adds_what_a_queue_lacks(suite):
     needs_additions(suite.cluster)

@@ -5,9 +5,12 @@ import os
 import pathlib
 import subprocess
 
+import batch
 import clients
 from cluster import MILLRACE, Cluster, await_equal, wait_until
+from lag_agreement import accepted
 from suite import HANG_SECONDS, HERE, command, expect, expect_in
+from transactions import TRANSACTIONAL
 from upgrade import LoadedCluster
 
 VALIDATE = 'confluent.value.schema.validation=true'
@@ -79,6 +82,20 @@ class Steps:
         cluster.expect_refusal('typed', 'text\n', 'has no schema id')
         cluster.expect_refusal('typed', framed(2), 'not registered for this topic')
         expect('stored', framed(1), cluster.run('consume', 'typed', '--exit', '-f', '%s\\n'))
+
+    def an_open_transaction_among_the_schemas_refuses_no_id_for_good(self):
+        cluster, nodes = self.plain, Cluster(directory=os.path.join(self.plain.home, '.local'))
+        given = accepted(nodes, 'InitProducerId', 4, transactional_id='open', transaction_timeout_ms=600000,
+                         producer_id=-1, producer_epoch=-1)
+        number, epoch = given['producer_id'], given['producer_epoch']
+        records = batch.build([b'x'], producer_id=number, sequence=0, epoch=epoch, attributes=TRANSACTIONAL, key=b'x')
+        accepted(nodes, 'Produce', 12, acks=-1, timeout_ms=5000, transactional_id='open',
+                 topic_data=[{'name': '_schemas', 'partition_data': [{'index': 0, 'records': records}]}])
+        cluster.register('typed-value', 90)
+        done = cluster.attempt('produce', 'typed', '--timeout', '1', text=framed(90))
+        expect(f'a retriable error: {done.stderr}', (1, False), (done.returncode, 'INVALID_RECORD' in done.stderr))
+        accepted(nodes, 'EndTxn', 5, transactional_id='open', producer_id=number, producer_epoch=epoch, committed=False)
+        cluster.send('typed', framed(90))
 
     def librdkafka_loses_only_its_invalid_records(self):
         self.plain.run('topic', 'create', 'burst', '-p', '1', '-c', VALIDATE)
@@ -153,6 +170,7 @@ def run(suite):
     steps = Steps()
     try:
         for step in (steps.doctor_warns_of_a_missing_or_unsafe_topic, steps.the_command_is_told_why_a_record_is_refused,
+                     steps.an_open_transaction_among_the_schemas_refuses_no_id_for_good,
                      steps.dead_letters_are_not_validated,
                      steps.a_redrive_stops_at_an_invalid_letter_and_goes_on_in_other_partitions,
                      steps.a_mirror_is_validated_only_after_its_promotion,
