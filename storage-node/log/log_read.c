@@ -566,6 +566,8 @@ static enum status slice_of_batch(struct partition_log *log, struct segment *seg
 
 /* A walk over headers looks at so many that count: it holds up everybody whom the loop serves. */
 #define SEARCH_BATCHES_MAX THRESHOLD("log.search_batches", 4096, 1, 8)
+/* It also pauses once it has verified this many bytes. */
+#define SEARCH_BYTES_MAX THRESHOLD("log.search_bytes", 4U << 20, 100, 4000)
 
 /* What a walk over headers looks for. */
 struct time_search {
@@ -584,6 +586,7 @@ static enum status segment_search_time(struct log_files *files, struct segment *
     struct batch_cursor cursor;
     struct batch_header header;
     uint32_t left = SEARCH_BATCHES_MAX;
+    size_t verified = 0;
     int64_t examined_end = 0;
     bool found = false;
     enum status status = segment_cursor(files, segment, (struct space){buffer, sizeof(buffer)}, position, &cursor);
@@ -603,22 +606,25 @@ static enum status segment_search_time(struct log_files *files, struct segment *
         if (batch_last_offset(&header) < search->offset_min) {
             continue;
         }
-        if (left == 0) {
+        if (left == 0 || verified >= SEARCH_BYTES_MAX) {
             *next_offset = header.base_offset;
             return STATUS_BUSY;
         }
+        if (search->timestamp != INT64_MAX && header.max_timestamp >= search->timestamp) {
+            *place = batch_place_of(cursor.position, &header);
+            return STATUS_OK;
+        }
+        /* The caller verifies only the result, and a damaged timestamp may be why this batch is not the result. */
+        status = batch_cursor_check(&cursor, &header);
+        if (status != STATUS_OK) {
+            break;
+        }
+        verified += batch_size(&header);
         left--;
         examined_end = batch_last_offset(&header) + 1;
-        if (found && header.max_timestamp <= place->max_timestamp) {
-            continue;
-        }
-        if (search->timestamp == INT64_MAX ? header.max_timestamp > TIMESTAMP_NONE
-                                           : header.max_timestamp >= search->timestamp) {
+        if (search->timestamp == INT64_MAX && header.max_timestamp > (found ? place->max_timestamp : TIMESTAMP_NONE)) {
             *place = batch_place_of(cursor.position, &header);
             found = true;
-            if (search->timestamp != INT64_MAX) {
-                return STATUS_OK;
-            }
         }
     }
     if (status == STATUS_COLD && examined_end > 0) {
@@ -744,7 +750,11 @@ static enum status segment_find_max_time(struct log_files *files, struct segment
         return STATUS_NOT_FOUND;
     }
     if (segment->max_timestamp_offset >= offset_min && segment->max_timestamp_offset < offset_max) {
-        return segment_find(files, segment, segment->max_timestamp_offset, place);
+        status = segment_find(files, segment, segment->max_timestamp_offset, place);
+        if (status == STATUS_NOT_FOUND || (status == STATUS_OK && place->max_timestamp != segment->max_timestamp)) {
+            return STATUS_CORRUPT;
+        }
+        return status;
     }
     /* The largest one does not count. Before the last entry below the limit no batch has a larger timestamp than it. */
     status = time_index_find_below(files, &segment->times, offset_max, &entry);
@@ -815,6 +825,9 @@ enum status partition_log_find_max_time(struct partition_log *log, int64_t offse
     if (log->failure != STATUS_OK) {
         return log->failure;
     }
+    if (log_damage_precedes(log, log->log_start, end)) {
+        return STATUS_CORRUPT;
+    }
     status = search->best_end > 0 ? log_resume_max_time(log, end, search, &best_segment, &best) : STATUS_OK;
     if (status != STATUS_OK) {
         return status;
@@ -828,6 +841,10 @@ enum status partition_log_find_max_time(struct partition_log *log, int64_t offse
         if (segment->size == 0 || segment->base_offset >= end || segment->max_timestamp < known ||
             segment->max_timestamp <= best.max_timestamp) {
             continue; /* times mostly rise: few segments can have the largest */
+        }
+        if (segment->max_timestamp_offset >= from && segment->max_timestamp_offset < end &&
+            log_damage_precedes(log, from, segment->max_timestamp_offset + 1)) {
+            return STATUS_CORRUPT; /* known damage needs no further verification */
         }
         status = segment_find_max_time(&log->files, segment, from, end, &place, &search->next_offset);
         if (status != STATUS_OK && status != STATUS_BUSY && status != STATUS_NOT_FOUND) {

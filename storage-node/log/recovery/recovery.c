@@ -212,6 +212,7 @@ struct extent {
     uint32_t unproven; /* from here on batches may be in the cache only */
     uint32_t sound;    /* the walk ends here at the latest; then: the first batch that is not whole and sound */
     bool after_gap;    /* the last batch before that follows a gap in the offsets */
+    bool verified;     /* recovery_verify has computed the checksums */
 };
 
 /* Extends the segment over a damaged range at its end. */
@@ -225,8 +226,8 @@ static void recovery_pass_damage(struct segment *segment)
     }
 }
 
-/* Walks a segment from its start and makes its indexes anew. Checksums are computed of batches that end behind
- * `check_from`. UNSUPPORTED: it has messages of an old format, which are no damage. */
+/* Walks a segment from its start and makes its indexes anew. Batches that end at or after `check_from` may be
+ * torn. UNSUPPORTED: it has messages of an old format, which are no damage. */
 static enum status recovery_walk(struct recovery *recovery, struct segment *segment, int64_t check_from,
                                  struct extent *extent)
 {
@@ -258,6 +259,10 @@ static enum status recovery_walk(struct recovery *recovery, struct segment *segm
             status = STATUS_CORRUPT;
         } else if (place.last_offset >= check_from) {
             extent->unproven = place.position < extent->unproven ? place.position : extent->unproven;
+            status = batch_cursor_check(&cursor, &header);
+        } else if (!extent->verified && next < log->segment_count) {
+            /* Keeps a damaged timestamp out of the time index. Not in the active segment, whose damaged last batch
+             * would be truncated as a torn write. */
             status = batch_cursor_check(&cursor, &header);
         }
         if (status == STATUS_OK) {
@@ -330,6 +335,7 @@ static enum status recovery_examine(struct recovery *recovery, struct segment *s
         }
     }
     status = recovery_verify(recovery, segment, whole_end, &extent->sound);
+    extent->verified = true;
     return status == STATUS_OK ? recovery_walk(recovery, segment, check_from, extent) : status;
 }
 

@@ -111,7 +111,7 @@ static enum status resume_walk(struct recovery *recovery, struct segment *segmen
 
         if (place.base_offset < segment->end_offset || place.last_offset - segment->base_offset > INT32_MAX) {
             status = STATUS_CORRUPT;
-        } else if (!recovery->options->clean && cursor.next + CHECKED_TAIL > size) {
+        } else if (recovery->options->clean || cursor.next + CHECKED_TAIL > size) {
             cursor.sparse = false;
             status = batch_cursor_check(&cursor, &header);
         }

@@ -8,6 +8,7 @@
 #include "storage-node/log/log_state.h"
 
 #define UNCHECKED_BYTES 17 /* base offset, length, leader epoch and magic */
+#define TIME_BIT 329       /* 512 ms of max_timestamp; set in every batch of fill_and_stop */
 
 static void no_flipped_bit_outside_the_checksum_reaches_a_reader(void **state)
 {
@@ -355,6 +356,51 @@ static void a_flipped_offset_does_not_end_a_search_by_time(void **state)
     assert_int_equal(partition_log_find_time(world->log, 1012, 0, RECORDS, &slice), STATUS_CORRUPT);
 }
 
+/* After a crash, recovery does not tell damage of the last batch from a torn write. */
+static int64_t untorn_end(enum stop how)
+{
+    return how == STOP_KILL || how == STOP_POWER ? RECORDS - 1 : RECORDS;
+}
+
+static void a_search_by_time_does_not_pass_a_flipped_timestamp(void **state)
+{
+    struct world *world = *state;
+    struct log_slice slice;
+
+    for (enum stop how = 0; how < STOP_COUNT; how++) {
+        for (int64_t offset = 0; offset < untorn_end(how); offset++) {
+            fill_and_stop(world, how);
+            flip(world, offset, TIME_BIT);
+            start_as_leader(world, how);
+            assert_int_equal(partition_log_find_time(world->log, 1000 + offset, 0, RECORDS, &slice), STATUS_CORRUPT);
+            world_work(world);
+            assert_true(partition_log_damage(world->log, NULL));
+            expect_damage(world, offset, offset + 1);
+        }
+    }
+}
+
+static void a_flipped_largest_timestamp_does_not_yield_to_the_second_largest(void **state)
+{
+    struct world *world = *state;
+    struct log_slice slice;
+
+    for (enum stop how = 0; how < STOP_COUNT; how++) {
+        for (int64_t end = 1; end <= untorn_end(how); end++) {
+            fill_and_stop(world, how);
+            flip(world, end - 1, TIME_BIT);
+            start_as_leader(world, how);
+            /* The first search finds the damage, and the second one knows of it. */
+            for (int i = 0; i < 2; i++) {
+                assert_int_equal(partition_log_find_max_time(world->log, end, &(struct max_time_search){0}, &slice),
+                                 STATUS_CORRUPT);
+                world_work(world);
+                assert_true(partition_log_damage(world->log, NULL));
+            }
+        }
+    }
+}
+
 static void a_damaged_record_may_be_newer_than_its_successor(void **state)
 {
     static const int64_t TIMES[] = {1000, 2000, 1001, 3000};
@@ -629,6 +675,8 @@ int main(void)
         TEST(a_verified_read_refuses_a_flipped_record),
         TEST(repeated_reads_reveal_a_flipped_record),
         TEST(a_flipped_offset_does_not_end_a_search_by_time),
+        TEST(a_search_by_time_does_not_pass_a_flipped_timestamp),
+        TEST(a_flipped_largest_timestamp_does_not_yield_to_the_second_largest),
         TEST(a_damaged_record_may_be_newer_than_its_successor),
         TEST(an_unreadable_segment_of_an_interrupted_join_is_damage),
         TEST(an_unreadable_segment_counts_as_having_records),
