@@ -102,6 +102,26 @@ bool cluster_each_node(struct cli *cli, const char *things, struct kafka_call ca
     return done;
 }
 
+bool cluster_all_coordinated(struct server *node, const char *what, const char *topic)
+{
+    struct reply reply;
+    const struct metadata_response *body = cluster_topics(node, &topic, 1, &reply);
+    struct partition_totals totals = {0};
+
+    if (body != NULL && body->topics_count == 1) {
+        partition_totals_add(&totals, &body->topics[0]);
+    }
+    if (body == NULL) {
+        server_complain(node, what, reply.call.status);
+    } else if (totals.leaderless > 0) {
+        cli_error("cannot %s: no coordinator for %" PRId64 " of the %" PRId64 " partitions of %s", what,
+                  totals.leaderless, totals.partitions, topic);
+        cli_hint("check the cluster: millrace status");
+    }
+    reply_deinit(&reply);
+    return body != NULL && totals.leaderless == 0;
+}
+
 const struct metadata_response *cluster_topics(struct server *server, const char *const *names, int count,
                                                struct reply *reply)
 {

@@ -28,6 +28,9 @@ typedef bool (*cluster_visit)(void *context, struct server *node, int32_t node_i
  * one fails. `things` is what they are asked for, as in "groups". False after an error line, which `visit` prints if it
  * returns false. */
 bool cluster_each_node(struct cli *cli, const char *things, struct kafka_call call, cluster_visit visit, void *context);
+/* Whether every partition of the internal `topic` has a leader, as `node` knows. False after an error line
+ * "cannot WHAT: ...": no node lists the groups or transactions of the other partitions. */
+bool cluster_all_coordinated(struct server *node, const char *what, const char *topic);
 
 /* Asks for topics: `names` (count of them) or, if NULL, all. As above. */
 const struct metadata_response *cluster_topics(struct server *server, const char *const *names, int count,

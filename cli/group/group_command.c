@@ -6,28 +6,11 @@
 #include "cli/group/group_list.h"
 #include "common/wire/error.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 
 bool groups_all_coordinated(struct server *node)
 {
-    static const char *const topic = "__consumer_offsets";
-    struct reply reply;
-    const struct metadata_response *body = cluster_topics(node, &topic, 1, &reply);
-    struct partition_totals totals = {0};
-
-    if (body != NULL && body->topics_count == 1) {
-        partition_totals_add(&totals, &body->topics[0]);
-    }
-    if (body == NULL) {
-        server_complain(node, "list groups", reply.call.status);
-    } else if (totals.leaderless > 0) {
-        cli_error("cannot list all groups: no coordinator for %" PRId64 " of the %" PRId64 " partitions of %s",
-                  totals.leaderless, totals.partitions, topic);
-        cli_hint("check the cluster: millrace status");
-    }
-    reply_deinit(&reply);
-    return body != NULL && totals.leaderless == 0;
+    return cluster_all_coordinated(node, "list all groups", "__consumer_offsets");
 }
 
 static int16_t list_error(const void *response)

@@ -107,18 +107,20 @@ int txn_ls_command(struct cli *cli)
     const struct list_transactions_request request = {
         .state_filters = states, .state_filters_count = (int32_t)ARRAY_COUNT(states), .duration_filter = -1};
     const struct kafka_call call = {.key = API_LIST_TRANSACTIONS, .request = &request};
-    struct session *session = cli_session(cli);
+    struct server *node = cli_node(cli);
     struct listing listing = {.cli = cli};
     bool done;
 
-    if (session == NULL) {
+    if (node == NULL) {
         return EXIT_FAILED;
     }
-    listing.now_ms = env_wall_ms(session->env);
+    const bool complete = cluster_all_coordinated(node, "list all transactions", "__transaction_state");
+
+    listing.now_ms = env_wall_ms(node->session->env);
     cli_rows_begin(cli, "transactions", "ID STATE AGE> PRODUCER> NODE> CLIENT PARTITIONS", &listing.table);
     done = cluster_each_node(cli, "transactions", call, list_node, &listing);
     cli_rows_end(cli, &listing.table, done);
-    return done ? EXIT_DONE : EXIT_FAILED;
+    return done && complete ? EXIT_DONE : EXIT_FAILED;
 }
 
 /* --- abort --- */

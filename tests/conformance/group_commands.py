@@ -33,6 +33,8 @@ class GroupCommands:
     def start(self):
         command([MILLRACE, 'dev', 'up', '--dir', self.cluster.directory, '--controllers', '1', '--nodes', '2',
                  '--port', str(cluster_port()), '--set', 'offsets.topic.replication.factor=1',
+                 '--set', 'transaction.state.log.replication.factor=1', '--set', 'transaction.state.log.min.isr=1',
+                 '--set', 'transaction.state.log.num.partitions=2',
                  '--set', 'offsets.topic.num.partitions=2', '--set', 'group.consumer.session.timeout.ms=50000'],
                 UP_SECONDS)
         path = pathlib.Path(self.cluster.directory, 'node-1.properties')
@@ -249,6 +251,14 @@ class GroupCommands:
         expect('session timeout', ['50000'],
                [row['value'] for row in rows if row['key'] == 'consumer.session.timeout.ms'])
 
+    def transactions_are_listed_with_all_coordinators(self):
+        """Also creates __transaction_state, of which node 2 later takes one partition down."""
+        expect('without the topic', [], json.loads(self.call('txn', 'ls').stdout)['transactions'])
+        with wire.Connection(self.cluster.bootstrap.split(',')[0]) as node:
+            wait_until('a coordinator', SECONDS,
+                       lambda: node.ask('FindCoordinator', 3, key='payments', key_type=1)['error_code'] == 0)
+        wait_until('a complete list', SECONDS, lambda: self.call('txn', 'ls', code=None).returncode == 0)
+
     def a_slow_scrape_is_current(self):
         """Suspends node 2, so that node 1 has to wait for a leader. The next test kills it."""
         self.call('group', 'ls')
@@ -270,7 +280,7 @@ class GroupCommands:
         self.cluster.kill('node', 2)
         wait_until('the node is fenced', SECONDS,
                    lambda: json.loads(self.call('group', 'ls', '--timeout', '2', code=None).stdout or '{}'))
-        for words in (('group', 'ls'), ('group', 'lag')):
+        for words in (('group', 'ls'), ('group', 'lag'), ('txn', 'ls')):
             expect_in('error', 'no coordinator', self.call(*words, code=1).stderr)
 
 
@@ -285,6 +295,7 @@ def run(suite):
                          commands.refused_seek_has_no_result, commands.delete_prints_json,
                          commands.seek_warns_of_clamps, commands.lag_counts_partitions_without_a_commit,
                          commands.repeated_options_select_all, commands.seek_says_that_it_creates_a_group,
+                         commands.transactions_are_listed_with_all_coordinators,
                          commands.settings_come_from_a_node, commands.a_slow_scrape_is_current,
                          commands.missing_coordinator_fails, commands.waits_end):
                 suite.test(test.__name__, test)
