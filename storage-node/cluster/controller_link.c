@@ -392,6 +392,7 @@ static void link_registered(struct rpc_call *call)
     const struct broker_registration_response *response = call->response;
     const int16_t error = call->status == STATUS_OK ? response->error_code : ERROR_REQUEST_TIMED_OUT;
     const int64_t epoch = call->status == STATUS_OK ? response->broker_epoch : -1;
+    const bool responded = call->status == STATUS_OK;
     struct controller_places places = {0};
 
     link->calling = false;
@@ -435,6 +436,9 @@ static void link_registered(struct rpc_call *call)
         return;
     case ERROR_REQUEST_TIMED_OUT:
         /* A node that has lost records leaves its partitions first, a part of them with each attempt. */
+        if (responded && link->handler->registering != NULL) {
+            link->handler->registering(link->context);
+        }
         link_later(link, link_retry_min_ns(link));
         return;
     default:

@@ -75,6 +75,8 @@ struct controller_link_handler {
     void (*image)(void *context, struct image *image);
     /* The node is registered under this epoch. */
     void (*registered)(void *context, int64_t broker_epoch);
+    /* The active controller is working on the registration, which needs another attempt. May be NULL. */
+    void (*registering)(void *context);
     /* Fenced or not, as the last heartbeat said. */
     void (*fenced)(void *context, bool fenced);
     /* The controllers agree that the node may stop. */

@@ -167,6 +167,17 @@ static void node_got_image(void *context, struct image *image)
     }
 }
 
+/* The number of attempts grows with the node's partitions, so the timeout applies to each. */
+static void node_registering(void *context)
+{
+    struct node *node = context;
+    const int64_t timeout_ms = config_int64(node->options.config, "initial.broker.registration.timeout.ms");
+
+    if (env_timer_active(&node->registration_timer)) {
+        env_timer_start(node->env, &node->registration_timer, (uint64_t)timeout_ms * NS_PER_MS);
+    }
+}
+
 static void node_registered(void *context, int64_t broker_epoch)
 {
     struct node *node = context;
@@ -209,6 +220,7 @@ static const struct controller_link_handler NODE_LINK_HANDLER = {
     .cluster_id = node_learned_cluster,
     .image = node_got_image,
     .registered = node_registered,
+    .registering = node_registering,
     .outdated = node_note_outdated,
     .fenced = node_fenced,
     .may_stop = node_stop_shards,

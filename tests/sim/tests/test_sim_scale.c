@@ -1,5 +1,6 @@
 /* Clusters with more nodes or partitions than the workloads have. With SIM_SCALE=full in the environment, the first
  * test has 300 nodes and takes 15 s. */
+#include "common/base/threshold.h"
 #include "common/metadata/move_marks.h"
 #include "storage-node/replica/partition.h"
 #include "tests/sim/checkers/peek.h"
@@ -115,11 +116,39 @@ static void small_replicas_are_healed_by_the_hundred(void **state)
     rig_destroy(rig);
 }
 
+static int64_t one_election_per_entry(const char *name, int64_t usual, int64_t least, int64_t most)
+{
+    (void)most;
+    return strcmp(name, "controller.elections_per_entry") == 0 ? least : usual;
+}
+
+static void a_registration_that_makes_progress_does_not_time_out(void **state)
+{
+    static const char *const settings[] = {"initial.broker.registration.timeout.ms=12s", "log.durability=memory",
+                                           "controller.quorum.retry.backoff.ms=500", NULL};
+    struct rig *rig =
+        rig_create((struct cluster_options){.controllers = 1, .nodes = 3, .loops = 1, .node_settings = settings}, 150);
+
+    (void)state;
+    threshold_source = one_election_per_entry;
+    for (unsigned i = 0; i < 3; i++) {
+        sim_process_crash(cluster_node(rig->scene.cluster, i), SIM_POWER_CUT);
+    }
+    sim_run_for(rig->scene.world, 15 * NS_PER_SECOND);
+    for (unsigned i = 0; i < 3; i++) {
+        sim_process_start(cluster_node(rig->scene.cluster, i));
+    }
+    assert_true(ms_until(rig, cluster_is_ready, 120000) > 20000);
+    threshold_source = NULL;
+    rig_destroy(rig);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_silent_rack_is_fenced_at_once),
         cmocka_unit_test(small_replicas_are_healed_by_the_hundred),
+        cmocka_unit_test(a_registration_that_makes_progress_does_not_time_out),
     };
 
     return cmocka_run_group_tests_name("sim scale", tests, NULL, NULL);
