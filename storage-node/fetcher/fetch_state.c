@@ -503,7 +503,8 @@ bool fetch_state_wants_producers(const struct fetch_state *follow)
 {
     const struct partition_log *log = follow->partition->log;
 
-    return partition_may_be_tiered(follow->partition) && partition_log_lacks_producers(log) &&
+    return partition_may_be_tiered(follow->partition) &&
+           (partition_log_lacks_producers(log) || partition_log_forgot_producers(log)) &&
            !partition_log_head_is_doubtful(log);
 }
 
@@ -512,8 +513,9 @@ bool fetch_state_wants_producers(const struct fetch_state *follow)
 static void fetch_state_adopt_producers(struct fetch_state *follow, struct bytes producers)
 {
     struct partition *partition = follow->partition;
-    const struct replica_cut cut = {
-        .offset = partition_log_end_offset(partition->log), .restart = true, .producers = producers};
+    const struct replica_cut cut = {.offset = partition_log_end_offset(partition->log),
+                                    .restart = partition_log_lacks_producers(partition->log),
+                                    .producers = producers};
 
     fetch_state_pause(follow);
     if (fetch_state_wants_producers(follow)) {

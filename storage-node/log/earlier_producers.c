@@ -13,6 +13,31 @@ bool partition_log_lacks_producers(const struct partition_log *log)
     return log->earlier.missing && log->segment_count == 1 && log->segments[0]->base_offset == log->log_end;
 }
 
+bool partition_log_forgot_producers(const struct partition_log *log)
+{
+    return log->config.tiered && log->earlier.incomplete_end > 0 && log->earlier.incomplete_end == log->log_end;
+}
+
+static enum status log_prepend_producers(struct partition_log *log, struct bytes contents)
+{
+    struct producer_state earlier;
+
+    producer_state_init(&earlier);
+    const enum status status = producer_snapshot_decode(contents, INT64_MAX, &earlier);
+
+    producer_state_prepend(&log->producers, &earlier, log->segments[0]->base_offset);
+    producer_state_deinit(&earlier);
+    return status;
+}
+
+void partition_log_recall_producers(struct partition_log *log, struct bytes contents)
+{
+    ASSERT(log->env == NULL && partition_log_forgot_producers(log));
+    if (log_prepend_producers(log, contents) == STATUS_OK) {
+        log->earlier = (struct log_earlier){.kept = log->earlier.kept, .unsaved = true};
+    }
+}
+
 void partition_log_keep_producers(struct partition_log *log, bool keep)
 {
     log->earlier.kept = keep;
@@ -56,6 +81,7 @@ enum status log_load_earlier_producers(struct partition_log *log)
     size_t size;
 
     log->earlier.missing = false;
+    log->earlier.incomplete_end = 0;
     /* Without a snapshot, the state that the file was to hold is gone. */
     log->earlier.unsaved = log->earlier.unsaved && offset > 0 && log->saved.snapshot_offset != OFFSET_NONE;
     if (offset == 0 || log->saved.snapshot_offset != OFFSET_NONE) {
@@ -67,11 +93,16 @@ enum status log_load_earlier_producers(struct partition_log *log)
     if (status == STATUS_OK) {
         if (log->saved.journal_offset == OFFSET_NONE) {
             status = producer_snapshot_decode(bytes_of(contents, size), offset, &log->producers);
+        } else {
+            status = log_prepend_producers(log, bytes_of(contents, size)); /* the entry may predate a recall */
         }
         memory_free(contents);
     }
     log->earlier.missing =
         status == STATUS_NOT_FOUND || status == STATUS_CORRUPT || status == STATUS_TOO_LARGE || status == STATUS_IO;
+    if (log->earlier.missing && log->log_end > offset) {
+        log->earlier.incomplete_end = log->log_end;
+    }
     return log->earlier.missing ? STATUS_OK : status;
 }
 

@@ -21,6 +21,12 @@ struct partition_log;
 
 /* Whether the log is empty, starts above offset 0, and has no record of the producers before that. */
 bool partition_log_lacks_producers(const struct partition_log *log);
+/* Whether the log is tiered, has rebuilt its producers from batches that start above offset 0, and has not grown since:
+ * a crash came before the file, or the file is damaged. */
+bool partition_log_forgot_producers(const struct partition_log *log);
+/* For such a log, while it is detached: adds the earlier producers from a leader's or a manifest's `contents`, unless
+ * those are corrupt. Maintenance writes the file later, because the disk may still be full. */
+void partition_log_recall_producers(struct partition_log *log, struct bytes contents);
 /* With `keep` the log writes that file even if its config is not tiered: a follower's metadata may be behind. */
 void partition_log_keep_producers(struct partition_log *log, bool keep);
 /* Appends at most `size_max` bytes for a follower whose log starts at `offset`. If more would be needed, the oldest

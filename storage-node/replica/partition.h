@@ -304,7 +304,7 @@ static inline bool partition_is_elected(const struct partition *partition)
     return partition->role.leader || partition->progress.yielding;
 }
 /* Whether the partition is online and elected, and its log does not continue the uploaded records. The store wins:
- * maintenance restarts the log at the remote end. */
+ * maintenance restarts the log at the remote end. One that has only forgotten producers gets those, and is kept. */
 bool partition_must_restart(const struct partition *partition);
 /* Leading: whether uploaded transactions have lost their markers with the log after the remote end. Appends fail until
  * storage-node/tier has written them again, because a producer's next marker would otherwise decide them. */

@@ -75,3 +75,8 @@ bool remote_log_contradicts(const struct remote_log *remote, const struct partit
 
     return epoch >= 0 && remote->pointer.last_epoch >= 0 && epoch != remote->pointer.last_epoch;
 }
+
+bool remote_log_has_forgotten_producers(const struct remote_log *remote, const struct partition_log *log)
+{
+    return remote_log_exists(remote) && remote->pointer.has_producers && partition_log_forgot_producers(log);
+}

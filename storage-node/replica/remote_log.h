@@ -44,5 +44,7 @@ int64_t remote_log_start_offset(const struct remote_log *remote, struct log_star
 /* Whether `log` does not continue the uploaded records: it ends before they do, has another leader epoch there, or
  * is empty there and does not know their producers. */
 bool remote_log_contradicts(const struct remote_log *remote, const struct partition_log *log);
+/* Whether `log` has forgotten producers that the manifest has. */
+bool remote_log_has_forgotten_producers(const struct remote_log *remote, const struct partition_log *log);
 
 #endif

@@ -500,3 +500,42 @@ void producer_state_restore(struct producer_state *state, const struct producer 
         producer_open(state, producer, restored->txn_first_offset);
     }
 }
+
+static void producer_prepend(struct producer *producer, const struct producer_batch *batch)
+{
+    const struct producer_batch *oldest = &producer->batches[0];
+
+    if (producer->batch_count == 0 ||
+        (producer->batch_count < PRODUCER_WINDOW && batch->last_offset < oldest->last_offset &&
+         batch->last_sequence == sequence_add(oldest->last_sequence, -oldest->offset_delta - 1))) {
+        memmove(producer->batches + 1, producer->batches, producer->batch_count * sizeof(*batch));
+        producer->batches[0] = *batch;
+        producer->batch_count++;
+    }
+}
+
+void producer_state_prepend(struct producer_state *state, const struct producer_state *earlier, int64_t offset)
+{
+    const struct producer *source;
+
+    for (size_t at = 0; (source = map_next(&earlier->producers, &at)) != NULL;) {
+        if (source->batch_count == 0 || source->batches[0].last_offset >= offset) {
+            continue;
+        }
+        if (producer_find(state, source->id) == NULL) {
+            struct producer bare = *source;
+
+            bare.batch_count = 0;
+            bare.txn_first_offset = OFFSET_NONE;
+            bare.last_marker = OFFSET_NONE - offset; /* as from a snapshot at `offset` */
+            producer_state_restore(state, &bare);
+        }
+        struct producer *producer = producer_find(state, source->id);
+
+        for (int i = source->batch_count - 1; i >= 0 && producer->epoch == source->epoch; i--) {
+            if (source->batches[i].last_offset < offset) {
+                producer_prepend(producer, &source->batches[i]);
+            }
+        }
+    }
+}

@@ -135,5 +135,8 @@ int64_t producer_state_first_open(const struct producer_state *state);
 
 /* Adds an entry from a snapshot; several of one producer come oldest first. */
 void producer_state_restore(struct producer_state *state, const struct producer *producer);
+/* Adds the batches of `earlier` that end below `offset`, if their producer is unknown or they directly precede its
+ * window. Changes no known producer's epoch or transaction. */
+void producer_state_prepend(struct producer_state *state, const struct producer_state *earlier, int64_t offset);
 
 #endif

@@ -136,8 +136,9 @@ static void replica_set_sweep_producers(struct replica_set *set, int64_t now_ms)
 static void replica_set_restart_at_remote_end(struct replica_set *set, struct partition *partition)
 {
     const struct tier_pointer *pointer = &partition->role.remote->pointer;
-    struct replica_cut cut = {.offset = pointer->end_offset, .restart = true};
     const int64_t end = partition_log_end_offset(partition->log);
+    const bool restart = remote_log_contradicts(partition->role.remote, partition->log);
+    struct replica_cut cut = {.offset = restart ? pointer->end_offset : end, .restart = restart};
     const bool blank = partition_log_is_blank(partition->log) ||
                        (end == cut.offset && partition_log_start_offset(partition->log) == end);
     struct buffer producers = {0};
@@ -151,7 +152,7 @@ static void replica_set_restart_at_remote_end(struct replica_set *set, struct pa
     const bool begun = replica_set_cut(set, partition, &cut);
 
     buffer_deinit(&producers);
-    if (!begun || blank) {
+    if (!begun || !restart || blank) {
         return; /* a restored or undeleted partition begins empty, and loses nothing */
     }
     set->host.tally.remote_restarts++;

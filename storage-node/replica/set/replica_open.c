@@ -167,6 +167,8 @@ static void replica_cut_work(struct replica_job *job)
     }
     if (job->status == STATUS_OK && job->adopted.size > 0 && partition_log_lacks_producers(job->log)) {
         job->status = partition_log_adopt_producers(job->log, buffer_bytes(&job->adopted));
+    } else if (job->status == STATUS_OK && job->adopted.size > 0 && partition_log_forgot_producers(job->log)) {
+        partition_log_recall_producers(job->log, buffer_bytes(&job->adopted));
     }
     if (job->status == STATUS_OK && job->cut.purged_end > 0) {
         job->status = partition_log_inherit_purge(job->log, job->cut.purged_end, job->cut.purged_epoch);

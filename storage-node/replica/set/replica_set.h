@@ -209,7 +209,7 @@ struct replica_cut {
     bool restart;
     int64_t purged_end; /* with `restart`: inherited from the leader of `purged_epoch` (replica_purge.h); 0: none */
     int32_t purged_epoch;
-    /* With `restart`: for the log to adopt (earlier_producers.h); size 0: none. Borrowed for the call. */
+    /* For the log to adopt or recall (earlier_producers.h); size 0: none. Borrowed for the call. */
     struct bytes producers;
     bool renew; /* nothing is cut: the log is closed and opened anew, a leader's too */
     bool reindex; /* with `renew`: rebuilding its damaged indexes is enough */

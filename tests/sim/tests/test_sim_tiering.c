@@ -504,6 +504,42 @@ static void a_leader_that_restarts_at_the_remote_end_recognizes_a_retry(void **s
     assert_int_equal(send_record(7, 1), 1);
 }
 
+#define KEPT_SEGMENT "/data/events-0/00000000000000000002"
+
+/* As after a crash on a disk that was too full for both files. The leader uses the manifest; its followers ask it. */
+static void replicas_with_records_recall_their_earlier_producers(void **state)
+{
+    (void)state;
+    assert_int_equal(send_record(7, 0), 0);
+    assert_int_equal(send_record(8, 0), 1);
+    wait_ns(SETTLE_NS);
+    expect_starts(0, 2);
+    configure(CONFIG_TOPIC, "local.retention.ms", "-2");
+    set_store_down(true);
+    assert_int_equal(send_record(8, 1), 2);
+    for (unsigned i = 0; i < NODES; i++) {
+        sim_process_crash(node(i), SIM_KILL);
+        assert_int_equal(disk_remove(sim_disk(node(i)), KEPT_SEGMENT ".producers"), STATUS_OK);
+        assert_int_equal(disk_remove(sim_disk(node(i)), KEPT_SEGMENT ".snapshot"), STATUS_OK);
+        sim_process_start(node(i));
+    }
+    set_store_down(false);
+    wait_ns(2 * SETTLE_NS);
+    assert_int_equal(row().isr_count, NODES);
+    for (unsigned i = 0; i < NODES; i++) {
+        assert_int_equal(partition_log_producer_count(replica(i)->log), 2);
+        assert_int_equal(partition_log_end_offset(replica(i)->log), 3);
+        assert_int_equal(disk_file_size(sim_disk(node(i)), KEPT_SEGMENT ".producers", &(uint64_t){0}), STATUS_OK);
+    }
+    for (int leaders = 0; leaders < 2; leaders++) {
+        assert_int_equal(send_record(7, 0), 0);
+        assert_int_equal(send_record(8, 0), 1);
+        assert_int_equal(send_record(8, 1), 2);
+        restart(leader_index(), SIM_KILL);
+    }
+    assert_int_equal(send_record(8, 2), 3);
+}
+
 #define MANY_PRODUCERS 25000
 
 /* As if each had written the first batch: sending that many would take too long. */
@@ -810,6 +846,7 @@ int main(int count, char **arguments)
         TEST(a_new_replica_knows_open_transactions_and_recent_batches),
         TEST(the_store_wins_an_unclean_election),
         TEST(a_leader_that_restarts_at_the_remote_end_recognizes_a_retry),
+        TEST(replicas_with_records_recall_their_earlier_producers),
         TEST(a_manifest_has_all_of_many_producers),
         TEST(a_producer_continues_on_a_replica_that_has_only_its_marker),
         TEST(a_mirror_of_an_undeleted_topic_gets_the_lost_commit_marker),
