@@ -116,6 +116,12 @@ static bool decode_part(struct record_view *view, const struct placed_record *pl
     if (view->decoded[part].problem.size > 0) {
         report_reason(view, placed, part);
     }
+    if (view->decoded[part].doubt.size > 0 && !view->told_doubt[part]) {
+        view->told_doubt[part] = true;
+        cli_note("warning: the %s of %.*s-%d@%" PRId64 " is ambiguous, as later ones may be: %.*s",
+                 part == RECORD_KEY ? "key" : "value", STRING_ARGS(placed->topic), placed->partition,
+                 placed->record->offset, STRING_ARGS(view->decoded[part].doubt));
+    }
     if (view->decoded[part].unverified && !view->told_unverified) {
         view->told_unverified = true;
         cli_note("warning: %.*s-%d@%" PRId64 " is decoded with the file, not with the schema that it names; if they "

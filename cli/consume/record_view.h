@@ -25,6 +25,7 @@ struct record_view {
     bool told_more_reasons;
     bool told_unsearched;
     bool told_unverified;
+    bool told_doubt[RECORD_PARTS];
     bool suggests_decoding; /* the output is a terminal, and --decode has not been suggested yet */
     struct arena arena;
     struct decoded decoded[RECORD_PARTS];

@@ -156,6 +156,7 @@ void process_write_decoded(struct writer *out, const struct decoded *decoded)
     process_write_text(out, decoded->json);
     process_write_text(out, decoded->name);
     process_write_text(out, decoded->problem);
+    process_write_text(out, decoded->doubt);
     write_uuid(out, decoded->guid);
     write_int32(out, decoded->id);
     write_int8(out, (int8_t)decoded->type);
@@ -170,6 +171,7 @@ void process_read_decoded(struct reader *in, struct decoded *decoded)
     decoded->json = process_read_text(in);
     decoded->name = process_read_text(in);
     decoded->problem = process_read_text(in);
+    decoded->doubt = process_read_text(in);
     decoded->guid = read_uuid(in);
     decoded->id = read_int32(in);
     decoded->type = (enum schema_type)process_read_enum(in, SCHEMA_UNKNOWN);
@@ -255,6 +257,7 @@ void process_omit_json(struct decoded *decoded)
 {
     decoded->json = STRING_NULL;
     decoded->name = STRING_NULL;
+    decoded->doubt = STRING_NULL;
     decoded->problem = STRING("its decoded form is too large to show here");
     decoded->form = DECODED_RAW;
 }

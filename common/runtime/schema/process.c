@@ -323,7 +323,7 @@ static enum status finish_chunk(struct schema_process *process, const struct pro
 
             process_read_decoded(&in, decoded);
             if (!keep_text(&decoded->json, call->arena) || !keep_text(&decoded->name, call->arena) ||
-                !keep_text(&decoded->problem, call->arena)) {
+                !keep_text(&decoded->problem, call->arena) || !keep_text(&decoded->doubt, call->arena)) {
                 process_omit_json(decoded);
             }
         }

@@ -192,7 +192,9 @@ struct string codec_excerpt(struct codec *codec, const struct record *record, en
     }
     buffer_clear(&state->json);
     if (schema->parsed == NULL || schema->rule_encodes || selection->count == 0 ||
-        (schema->type == SCHEMA_PROTOBUF && !schema_frame_take_indexes(&frame, &indexes)) ||
+        (schema->type == SCHEMA_PROTOBUF &&
+         (!schema_frame_take_indexes(&frame, &indexes) ||
+          protobuf_settle_indexes(schema->parsed, frame.payload, STRING_NULL, &indexes).data != NULL)) ||
         schema->format->decode(schema->parsed, &indexes, frame.payload, selection, &state->json, &state->problem) !=
             STATUS_OK) {
         return STRING_NULL;
@@ -213,7 +215,14 @@ static bool decode_by_schema(struct codec_part *part, const struct parsed_schema
         return false;
     }
     const struct message_indexes *indexes = schema == &part->given && part->message.count > 0 ? &part->message : &named;
+    struct string rival = STRING_NULL;
 
+    if (indexes == &named && named.count > 1) {
+        const struct string preferred =
+            part->message.count > 0 ? part->given.format->name(part->given.parsed, &part->message) : STRING_NULL;
+
+        rival = protobuf_settle_indexes(schema->parsed, rest.payload, preferred, &named);
+    }
     buffer_clear(&part->json);
     if (schema->format->decode(schema->parsed, indexes, rest.payload, NULL, &part->json, problem) != STATUS_OK) {
         return false;
@@ -224,6 +233,12 @@ static bool decode_by_schema(struct codec_part *part, const struct parsed_schema
         buffer_clear(&part->name);
         json_append_raw(&part->name, name);
         decoded->name = text_of_buffer(&part->name);
+    }
+    if (rival.data != NULL) {
+        schema_fail(&part->problem, STATUS_INVALID,
+                    "it is %.*s if Java's serializer wrote it, but %.*s if Python's did; to choose, give the schema "
+                    "as a file and name the message", STRING_ARGS(name), STRING_ARGS(rival));
+        decoded->doubt = string_of(part->problem.text);
     }
     decoded->form = DECODED_SCHEMA;
     return true;
@@ -291,6 +306,14 @@ static void decode_by_named(struct codec *codec, enum record_part which, const s
     decoded->problem = string_of(part->problem.text);
 }
 
+/* Producers hardly ever use a registry for the key alone. */
+static bool has_plain_value(const struct record *record)
+{
+    struct schema_frame frame;
+
+    return record->value.data != NULL && schema_frame_read(record, RECORD_VALUE, &frame) == STATUS_NOT_FOUND;
+}
+
 /* For a part that may_be_integer: takes back what decode_by_named has found, unless the schema is the topic's. */
 static void rule_out_chance(struct codec *codec, const struct record *record, enum record_part which,
                             const struct schema_frame *frame, struct decoded *decoded)
@@ -307,6 +330,8 @@ static void rule_out_chance(struct codec *codec, const struct record *record, en
     }
     if (relation == RELATION_FOREIGN && which == RECORD_KEY) {
         *decoded = (struct decoded){.type = SCHEMA_UNKNOWN};
+    } else if (relation == RELATION_SHARED && (which == RECORD_VALUE || !has_plain_value(record))) {
+        decoded->doubt = STRING("it may also be an integer of 8 bytes, because its schema's subject names no topic");
     } else if (relation != RELATION_OWN && fits) {
         schema_fail(problem, STATUS_INVALID,
                     "it may be an integer: it fits schema %d, which is not known to be this topic's; to decode it, "

@@ -36,6 +36,7 @@ struct decoded {
     struct string json;    /* one value, for json_verbatim; null for DECODED_RAW */
     struct string name;    /* of the Avro record or Protobuf message; may be null */
     struct string problem; /* why the schema that is named or given did not decode it; else null */
+    struct string doubt;   /* for DECODED_SCHEMA: what else the bytes may mean; null if nothing */
     struct uuid guid;      /* zero unless the record names its schema by GUID */
     int32_t id;            /* SCHEMA_ID_NONE if the record names no schema, or an unknown GUID */
     enum schema_type type; /* SCHEMA_UNKNOWN if neither a schema nor a JSON payload was found */

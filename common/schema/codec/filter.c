@@ -276,7 +276,7 @@ static enum filter_result test_comparison(struct filter *filter, size_t index, c
         filter->findings[index] |= evaluation.findings & MET_FIELD;
         return holds && !by_absence && !evaluation.undecided ? FILTER_TRUE : FILTER_UNKNOWN;
     }
-    filter->findings[index] = evaluation.findings | MET_RECORD;
+    filter->findings[index] = evaluation.findings | MET_RECORD | (input->doubtful ? MET_DOUBT : 0);
     return holds ? FILTER_TRUE : FILTER_FALSE;
 }
 

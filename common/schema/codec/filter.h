@@ -23,7 +23,8 @@ enum filter_source {
 struct filter_input {
     struct string text;
     enum filter_source source;
-    bool partial; /* the part did not decode, so only what is found in it counts */
+    bool partial;  /* the part did not decode, so only what is found in it counts */
+    bool doubtful; /* the part may also be read in another way */
 };
 
 enum filter_result { FILTER_FALSE = -1, FILTER_UNKNOWN = 0, FILTER_TRUE = 1 };

@@ -213,6 +213,16 @@ static struct filter_node *parse_group(struct filter_parser *parser)
     return node;
 }
 
+/* A word with && or ||, or in the quotation marks U+2018 to U+201F, which some keyboards substitute. */
+static bool has_foreign_syntax(const struct filter_literal *literal)
+{
+    const struct string text = literal->text;
+
+    return !literal->quoted && text.size > 2 &&
+           (memmem(text.data, text.size, "&&", 2) != NULL || memmem(text.data, text.size, "||", 2) != NULL ||
+            (string_starts_with(text, STRING("\xe2\x80")) && ((uint8_t)text.data[2] & 0xf8U) == 0x98));
+}
+
 static struct filter_node *add_comparison(struct filter_parser *parser, const struct comparison *comparison)
 {
     struct filter *filter = parser->filter;
@@ -224,6 +234,7 @@ static struct filter_node *add_comparison(struct filter_parser *parser, const st
     struct filter_node *node = arena_need(parser->arena, 1, sizeof(*node));
 
     node->comparison = filter->count;
+    filter->findings[filter->count] = has_foreign_syntax(&comparison->literal) ? MET_FOREIGN_SYNTAX : 0;
     filter->comparisons[filter->count++] = *comparison;
     return node;
 }

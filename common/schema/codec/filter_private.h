@@ -29,7 +29,9 @@ enum filter_finding {
     MET_EPOCH_FIELD = 1 << 13,
     MET_HIDDEN_FIELD = 1 << 14, /* `value` was the whole value, which has a field of that name */
     MET_NULL_KEY = 1 << 15,
-    MET_LAST = MET_NULL_KEY,
+    MET_DOUBT = 1 << 16,
+    MET_FOREIGN_SYNTAX = 1 << 17, /* set by the parser */
+    MET_LAST = MET_FOREIGN_SYNTAX,
 };
 
 /* The right side of a comparison, in each way that it can be read. */

@@ -94,6 +94,12 @@ static struct string describe_finding(struct filter *filter, const struct compar
     case MET_EPOCH_FIELD:
         return arena_format(arena, "%.*s is a number and is read as the time since 1970",
                             STRING_ARGS(comparison->field));
+    case MET_FOREIGN_SYNTAX:
+        return arena_format(arena, "%.*s is read as one word; a filter uses \"and\", \"or\" and straight double quotes",
+                            STRING_ARGS(literal->text));
+    case MET_DOUBT:
+        return arena_format(arena, "%.*s was compared in ambiguous records; read them without a filter to see why",
+                            STRING_ARGS(comparison->field));
     case MET_HIDDEN_FIELD:
         return STRING("value stands for the whole value here; for the field of that name, write value.value");
     default:

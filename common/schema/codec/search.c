@@ -1,7 +1,9 @@
 /* See search.h. */
 #include "common/schema/codec/search.h"
 
+#include "common/base/endian.h"
 #include "common/base/memory.h"
+#include "common/json/json_text.h"
 #include "common/schema/codec/json_scan.h"
 
 struct search_text {
@@ -113,8 +115,17 @@ static bool has_header(struct search *search, const struct record *record, struc
     return false;
 }
 
-static bool decodes_to_exact_key(struct search *search, struct string json)
+static bool decodes_to_exact_key(struct search *search, struct bytes key, const struct decoded *decoded)
 {
+    const struct string json = decoded->json;
+
+    if (decoded->doubt.size > 0 && key.size == sizeof(int64_t)) {
+        buffer_clear(&search->scratch);
+        json_append_int64(&search->scratch, load_i64(key.data));
+        if (bytes_equal(buffer_bytes(&search->scratch), search->exact_key)) {
+            return true;
+        }
+    }
     if (json.size >= 2 && json.data[0] == '"' &&
         string_equal(json_unescape((struct string){json.data + 1, json.size - 2}, &search->scratch),
                      text_of_bytes(search->exact_key))) {
@@ -138,7 +149,7 @@ static bool looks_like_json(struct string text)
 
 struct filter_input search_input(struct bytes raw, const struct decoded *decoded)
 {
-    struct filter_input input = {.text = decoded->json, .source = FILTER_JSON};
+    struct filter_input input = {.text = decoded->json, .source = FILTER_JSON, .doubtful = decoded->doubt.size > 0};
 
     if (raw.data == NULL) {
         input.text = STRING("null");
@@ -180,9 +191,9 @@ static enum search_verdict test_part(struct search *search, struct codec *codec,
     if (search->filtered[part] && codec != NULL) {
         /* Most records fail the filter, and the members that it names are enough to see that. */
         const struct string excerpt = codec_excerpt(codec, record, part, &search->selections[part]);
+        const struct filter_input input = {.text = excerpt, .source = FILTER_EXCERPT};
 
-        if (excerpt.size > 0 && looks_like_json(excerpt) &&
-            filter_test(search->filter, part, &(struct filter_input){excerpt, FILTER_EXCERPT, false}) == FILTER_FALSE) {
+        if (excerpt.size > 0 && looks_like_json(excerpt) && filter_test(search->filter, part, &input) == FILTER_FALSE) {
             return SEARCH_MISS;
         }
     }
@@ -192,7 +203,7 @@ static enum search_verdict test_part(struct search *search, struct codec *codec,
     } else {
         undecoded = schema_frame_read(record, part, &frame) != STATUS_NOT_FOUND;
     }
-    const bool found = (exact || decodes_to_exact_key(search, decoded.json)) &&
+    const bool found = (exact || decodes_to_exact_key(search, bytes, &decoded)) &&
                        (missing == NULL || (json_contains(decoded.json, missing->text, &search->scratch) &&
                                             first_missing_text(search, missing->next, raw, decoded.json) == NULL));
 

@@ -141,6 +141,7 @@ enum topic_relation topic_subjects_relate(struct topic_subjects *subjects, const
     }
     struct id_subjects *found = subjects_of(subjects, id);
     bool own = found->own_epoch[part] == subjects->epoch;
+    bool shared = false;
 
     for (size_t i = 0; !own && i < found->versions.reference_count; i++) {
         const struct string subject = found->versions.references[i].subject;
@@ -150,13 +151,15 @@ enum topic_relation topic_subjects_relate(struct topic_subjects *subjects, const
             schema_name_split(subject, '-', name, &topic)) {
             own = comes_from(subjects, record, part, topic);
         } else {
-            /* A subject that names no topic, such as a record's name, serves all of them. */
-            own = !schema_name_split(subject, '-', string_of(other), &topic);
+            shared = shared || !schema_name_split(subject, '-', string_of(other), &topic);
         }
     }
     if (own) {
         found->own_epoch[part] = subjects->epoch;
         return RELATION_OWN;
+    }
+    if (shared) {
+        return RELATION_SHARED;
     }
     return found->versions.reference_count > 0 ? RELATION_FOREIGN : RELATION_UNKNOWN;
 }

@@ -5,7 +5,8 @@
 
 #include "common/schema/codec/cache.h"
 
-enum topic_relation { RELATION_UNKNOWN, RELATION_OWN, RELATION_FOREIGN };
+/* RELATION_SHARED: the schema has a subject that names no topic, such as a record's name, so any topic may use it. */
+enum topic_relation { RELATION_UNKNOWN, RELATION_OWN, RELATION_SHARED, RELATION_FOREIGN };
 
 struct topic_subjects {
     struct schema_cache *cache;

@@ -3,7 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
-#include "common/schema/protobuf/model.h"
+#include "common/schema/protobuf/fields.h"
 
 struct message_search {
     struct string name;
@@ -96,7 +96,7 @@ static enum status find_message(void *parsed, struct string name, struct message
 }
 
 /* A descriptor has a nested message for each map. Confluent's Java classes count only the messages that the text
- * declares. An index beyond those is from a serializer that counted in the descriptor. */
+ * declares. */
 static const struct protobuf_message *nested_at(const struct protobuf_message *parent, uint32_t index)
 {
     uint32_t declared = 0;
@@ -106,7 +106,7 @@ static const struct protobuf_message *nested_at(const struct protobuf_message *p
             return parent->nested[i];
         }
     }
-    return index < parent->nested_count && !parent->nested[index]->is_map_entry ? parent->nested[index] : NULL;
+    return NULL;
 }
 
 static const struct protobuf_message *message_at(const struct protobuf_schema *schema,
@@ -118,6 +118,58 @@ static const struct protobuf_message *message_at(const struct protobuf_schema *s
         message = nested_at(message, indexes->at[i]);
     }
     return message;
+}
+
+/* The message that the indexes name if the entry types of maps count too. */
+static const struct protobuf_message *descriptor_at(const struct protobuf_schema *schema,
+                                                    const struct message_indexes *indexes)
+{
+    const struct protobuf_message *message = &schema->file;
+
+    for (uint32_t i = 0; i < indexes->count && message != NULL; i++) {
+        message = indexes->at[i] < message->nested_count ? message->nested[indexes->at[i]] : NULL;
+    }
+    return message != NULL && !message->is_map_entry ? message : NULL;
+}
+
+/* Stricter than decoding, which accepts fields that the message lacks. */
+static bool has_written(struct protobuf_schema *schema, const struct protobuf_message *message, struct bytes payload)
+{
+    struct schema_problem ignored;
+    struct buffer scratch = {0};
+    bool fits = occurrences_push(&scratch, payload) == STATUS_OK;
+
+    for (size_t i = 0; fits && i < occurrence_count(&scratch); i++) {
+        fits = protobuf_field_numbered(message, occurrence_at(&scratch, i)->number) != NULL;
+    }
+    buffer_clear(&scratch);
+    fits = fits && protobuf_decode(schema, message, payload, NULL, &scratch, &ignored) == STATUS_OK;
+    buffer_deinit(&scratch);
+    return fits;
+}
+
+struct string protobuf_settle_indexes(void *parsed, struct bytes payload, struct string preferred,
+                                      struct message_indexes *indexes)
+{
+    const struct protobuf_message *rival = indexes->count > 1 ? descriptor_at(parsed, indexes) : NULL;
+    const struct protobuf_message *declared = rival != NULL ? message_at(parsed, indexes) : NULL;
+    struct schema_problem ignored;
+
+    if (rival == declared) {
+        return STRING_NULL;
+    }
+    bool rival_wins = declared == NULL || has_written(parsed, rival, payload);
+
+    if (declared != NULL && rival_wins == has_written(parsed, declared, payload)) {
+        rival_wins = string_equal(rival->name, preferred);
+        if (!rival_wins && !string_equal(declared->name, preferred)) {
+            return rival->name;
+        }
+    }
+    if (rival_wins) {
+        (void)find_message(parsed, rival->name, indexes, &ignored);
+    }
+    return STRING_NULL;
 }
 
 static struct string message_name(void *parsed, const struct message_indexes *indexes)

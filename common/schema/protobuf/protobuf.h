@@ -18,6 +18,12 @@
 
 extern const struct schema_format PROTOBUF_FORMAT;
 
+/* The format counts nested messages as Confluent's Java serializer does, but the Python one also counts the entry types
+ * of maps. If a record's *indexes thus name two messages, sets them to the one that alone fits the payload, or else has
+ * the full name `preferred`. If neither decides, they stay, and the other message's name is returned; else null. */
+struct string protobuf_settle_indexes(void *parsed, struct bytes payload, struct string preferred,
+                                      struct message_indexes *indexes);
+
 /* Appends the JSON of a message without its schema: an object whose names are field numbers. Returns false, and appends
  * nothing, if `payload` is empty, is no message, or needs more than SCHEMA_OUTPUT_MAX bytes. */
 MUST_USE bool protobuf_decode_fields(struct bytes payload, struct buffer *out);

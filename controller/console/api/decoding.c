@@ -220,6 +220,9 @@ static void write_decoded(struct json_writer *json, const char *name, const stru
     json_member_known(json, "schema_id", decoded->id != SCHEMA_ID_NONE ? decoded->id : UNKNOWN);
     json_member_text(json, "schema_guid", uuid_is_zero(decoded->guid) ? NULL : schema_guid_format(decoded->guid, guid));
     json_member_bool(json, "in_header", decoded->in_header);
+    if (decoded->doubt.size > 0) {
+        json_member_string(json, "doubt", decoded->doubt);
+    }
     if (decoded->unverified) {
         json_member_bool(json, "unverified", true);
     }

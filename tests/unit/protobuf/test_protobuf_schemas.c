@@ -169,6 +169,7 @@ static void messages_are_found_by_name_and_by_indexes(void **state UNUSED)
     assert_true(string_is(PROTOBUF_FORMAT.name(schema, &found), "p.B.X"));
     /* A writer that counts the map's entry. */
     found.at[1] = 2;
+    assert_null(protobuf_settle_indexes(schema, bytes_of("", 0), STRING_NULL, &found).data);
     assert_true(string_is(PROTOBUF_FORMAT.name(schema, &found), "p.B.X"));
     found.at[1] = 3;
     assert_null(PROTOBUF_FORMAT.name(schema, &found).data);

@@ -248,7 +248,10 @@ static void eight_bytes_are_decoded_only_with_a_schema_of_the_topic(void **state
     assert_null(decode(w, RECORD_KEY, BYTES(PREFIX("\5") "\0\0\0"), DECODED_INTEGER, "83886080").problem.data);
     assert_null(decode(w, RECORD_KEY, BYTES(PREFIX("\x10") "\0\0\0"), DECODED_INTEGER, "268435456").problem.data);
     assert_mentions(decode(w, RECORD_VALUE, both, DECODED_RAW, "").problem.data, "may be an integer");
-    decode(w, RECORD_KEY, BYTES(PREFIX("\7") "\4ab"), DECODED_SCHEMA, "'ab'");
+    assert_mentions(decode(w, RECORD_KEY, BYTES(PREFIX("\7") "\4ab"), DECODED_SCHEMA, "'ab'").doubt.data, "integer");
+    codec_decode(w->codec, &(struct record){.key = BYTES(PREFIX("\7") "\4ab"), .value = BYTES("plain")}, RECORD_KEY,
+                 &decoded);
+    assert_true(decoded.form == DECODED_INTEGER && decoded.problem.size > 0);
     codec_set_topic(w->codec, STRING("west.cars"));
     decode(w, RECORD_KEY, both, DECODED_SCHEMA, "'ab'");
     codec_set_topic(w->codec, STRING("cars"));
@@ -273,6 +276,26 @@ static void the_registered_schema_wins_over_a_file(void **state)
     assert_true(bytes_equal(encoded.data, BYTES(PREFIX("\5") "\2")));
     assert_int_equal(give(w, "", PROTO_SCHEMA, "B"), STATUS_OK);
     decode(w, RECORD_VALUE, BYTES(PREFIX("\2") "\0\x08\x05"), DECODED_SCHEMA, "{'x':5}");
+}
+
+static void an_index_after_a_map_may_name_two_messages(void **state)
+{
+    const char *text = "syntax='proto3'; message Door { map<int32, int32> m = 1;"
+                       "message Open { int32 o = 1; bool wide = 2; } message Shut { int32 s = 1; bool locked = 3; } }";
+    const struct bytes either = BYTES(PREFIX("\5") "\4\0\2\x08\x07");
+    const struct bytes open = BYTES(PREFIX("\5") "\4\0\2\x10\x01");
+    const struct bytes shut = BYTES(PREFIX("\5") "\4\0\2\x18\x01");
+    const struct schema_selection selection = {.names = {STRING("wide")}, .count = 1};
+    struct world *w = *state;
+
+    put_schema(&w->schemas, "doors", 1, 5, text, ",'schemaType':'PROTOBUF'");
+    assert_null(decode(w, RECORD_VALUE, open, DECODED_SCHEMA, "{'o':0,'wide':true}").doubt.data);
+    assert_null(decode(w, RECORD_VALUE, shut, DECODED_SCHEMA, "{'s':0,'locked':true}").doubt.data);
+    assert_mentions(decode(w, RECORD_VALUE, either, DECODED_SCHEMA, "{'s':7,'locked':false}").doubt.data, "Door.Open");
+    assert_text(codec_excerpt(w->codec, &(struct record){.value = open}, RECORD_VALUE, &selection), "{\"wide\":true}");
+    assert_null(codec_excerpt(w->codec, &(struct record){.value = either}, RECORD_VALUE, &selection).data);
+    assert_int_equal(give(w, "", text, "Open"), STATUS_OK);
+    assert_null(decode(w, RECORD_VALUE, either, DECODED_SCHEMA, "{'o':7,'wide':false}").doubt.data);
 }
 
 static void avro_files_may_have_comments(void **state)
@@ -390,6 +413,7 @@ int main(void)
         TEST(a_given_schema_reads_records_with_and_without_framing),
         TEST(eight_bytes_are_decoded_only_with_a_schema_of_the_topic),
         TEST(the_registered_schema_wins_over_a_file),
+        TEST(an_index_after_a_map_may_name_two_messages),
         TEST(avro_files_may_have_comments),
         TEST(encoding_keeps_the_type),
         TEST(rules_that_transform_are_not_skipped),

@@ -340,8 +340,8 @@ static void append_visited(void *context, struct string value)
 
 static void listed_fields_are_visited(void **state)
 {
-    const struct filter_input input = {quoted(&schemas, "{'a':[{'b':{'int':1}},{},{'b':[2]}],'value':3}"), FILTER_AVRO,
-                                       false};
+    const struct filter_input input = {.text = quoted(&schemas, "{'a':[{'b':{'int':1}},{},{'b':[2]}],'value':3}"),
+                                       .source = FILTER_AVRO};
     struct schema_problem problem;
     struct filter *filter = NULL;
     struct buffer seen = {0};
@@ -361,10 +361,42 @@ static void listed_fields_are_visited(void **state)
     buffer_deinit(&seen);
 }
 
+static void an_ambiguous_key_is_found_or_reported(void **state UNUSED)
+{
+    const struct record record = {.key = BYTES(PREFIX("\2") "\4ab")};
+    struct schema_problem problem;
+    struct search *search = NULL;
+
+    codec_set_topic(codec, STRING("trips"));
+    assert_int_equal(verdict((struct search_terms){.exact_key = BYTES("ab")}, record), SEARCH_MATCH);
+    assert_int_equal(verdict((struct search_terms){.exact_key = BYTES("33841506")}, record), SEARCH_MATCH);
+    assert_int_equal(search_create(&(struct search_terms){.filter = STRING("key = cd")}, &search, &problem), STATUS_OK);
+    assert_int_equal(search_test(search, codec, &record), SEARCH_MISS);
+    assert_mentions(filter_take_notice(search_filter(search)).data, "ambiguous");
+    search_destroy(search);
+    codec_set_topic(codec, STRING(""));
+}
+
+static void syntax_inside_a_word_is_reported(void **state UNUSED)
+{
+    static const char *const filters[] = {"a = \"x&&y\"", "a=x&&b<2", "a=x||a=y", "a = \xe2\x80\x9cx\xe2\x80\x9d"};
+    struct schema_problem problem;
+
+    for (size_t i = 0; i < ARRAY_COUNT(filters); i++) {
+        struct filter *filter = NULL;
+
+        assert_int_equal(filter_add(&filter, string_of(filters[i]), &problem), STATUS_OK);
+        assert_int_equal(filter_take_notice(filter).size > 0, i > 0);
+        filter_destroy(filter);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(filters_compare_fields),
+        cmocka_unit_test(syntax_inside_a_word_is_reported),
+        cmocka_unit_test(an_ambiguous_key_is_found_or_reported),
         cmocka_unit_test(malformed_filters_are_explained),
         cmocka_unit_test(what_is_not_comparable_or_assumed_is_said),
         cmocka_unit_test(the_branch_of_a_union_may_be_named_or_left_out),
