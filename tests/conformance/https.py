@@ -124,6 +124,9 @@ def a_request_reloads_the_certificate(cluster):
         expect_in('another path', 'reloads by itself', alter(api, cluster.path('ca.pem'))[1])
         expect('the same path', 0, alter(api, store)[0])
         expect('the certificate', certificate, ssl.get_server_certificate(('127.0.0.1', cluster.port(NODE, 2))))
+        for event in ('change_failure', 'change'):
+            expect_in('the audit record', 'ssl.keystore.location',
+                      str(cluster.await_record(NODE, event=event, api=api, principal='User:member')))
 
 
 def generate_says_what_to_set(cluster):

@@ -3,6 +3,7 @@
  * without them: nothing is stored that could contradict the file later. The controllers refuse any other value. */
 #include "common/config/tls_config.h"
 #include "common/metadata/image.h"
+#include "common/rpc/server/audit/audit.h"
 #include "common/rpc/server/auth/authorizer.h"
 #include "common/rpc/server/error_response.h"
 #include "common/security/keystore.h"
@@ -22,6 +23,10 @@ struct reload {
     struct rpc_request *request;
     bool *named;         /* for each of the node's listeners */
     const char *problem; /* NULL: the files of all named listeners are in use */
+    /* The resource's configs. The first `forwarded` go to the controllers, but this node's audit log gets them all. */
+    int32_t *configs_count;
+    int32_t forwarded;
+    int32_t all;
 };
 
 /* NULL unless the resource is this node and the client may alter it. Others must not learn which values are right. */
@@ -66,13 +71,21 @@ static bool reload_take(struct reload *reload, struct string name, struct string
     return false;
 }
 
+static void restore_configs(struct rpc_request *request UNUSED, void *context)
+{
+    const struct reload *reload = context;
+
+    *reload->configs_count = reload->all;
+}
+
 /* On the request's own loop. */
 static void reload_finish(struct rpc_request *request)
 {
-    const struct reload *reload = request->handler_state;
+    struct reload *reload = request->handler_state;
 
     if (reload->problem == NULL) {
-        forward_and_amend(request, NULL, NULL);
+        *reload->configs_count = reload->forwarded;
+        forward_and_amend(request, restore_configs, reload);
         return;
     }
     rpc_answer_failure(request, ERROR_INVALID_CONFIG, reload->problem);
@@ -105,10 +118,16 @@ static void reload_files(struct rpc_request *request)
 }
 
 /* Also for validate_only: the node would load the files within seconds anyway. */
-static void reload_start(struct reload *reload)
+static void reload_start(struct reload *reload, int32_t *configs_count, int32_t forwarded)
 {
     struct rpc_request *request = reload->request;
 
+    if (!rpc_audit_begin_change(request)) {
+        return;
+    }
+    reload->configs_count = configs_count;
+    reload->forwarded = forwarded;
+    reload->all = *configs_count;
     request->handler_state = reload;
     rpc_request_hold_back(request);
     rpc_request_run_on(request, shard_at(shard_of_request(request), 0)->env, reload_files);
@@ -125,14 +144,16 @@ bool certificate_reload_take(struct rpc_request *request)
     for (int32_t i = 0; reload != NULL && i < resource->configs_count; i++) {
         if (resource->configs[i].config_operation != OPERATION_SET ||
             !reload_take(reload, resource->configs[i].name, resource->configs[i].value)) {
-            resource->configs[kept++] = resource->configs[i];
+            const struct incremental_alter_configs_request_resources_configs config = resource->configs[i];
+
+            resource->configs[i] = resource->configs[kept];
+            resource->configs[kept++] = config;
         }
     }
     if (reload == NULL || kept == resource->configs_count) {
         return false;
     }
-    resource->configs_count = kept;
-    reload_start(reload);
+    reload_start(reload, &resource->configs_count, kept);
     return true;
 }
 
@@ -146,13 +167,15 @@ void handle_alter_configs(struct rpc_request *request)
 
     for (int32_t i = 0; reload != NULL && i < resource->configs_count; i++) {
         if (!reload_take(reload, resource->configs[i].name, resource->configs[i].value)) {
-            resource->configs[kept++] = resource->configs[i];
+            const struct alter_configs_request_resources_configs config = resource->configs[i];
+
+            resource->configs[i] = resource->configs[kept];
+            resource->configs[kept++] = config;
         }
     }
     if (reload == NULL || kept == resource->configs_count) {
         handle_forward(request);
         return;
     }
-    resource->configs_count = kept;
-    reload_start(reload);
+    reload_start(reload, &resource->configs_count, kept);
 }
