@@ -433,6 +433,7 @@ def run(suite):
                      all_tools_agree_on_lag_and_resets, http_api_mirrors.mirrors_are_promoted,
                      http_api_groups.the_lag_table_names_owners_and_transactions,
                      http_api_groups.dead_letters_are_explained_and_returned,
+                     http_api_groups.concurrent_requests_return_a_dead_letter_once,
                      http_api_tiering.tiering_is_shown, *http_api_records.TESTS, acl_files_need_an_authorizer,
                      a_reassignment_shows_its_time_left, other_sites_are_refused, large_and_deep_bodies_are_refused,
                      probes_pass_idle_and_unfinished_requests, resets_leave_pauses_between_samples,

@@ -1,5 +1,6 @@
 """The lag table and dead letters in the HTTP API and the command. Parts of http_api and http_api_access."""
 import json
+from concurrent.futures import ThreadPoolExecutor
 
 import batch
 from cluster import await_equal, wait_until
@@ -112,6 +113,34 @@ def dead_letters_are_explained_and_returned(world):
     reasons = api.get('/queue/dead-letters', id=name)['reasons']
     expect('a bounded examination', (200, True, True),
            (sum(reasons.values()), reasons['other'] > 0, reasons['unexamined'] > 0))
+    wait_until('the deletion', HANG_SECONDS, lambda: api.ask('DELETE', '/group', id=name)[0] == 200)
+    for topic in (name, 'dlq.' + name):
+        api.must('DELETE', f'/topics/{topic}')
+
+
+def concurrent_requests_return_a_dead_letter_once(world):
+    api, name = world.api, 'contested'
+
+    def resolve(console, offset, method, body=None):
+        return console.ask(method, '/queue/dead-letter', body, id=name, partition=0, offset=offset)[0]
+
+    world.run('queue', 'create', name, '-p', '1')
+    world.run('produce', name, input='a\nb\nc\n')
+    world.run('consume', name, '--queue', '-c', '3', '--ack', 'reject')
+    consoles = [world.api_of(controller) for controller in world.members('controller')]
+
+    def await_dead(count):
+        await_equal('the dead letters', {count},
+                    lambda: {each.ask('GET', '/queue/dead-letters', id=name)[1].get('dead') for each in consoles})
+
+    await_dead(3)
+    with ThreadPoolExecutor(3) as pool:
+        codes = list(pool.map(lambda _: resolve(api, 0, 'POST', {'value': 'A'}), range(3)))
+        expect(f'successes in one console: {codes}', 1, codes.count(200))
+        expect('in three consoles', [200, 409, 409], sorted(pool.map(lambda c: resolve(c, 1, 'DELETE'), consoles)))
+        await_dead(1)
+        list(pool.map(lambda _: api.ask('POST', '/queue/redrive', {}, id=name), range(2)))
+    expect('the returned records', ['A', 'c'], world.run('consume', name, '--from', '3', '-e').split())
     wait_until('the deletion', HANG_SECONDS, lambda: api.ask('DELETE', '/group', id=name)[0] == 200)
     for topic in (name, 'dlq.' + name):
         api.must('DELETE', f'/topics/{topic}')

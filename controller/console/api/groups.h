@@ -30,6 +30,19 @@ bool queue_need(struct request *request, struct named_group *group);
 struct partition_offsets *queue_dead_letters(struct request *request, const struct topic_image *topic);
 /* The same for the group's dead-letter topic, and all known. NULL if the request has failed. */
 struct partition_offsets *queue_find_letters(struct request *request, struct string group, size_t *count);
+
+/* Dead letters that a request is returning or discarding. Only this controller knows of it. */
+struct letters_claim {
+    struct letters_claim *next;
+    struct string group;
+    int32_t partition; /* UNKNOWN: all letters of the queue */
+    int64_t offset;
+};
+
+/* Borrows `claim` until the release. Fails the request if another one has claimed any of these letters. */
+bool queue_claim_letters(struct request *request, struct letters_claim *claim);
+/* Does nothing if the claim was not made. */
+void queue_release_letters(struct request *request, const struct letters_claim *claim);
 /* The positions that the caller may see, which include subscribed partitions if the group has a `description`: sorted,
  * in the request's arena and not measured. NULL if the request has failed. */
 struct lag_position *group_positions(struct request *request, struct named_group *group, size_t *count);

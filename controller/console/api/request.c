@@ -112,6 +112,7 @@ static const struct {
     {ERROR_REASSIGNMENT_IN_PROGRESS, 409, NULL},
     {ERROR_NO_REASSIGNMENT_IN_PROGRESS, 409, NULL},
     {ERROR_SECURITY_DISABLED, 409, NULL},
+    {ERROR_INVALID_RECORD_STATE, 409, NULL},
     {ERROR_MESSAGE_TOO_LARGE, 413, "The message is larger than the topic's max.message.bytes."},
     {ERROR_THROTTLING_QUOTA_EXCEEDED, 429, "The user is over a quota; try again later."},
 };

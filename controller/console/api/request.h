@@ -36,6 +36,7 @@ struct api_service {
     int32_t id;
     pthread_mutex_t throttle_lock; /* of the rest */
     struct hold holds[REQUEST_WORKERS];
+    struct letters_claim *claims; /* see groups.h */
     struct throttle {
         uint64_t key;
         int64_t until_ms;

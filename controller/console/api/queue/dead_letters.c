@@ -80,6 +80,44 @@ struct partition_offsets *queue_find_letters(struct request *request, struct str
     return rows;
 }
 
+static bool claims_overlap(const struct letters_claim *one, const struct letters_claim *other)
+{
+    return string_equal(one->group, other->group) &&
+           (one->partition == UNKNOWN || other->partition == UNKNOWN ||
+            (one->partition == other->partition && one->offset == other->offset));
+}
+
+bool queue_claim_letters(struct request *request, struct letters_claim *claim)
+{
+    struct api_service *service = request->service;
+
+    pthread_mutex_lock(&service->throttle_lock);
+    const struct letters_claim *other = service->claims;
+
+    while (other != NULL && !claims_overlap(claim, other)) {
+        other = other->next;
+    }
+    if (other == NULL) {
+        claim->next = service->claims;
+        service->claims = claim;
+    }
+    pthread_mutex_unlock(&service->throttle_lock);
+    return other == NULL ||
+           request_fail(request, 429, "TOO_MANY_REQUESTS", "Another request is handling these dead letters.");
+}
+
+void queue_release_letters(struct request *request, const struct letters_claim *claim)
+{
+    pthread_mutex_lock(&request->service->throttle_lock);
+    for (struct letters_claim **link = &request->service->claims; *link != NULL; link = &(*link)->next) {
+        if (*link == claim) {
+            *link = claim->next;
+            break;
+        }
+    }
+    pthread_mutex_unlock(&request->service->throttle_lock);
+}
+
 void get_dead_letters(struct request *request)
 {
     const struct kafka_runner runner = {.call = letters_call, .context = request};
@@ -263,11 +301,16 @@ void redrive_dead_letters(struct request *request)
         return;
     }
     find_queue(request, redrive);
+    struct letters_claim claim = {.group = redrive->group, .partition = UNKNOWN};
+
     if (redrive->letters != NULL && request_authorize(request, ACL_READ, ACL_TOPIC, redrive->letters->topic) &&
         request_authorize(request, ACL_DELETE, ACL_TOPIC, redrive->letters->topic) &&
-        request_within_quota(request, API_FETCH) && request_within_quota(request, API_PRODUCE)) {
+        request_within_quota(request, API_FETCH) && request_within_quota(request, API_PRODUCE) &&
+        queue_claim_letters(request, &claim)) {
+        request_pause(request, 0); /* for what was resolved before the claim */
         redrive->resolved = queue_resolved_letters(request->loop.image, redrive->group);
         run_redrive(&run);
+        queue_release_letters(request, &claim);
     }
     request_release(request, hold);
 }

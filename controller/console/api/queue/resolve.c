@@ -18,6 +18,7 @@ struct chosen_letter {
     struct request *request;
     struct string group;
     struct resolved_letters resolved;
+    struct letters_claim claim;
     int32_t partition;
     int64_t offset;
     /* In the request's arena; null until the letter is found. */
@@ -27,7 +28,8 @@ struct chosen_letter {
 
 OUTCOME_OF_FIRST(list_outcome, incremental_alter_configs_response, responses)
 
-/* The active controller edits the list, so concurrent requests do not overwrite each other. */
+/* The active controller edits the list, so concurrent requests do not overwrite each other. It refuses an entry that
+ * is listed, which this controller may not know yet. */
 static bool change_list(const struct chosen_letter *letter, enum list_operation operation, struct string entries,
                         bool validate_only)
 {
@@ -83,7 +85,7 @@ static void read_letter(struct chosen_letter *letter, const struct topic_image *
     kafka_fetch_deinit(&fetched);
 }
 
-/* Finds the letter that the query names, and makes room for its entry. False if the request has failed. */
+/* Finds and claims the letter that the query names, and makes room for its entry. False if the request has failed. */
 static bool choose_letter(struct request *request, struct chosen_letter *letter)
 {
     *letter = (struct chosen_letter){
@@ -98,8 +100,9 @@ static bool choose_letter(struct request *request, struct chosen_letter *letter)
     const struct partition_offsets *rows = queue_find_letters(request, letter->group, &count);
     const struct topic_image *topic = rows != NULL ? request_topic(request, rows->topic, ACL_READ) : NULL;
 
+    letter->claim = (struct letters_claim){NULL, letter->group, letter->partition, letter->offset};
     if (topic == NULL || !request_authorize(request, ACL_DELETE, ACL_TOPIC, rows->topic) ||
-        !request_within_quota(request, API_FETCH)) {
+        !request_within_quota(request, API_FETCH) || !queue_claim_letters(request, &letter->claim)) {
         return false;
     }
     letter->resolved = queue_resolved_letters(request->loop.image, letter->group);
@@ -138,6 +141,7 @@ void discard_dead_letter(struct request *request)
     if (choose_letter(request, &letter) && resolve_letter(&letter)) {
         respond_done(request);
     }
+    queue_release_letters(request, &letter.claim);
 }
 
 static bool queue_has_topic(struct request *request, struct string topic)
@@ -155,27 +159,40 @@ static bool queue_has_topic(struct request *request, struct string topic)
     return false;
 }
 
+static void send_copy(const struct chosen_letter *letter, struct string topic)
+{
+    struct request *request = letter->request;
+
+    /* As in a redrive, the headers alone must not direct the caller's right to write. */
+    request->name = topic;
+    if (!string_equal(letter->origin, topic) || !queue_has_topic(request, topic)) {
+        (void)request_invalid(request, "The dead letter does not come from %.*s.", STRING_ARGS(topic));
+        return;
+    }
+    produce_message(request);
+    if (request->failed || resolve_letter(letter)) {
+        return;
+    }
+    request->failed = false; /* replaces the error, which would invite a second copy */
+    if (request->answer->code == 409) {
+        (void)request_check(request, ERROR_INVALID_RECORD_STATE,
+                            STRING("The message was returned, but somebody else has returned or discarded it too."));
+    } else {
+        (void)request_fail(request, 503, "UNAVAILABLE",
+                           "The message was returned, but its dead letter may remain: discard it.");
+    }
+}
+
 void return_dead_letter(struct request *request)
 {
     const struct string topic = query_text(request, "topic", TOPIC_NAME_LENGTH_MAX, OPTIONAL);
     struct chosen_letter letter;
 
     /* The validation keeps a user who may not list the letter from sending a copy of it. */
-    if (!choose_letter(request, &letter) || !change_list(&letter, LIST_APPEND, letter.entry, true)) {
-        return;
+    if (choose_letter(request, &letter) && change_list(&letter, LIST_APPEND, letter.entry, true)) {
+        send_copy(&letter, topic.data != NULL ? topic : letter.group);
     }
-    /* As in a redrive, the headers alone must not direct the caller's right to write. */
-    request->name = topic.data != NULL ? topic : letter.group;
-    if (!string_equal(letter.origin, request->name) || !queue_has_topic(request, request->name)) {
-        (void)request_invalid(request, "The dead letter does not come from %.*s.", STRING_ARGS(request->name));
-        return;
-    }
-    produce_message(request);
-    if (!request->failed && !resolve_letter(&letter)) {
-        request->failed = false; /* replaces the error, which would invite a second copy */
-        (void)request_fail(request, 503, "UNAVAILABLE",
-                           "The message was returned, but its dead letter may remain: discard it.");
-    }
+    queue_release_letters(request, &letter.claim);
 }
 
 void member_dead_letter(struct request *request, int32_t partition, const struct record *record)
