@@ -337,7 +337,7 @@ static const struct example user_create_examples[] = {
 };
 static const struct option user_delete_options[] = {YES_OPTION, NO_OPTION};
 
-#define TOKEN_USER_OPTION {"user", 'u', "USER", "the tokens that this user owns or has requested"}
+#define TOKEN_USER_OPTION {"user", 'u', "USER", "the tokens that this user owns or has requested; may be repeated"}
 static const struct option token_ls_options[] = {TOKEN_USER_OPTION, NO_OPTION};
 static const struct option token_revoke_options[] = {TOKEN_USER_OPTION, YES_OPTION, NO_OPTION};
 
@@ -345,7 +345,7 @@ static const struct option token_revoke_options[] = {TOKEN_USER_OPTION, YES_OPTI
 #define TO_OPTION {"to", 0, "TOPIC", "with streams: a topic that the application writes; may be repeated"}
 
 static const struct option acl_ls_options[] = {
-    {"user", 'u', "USER", "only the ACLs of this user and those of everybody (User:*)"},
+    {"user", 'u', "USER", "only the ACLs of this user and those of everybody (User:*); may be repeated"},
     NO_OPTION,
 };
 static const struct example acl_ls_examples[] = {
@@ -592,8 +592,9 @@ static const struct option consume_options[] = {
      "may be repeated for a start and a stop"},
     {"until", 0, "TIME", "stop before this time: 2026-12-24T18:30 (UTC), or 1h (ago)"},
     {"partition", 'p', "N", "only this partition; may be repeated"},
-    {"key", 'k', "TEXT", "only records with exactly this key; reads the partitions where producers put it by default"},
-    {"key-base64", 0, "BASE64", "like --key, for a binary key"},
+    {"key", 'k', "TEXT",
+     "only records with exactly this key; reads the partitions where producers put it by default; may be repeated"},
+    {"key-base64", 0, "BASE64", "like --key, for a binary key; may be repeated"},
     {"all-partitions", 0, NULL, "with --key: read every partition"},
     {"contains", 0, "TEXT", "only records whose value contains this text; may be repeated"},
     {"header", 'H', "TEXT", "only records with a header whose NAME=VALUE contains this text; may be repeated"},

@@ -12,24 +12,32 @@ static const char *plural(size_t count)
 
 static int list_acls(struct cli *cli, struct acl_list *found)
 {
-    const char *user = arguments_value(&cli->arguments, "user");
+    struct string *principals = arena_need(&found->arena, cli->arguments.option_count + 1, sizeof(*principals));
     const bool by_resource = cli->arguments.value_count > 0;
     struct acl filter = ACL_FILTER_ALL;
+    size_t users = 0;
+    size_t at = 0;
 
-    if ((user != NULL && !acl_read_user(user, &found->arena, &filter)) ||
-        (by_resource && !acl_read_resource(cli->arguments.values[0], &found->arena, &filter))) {
+    for (const char *user; (user = arguments_next(&cli->arguments, "user", &at)) != NULL;) {
+        if (!acl_read_user(user, &found->arena, &filter)) {
+            return EXIT_USAGE;
+        }
+        principals[users++] = filter.principal;
+    }
+    principals[users] = users > 0 ? ACL_EVERY_PRINCIPAL : filter.principal;
+    if (by_resource && !acl_read_resource(cli->arguments.values[0], &found->arena, &filter)) {
         return EXIT_USAGE;
     }
     if (filter.pattern_type == ACL_LITERAL) {
         filter.pattern_type = ACL_MATCH;
     }
     struct server *server = cli_admin(cli);
-    struct acl everybody = filter;
 
-    everybody.principal = ACL_EVERY_PRINCIPAL;
-    if (server == NULL || !acls_describe(server, "list ACLs", &filter, found) ||
-        (user != NULL && !acls_describe(server, "list ACLs", &everybody, found))) {
-        return EXIT_FAILED;
+    for (size_t i = 0; i <= users; i++) {
+        filter.principal = principals[i];
+        if (server == NULL || !acls_describe(server, "list ACLs", &filter, found)) {
+            return EXIT_FAILED;
+        }
     }
     acl_list_sort(found);
     if (cli->json) {
@@ -37,7 +45,7 @@ static int list_acls(struct cli *cli, struct acl_list *found)
         cli_json_end(cli);
     } else if (found->count > 0) {
         acl_list_print(cli, found);
-    } else if (user != NULL || by_resource) {
+    } else if (users > 0 || by_resource) {
         cli_note("no ACL matches");
     } else {
         cli_note("no ACLs exist; add one: millrace acl add USER producer topic:NAME");

@@ -33,13 +33,17 @@ static bool is_of_user(const struct describe_delegation_token_response_tokens *t
 /* Without --user and ids, every token is selected. */
 static bool is_selected(const struct cli *cli, const struct describe_delegation_token_response_tokens *token)
 {
-    const char *user = arguments_value(&cli->arguments, "user");
+    bool owned = !arguments_has(&cli->arguments, "user");
     bool named = cli->arguments.value_count == 0;
+    size_t at = 0;
 
+    for (const char *user; !owned && (user = arguments_next(&cli->arguments, "user", &at)) != NULL;) {
+        owned = is_of_user(token, user);
+    }
     for (int i = 0; i < cli->arguments.value_count && !named; i++) {
         named = string_is(token->token_id, cli->arguments.values[i]);
     }
-    return named && (user == NULL || is_of_user(token, user));
+    return named && owned;
 }
 
 static int count_selected(const struct cli *cli, const struct describe_delegation_token_response *body)
@@ -125,10 +129,11 @@ int token_ls_command(struct cli *cli)
     return body != NULL ? EXIT_DONE : EXIT_FAILED;
 }
 
-/* False after an error line for each id that is not found, or if no token is selected. */
+/* False after an error line for each id or user that selects no token. */
 static bool check_selection(const struct cli *cli, const struct describe_delegation_token_response *body)
 {
     bool good = true;
+    size_t at = 0;
 
     for (int i = 0; i < cli->arguments.value_count; i++) {
         bool found = false;
@@ -141,9 +146,16 @@ static bool check_selection(const struct cli *cli, const struct describe_delegat
             good = false;
         }
     }
-    if (good && count_selected(cli, body) == 0) {
-        cli_error("no delegation token of this user was found");
-        good = false;
+    for (const char *user; (user = arguments_next(&cli->arguments, "user", &at)) != NULL;) {
+        bool found = false;
+
+        for (int32_t j = 0; j < body->tokens_count && !found; j++) {
+            found = is_of_user(&body->tokens[j], user);
+        }
+        if (!found) {
+            cli_error("no delegation token of this user was found: %s", user);
+            good = false;
+        }
     }
     if (!good) {
         cli_hint(WHO_SEES);

@@ -8,7 +8,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
-/* Adds every value of the options that may be repeated. */
+/* Adds every value of the options that a record must all match. */
 static enum status add_terms(struct search *search, const struct arguments *arguments, struct schema_problem *problem)
 {
     for (size_t contains = 0, header = 0, where = 0;;) {
@@ -24,34 +24,52 @@ static enum status add_terms(struct search *search, const struct arguments *argu
     }
 }
 
-static bool take_search(struct record_view *view, const struct arguments *arguments)
+/* False after an error line. */
+static bool add_keys(struct record_view *view, const struct arguments *arguments)
 {
-    const char *key = arguments_value(arguments, "key");
-    const char *base64 = arguments_value(arguments, "key-base64");
-    struct search_terms terms = {.exact_key = bytes_of_string(string_of(key))};
+    const bool base64 = arguments_has(arguments, "key-base64");
     struct schema_problem problem;
+    size_t count = 0;
+    size_t at = 0;
 
-    if (key != NULL && base64 != NULL) {
+    if (base64 && arguments_has(arguments, "key")) {
         cli_error("--key and --key-base64 cannot be used together");
         return false;
     }
-    if (base64 != NULL &&
-        (base64[0] == '\0' || base64_read(string_of(base64), &view->arena, &terms.exact_key) != STATUS_OK)) {
-        cli_error("--key-base64: \"%s\" is not base64", base64);
-        return false;
+    for (const char *key; (key = arguments_next(arguments, base64 ? "key-base64" : "key", &at)) != NULL; count++) {
+        struct search_terms terms = {.exact_key = bytes_of_string(string_of(key))};
+
+        if (base64 && (key[0] == '\0' || base64_read(string_of(key), &view->arena, &terms.exact_key) != STATUS_OK)) {
+            cli_error("--key-base64: \"%s\" is not base64", key);
+            return false;
+        }
+        const enum status status = search_add(view->search, &terms, &problem);
+
+        ASSERT(status == STATUS_OK); /* only a filter can be malformed */
+        view->exact_key = count == 0 ? terms.exact_key : (struct bytes){0};
     }
-    view->exact_key = terms.exact_key;
-    if (terms.exact_key.data == NULL && !arguments_has(arguments, "contains") && !arguments_has(arguments, "header") &&
-        !arguments_has(arguments, "where")) {
+    return true;
+}
+
+static bool take_search(struct record_view *view, const struct arguments *arguments)
+{
+    static const char *const searching[] = {"key", "key-base64", "contains", "header", "where"};
+    struct schema_problem problem;
+    bool searches = false;
+
+    for (size_t i = 0; i < ARRAY_COUNT(searching); i++) {
+        searches = searches || arguments_has(arguments, searching[i]);
+    }
+    if (!searches) {
         return true;
     }
-    if (search_create(&terms, &view->search, &problem) != STATUS_OK ||
+    if (search_create(&(struct search_terms){0}, &view->search, &problem) != STATUS_OK ||
         add_terms(view->search, arguments, &problem) != STATUS_OK) {
         cli_error("--where: %s", problem.text);
         cli_hint("for example: --where 'customer.city = \"Bern\" and total >= 100'");
         return false;
     }
-    return true;
+    return add_keys(view, arguments);
 }
 
 bool record_view_open(struct record_view *view, struct session *session, bool prints_keys)

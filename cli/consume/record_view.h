@@ -14,7 +14,7 @@
 struct record_view {
     struct search *search;       /* NULL: every record matches */
     struct cli_schemas *schemas; /* NULL: nothing is decoded */
-    struct bytes exact_key;      /* null: none */
+    struct bytes exact_key;      /* null: none, or several */
     int64_t examined;
     bool keyed;        /* a search with decoding has met a record with a key */
     bool encoded_keys; /* a key was met that `exact_key` is compared with in its decoded form */

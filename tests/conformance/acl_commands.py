@@ -199,6 +199,7 @@ def removal(teams):
     expect('added again', 0, teams.json('acl add fred Read topic:a')['added'])
     expect('a dry run', 1, teams.json('acl add fred Read topic:b --dry-run')['added'])
     before = teams.acls('--user fred')
+    expect('two users', {*before, *teams.acls('--user erin')}, set(teams.acls('--user fred --user erin')))
     unconfirmed = teams.run('acl rm fred Write topic:a', 1).stderr
     expect_in('no terminal', '  Allow User:fred Write on topic:a\nmillrace: this would remove 1 ACL', unconfirmed)
     expect('a dry run', 7, teams.json('acl rm fred --dry-run')['removed'])

@@ -319,6 +319,7 @@ class Records:
         self.call('produce', 'keyed', '--json', '--key-subject', 'names', text=lines(
             [{'key': 'other', 'value': 5, 'partition': 6}, {'key': 'foobar', 'value': 6, 'partition': 11}]))
         values, errors = self.read('keyed', '--key', 'foobar', '--decode')
+        expect('two keys', [1, 2, 3, 5, 6], sorted(self.read('keyed', '-k', 'foobar', '-k', 'other', '--decode')[0]))
         expect('values with encoded keys', [1, 2, 3, 6], sorted(values))
         expect_in('note', 'all partitions are read', errors)
         self.topic('sparse', partitions=12)

@@ -203,13 +203,15 @@ class Tests:
         with sign_in(self.nodes[0], 'member') as member:
             tokens = [create(member, 'leaver') for _ in range(3)]
         sessions = [sign_in(address, *login_of(token)) for address in self.servers for token in tokens]
-        listed = run_as(self.member, 'ls', '--user', 'leaver').stdout.splitlines()[1:]
+        listed = run_as(self.member, 'ls', '--user', 'leaver', '--user', 'absent').stdout.splitlines()[1:]
         expect('listed tokens', {token['token_id'] for token in tokens}, {line.split()[0] for line in listed})
         self.allow('bob', DESCRIBE_TOKENS, USERS, 'User:leaver')
         wait_until('a refusal without Alter on the cluster', HANG_SECONDS, lambda: 'Alter on the cluster' in run_as(
             self.java_config('bob'), 'revoke', '--user', 'leaver', '--yes').stderr)
         expect('exit code without a selection', 2, run_as(self.member, 'revoke', '--yes').returncode)
         expect('exit code for an unknown id', 1, run_as(self.member, 'revoke', 'unknown', '--yes').returncode)
+        expect('exit code if one user has none', 1,
+               run_as(self.member, 'revoke', '-u', 'absent', '-u', 'leaver', '--yes').returncode)
         expect_in('by id', '1 delegation token revoked',
                   run_as(self.member, 'revoke', tokens[0]['token_id'], '--yes').stderr)
         for session in sessions[::3]:

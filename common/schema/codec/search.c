@@ -13,8 +13,8 @@ struct search_text {
 
 struct search {
     struct arena arena;
-    struct bytes exact_key;
-    struct buffer exact_json; /* the exact key as a decoder would print it; empty unless it is JSON */
+    struct search_text *exact_keys;
+    struct search_text *exact_json; /* those of them that are JSON, as a decoder would print them */
     struct search_text *contained[RECORD_PARTS];
     struct search_text *headers;
     struct filter *filter; /* NULL if there is none */
@@ -28,13 +28,39 @@ static struct string text_of_bytes(struct bytes bytes)
     return (struct string){(const char *)bytes.data, bytes.size};
 }
 
+static void push_search_text(struct search *search, struct search_text **list, struct string text)
+{
+    struct search_text *added = arena_need(&search->arena, 1, sizeof(*added));
+
+    *added = (struct search_text){.text = arena_copy_string(&search->arena, text), .next = *list};
+    *list = added;
+}
+
 static void add_search_text(struct search *search, struct search_text **list, struct string text)
 {
     if (text.size > 0) {
-        struct search_text *added = arena_need(&search->arena, 1, sizeof(*added));
+        push_search_text(search, list, text);
+    }
+}
 
-        *added = (struct search_text){.text = arena_copy_string(&search->arena, text), .next = *list};
-        *list = added;
+static bool has_search_text(const struct search_text *list, struct string text)
+{
+    while (list != NULL && !string_equal(list->text, text)) {
+        list = list->next;
+    }
+    return list != NULL;
+}
+
+static void add_exact_key(struct search *search, struct string key)
+{
+    struct json_value *json = NULL;
+    size_t error_at = 0;
+
+    push_search_text(search, &search->exact_keys, key);
+    buffer_clear(&search->scratch);
+    if (key.size > 0 && json_read(key, &search->arena, &json, &error_at) == STATUS_OK &&
+        json_append_value(&search->scratch, json)) {
+        add_search_text(search, &search->exact_json, text_of_bytes(buffer_bytes(&search->scratch)));
     }
 }
 
@@ -42,6 +68,9 @@ enum status search_add(struct search *search, const struct search_terms *terms, 
 {
     if (terms->filter.size > 0 && filter_add(&search->filter, terms->filter, problem) != STATUS_OK) {
         return STATUS_INVALID;
+    }
+    if (terms->exact_key.data != NULL) {
+        add_exact_key(search, text_of_bytes(terms->exact_key));
     }
     add_search_text(search, &search->contained[RECORD_KEY], terms->key);
     add_search_text(search, &search->contained[RECORD_VALUE], terms->value);
@@ -56,21 +85,13 @@ enum status search_add(struct search *search, const struct search_terms *terms, 
 enum status search_create(const struct search_terms *terms, struct search **search, struct schema_problem *problem)
 {
     struct search *made = memory_alloc_zero(1, sizeof(*made));
-    struct json_value *key = NULL;
-    size_t error_at = 0;
 
     *search = NULL;
     /* The terms' lengths limit what is allocated. */
     arena_init(&made->arena, SIZE_MAX);
-    made->exact_key = bytes_of_string(arena_copy_string(&made->arena, text_of_bytes(terms->exact_key)));
     if (search_add(made, terms, problem) != STATUS_OK) {
         search_destroy(made);
         return STATUS_INVALID;
-    }
-    if (made->exact_key.size > 0 &&
-        json_read(text_of_bytes(made->exact_key), &made->arena, &key, &error_at) == STATUS_OK &&
-        !json_append_value(&made->exact_json, key)) {
-        buffer_clear(&made->exact_json);
     }
     *search = made;
     return STATUS_OK;
@@ -80,7 +101,6 @@ void search_destroy(struct search *search)
 {
     if (search != NULL) {
         filter_destroy(search->filter);
-        buffer_deinit(&search->exact_json);
         buffer_deinit(&search->scratch);
         arena_deinit(&search->arena);
         memory_free(search);
@@ -90,7 +110,7 @@ void search_destroy(struct search *search)
 bool search_examines(const struct search *search, enum record_part part)
 {
     return search->filtered[part] || search->contained[part] != NULL ||
-           (part == RECORD_KEY && search->exact_key.data != NULL);
+           (part == RECORD_KEY && search->exact_keys != NULL);
 }
 
 struct filter *search_filter(const struct search *search)
@@ -122,16 +142,16 @@ static bool decodes_to_exact_key(struct search *search, struct bytes key, const 
     if (decoded->doubt.size > 0 && key.size == sizeof(int64_t)) {
         buffer_clear(&search->scratch);
         json_append_int64(&search->scratch, load_i64(key.data));
-        if (bytes_equal(buffer_bytes(&search->scratch), search->exact_key)) {
+        if (has_search_text(search->exact_keys, text_of_bytes(buffer_bytes(&search->scratch)))) {
             return true;
         }
     }
     if (json.size >= 2 && json.data[0] == '"' &&
-        string_equal(json_unescape((struct string){json.data + 1, json.size - 2}, &search->scratch),
-                     text_of_bytes(search->exact_key))) {
+        has_search_text(search->exact_keys,
+                        json_unescape((struct string){json.data + 1, json.size - 2}, &search->scratch))) {
         return true;
     }
-    return json.size > 0 && bytes_equal(bytes_of_string(json), buffer_bytes(&search->exact_json));
+    return has_search_text(search->exact_json, json);
 }
 
 /* Whether text begins and ends like a JSON object, array or string. Validating it would take longer than the search. */
@@ -179,7 +199,7 @@ static enum search_verdict test_part(struct search *search, struct codec *codec,
 {
     const struct bytes bytes = part == RECORD_KEY ? record->key : record->value;
     const struct string raw = text_of_bytes(bytes);
-    const bool exact = part != RECORD_KEY || search->exact_key.data == NULL || bytes_equal(bytes, search->exact_key);
+    const bool exact = part != RECORD_KEY || search->exact_keys == NULL || has_search_text(search->exact_keys, raw);
     const struct search_text *missing = first_missing_text(search, search->contained[part], raw, STRING_NULL);
     struct decoded decoded = {0};
     struct schema_frame frame;

@@ -27,8 +27,8 @@ struct search;
 /* Copies the terms. STATUS_INVALID if the filter is malformed. */
 MUST_USE enum status search_create(const struct search_terms *terms, struct search **search,
                                    struct schema_problem *problem);
-/* Copies further terms that a record must match too, but for `exact_key`. After STATUS_INVALID the search can only be
- * destroyed. */
+/* Copies further terms that a record must match too; of several exact keys, it must have one. After STATUS_INVALID the
+ * search can only be destroyed. */
 MUST_USE enum status search_add(struct search *search, const struct search_terms *terms,
                                 struct schema_problem *problem);
 /* NULL is allowed. */
