@@ -335,20 +335,35 @@ static enum MHD_Result http_handle(void *context, struct MHD_Connection *connect
     return MHD_YES;
 }
 
-struct string http_request_argument_bytes(const struct http_request *request, const char *name)
-{
-    struct string value = STRING_NULL;
+struct argument_lookup {
+    const char *name;
+    size_t skip;
+    struct string value;
+};
 
-    if (MHD_lookup_connection_value_n(request->connection, MHD_GET_ARGUMENT_KIND, name, strlen(name), &value.data,
-                                      &value.size) == MHD_NO) {
-        return STRING_NULL;
+static enum MHD_Result match_argument(void *context, enum MHD_ValueKind kind UNUSED, const char *key, size_t key_size,
+                                      const char *value, size_t value_size)
+{
+    struct argument_lookup *lookup = context;
+
+    if (key_size != strlen(lookup->name) || strncasecmp(key, lookup->name, key_size) != 0 || lookup->skip-- > 0) {
+        return MHD_YES;
     }
-    return value.data != NULL ? value : STRING("");
+    lookup->value = value != NULL ? (struct string){value, value_size} : STRING("");
+    return MHD_NO;
+}
+
+struct string http_request_argument_bytes(const struct http_request *request, const char *name, size_t index)
+{
+    struct argument_lookup lookup = {.name = name, .skip = index};
+
+    (void)MHD_get_connection_values_n(request->connection, MHD_GET_ARGUMENT_KIND, match_argument, &lookup);
+    return lookup.value;
 }
 
 const char *http_request_argument(const struct http_request *request, const char *name)
 {
-    return http_request_argument_bytes(request, name).data;
+    return http_request_argument_bytes(request, name, 0).data;
 }
 
 const char *http_request_header(const struct http_request *request, const char *name)

@@ -74,8 +74,8 @@ void http_server_stop(struct http_server *server);
 
 /* The query parameter `name`: "" if it has no value, NULL if it is absent. Borrowed for the request. */
 const char *http_request_argument(const struct http_request *request, const char *name);
-/* The same for a value that may contain zero bytes; null if it is absent. */
-struct string http_request_argument_bytes(const struct http_request *request, const char *name);
+/* The same for its occurrence number `index`, from 0, which may contain zero bytes; null if there are fewer. */
+struct string http_request_argument_bytes(const struct http_request *request, const char *name, size_t index);
 /* NULL if absent. Borrowed for the request. */
 const char *http_request_header(const struct http_request *request, const char *name);
 const char *http_request_cookie(const struct http_request *request, const char *name);

@@ -30,7 +30,7 @@ class Api:
 
     def ask(self, method, path, body=None, /, **query):
         """The status code and the JSON, which must be valid UTF-8."""
-        code, _, text = self.raw(method, f'/api/v1{path}?{urllib.parse.urlencode(query)}',
+        code, _, text = self.raw(method, f'/api/v1{path}?{urllib.parse.urlencode(query, doseq=True)}',
                                  None if body is None else json.dumps(body), {'Content-Type': 'application/json'})
         return code, json.loads(text.decode())
 

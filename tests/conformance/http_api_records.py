@@ -153,6 +153,27 @@ def an_exact_key_and_an_end_time_narrow_a_search(world):
     expect('between two times', ([6, 7], None), found(until=3001, time=2000, **{'from': 'time'}))
 
 
+def a_repeated_parameter_loses_no_value(world):
+    api = world.api
+    create(api, 'twice', b'{"a": 1, "b": 1}', b'{"a": 2, "b": 2}', b'{"a": 3, "b": 2}')
+    expect('both filters', [1], offsets(api, 'twice', where=['a = 1 or a = 2', '', 'b = 2']))
+    expect('both columns', ['a', 'b'], api.get('/topics/twice/messages', columns=['a', 'b'])['columns'])
+    expect('the same value', [2], offsets(api, 'twice', value=['3', '3']))
+    for name, values in (('value', ['1', '1', '2']), ('limit', [1, 2]), ('from', ['oldest', 'newest'])):
+        api.refuses(400, 'INVALID_REQUEST', 'GET', '/topics/twice/messages', **{name: values})
+    api.refuses(400, 'INVALID_REQUEST', 'DELETE', '/topics/twice', purge=['true', 'false'])
+    expect('the topic', [0, 1, 2], offsets(api, 'twice'))
+
+
+def a_search_names_a_partition_that_old_records_hide(world):
+    create(world.api, 'buried', partitions=12, settings={'retention.ms': '-1'})
+    for partition, time in ((5, 2000), (6, 3000), *[(6, 1000)] * 12):
+        put(world.api, 'buried', b'x', b'foobar', partition=partition, timestamp=time)
+    for query in ({}, {'value': 'x'}, {'exact_key': 'foobar'}):
+        page = world.api.get('/topics/buried/messages', limit=1, **query)
+        expect(f'with {query}', [{'partition': 6, 'offset': 0}], page['hidden_newer'])
+
+
 def a_topic_is_emptied(world):
     api = world.api
     api.must('DELETE', '/topics/keyed/messages')
@@ -209,4 +230,5 @@ def schemas_come_from_a_registry(world_class):
 
 
 TESTS = (schemas_come_from_their_topic, json_is_encoded, an_exact_key_and_an_end_time_narrow_a_search,
-         records_keep_their_meaning, a_topic_is_emptied)
+         records_keep_their_meaning, a_repeated_parameter_loses_no_value,
+         a_search_names_a_partition_that_old_records_hide, a_topic_is_emptied)

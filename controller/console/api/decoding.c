@@ -54,8 +54,8 @@ void decoding_init(struct decoding *decoding, struct request *request)
                               .key = query_text(request, "key", TEXT_MAX, OPTIONAL),
                               .value = query_text(request, "value", TEXT_MAX, OPTIONAL),
                               .header = query_text(request, "header", TEXT_MAX, OPTIONAL),
-                              .filter = query_text(request, "where", FILTER_TEXT_MAX, OPTIONAL)};
-    decoding->column_list = query_text(request, "columns", FILTER_TEXT_MAX, OPTIONAL);
+                              .filter = query_joined(request, "where", FILTER_TEXT_MAX, JOIN_FILTERS)};
+    decoding->column_list = query_joined(request, "columns", FILTER_TEXT_MAX, JOIN_LIST);
     decoding->enabled = query_word(request, "decode", truths) == 1 || decoding->terms.filter.size > 0 ||
                         decoding->column_list.data != NULL || request->body != NULL;
     for (enum record_part part = RECORD_KEY; part < RECORD_PARTS; part++) {

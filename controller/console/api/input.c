@@ -3,6 +3,10 @@
 
 #include <inttypes.h>
 
+static const struct {
+    const char *begin, *between, *end;
+} JOINTS[] = {[JOIN_LIST] = {"", ",", ""}, [JOIN_FILTERS] = {"(", ") and (", ")"}};
+
 bool decimal_parse(struct string text, int64_t *number)
 {
     *number = 0;
@@ -58,14 +62,56 @@ static int check_word(struct request *request, struct string text, const char *n
     return 0;
 }
 
+static struct string query_single(struct request *request, const char *name)
+{
+    const struct string first = http_request_argument_bytes(request->http, name, 0);
+    struct string other = first;
+
+    for (size_t i = 1; other.data != NULL; i++) {
+        if (!string_equal(other, first)) {
+            (void)request_invalid(request, "%s is repeated with another value; it takes only one.", name);
+            break;
+        }
+        other = http_request_argument_bytes(request->http, name, i);
+    }
+    return first;
+}
+
+struct string query_joined(struct request *request, const char *name, size_t size_max, enum query_join join)
+{
+    struct string all = http_request_argument_bytes(request->http, name, 0);
+    struct buffer text;
+    size_t count = 0;
+
+    buffer_init(&text);
+    for (size_t i = 0;; i++) {
+        const struct string value = http_request_argument_bytes(request->http, name, i);
+
+        if (value.data == NULL) {
+            break;
+        }
+        if (value.size > 0) {
+            buffer_append_format(&text, "%s", count++ > 0 ? JOINTS[join].between : JOINTS[join].begin);
+            buffer_append(&text, value.data, value.size);
+            all = value;
+        }
+    }
+    if (count > 1) {
+        buffer_append_format(&text, "%s", JOINTS[join].end);
+        all = arena_copy_string(request->arena, (struct string){(const char *)text.data, text.size});
+    }
+    buffer_deinit(&text);
+    return check_text(request, all, name, size_max, OPTIONAL);
+}
+
 struct string query_text(struct request *request, const char *name, size_t size_max, enum presence presence)
 {
-    return check_text(request, http_request_argument_bytes(request->http, name), name, size_max, presence);
+    return check_text(request, query_single(request, name), name, size_max, presence);
 }
 
 int64_t query_integer(struct request *request, const char *name, struct bounds bounds)
 {
-    const struct string text = http_request_argument_bytes(request->http, name);
+    const struct string text = query_single(request, name);
     int64_t number;
     const bool parsed = decimal_parse(text, &number);
 
@@ -74,7 +120,7 @@ int64_t query_integer(struct request *request, const char *name, struct bounds b
 
 int query_word(struct request *request, const char *name, const char *const *words)
 {
-    return check_word(request, http_request_argument_bytes(request->http, name), name, words);
+    return check_word(request, query_single(request, name), name, words);
 }
 
 struct string value_text(struct request *request, const struct json_value *value, const char *name, size_t size_max,

@@ -381,16 +381,18 @@ static void member_hidden_newer(const struct reading *reading)
 {
     struct request *request = reading->request;
     struct partition_offsets *rows = arena_need(request->arena, reading->count, sizeof(*rows));
+    int64_t *positions = arena_need(request->arena, reading->count, sizeof(*positions));
     struct offsets_options options = {.by_time = true, .timeout_ms = CALL_TIMEOUT_MS};
     size_t count = 0;
 
-    /* Only without a search is each such record one that the page lacks, and each partition at its own index. */
-    for (size_t i = 0; i < reading->count && reading->options.search == NULL; i++) {
+    for (size_t i = 0; i < reading->count; i++) {
         const int64_t time = scan_passed_over(&reading->scan, &reading->partitions[i]);
 
         if (time >= 0) {
             options.time_ms = time;
-            rows[count++] = (struct partition_offsets){.topic = reading->offsets[i].topic, .partition = (int32_t)i};
+            positions[count] = reading->partitions[i].position;
+            rows[count++] = (struct partition_offsets){.topic = reading->offsets[i].topic,
+                                                       .partition = reading->partitions[i].index};
         }
     }
     if (count > 0) {
@@ -399,7 +401,7 @@ static void member_hidden_newer(const struct reading *reading)
     json_name(request->json, "hidden_newer");
     json_begin_array(request->json);
     for (size_t i = 0; i < count; i++) {
-        if (rows[i].at_time >= 0 && rows[i].at_time < reading->partitions[rows[i].partition].position) {
+        if (rows[i].at_time >= 0 && rows[i].at_time < positions[i]) {
             json_begin_object(request->json);
             json_member_number(request->json, "partition", rows[i].partition);
             json_member_number(request->json, "offset", rows[i].at_time);

@@ -102,6 +102,9 @@ struct bounds {
 struct string query_text(struct request *request, const char *name, size_t size_max, enum presence presence);
 int64_t query_integer(struct request *request, const char *name, struct bounds bounds);
 int query_word(struct request *request, const char *name, const char *const *words);
+/* The three above refuse a parameter that is repeated with another value. This combines those that are not empty. */
+enum query_join { JOIN_LIST, JOIN_FILTERS };
+struct string query_joined(struct request *request, const char *name, size_t size_max, enum query_join join);
 /* These take a value of the body, or NULL if it is absent, as json_find returns it. */
 struct string value_text(struct request *request, const struct json_value *value, const char *name, size_t size_max,
                          enum presence presence);
