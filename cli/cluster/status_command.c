@@ -515,12 +515,19 @@ static void look_at_nodes(struct session *session, struct overview *overview, st
         look_at_tiering(server, health);
     }
     /* Not if the verdict stands already: without an active controller the request would wait for its timeout. */
-    if (quorum_asked && health->reasons.size == 0 && !problem_list_unhealthy(&health->problems)) {
+    const bool decided = health->reasons.size > 0 || problem_list_unhealthy(&health->problems);
+
+    if (quorum_asked && !decided) {
         look_at_quorum(server, &overview->quorum, health);
     }
     if (quorum_asked && sees_all && session_wait(session, &overview->quorum.done, PROBE_MS)) {
         balance_describe_briefly(reply_body(&overview->quorum), health->balancer, sizeof(health->balancer));
         count_heard_voters(quorum_of(reply_body(&overview->quorum)), health);
+        /* A voter whose address was given has its reason already. */
+        if (decided && health->controllers_up < health->controllers && reply_body(&overview->quorum) != NULL &&
+            (session->cli->controllers.count == 0 || health->unreached_count > 0)) {
+            quorum_reasons(reply_body(&overview->quorum), &health->reasons);
+        }
     }
 }
 

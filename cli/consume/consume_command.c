@@ -90,6 +90,12 @@ static bool take_until(const struct cli *cli, struct positions *positions)
     if (time_lacks_zone(text)) {
         cli_note(ZONE_NOTE, text);
     }
+    if (positions->has_stop) {
+        cli_note("warning: --from e@TIME and --until both give a stop; only --until is used");
+    }
+    if (positions->start.kind == POSITION_TIME && positions->start.value >= positions->stop.value) {
+        cli_note("warning: --until is not later than --from, so the range is empty");
+    }
     positions->has_stop = true;
     return true;
 }
@@ -409,6 +415,12 @@ static void report_records(struct consume *consume)
 
     record_view_report(&consume->view, consume->json || consume->csv || consume->format.marks ||
                                            format_has_verb(&consume->format, 'x'));
+    for (size_t i = 0; i < consume->csv_form.columns.count && consume->printed > 0; i++) {
+        if (!consume->csv_form.found[i] && arguments_has(&consume->cli->arguments, "columns")) {
+            cli_note("warning: --columns: none of the printed records has the field %.*s",
+                     STRING_ARGS(consume->csv_form.columns.names[i]));
+        }
+    }
     if (!ends || arguments_has(&consume->cli->arguments, "quiet") || consume->failed || consume->closed) {
         return;
     }

@@ -400,7 +400,10 @@ void format_print_csv(struct csv_form *form, const struct placed_record *placed,
     }
     print_cell(form, shown_part(placed, RECORD_KEY), out);
     for (size_t i = 0; i < form->columns.count; i++) {
-        print_field(form, columns_cell(&form->columns, i, record, placed->decoded), out);
+        const struct string cell = columns_cell(&form->columns, i, record, placed->decoded);
+
+        form->found[i] = form->found[i] || cell.data != NULL;
+        print_field(form, cell, out);
     }
     print_cell(form, shown_part(placed, RECORD_VALUE), out);
     buffer_init(&headers);

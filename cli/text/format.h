@@ -56,6 +56,7 @@ struct csv_form {
     struct columns columns; /* follow the key; they need decoded records */
     bool excel;             /* a byte-order mark, and an apostrophe before digits that a number would not keep */
     bool decimal_comma;     /* in the columns' numbers, with semicolons between the cells */
+    bool found[FILTER_COMPARISONS_MAX]; /* for each column: a printed record had its field */
 };
 
 void format_print_csv_heading(const struct csv_form *form, struct buffer *out);

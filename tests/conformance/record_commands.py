@@ -345,6 +345,8 @@ class Records:
         expect('two texts', [0], offsets('--contains', 'total', '--contains', 'Zürich')[0])
         expect('two headers', [1], offsets('--header', '=1', '--header', 'n=')[0])
         expect_in('warning', 'total cannot be compared with "1,5"', offsets('--where', 'total > 1,5')[1])
+        expect_in('warning', 'the range is empty', offsets('--from', '1h', '--until', '2h')[1])
+        expect_in('warning', 'only --until is used', offsets('--from', 'e@1h', '--until', '2h')[1])
         expect('until now', [0, 1, 2, 3], offsets('--until', 'now')[0])
         expect('header', [1], offsets('--header', 'n=1')[0])
         found, errors = offsets('--where', 'city = "Zürich" and total > 5')
@@ -417,6 +419,8 @@ class Records:
         rows = list(csv.DictReader(io.StringIO(self.call('consume', 'sheet', '--exit', '--decode', '--csv').stdout)))
         expect('rows', [{'partition': '0', 'offset': '0', 'time': '2023-11-14T22:13:20.001Z', 'key': "'=1+1",
                          'value': '{"city":"a,\\"b\\"","total":1}', 'headers': '', 'transaction': ''}], rows)
+        expect('warnings', 'warning: --columns: none of the printed records has the field totl\n',
+               self.call('consume', 'sheet', '-e', '-q', '--columns', 'city,totl').stderr)
         self.call('consume', 'sheet', '--csv', '--json', code=2)
 
     def emptying(self):
