@@ -45,8 +45,7 @@ struct redrive_state {
     bool ended;              /* by the limit or by `proceed` */
 };
 
-/* Delivery times do not count: they would delay or expire the record again. */
-static bool is_own_header(struct string key)
+bool redrive_keeps_header(struct string key)
 {
     return !string_starts_with(key, STRING(DEAD_LETTER_HEADER_PREFIX)) && !string_is(key, DELIVERY_HEADER_DELIVER_AT) &&
            !string_is(key, DELIVERY_HEADER_DELAY) && !string_is(key, DELIVERY_HEADER_EXPIRE_AT) &&
@@ -61,7 +60,7 @@ static size_t copy_headers(const struct record *record, bool all, struct buffer 
 
     buffer_clear(headers);
     while (record_header_next(&rest, &header)) {
-        if (all || is_own_header(header.key)) {
+        if (all || redrive_keeps_header(header.key)) {
             buffer_append(headers, &header, sizeof(header));
         }
     }

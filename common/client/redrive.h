@@ -71,5 +71,7 @@ struct redrive {
 
 /* False after a failure that has ended the run. */
 bool redrive_run(struct redrive *redrive);
+/* Whether a header is the record's own. Delivery times are not: they would delay or expire it again. */
+bool redrive_keeps_header(struct string key);
 
 #endif

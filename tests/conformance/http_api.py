@@ -406,6 +406,10 @@ def failures_are_explained(world):
     world.kill('controller', 102)
     world.await_verdict('controller 102 does not respond')
     world.await_verdict('controller 102 does not respond', Api(api.port, Forwarded='for=192.0.2.1'))
+    wait_until('the voter beside the node in the verdict of the command', HANG_SECONDS,
+               lambda: 'controller 102 does not respond' in subprocess.run(
+                   [MILLRACE, '-b', world.bootstrap, 'status'], capture_output=True, text=True, timeout=HANG_SECONDS,
+                   check=False).stdout)
     world.kill('controller', 103)
     world.await_verdict('no controller is active')
     await_equal('the leader', None, lambda: api.get('/quorum')['leader'])
@@ -434,6 +438,7 @@ def run(suite):
                      http_api_groups.the_lag_table_names_owners_and_transactions,
                      http_api_groups.dead_letters_are_explained_and_returned,
                      http_api_groups.concurrent_requests_return_a_dead_letter_once,
+                     http_api_groups.a_returned_letter_keeps_what_is_not_corrected,
                      http_api_tiering.tiering_is_shown, *http_api_records.TESTS, acl_files_need_an_authorizer,
                      a_reassignment_shows_its_time_left, other_sites_are_refused, large_and_deep_bodies_are_refused,
                      probes_pass_idle_and_unfinished_requests, resets_leave_pauses_between_samples,

@@ -74,6 +74,12 @@ def redrive(api, name, **body):
             body['count'] -= done['returned']
 
 
+def delete_queue(api, name):
+    wait_until('the deletion', HANG_SECONDS, lambda: api.ask('DELETE', '/group', id=name)[0] == 200)
+    for topic in (name, 'dlq.' + name):
+        api.must('DELETE', f'/topics/{topic}')
+
+
 def dead_letters_are_explained_and_returned(world):
     api, name = world.api, 'failing'
     values = [f'{number:01000}' for number in range(6)]
@@ -113,9 +119,7 @@ def dead_letters_are_explained_and_returned(world):
     reasons = api.get('/queue/dead-letters', id=name)['reasons']
     expect('a bounded examination', (200, True, True),
            (sum(reasons.values()), reasons['other'] > 0, reasons['unexamined'] > 0))
-    wait_until('the deletion', HANG_SECONDS, lambda: api.ask('DELETE', '/group', id=name)[0] == 200)
-    for topic in (name, 'dlq.' + name):
-        api.must('DELETE', f'/topics/{topic}')
+    delete_queue(api, name)
 
 
 def concurrent_requests_return_a_dead_letter_once(world):
@@ -141,9 +145,21 @@ def concurrent_requests_return_a_dead_letter_once(world):
         await_dead(1)
         list(pool.map(lambda _: api.ask('POST', '/queue/redrive', {}, id=name), range(2)))
     expect('the returned records', ['A', 'c'], world.run('consume', name, '--from', '3', '-e').split())
-    wait_until('the deletion', HANG_SECONDS, lambda: api.ask('DELETE', '/group', id=name)[0] == 200)
-    for topic in (name, 'dlq.' + name):
-        api.must('DELETE', f'/topics/{topic}')
+    delete_queue(api, name)
+
+
+def a_returned_letter_keeps_what_is_not_corrected(world):
+    """murmur2 puts the key in partition 0."""
+    api, name = world.api, 'mended'
+    world.run('queue', 'create', name, '-p', '2')
+    world.run('produce', name, '-p', '1', '-k', 'foobar', '-H', 'desk=7', '--ttl', '1d', input='a\nb\nc\n')
+    world.run('consume', name, '--queue', '-c', '3', '--ack', 'reject')
+    await_equal('the letters', 3, lambda: len(api.read_all('dlq.' + name)))
+    for offset, body in enumerate(({}, {'value': 'new'}, {'key': None, 'headers': [], 'partition': 1})):
+        api.must('POST', '/queue/dead-letter', body, id=name, partition=1, offset=offset)
+    expect('the copies', ['foobar,a,desk=7', 'foobar,new,desk=7', ',c,'],
+           world.run('consume', name, '-p', '1', '--from', '3', '-e', '-f', '%k,%s,%h ').split())
+    delete_queue(api, name)
 
 
 def a_redrive_outlasts(world, kill):

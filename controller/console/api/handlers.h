@@ -52,6 +52,9 @@ void respond_created(struct request *request, const struct config_image *setting
 /* messages.c, produce.c */
 void read_messages(struct request *request);
 void produce_message(struct request *request);
+/* The same, with the key, value and own headers of a dead letter (NULL: none) where the body has none. With the same
+ * key, the default partition is the one that the letter came from. */
+void produce_in_place_of(struct request *request, const struct record *letter);
 /* A member of the schema Data. `kept` is the beginning of a key or value of `size` bytes, or null. Without a
  * name (NULL), it is an element of an array. */
 void member_data(struct json_writer *json, const char *name, struct bytes kept, size_t size);

@@ -1,6 +1,9 @@
 /* Producing one message. It is sent again only after an error that proves that it was not appended. */
 #include "common/batch/batch_builder.h"
+#include "common/batch/dead_letter.h"
 #include "common/batch/murmur2.h"
+#include "common/client/dead_letter_reader.h"
+#include "common/client/redrive.h"
 #include "common/json/json_record.h"
 #include "common/runtime/runtime.h"
 #include "common/wire/error.h"
@@ -116,16 +119,62 @@ static const struct produce_response_responses_partition_responses *send_batch(s
     return request_check(request, outcome.code, outcome.message) ? result : NULL;
 }
 
+static void inherit_headers(struct request *request, const struct record *letter, struct record_draft *draft)
+{
+    struct record_header *headers = arena_need(request->arena, HEADERS_MAX + 1, sizeof(*headers));
+    struct bytes rest = letter->headers;
+
+    draft->headers = headers;
+    while (record_header_next(&rest, &headers[draft->header_count])) {
+        if (redrive_keeps_header(headers[draft->header_count].key) && ++draft->header_count > HEADERS_MAX) {
+            (void)request_invalid(request, "The dead letter has more than %d headers.", HEADERS_MAX);
+            return;
+        }
+    }
+}
+
+/* Completes the draft from the letter, and encodes what the body has given. False if the request has failed. */
+static bool encode_over(struct request *request, const struct record *letter, struct record_draft *draft,
+                        int64_t *partition)
+{
+    const bool has_value = json_find(request->body, "value") != NULL;
+    int64_t origin = 0;
+
+    if (json_find(request->body, "headers") == NULL) {
+        inherit_headers(request, letter, draft);
+    }
+    if (!request_encode(request, draft)) {
+        return false;
+    }
+    draft->key = json_find(request->body, "key") != NULL ? draft->key : letter->key;
+    draft->value = has_value ? draft->value : letter->value;
+    if (!has_value && letter->key.data == NULL && letter->value.data == NULL) {
+        return request_invalid(request, "value is required: the dead letter has no copy of its record.");
+    }
+    /* Producers differ in how they hash a key, and order per key holds only within a partition. */
+    if (*partition == UNKNOWN && bytes_equal(draft->key, letter->key) &&
+        decimal_parse(dead_letter_header(letter, DEAD_LETTER_HEADER_PARTITION), &origin)) {
+        *partition = origin;
+    }
+    return true;
+}
+
 void produce_message(struct request *request)
 {
+    produce_in_place_of(request, NULL);
+}
+
+void produce_in_place_of(struct request *request, const struct record *letter)
+{
     struct record_draft draft = read_draft(request);
-    const int64_t given = body_integer(request, "partition", (struct bounds){0, INT32_MAX, UNKNOWN}, OPTIONAL);
+    int64_t given = body_integer(request, "partition", (struct bounds){0, INT32_MAX, UNKNOWN}, OPTIONAL);
     const struct topic_image *topic = request_topic(request, request->name, ACL_WRITE);
     const struct batch_options options = batch_options_default();
     const struct produce_response_responses_partition_responses *result = NULL;
     struct batch_builder builder;
 
-    if (topic == NULL || !request_within_quota(request, API_PRODUCE) || !request_encode(request, &draft)) {
+    if (topic == NULL || !request_within_quota(request, API_PRODUCE) ||
+        !(letter != NULL ? encode_over(request, letter, &draft, &given) : request_encode(request, &draft))) {
         return;
     }
     batch_builder_init(&builder, &options);

@@ -23,7 +23,7 @@ struct chosen_letter {
     int64_t offset;
     /* In the request's arena; null until the letter is found. */
     struct string entry;
-    struct string origin; /* the topic that its headers name */
+    struct record record;
 };
 
 OUTCOME_OF_FIRST(list_outcome, incremental_alter_configs_response, responses)
@@ -46,6 +46,11 @@ static bool change_list(const struct chosen_letter *letter, enum list_operation 
     return !letter->request->failed;
 }
 
+static struct bytes copy_letter_part(struct request *request, struct bytes part)
+{
+    return bytes_of_string(arena_copy_string(request->arena, (struct string){(const char *)part.data, part.size}));
+}
+
 static enum consumer_verdict examine_letter(void *context, const struct batch_header *batch UNUSED,
                                             const struct record *record)
 {
@@ -58,7 +63,9 @@ static enum consumer_verdict examine_letter(void *context, const struct batch_he
     } else if (record->offset == letter->offset &&
                string_equal(dead_letter_header(record, DEAD_LETTER_HEADER_GROUP), letter->group)) {
         letter->entry = resolved_letters_entry(&letter->resolved, letter->partition, record, request->arena);
-        letter->origin = arena_copy_string(request->arena, dead_letter_header(record, DEAD_LETTER_HEADER_TOPIC));
+        letter->record = (struct record){.key = copy_letter_part(request, record->key),
+                                         .value = copy_letter_part(request, record->value),
+                                         .headers = copy_letter_part(request, record->headers)};
     }
     return CONSUMER_ENOUGH;
 }
@@ -165,11 +172,12 @@ static void send_copy(const struct chosen_letter *letter, struct string topic)
 
     /* As in a redrive, the headers alone must not direct the caller's right to write. */
     request->name = topic;
-    if (!string_equal(letter->origin, topic) || !queue_has_topic(request, topic)) {
+    if (!string_equal(dead_letter_header(&letter->record, DEAD_LETTER_HEADER_TOPIC), topic) ||
+        !queue_has_topic(request, topic)) {
         (void)request_invalid(request, "The dead letter does not come from %.*s.", STRING_ARGS(topic));
         return;
     }
-    produce_message(request);
+    produce_in_place_of(request, &letter->record);
     if (request->failed || resolve_letter(letter)) {
         return;
     }
