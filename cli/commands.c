@@ -617,7 +617,7 @@ static const struct option consume_options[] = {
      "%x aborted or open"},
     {"json", 'J', NULL, "print one JSON object per record, in kcat's envelope format"},
     {"csv", 0, NULL, "print a table for spreadsheets"},
-    {"excel", 0, NULL, "print CSV that Excel opens as UTF-8, with the fields of --where as columns"},
+    {"excel", 0, NULL, "print CSV that Excel opens as UTF-8, with the fields of --where as columns; implies --decode"},
     {"columns", 0, "FIELD,...", "print CSV with these fields as further columns"},
     {"decimal-comma", 0, NULL, "print CSV with semicolons between cells, and numbers like 1,5"},
     {"delimiter", 'D', "TEXT", "printed after each record (default \\n)"},

@@ -74,7 +74,7 @@ static bool take_search(struct record_view *view, const struct arguments *argume
 
 bool record_view_open(struct record_view *view, struct session *session, bool prints_keys)
 {
-    static const char *const decoding[] = {"decode", "registry", "schema", "key-schema", "where", "columns"};
+    static const char *const decoding[] = {"decode", "registry", "schema", "key-schema", "where", "columns", "excel"};
     const struct cli *cli = session->cli;
     struct given_schema given[RECORD_PARTS];
     bool decodes = false;

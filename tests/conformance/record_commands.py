@@ -421,6 +421,7 @@ class Records:
                          'value': '{"city":"a,\\"b\\"","total":1}', 'headers': '', 'transaction': ''}], rows)
         expect('warnings', 'warning: --columns: none of the printed records has the field totl\n',
                self.call('consume', 'sheet', '-e', '-q', '--columns', 'city,totl').stderr)
+        expect_in('for Excel', '""total"":1', self.call('consume', 'sheet', '-e', '--excel').stdout)
         self.call('consume', 'sheet', '--csv', '--json', code=2)
 
     def emptying(self):
