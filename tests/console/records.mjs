@@ -58,6 +58,18 @@ async function decoding(tab, cluster) {
     const key = { keytype: "SCHEMA", subject: "cities-value", version: 1, magic: 1 };
     const value = { subject: "cities-value", version: 1, id: 1, schema: CITY, deleted: false };
     await fill(cluster, "_schemas", [{ key: JSON.stringify(key), value: JSON.stringify(value) }]);
+    const byName = { subject: "City", id: 20 };
+    await cluster.run(
+        "produce _schemas -J",
+        JSON.stringify({ key: { ...key, subject: "City" }, value: { ...value, ...byName } }),
+    );
+    await fill(cluster, "hamlets", [{ value: binary([0, 0, 0, 0, 20, 2], "A", [2]) }]);
+    await tab.go("topics/hamlets");
+    await exported(tab, {});
+    await tab.see("1 message can be decoded in more than one way");
+    await tab.go("topics/hamlets?message=0-0");
+    await tab.see("it may also be an integer", tab.dialog);
+    await tab.inspect("records-ambiguous");
     await fill(cluster, "cities", [
         { key: binary([0, 0, 0, 0, 0, 0, 0, 42]), value: city([0, 0, 0, 0, 1], "Zürich") },
         { value: city([0, 0, 0, 0, 1], MARKUP) },

@@ -55,7 +55,7 @@ export function Export({ reader, query, onClose }: { reader: Reader; query: Scan
     const from = query.from === "end" ? "newest" : query.from;
     const { onSubmit, busy, failure } = useSubmit(async (value) => {
         const lines: string[] = [];
-        let [size, scanned, undecoded] = [0, 0, 0];
+        let [size, scanned, undecoded, ambiguous] = [0, 0, 0, 0];
         let notes: string[] = [];
         let columns: string[] = [];
         const notices = new FilterNotices();
@@ -64,6 +64,7 @@ export function Export({ reader, query, onClose }: { reader: Reader; query: Scan
                 const line = format === "jsonl" ? jsonLine(reader.topic, message) : csvLine(message, format);
                 lines.push(line);
                 size += line.length;
+                if (message.key_decoded?.doubt || message.value_decoded?.doubt) ambiguous++;
             }
             scanned += page.scanned_records;
             undecoded += page.undecoded_records;
@@ -73,6 +74,7 @@ export function Export({ reader, query, onClose }: { reader: Reader; query: Scan
             if (size > CHARACTERS_MAX) break;
         }
         if (undecoded) notes.push(`${plural(undecoded, "record")} could not be decoded for the search.`);
+        if (ambiguous) notes.push(`${plural(ambiguous, "message")} can be decoded in more than one way.`);
         if (from === "newest") lines.reverse();
         if (format === "jsonl") download([lines.join("")], `${reader.topic}.jsonl`);
         else download([csvHead(columns, format), lines.join("")], `${reader.topic}.csv`);

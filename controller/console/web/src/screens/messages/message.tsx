@@ -94,6 +94,11 @@ function Part({ title, data, decoded, format, file }: PartProps) {
                     Not decoded: <Text value={decoded.error} />
                 </Notice>
             )}
+            {decoded?.doubt && (
+                <Notice tone="warn">
+                    Ambiguous: <Text value={decoded.doubt} />
+                </Notice>
+            )}
             {decoded?.unverified && (
                 <Notice tone="info">Decoded with your file, which may differ from the schema that wrote it.</Notice>
             )}
