@@ -55,6 +55,9 @@ static bool take_positions(const struct cli *cli, struct positions *positions)
         if (time_lacks_zone(text)) {
             cli_note(ZONE_NOTE, text);
         }
+        if (position_resembles_seconds(&position)) {
+            cli_note(SECONDS_NOTE, text);
+        }
         const char **earlier = position.stop ? &stop : &start;
 
         if (*earlier != NULL && strcmp(*earlier, text) != 0) {
@@ -89,6 +92,9 @@ static bool take_until(const struct cli *cli, struct positions *positions)
     }
     if (time_lacks_zone(text)) {
         cli_note(ZONE_NOTE, text);
+    }
+    if (position_resembles_seconds(&positions->stop)) {
+        cli_note(SECONDS_NOTE, text);
     }
     if (positions->has_stop) {
         cli_note("warning: --from e@TIME and --until both give a stop; only --until is used");

@@ -327,6 +327,9 @@ int group_seek_command(struct cli *cli)
         cli_hint("use beginning, end, 123, -123 (before the end), s@-1h (from an hour ago)");
         return EXIT_USAGE;
     }
+    if (position_resembles_seconds(&seek.to)) {
+        cli_note(SECONDS_NOTE, to);
+    }
     if (time_lacks_zone(to)) {
         cli_note(ZONE_NOTE, to);
     }

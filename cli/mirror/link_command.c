@@ -83,6 +83,9 @@ static bool take_start(const struct mirror_run *run)
         cli_hint("for example: 7d (ago), 2026-12-24T18:30 (UTC) or beginning");
         return false;
     }
+    if (position_resembles_seconds(&position)) {
+        cli_note(SECONDS_NOTE, text);
+    }
     if (time_lacks_zone(text)) {
         cli_note(ZONE_NOTE, text);
     }

@@ -55,3 +55,8 @@ enum status position_parse(const char *text, int64_t now_ms, struct position *po
     }
     return STATUS_OK;
 }
+
+bool position_resembles_seconds(const struct position *position)
+{
+    return position->kind == POSITION_TIME && position->value >= 1000000000 && position->value <= 9999999999;
+}

@@ -29,4 +29,8 @@ struct position {
 /* `now_ms`: wall clock, for durations. INVALID: not in this language. */
 MUST_USE enum status position_parse(const char *text, int64_t now_ms, struct position *position);
 
+/* Whether a time has ten digits, as `date +%s` prints them. The note's argument is the position's text. */
+bool position_resembles_seconds(const struct position *position);
+#define SECONDS_NOTE "warning: %s is a time in 1970; a number counts milliseconds, not seconds"
+
 #endif

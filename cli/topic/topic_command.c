@@ -34,9 +34,16 @@ static bool take_configs(const struct cli *cli, struct create_topics_request_top
             cli_hint("for example --config retention.ms=3600000");
             return false;
         }
-        (*configs)[*count].name = (struct string){pair, (size_t)(equals - pair)};
-        (*configs)[*count].value = string_of(equals + 1);
-        (*count)++;
+        const struct string name = {pair, (size_t)(equals - pair)};
+        int32_t slot = 0;
+
+        /* The last value of a key counts, as the parser has warned; a server would refuse two. */
+        while (slot < *count && !string_equal((*configs)[slot].name, name)) {
+            slot++;
+        }
+        (*configs)[slot].name = name;
+        (*configs)[slot].value = string_of(equals + 1);
+        *count += slot == *count ? 1 : 0;
     }
     return true;
 }

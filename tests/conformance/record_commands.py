@@ -347,6 +347,9 @@ class Records:
         expect_in('warning', 'total cannot be compared with "1,5"', offsets('--where', 'total > 1,5')[1])
         expect_in('warning', 'the range is empty', offsets('--from', '1h', '--until', '2h')[1])
         expect_in('warning', 'only --until is used', offsets('--from', 'e@1h', '--until', '2h')[1])
+        errors = offsets('--from', 's@1700000000', '--until', '1700000009')[1]
+        errors += self.call('group', 'seek', 'early', 'found', '--to', 's@1700000000', '--yes').stderr
+        expect('warnings of seconds', 3, errors.count('not seconds'))
         expect('until now', [0, 1, 2, 3], offsets('--until', 'now')[0])
         expect('header', [1], offsets('--header', 'n=1')[0])
         found, errors = offsets('--where', 'city = "Zürich" and total > 5')
@@ -424,6 +427,10 @@ class Records:
         expect_in('for Excel', '""total"":1', self.call('consume', 'sheet', '-e', '--excel').stdout)
         self.call('consume', 'sheet', '--csv', '--json', code=2)
 
+    def a_repeated_setting(self):
+        self.topic('twice', settings=('--config', 'retention.ms=7654321'))
+        expect_in('the last value', '7654321', self.call('config', 'get', 'topic', 'twice', '-o', 'json').stdout)
+
     def emptying(self):
         self.topic('full', *({'value': i, 'partition': i} for i in range(3)), partitions=3)
         self.call('topic', 'empty', 'full', code=1)
@@ -447,7 +454,7 @@ def run(suite):
                          records.a_group_stays_at_a_record_that_it_cannot_search, records.records_keep_their_meaning,
                          records.registry, records.schema_files, records.growing_waits_for_the_nodes,
                          records.exact_key, records.filters_and_end_time, records.a_waiting_search_warns,
-                         records.uncommitted_records, records.table, records.emptying):
+                         records.uncommitted_records, records.table, records.a_repeated_setting, records.emptying):
                 suite.test(test.__name__, test)
         finally:
             records.cluster.kill_all()
