@@ -11,7 +11,16 @@ static const char *const PART_SUFFIXES[RECORD_PARTS] = {"key", "value"};
 struct id_subjects {
     struct schema_definition versions; /* without references if the source did not tell */
     uint64_t own_epoch[RECORD_PARTS];
+    /* The last question's hash, and its answer. A schema for keys can have thousands of subjects. */
+    uint64_t question;
+    enum topic_relation answer;
     int32_t id;
+};
+
+/* What tells the topic that a record was first written to. */
+struct origin_clues {
+    struct string dead_letter_of; /* empty: none */
+    int32_t other_id;             /* of the other part's schema, or SCHEMA_ID_NONE */
 };
 
 void topic_subjects_init(struct topic_subjects *subjects, struct schema_cache *cache)
@@ -99,25 +108,36 @@ static struct id_subjects *subjects_of(struct topic_subjects *subjects, int32_t 
     return found;
 }
 
+static struct origin_clues read_clues(const struct record *record, enum record_part part)
+{
+    struct origin_clues clues = {STRING(""), SCHEMA_ID_NONE};
+    struct schema_frame frame;
+    struct bytes header;
+
+    if (record_header_find(record, DEAD_LETTER_HEADER_TOPIC, &header) == STATUS_OK && header.size > 0) {
+        clues.dead_letter_of = (struct string){(const char *)header.data, header.size};
+    }
+    if (schema_frame_read(record, part == RECORD_KEY ? RECORD_VALUE : RECORD_KEY, &frame) == STATUS_OK) {
+        clues.other_id = frame.key.id;
+    }
+    return clues;
+}
+
 /* Whether the record was first written to `topic`, and perhaps mirrored, dead-lettered or copied since. */
-static bool comes_from(struct topic_subjects *subjects, const struct record *record, enum record_part part,
+static bool comes_from(struct topic_subjects *subjects, const struct origin_clues *clues, enum record_part part,
                        struct string topic)
 {
     const enum record_part other = part == RECORD_KEY ? RECORD_VALUE : RECORD_KEY;
-    struct schema_frame frame;
-    struct bytes header;
     struct string stem;
 
     if (string_equal(topic_of(subjects), topic) || schema_name_split(topic_of(subjects), '.', topic, &stem) ||
-        (record_header_find(record, DEAD_LETTER_HEADER_PREFIX "topic", &header) == STATUS_OK &&
-         bytes_equal(header, bytes_of_string(topic)))) {
+        string_equal(clues->dead_letter_of, topic)) {
         return true;
     }
-    if (schema_frame_read(record, other, &frame) != STATUS_OK || frame.key.id == SCHEMA_ID_NONE ||
-        subjects->ids.count >= OTHER_IDS_MAX) {
+    if (clues->other_id == SCHEMA_ID_NONE || subjects->ids.count >= OTHER_IDS_MAX) {
         return false;
     }
-    const struct schema_definition *versions = &subjects_of(subjects, frame.key.id)->versions;
+    const struct schema_definition *versions = &subjects_of(subjects, clues->other_id)->versions;
 
     for (size_t i = 0; i < versions->reference_count; i++) {
         if (schema_name_split(versions->references[i].subject, '-', string_of(PART_SUFFIXES[other]), &stem) &&
@@ -142,14 +162,21 @@ enum topic_relation topic_subjects_relate(struct topic_subjects *subjects, const
     struct id_subjects *found = subjects_of(subjects, id);
     bool own = found->own_epoch[part] == subjects->epoch;
     bool shared = false;
+    const struct origin_clues clues = read_clues(record, part);
+    const uint64_t terms[] = {subjects->epoch, part, (uint64_t)clues.other_id, hash_string(clues.dead_letter_of),
+                              name.size > 0 ? hash_string(name) : 0};
+    const uint64_t question = hash_bytes(terms, sizeof(terms));
 
+    if (!own && question == found->question) {
+        return found->answer;
+    }
     for (size_t i = 0; !own && i < found->versions.reference_count; i++) {
         const struct string subject = found->versions.references[i].subject;
         struct string topic;
 
         if (schema_name_split(subject, '-', string_of(PART_SUFFIXES[part]), &topic) ||
             schema_name_split(subject, '-', name, &topic)) {
-            own = comes_from(subjects, record, part, topic);
+            own = comes_from(subjects, &clues, part, topic);
         } else {
             shared = shared || !schema_name_split(subject, '-', string_of(other), &topic);
         }
@@ -158,8 +185,8 @@ enum topic_relation topic_subjects_relate(struct topic_subjects *subjects, const
         found->own_epoch[part] = subjects->epoch;
         return RELATION_OWN;
     }
-    if (shared) {
-        return RELATION_SHARED;
-    }
-    return found->versions.reference_count > 0 ? RELATION_FOREIGN : RELATION_UNKNOWN;
+    found->question = question;
+    found->answer = found->versions.reference_count > 0 ? RELATION_FOREIGN : RELATION_UNKNOWN;
+    found->answer = shared ? RELATION_SHARED : found->answer;
+    return found->answer;
 }

@@ -240,6 +240,10 @@ static void eight_bytes_are_decoded_only_with_a_schema_of_the_topic(void **state
         codec_set_topic(w->codec, STRING("trips"));
         assert_null(decode(w, RECORD_KEY, both, DECODED_INTEGER, "84173154").problem.data);
         codec_set_topic(w->codec, STRING("failed"));
+        for (int repeat = 0; repeat < 2; repeat++) {
+            codec_decode(w->codec, &(struct record){.key = both}, RECORD_KEY, &decoded);
+            assert_true(decoded.form == DECODED_INTEGER && decoded.problem.data == NULL);
+        }
         codec_decode(w->codec, &moved[i], RECORD_KEY, &decoded);
         assert_text(decoded.json, "\"ab\"");
     }
