@@ -251,7 +251,7 @@ static struct string changed_list(struct alteration *alteration, const struct co
     for (size_t i = 0; operation == OPERATION_APPEND && i < items.item_count; i++) {
         if (!item_in(&present, items.items[i])) {
             add_item(&list, text, items.items[i]);
-        } else if (strcmp(definition->name, "errors.deadletterqueue.resolved") == 0) {
+        } else if (strcmp(definition->name, GROUP_CONFIG_RESOLVED_LETTERS) == 0) {
             /* Of two consoles that resolve the same letter, only one may succeed. */
             fail(alteration, ERROR_INVALID_RECORD_STATE,
                  STRING("This dead letter has already been returned or discarded."));

@@ -1,5 +1,5 @@
-/* Keeps a share group's dead-letter owner (common/config/cluster/dead_letter_owner.h) in step with its dead-letter
- * topic. */
+/* Keeps a share group's dead-letter owner (common/config/cluster/dead_letter_owner.h) and its resolved letters
+ * (common/client/resolved_letters.h) in step with its dead-letter topic. */
 #ifndef STATE_DEAD_LETTER_CONFIG_H
 #define STATE_DEAD_LETTER_CONFIG_H
 
@@ -10,5 +10,8 @@
  * the change must be skipped, because it would delete the owner itself. */
 bool dead_letter_config_change(const struct decision *decision, struct string group_id,
                                const struct config_image *change);
+/* For a topic that is undeleted with the id `to`: adds the records that keep its letters resolved, as far as the
+ * decision has room. */
+void dead_letter_config_undelete(const struct decision *decision, struct uuid from, struct uuid to);
 
 #endif

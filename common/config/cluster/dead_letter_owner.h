@@ -11,6 +11,7 @@
 
 #define GROUP_CONFIG_DEAD_LETTER_TOPIC "errors.deadletterqueue.topic.name"
 #define GROUP_CONFIG_DEAD_LETTER_OWNER "errors.deadletterqueue.topic.owner"
+#define GROUP_CONFIG_RESOLVED_LETTERS "errors.deadletterqueue.resolved"
 
 struct dead_letter_owner {
     struct string topic;

@@ -6,6 +6,7 @@
 #include "common/config/cluster/topic_config.h"
 #include "common/metadata/restore.h"
 #include "common/tier/stored.h"
+#include "controller/state/dead_letter_config.h"
 #include "controller/state/topics/topic_table.h"
 
 #include "wire/create_topics.h"
@@ -240,6 +241,7 @@ static bool undelete(const struct tier_step *step)
         }
     }
     inherit(step, response.topics[0].topic_id, tiered);
+    dead_letter_config_undelete(decision, step->tombstone.topic_id, response.topics[0].topic_id);
     step->result->name = name;
     step->result->topic_id = response.topics[0].topic_id;
     return true;

@@ -12,6 +12,8 @@
 #include "wire/alter_partition.h"
 #include "wire/update_features.h"
 
+#include <stdio.h>
+
 #define ENABLE "remote.storage.enable"
 #define DAY_MS INT64_C(86400000)
 
@@ -346,6 +348,22 @@ static void an_undeleted_topic_has_a_new_id_and_all_that_the_old_one_had(void **
     assert_true(uuid_is_zero(tier_former_id_at(fixture->image, id_of(fixture, "b"), 2)));
 }
 
+static void resolved_dead_letters_follow_an_undeleted_topic(void **state)
+{
+    const char *key = "errors.deadletterqueue.resolved";
+    struct fixture *fixture = *state;
+    const struct uuid old = id_of(fixture, "a");
+    char id[UUID_TEXT_SIZE + 1];
+    char list[100];
+
+    (void)snprintf(list, sizeof(list), "%s:0:3:9,other,%s:1:4:9", uuid_format(old, id), id);
+    (void)set(fixture, CONFIG_GROUP, "jobs", key, list);
+    delete_topic(fixture, "a", false);
+    assert_int_equal(change_at(fixture, TIER_UNDELETE, old, 0), ERROR_NONE);
+    (void)snprintf(list, sizeof(list), "%s:0:3:9,other,%s:1:4:9", uuid_format(id_of(fixture, "a"), id), id);
+    assert_true(string_is(image_config(fixture->image, CONFIG_GROUP, STRING("jobs"), string_of(key)), list));
+}
+
 static void erasing_begins_on_expiry_or_purge_and_is_final(void **state)
 {
     struct fixture *fixture = *state;
@@ -605,6 +623,7 @@ int run_tier_tests(void)
         TEST(tiering_ends_only_with_consent_and_resumes_only_when_erased),
         TEST(a_pointer_is_swapped_by_the_present_leader_only),
         TEST(an_undeleted_topic_has_a_new_id_and_all_that_the_old_one_had),
+        TEST(resolved_dead_letters_follow_an_undeleted_topic),
         TEST(erasing_begins_on_expiry_or_purge_and_is_final),
         TEST(a_purged_topic_does_not_wait_to_be_erased),
         TEST(the_store_version_is_lowered_only_when_nothing_uses_the_store),
