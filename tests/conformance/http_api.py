@@ -416,6 +416,7 @@ def failures_are_explained(world):
     await_equal('what is said of restarts', {None}, lambda: set(api.column('/nodes', 'restart_blockers')))
     await_equal('the session', True, lambda: api.get('/session')['no_quorum'])
     api.refuses(503, 'NOT_CONTROLLER', 'POST', '/topics', {'name': 'late'})
+    api.refuses(503, 'NOT_CONTROLLER', 'POST', '/queue/redrive', {}, id='outlasting')
     expect_in('topics', 'single', api.column('/topics', 'name', search='single'))
     world.kill('node', 1)
     world.kill('node', 3)

@@ -129,22 +129,22 @@ def concurrent_requests_return_a_dead_letter_once(world):
         return console.ask(method, '/queue/dead-letter', body, id=name, partition=0, offset=offset)[0]
 
     world.run('queue', 'create', name, '-p', '1')
-    world.run('produce', name, input='a\nb\nc\n')
-    world.run('consume', name, '--queue', '-c', '3', '--ack', 'reject')
+    world.run('produce', name, input='\n'.join('abcdef'))
+    world.run('consume', name, '--queue', '-c', '6', '--ack', 'reject')
     consoles = [world.api_of(controller) for controller in world.members('controller')]
-
-    def await_dead(count):
-        await_equal('the dead letters', {count},
-                    lambda: {each.ask('GET', '/queue/dead-letters', id=name)[1].get('dead') for each in consoles})
-
-    await_dead(3)
+    await_equal('the dead letters', {6},
+                lambda: {each.ask('GET', '/queue/dead-letters', id=name)[1].get('dead') for each in consoles})
     with ThreadPoolExecutor(3) as pool:
         codes = list(pool.map(lambda _: resolve(api, 0, 'POST', {'value': 'A'}), range(3)))
         expect(f'successes in one console: {codes}', 1, codes.count(200))
         expect('in three consoles', [200, 409, 409], sorted(pool.map(lambda c: resolve(c, 1, 'DELETE'), consoles)))
-        await_dead(1)
+        active = world.api_of(api.get('/quorum')['leader'])
+        standby = next(each for each in consoles if each.port != active.port)
+        for offset in (2, 3, 4):
+            expect('a discard', 200, resolve(active, offset, 'DELETE'))
+            expect('returned by a standby', 0, redrive(standby, name, until=[offset + 1])[0])
         list(pool.map(lambda _: api.ask('POST', '/queue/redrive', {}, id=name), range(2)))
-    expect('the returned records', ['A', 'c'], world.run('consume', name, '--from', '3', '-e').split())
+    expect('the returned records', ['A', 'f'], world.run('consume', name, '--from', '6', '-e').split())
     delete_queue(api, name)
 
 

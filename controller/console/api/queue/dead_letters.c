@@ -5,6 +5,7 @@
 #include "controller/console/api/handlers.h"
 #include "controller/console/sample/clock.h"
 #include "controller/console/sample/queue_counts.h"
+#include "wire/describe_configs.h"
 
 #include <inttypes.h>
 
@@ -275,6 +276,36 @@ static void find_queue(struct request *request, struct redrive *redrive)
     } while (request->answer->code == 503 && letters_retry(request, request->begun_ms));
 }
 
+/* A standby learns of a resolved letter late, so the active controller is asked. False if the request has failed. */
+static bool find_resolved(struct request *request, struct redrive *redrive)
+{
+    struct string key = STRING(RESOLVED_LETTERS_KEY);
+    struct describe_configs_request_resources resource = {.resource_type = CONFIG_GROUP,
+                                                          .resource_name = redrive->group,
+                                                          .configuration_keys = &key,
+                                                          .configuration_keys_count = 1};
+    const struct describe_configs_request body = {.resources = &resource, .resources_count = 1};
+    const struct describe_configs_response *response = NULL;
+
+    redrive->resolved = queue_resolved_letters(request->loop.image, redrive->group);
+    do {
+        if (request->loop.active >= 0) {
+            const struct call *sent =
+                link_add(request->link, controller_server_id(request->loop.active), API_DESCRIBE_CONFIGS, 4, &body);
+
+            link_wait(request->link, CALL_TIMEOUT_MS);
+            response = sent->response;
+        }
+    } while (response == NULL && letters_retry(request, request->begun_ms));
+    if (response == NULL || response->results_count != 1) {
+        return request_check(request, ERROR_NOT_CONTROLLER, STRING_NULL);
+    }
+    if (response->results->configs_count == 1) { /* an earlier release does not know the key */
+        redrive->resolved.list = arena_copy_string(request->arena, response->results->configs->value);
+    }
+    return request_check(request, response->results->error_code, response->results->error_message);
+}
+
 void redrive_dead_letters(struct request *request)
 {
     static const struct redrive_ops OPS = {
@@ -291,6 +322,10 @@ void redrive_dead_letters(struct request *request)
                     .records_max = LINK_RESPONSE_MAX}};
     struct redrive *redrive = &run.redrive;
 
+    /* Letters could be returned, but not deleted. Only a redrive that has begun waits for an election. */
+    if (request->loop.active < 0 && json_find(request->body, "until") == NULL) {
+        (void)request_check(request, ERROR_NOT_CONTROLLER, STRING_NULL);
+    }
     if (request->failed) {
         return;
     }
@@ -306,11 +341,9 @@ void redrive_dead_letters(struct request *request)
     if (redrive->letters != NULL && request_authorize(request, ACL_READ, ACL_TOPIC, redrive->letters->topic) &&
         request_authorize(request, ACL_DELETE, ACL_TOPIC, redrive->letters->topic) &&
         request_within_quota(request, API_FETCH) && request_within_quota(request, API_PRODUCE) &&
-        queue_claim_letters(request, &claim)) {
-        request_pause(request, 0); /* for what was resolved before the claim */
-        redrive->resolved = queue_resolved_letters(request->loop.image, redrive->group);
+        queue_claim_letters(request, &claim) && find_resolved(request, redrive)) {
         run_redrive(&run);
-        queue_release_letters(request, &claim);
     }
+    queue_release_letters(request, &claim);
     request_release(request, hold);
 }
