@@ -10,6 +10,7 @@
 #include "common/config/controller_config.h"
 #include "common/config/node_config.h"
 #include "common/config/tls_config.h"
+#include "common/metadata/features.h"
 #include "common/metadata/topic_name.h"
 #include "controller/state/dead_letter_config.h"
 #include "controller/state/mirror/mirror_table.h"
@@ -132,6 +133,13 @@ static const struct config_definition *find_definition(struct alteration *altera
         return controller_config_dynamic(key);
     }
     if (alteration->type == CONFIG_GROUP) {
+        /* An earlier node does not describe the list, so a redrive through it would return the letters. */
+        if (string_is(key, GROUP_CONFIG_RESOLVED_LETTERS) &&
+            image_feature(alteration->decision->image, STRING(FEATURE_INTEGRITY)) < 1) {
+            fail(alteration, ERROR_INVALID_CONFIG,
+                 STRING("Resolving single dead letters needs " FEATURE_INTEGRITY " 1: run millrace upgrade."));
+            return NULL;
+        }
         if (group_config_find(key) != NULL) {
             return &group_config_find(key)->definition;
         }

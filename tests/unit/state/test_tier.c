@@ -357,7 +357,13 @@ static void resolved_dead_letters_follow_an_undeleted_topic(void **state)
     char list[100];
 
     (void)snprintf(list, sizeof(list), "%s:0:3:9,other,%s:1:4:9", uuid_format(old, id), id);
-    (void)set(fixture, CONFIG_GROUP, "jobs", key, list);
+    for (int16_t level = 0; level <= 1; level++) {
+        struct feature_level_record *record = record_list_add(decide(fixture)->records, METADATA_FEATURE_LEVEL_RECORD);
+
+        *record = (struct feature_level_record){.name = STRING(FEATURE_INTEGRITY), .feature_level = level};
+        commit(fixture);
+        assert_int_equal(strstr(set(fixture, CONFIG_GROUP, "jobs", key, list), "upgrade") != NULL, level == 0);
+    }
     delete_topic(fixture, "a", false);
     assert_int_equal(change_at(fixture, TIER_UNDELETE, old, 0), ERROR_NONE);
     (void)snprintf(list, sizeof(list), "%s:0:3:9,other,%s:1:4:9", uuid_format(id_of(fixture, "a"), id), id);
