@@ -267,5 +267,8 @@ bool json_time_detect(struct string text, enum json_time_form *form, struct json
     }
     *form = JSON_TIME_INSTANT;
     (void)take_character(&text, ' ');
-    return string_equal(text, STRING("UTC")) || (take_offset(&text, true, time) && text.size == 0);
+    /* Java's ZonedDateTime appends the zone's name in brackets. */
+    return string_equal(text, STRING("UTC")) ||
+           (take_offset(&text, true, time) &&
+            (text.size == 0 || (text.data[0] == '[' && text.data[text.size - 1] == ']')));
 }

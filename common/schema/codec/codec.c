@@ -187,11 +187,14 @@ struct string codec_excerpt(struct codec *codec, const struct record *record, en
     }
     const struct parsed_schema *schema = schema_cache_get(&codec->cache, &frame.key, part);
 
+    if (schema->rule[0] != '\0') {
+        return STRING_NULL;
+    }
     if (schema->type == SCHEMA_JSON) {
         return (struct string){(const char *)frame.payload.data, frame.payload.size};
     }
     buffer_clear(&state->json);
-    if (schema->parsed == NULL || schema->rule_encodes || selection->count == 0 ||
+    if (schema->parsed == NULL || selection->count == 0 ||
         (schema->type == SCHEMA_PROTOBUF &&
          (!schema_frame_take_indexes(&frame, &indexes) ||
           protobuf_settle_indexes(schema->parsed, frame.payload, STRING_NULL, &indexes).data != NULL)) ||
@@ -239,6 +242,8 @@ static bool decode_by_schema(struct codec_part *part, const struct parsed_schema
                     "it is %.*s if Java's serializer wrote it, but %.*s if Python's did; to choose, give the schema "
                     "as a file and name the message", STRING_ARGS(name), STRING_ARGS(rival));
         decoded->doubt = string_of(part->problem.text);
+    } else if (schema->rule[0] != '\0') {
+        decoded->doubt = STRING("a rule of its schema may have encrypted or transformed its fields");
     }
     decoded->form = DECODED_SCHEMA;
     return true;

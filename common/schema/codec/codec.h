@@ -81,8 +81,8 @@ void codec_decode(struct codec *codec, const struct record *record, enum record_
  * without a schema's header. Parses nothing. */
 bool codec_is_needed(const struct record *record, enum record_part part);
 /* A quicker and less strict codec_decode: text that has at least the selected members if it is JSON. For a JSON Schema
- * it is the unchecked payload. Null if the part does not fit a schema that it names, or if a schema is given. It lives
- * until the next call for the same part. */
+ * it is the unchecked payload. Null if the part does not fit a schema that it names, is in doubt, or if a schema is
+ * given. It lives until the next call for the same part. */
 struct string codec_excerpt(struct codec *codec, const struct record *record, enum record_part part,
                             const struct schema_selection *selection);
 

@@ -182,8 +182,8 @@ static bool compare_string(const struct comparison *comparison, struct string te
         *findings |= MET_TEXT;
         return false;
     }
-    if ((comparison->outcomes & (IF_LESS | IF_GREATER)) != 0 && (*findings & MET_TEXT_ORDER) == 0 &&
-        is_text_order_doubtful(literal, text)) {
+    if (((comparison->outcomes & (IF_LESS | IF_GREATER)) != 0 || literal->is_time) &&
+        (*findings & MET_TEXT_ORDER) == 0 && is_text_order_doubtful(literal, text)) {
         *findings |= MET_TEXT_ORDER;
     }
     return satisfies(comparison, string_compare(text, literal->text));

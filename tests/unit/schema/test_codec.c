@@ -354,7 +354,7 @@ static void rules_that_transform_are_not_skipped(void **state)
     assert_int_equal(encode(w, (struct schema_key){.id = 5}, "1", &encoded), STATUS_UNSUPPORTED);
     assert_mentions(w->problem.text, "mask");
     assert_int_equal(encode(w, (struct schema_key){.id = 7}, "1", &encoded), STATUS_OK);
-    decode(w, RECORD_VALUE, BYTES(PREFIX("\5") "\2"), DECODED_SCHEMA, "1");
+    assert_mentions(decode(w, RECORD_VALUE, BYTES(PREFIX("\5") "\2"), DECODED_SCHEMA, "1").doubt.data, "encrypted");
     assert_mentions(decode(w, RECORD_VALUE, BYTES(PREFIX("\6") "\2"), DECODED_RAW, "").problem.data, "seal");
     assert_int_equal(give(w, "", "'int'", NULL), STATUS_OK);
     assert_int_equal(encode(w, (struct schema_key){.id = 6}, "1", &encoded), STATUS_UNSUPPORTED);

@@ -281,6 +281,8 @@ static void what_is_not_comparable_or_assumed_is_said(void **state)
         const char *notice;
     } cases[] = {
         {"at = 2026-03-01T09:00+01", true, NULL},
+        {"at = 2026-03-01T09:00+01:00[Europe/Oslo]", true, NULL},
+        {"s = 2026-03-01T08:00Z", false, "as text"},
         {"at = '2026-03-01 08:00:00 UTC' and local = '2026-03-01 08:00'", true, NULL},
         {"not = 1 and not not = 2 and (s = f(x)) and s != :)", true, NULL},
         {"value.x = 1 and value.n = 2500 and value.value.x = 1 and far > 1e300", true, NULL},
