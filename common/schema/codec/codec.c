@@ -107,10 +107,10 @@ static enum status parse_given(struct codec *codec, const struct given_schema *g
         return schema_fail(problem, STATUS_INVALID, "the %s schema cannot be used: %s",
                            schema_type_name(part->given.type), part->given.problem.text);
     }
-    if (given->message.size > 0 && choose_message(&part->given, given->message, &part->message, problem) != STATUS_OK) {
-        return STATUS_INVALID;
-    }
-    return STATUS_OK;
+    /* Without a name, each record chooses its message, but the schema must declare one. */
+    struct message_indexes first;
+
+    return choose_message(&part->given, given->message, given->message.size > 0 ? &part->message : &first, problem);
 }
 
 enum status codec_create(const struct codec_options *options, struct codec **codec, struct schema_problem *problem)
