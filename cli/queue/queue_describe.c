@@ -81,8 +81,8 @@ static int64_t count_of(const struct share_inspection *partition, size_t kind)
 
 static const struct report unknown_report = {.sums = {-1, -1, -1, -1, -1}, .dead = -1};
 
-/* Fills in the report of a queue that exists. */
-static void report_measure(struct report *report)
+/* Fills in the report of a queue that exists. False after an error line about its dead letters. */
+static bool report_measure(struct report *report)
 {
     const struct string dead_topic = queue_config(&report->queue, DEAD_LETTER_TOPIC_KEY);
 
@@ -113,7 +113,9 @@ static void report_measure(struct report *report)
                                (size_t)letters.partition_count, report->reasons);
         }
         dead_letters_deinit(&letters);
+        return report->dead >= 0;
     }
+    return true;
 }
 
 static void report_deinit(struct report *report)
@@ -206,14 +208,14 @@ static int compare_names(const void *a, const void *b)
     return string_compare(*(const struct string *)a, *(const struct string *)b);
 }
 
-/* Omits a queue that was deleted meanwhile. False after an error line; the row's counts are then unknown. */
+/* Omits a queue that was deleted meanwhile. False after an error line; some counts are then unknown. */
 static bool list_one(struct cli *cli, struct table *table, struct string name)
 {
     struct report report = unknown_report;
-    const bool done = queue_find(&report.queue, cli, name);
+    bool done = queue_find(&report.queue, cli, name);
 
     if (done && report.queue.group != NULL) {
-        report_measure(&report);
+        done = report_measure(&report);
     }
     if (!done || report.queue.group != NULL) {
         if (cli->json) {
@@ -419,10 +421,10 @@ static void note_dead_letter_topic(const struct report *report)
 int queue_describe_command(struct cli *cli)
 {
     struct report report = unknown_report;
-    const bool done = queue_load(&report.queue, cli, string_of(cli->arguments.values[0]));
+    bool done = queue_load(&report.queue, cli, string_of(cli->arguments.values[0]));
 
     if (done) {
-        report_measure(&report);
+        done = report_measure(&report);
         show_report(cli, &report);
         note_dead_letter_topic(&report);
         if (report.queue.positions.count > 0 && report.sums[COUNT_WAITING] < 0) {

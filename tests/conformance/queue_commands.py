@@ -415,6 +415,9 @@ def guarded_queue(cluster, records):
     expect('with both', 'x\n', alice('consume', 'jobs', '--queue', '-c', '1', '--ack', 'reject').stdout)
     wait_until('a dead letter', HANG_SECONDS, lambda: dead() == 1)
     allow('DescribeConfigs', 'group:jobs')
+    for words in (['ls'], ['describe', 'jobs']):
+        done = alice('queue', *words)
+        expect(f'{words} without the dead letters', (1, True), (done.returncode, 'jobs' in done.stdout))
     for operation, resource in (('Read', 'topic:dlq.jobs'), ('Delete', 'topic:dlq.jobs'), ('Write', 'topic:jobs')):
         expect_in(f'redrive without {operation}', 'AUTHORIZATION_FAILED', alice('queue', 'redrive', 'jobs').stderr)
         expect('dead letters', 1, dead())
