@@ -25,6 +25,8 @@ struct consume_partition {
     int64_t offset;      /* next to read */
     int64_t offset_stop; /* INT64_MAX: none */
     int64_t offset_due;  /* where the read ends unless a transaction is open; 0: not asked */
+    int64_t newest_ms;   /* the largest timestamp that was read */
+    bool cut;            /* records follow offset_stop */
     bool done;           /* nothing more is wanted of it */
     bool followed;       /* its place came from the log, not from the user: the log may have left it behind since */
     bool lost;           /* the leader does not have `offset`; consume_find_lost comes next */
@@ -47,6 +49,7 @@ struct consume {
     bool whole_topic;    /* partitions that are added to the topic are read too */
     bool all_placed;     /* all partitions are */
     bool told_unled;     /* that some wait for a leader */
+    bool told_disorder;  /* that timestamps are out of order */
     struct consumer consumer;
     struct consume_partition *partitions;
     size_t partition_count;
@@ -96,6 +99,8 @@ void consume_place(struct consume *consume);
 /* The same for all partitions, which are new: waits until they have leaders, as members of groups do, whose places
  * count for others. False after an error line. */
 bool consume_place_all(struct consume *consume);
+/* Sets the next offset of a partition whose stop is known, and whether it is done. */
+void consume_start_at(struct consume_partition *partition, int64_t offset);
 /* For --exit, when all partitions are done: asks the leaders for the end offsets, and resumes the partitions that have
  * not reached them. A new leader's fetch responses may carry a high watermark that is too low, whereas ListOffsets
  * fails until it has caught up. Waits for that, and sets `failed` after the command's timeout. */

@@ -297,7 +297,7 @@ bool consume_group_resume(struct consume *consume)
         struct consume_partition *partition = consume_find_partition(consume, row->partition);
 
         if (partition != NULL && row->facts.committed >= 0 && string_equal(row->topic, consume->routes.topic)) {
-            partition->offset = row->facts.committed;
+            consume_start_at(partition, row->facts.committed);
             consume->group->committed[partition - consume->partitions] = row->facts.committed;
         }
     }
@@ -317,6 +317,9 @@ static int16_t commit(struct consume *consume)
     int16_t code = ERROR_NONE;
 
     consume_flush(consume);
+    if (consume->closed) {
+        return ERROR_NONE; /* the offsets have passed records that were not written */
+    }
     offset_commit_request_init(&request);
     offset_commit_request_topics_init(&topic);
     request.group_id = group->name;

@@ -16,6 +16,8 @@
 #define OUT_SIZE 65536
 /* A reader that waits this long for a transaction says so. */
 #define HELD_TOLD_NS (3 * NS_PER_SECOND)
+/* Concurrent producers cause less disorder than this in any topic. */
+#define DISORDER_TOLD_MS 1000
 
 struct fetch_call {
     struct rpc_call call;
@@ -95,6 +97,33 @@ enum consumer_verdict consume_print(struct consume *consume, struct placed_recor
     return consume->left == 0 || consume->closed ? CONSUMER_ENOUGH : CONSUMER_MORE;
 }
 
+static void warn_of_disorder(const struct fetch_call *fetch, const struct record *record)
+{
+    struct consume *consume = fetch->consume;
+
+    if (!consume->told_disorder) {
+        consume->told_disorder = true;
+        cli_note("warning: the output may be incomplete: timestamps are out of order, as at %.*s-%d@%" PRId64
+                 ", and each partition is read only up to its first record that reaches the stop time",
+                 STRING_ARGS(consume->routes.topic), fetch->current->index, record->offset);
+        cli_hint("to miss no record, use --exit instead of a stop time");
+    }
+}
+
+/* Takes the records after the stop offset that the last response happens to hold. */
+static enum consumer_verdict find_missed(void *context, const struct batch_header *batch, const struct record *record)
+{
+    const struct fetch_call *fetch = context;
+    const struct positions *positions = fetch->consume->positions;
+    const int64_t start_ms = positions->start.kind == POSITION_TIME ? positions->start.value : 0;
+
+    (void)batch;
+    if (record->timestamp >= start_ms && record->timestamp < positions->stop.value) {
+        warn_of_disorder(fetch, record);
+    }
+    return fetch->consume->told_disorder ? CONSUMER_ENOUGH : CONSUMER_MORE;
+}
+
 static enum consumer_verdict print_record(void *context, const struct batch_header *batch, const struct record *record)
 {
     const struct fetch_call *fetch = context;
@@ -113,6 +142,11 @@ static enum consumer_verdict print_record(void *context, const struct batch_head
         fetch->current->offset = record->offset;
         fetch->current->needs_aborted = true;
         return CONSUMER_ENOUGH;
+    }
+    if (record->timestamp > fetch->current->newest_ms) {
+        fetch->current->newest_ms = record->timestamp;
+    } else if (fetch->current->cut && record->timestamp < fetch->current->newest_ms - DISORDER_TOLD_MS) {
+        warn_of_disorder(fetch, record);
     }
     const enum consumer_verdict verdict = consume_print(consume, &placed);
 
@@ -226,6 +260,13 @@ static void partition_fetched(struct fetch_call *fetch, struct consume_partition
     const enum status status =
         consumer_read(&consume->consumer, records, &limits, &partition->offset, print_record, fetch);
 
+    if (status == STATUS_OK && partition->cut && partition->offset >= partition->offset_stop) {
+        int64_t offset = partition->offset_stop;
+
+        limits.offset_stop = INT64_MAX;
+        /* Damage outside the range does not fail the read. */
+        (void)!consumer_read(&consume->consumer, records, &limits, &offset, find_missed, fetch);
+    }
     memory_free(limits.aborted);
     if (status != STATUS_OK) {
         complain_damage(fetch, partition, status);

@@ -22,6 +22,13 @@ static int64_t offset_at(const struct position *position, const struct partition
     return row->end;
 }
 
+void consume_start_at(struct consume_partition *partition, int64_t offset)
+{
+    partition->offset = offset;
+    /* An empty range is fetched too: the record that ends it may hide older ones. */
+    partition->done = offset > partition->offset_stop || (offset == partition->offset_stop && !partition->cut);
+}
+
 enum bound { BOUND_START, BOUND_DUE, BOUND_STOP, BOUND_END };
 
 /* Stores where `position` lies in each of the partitions as its `bound`. Sets `failed` after an error line. */
@@ -52,8 +59,11 @@ static void find_bound(struct consume *consume, const int32_t *indexes, size_t c
             partition->placed = true;
         } else if (bound == BOUND_DUE) {
             partition->offset_due = offset;
+        } else if (bound == BOUND_STOP) {
+            partition->offset_stop = offset;
+            partition->cut = offset < rows[indexes[i]].end;
+            consume_start_at(partition, partition->offset);
         } else {
-            partition->offset_stop = bound == BOUND_STOP ? offset : partition->offset_stop;
             partition->done = partition->offset >= offset;
         }
     }

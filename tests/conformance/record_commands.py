@@ -286,6 +286,9 @@ class Records:
         expect_in('error', 'has no id', self.call('produce', 'bare', '--json', text=export, code=1).stderr)
         expect_in('error', 'recor', self.call('consume', 'bare', '--schema', 'broken.avsc', code=2).stderr)
         expect_in('error', 'No such file', self.call('consume', 'bare', '--schema', 'none.avsc', code=2).stderr)
+        for text in ('', '\r', '// Only a line feed ends a comment.\r' + MONEY):
+            (self.folder / 'empty.proto').write_text(text)
+            self.call('consume', 'bare', '--exit', '--schema', 'empty.proto', code=2)
 
     def records_keep_their_meaning(self):
         self.register({'subject': 'sealed-key', 'version': 1, 'id': 20, 'schema': '"string"',
@@ -360,6 +363,28 @@ class Records:
                                          '--until', '1700000000002').stdout)
         self.call('consume', 'found', '--where', 'city =', code=2)
         self.call('consume', 'found', '--until', 'soon', code=2)
+
+    def an_end_time_warns_of_disorder(self):
+        cases = (((1, 2, 9, 8), False), ((1, 9, 2), True), ((9, 1), True), ((4, 1, 9), True), ((4, 1), False))
+        self.topic('skew', *({'partition': i, 'value': second, 'timestamp': 1700000000000 + 1000 * second}
+                             for i, (seconds, _) in enumerate(cases) for second in seconds), partitions=len(cases))
+        for i, (seconds, warns) in enumerate(cases):
+            found, errors = self.read('skew', '-p', str(i), '--until', '1700000005000')
+            expect(f'records of {seconds}', list(seconds[:(*seconds, 9).index(9)]), found)
+            expect(f'a warning for {seconds}', warns, 'out of order' in errors)
+
+    def a_group_keeps_its_place(self):
+        def read(*words):
+            return self.read('placed', '--group', 'placed', *words)[0]
+
+        self.topic('placed', *({'value': i, 'timestamp': 1700000000000 + i} for i in range(4)))
+        with open('/dev/full', 'wb') as full:
+            done = subprocess.run(self.words('consume', 'placed', '--group', 'placed', '--exit'), stdout=full,
+                                  stderr=subprocess.DEVNULL, timeout=HANG_SECONDS, check=False)
+        expect('exit code with a full disk', 1, done.returncode)
+        expect('the first records', [0, 1, 2], read('--count', '3'))
+        expect('a stop before the commit', [], read('--until', '1700000000001'))
+        expect('the rest', [3], read('--from', 'end', '--until', 'now'))
 
     def a_waiting_search_warns(self):
         process, output = self.follow('found.out', 'consume', 'found', '--where', 'town = Bern')
@@ -454,7 +479,8 @@ def run(suite):
                          records.a_group_stays_at_a_record_that_it_cannot_search, records.records_keep_their_meaning,
                          records.registry, records.schema_files, records.growing_waits_for_the_nodes,
                          records.exact_key, records.filters_and_end_time, records.a_waiting_search_warns,
-                         records.uncommitted_records, records.table, records.a_repeated_setting, records.emptying):
+                         records.uncommitted_records, records.table, records.a_repeated_setting, records.emptying,
+                         records.an_end_time_warns_of_disorder, records.a_group_keeps_its_place):
                 suite.test(test.__name__, test)
         finally:
             records.cluster.kill_all()
