@@ -46,6 +46,23 @@ static bool is_json(const char *type)
     return type != NULL && strncasecmp(type, json, strlen(json)) == 0 && strchr("; ", type[strlen(json)]) != NULL;
 }
 
+/* Ignoring ?count=1 or ?validate_only=true would change more than the caller means to. */
+static bool query_lacks_members(struct request *request, const struct route *route)
+{
+    const char *names = route->members;
+
+    for (size_t size; (size = strcspn(names, " ")) > 0; names += size + strspn(names + size, " ")) {
+        const char *name = arena_format(request->arena, "%.*s", (int)size, names).data;
+        /* There, the query has the dead letter's partition, and the body that of its copy. */
+        const bool in_both = strcmp(route->path, "/queue/dead-letter") == 0 && strcmp(name, "partition") == 0;
+
+        if (!in_both && http_request_argument_bytes(request->http, name, 0).data != NULL) {
+            return request_invalid(request, "%s belongs in the body, not in the query.", name);
+        }
+    }
+    return true;
+}
+
 /* A page of another site cannot send this content type without a preflight request, which is never granted. */
 static bool read_body(struct request *request, const struct route *route, struct arena *tree)
 {
@@ -70,7 +87,7 @@ static bool read_body(struct request *request, const struct route *route, struct
         return request_invalid(request, "The body is not JSON, at byte %zu.", error_at);
     }
     request->body = value;
-    return value_has_only(request, value, route->members);
+    return value_has_only(request, value, route->members) && query_lacks_members(request, route);
 }
 
 /* Finds out who the caller is, and what the listener offers it. */

@@ -103,6 +103,7 @@ def dead_letters_are_explained_and_returned(world):
 
     for body in ({'count': 0}, {'until': [-1]}, {'until': 3}, {'topics': [name]}):
         api.refuses(400, 'INVALID_REQUEST', 'POST', '/queue/redrive', body, id=name)
+    api.refuses(400, 'INVALID_REQUEST', 'POST', '/queue/redrive', {}, id=name, count=1)
     api.refuses(404, 'GROUP_ID_NOT_FOUND', 'POST', '/queue/redrive', {}, id='no such queue')
     returned, remaining, problems = redrive(api, name, topics='another')
     expect('to a topic that is not named', (0, 6, 1), (returned, remaining, len(problems)))
