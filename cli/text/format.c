@@ -10,6 +10,7 @@
 #include "common/schema/codec/json_scan.h"
 
 #include <inttypes.h>
+#include <strings.h>
 
 #define VERBS "sSRkKhtpoTx"
 #define EXCEL_DIGITS_MAX 15
@@ -323,6 +324,44 @@ static bool has_fragile_digits(const struct csv_form *form, struct bytes text)
     return text.data[0] == '0' || text.size - sign > EXCEL_DIGITS_MAX;
 }
 
+/* Whether the word may be part of a number, date or time. A month may be cut to three letters. */
+static bool is_numeric_word(const uint8_t *word, size_t size)
+{
+    static const char *const names[] = {"am",   "pm",   "january", "february",  "march",   "april",    "may",
+                                        "june", "july", "august",  "september", "october", "november", "december", "e"};
+
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
+        if ((size >= 3 || size == strlen(names[i])) && strncasecmp(names[i], (const char *)word, size) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether Excel may take text such as 1E5, 1-2 or MAR1 for a number, date or time. A plain decimal and an ISO date keep
+ * their meaning, and stay usable in formulas. */
+static bool is_misread(const struct csv_form *form, struct bytes text)
+{
+    size_t digits = 0;
+
+    for (size_t at = 0, word = 0; form->excel && at <= text.size; at++) {
+        const bool digit = at < text.size && text.data[at] >= '0' && text.data[at] <= '9';
+
+        if (digit || at == text.size || strchr(" .,:/%$()+-", text.data[at]) != NULL) {
+            if (at > word && !is_numeric_word(text.data + word, at - word)) {
+                return false;
+            }
+            digits += digit;
+            word = at + 1;
+        }
+    }
+    const bool decimal = digits >= 2 && digits + 1 == text.size &&
+                         memchr(text.data + 1, form->decimal_comma ? ',' : '.', text.size - 2) != NULL;
+    const bool date = digits == 8 && text.size == 10 && text.data[4] == '-' && text.data[7] == '-';
+
+    return digits > 0 && digits < text.size && !decimal && !date;
+}
+
 static const char *separator_of(const struct csv_form *form)
 {
     return form->decimal_comma ? ";" : ",";
@@ -337,7 +376,9 @@ static void print_cell(const struct csv_form *form, struct bytes bytes, struct b
     }
     buffer_append(out, "\"", 1);
     if (utf8_is_plain_text(bytes)) {
-        buffer_append(out, "'", resembles_formula(bytes) || has_fragile_digits(form, bytes) ? 1 : 0);
+        const bool marked = resembles_formula(bytes) || has_fragile_digits(form, bytes) || is_misread(form, bytes);
+
+        buffer_append(out, "'", marked ? 1 : 0);
         for (const uint8_t *quote; (quote = memchr(bytes.data, '"', bytes.size)) != NULL;) {
             const size_t size = (size_t)(quote - bytes.data) + 1;
 

@@ -158,6 +158,8 @@ def a_repeated_parameter_loses_no_value(world):
     create(api, 'twice', b'{"a": 1, "b": 1}', b'{"a": 2, "b": 2}', b'{"a": 3, "b": 2}')
     expect('both filters', [1], offsets(api, 'twice', where=['a = 1 or a = 2', '', 'b = 2']))
     expect('both columns', ['a', 'b'], api.get('/topics/twice/messages', columns=['a', 'b'])['columns'])
+    for where, absent in (('a = 1', ['c']), ('a = 9', [])):
+        expect('absent', absent, api.get('/topics/twice/messages', columns='a,c', where=where)['absent_columns'])
     expect('the same value', [2], offsets(api, 'twice', value=['3', '3']))
     for name, values in (('value', ['1', '1', '2']), ('limit', [1, 2]), ('from', ['oldest', 'newest'])):
         api.refuses(400, 'INVALID_REQUEST', 'GET', '/topics/twice/messages', **{name: values})

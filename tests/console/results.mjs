@@ -63,6 +63,18 @@ async function columns(tab, cluster) {
 
     await search(tab, { Where: "totl > 1 or not total > 9" });
     await tab.see("No record had the field totl");
+
+    const codes = ["1E5", "1-2", "Sept2", "1.5", "1,5", "2026-03-01", "A-1", "May", "12"];
+    await fill(
+        cluster,
+        "codes",
+        codes.map((code) => ({ timestamp: NOON, value: JSON.stringify({ code }) })),
+    );
+    await tab.go("topics/codes");
+    await search(tab, { Columns: "code, cdoe" });
+    await tab.see("no result has the field cdoe");
+    const marked = (await exported(tab, { Format: "semicolons" })).match(/(?<=;"')[^"]*/g);
+    assert.deepEqual(marked, codes.slice(0, 4));
 }
 
 async function deadLetters(tab, cluster) {

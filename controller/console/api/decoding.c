@@ -240,6 +240,14 @@ void decoding_write_columns(const struct decoding *decoding)
         json_string(json, decoding->columns.names[i]);
     }
     json_end_array(json);
+    json_name(json, "absent_columns");
+    json_begin_array(json);
+    for (size_t i = 0; i < decoding->columns.count; i++) {
+        if (decoding->wrote_cells && decoding->column_list.size > 0 && !decoding->column_found[i]) {
+            json_string(json, decoding->columns.names[i]);
+        }
+    }
+    json_end_array(json);
 }
 
 /* If `left_out` bytes of the message were too many to hold, a field that is not found is truncated, not absent. */
@@ -248,11 +256,13 @@ static void write_cells(struct decoding *decoding, const struct record *record, 
 {
     struct json_writer *json = decoding->request->json;
 
+    decoding->wrote_cells = true;
     json_name(json, "cells");
     json_begin_array(json);
     for (size_t i = 0; i < decoding->columns.count; i++) {
         const struct string cell = columns_cell(&decoding->columns, i, record, decoded);
 
+        decoding->column_found[i] = decoding->column_found[i] || cell.data != NULL || left_out > 0;
         if (left_out > 0 && (cell.data == NULL || string_is(cell, "null"))) {
             member_data(json, NULL, bytes_of("", 0), left_out);
         } else {

@@ -22,6 +22,8 @@ struct decoding {
     struct search *search;          /* if not */
     struct string column_list;      /* null: no columns are wanted */
     struct columns columns;
+    bool column_found[FILTER_COMPARISONS_MAX]; /* in a message that was written */
+    bool wrote_cells;
     struct arena scratch;
 };
 
@@ -37,7 +39,7 @@ bool decoding_search(struct decoding *decoding, const struct record *records, si
                      enum search_verdict *verdicts);
 /* Writes the members filter_fields and filter_notices if there is a filter. Call it once, after the search. */
 void decoding_write_filter(struct decoding *decoding);
-/* Writes the member columns. */
+/* Writes the members columns and absent_columns. Call it after the messages are written. */
 void decoding_write_columns(const struct decoding *decoding);
 /* Writes key_decoded, value_decoded and cells, unless there is nothing to tell. A failure becomes a part's error. */
 void decoding_write(struct decoding *decoding, const struct scan_message *message, size_t bytes_max);

@@ -56,13 +56,28 @@ const FORMULA = /^ *[=+\-@\t\r\n]/;
 /** As a number, it would lose its leading zeros or its last digits. */
 const FRAGILE_DIGITS = /^(0\d+|-?\d{16,})$/;
 const NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$/;
+/** Digits with these signs and words may be read as a number, date or time. */
+const NUMERIC_SIGNS = /[\d .,:/%$()+-]+/;
+const NUMERIC_WORDS =
+    "am pm january february march april may june july august september october november december e".split(" ");
+const ISO_DATE = /^\d{4}-\d\d-\d\d$/;
+
+/** A plain decimal and an ISO date keep their meaning, and stay usable in formulas. */
+function isMisread(text: string, form: CsvForm): boolean {
+    const decimal = form === "semicolons" ? /^\d+(,\d+)?$/ : /^\d+(\.\d+)?$/;
+    if (form === "csv" || !/\d/.test(text) || decimal.test(text) || ISO_DATE.test(text)) return false;
+    const isNumeric = (word: string) =>
+        NUMERIC_WORDS.some((name) => (word.length < 3 ? name === word : name.startsWith(word)));
+    return text.split(NUMERIC_SIGNS).every((word) => !word || isNumeric(word.toLowerCase()));
+}
 
 const isFragile = (text: string, form: CsvForm) => form !== "csv" && FRAGILE_DIGITS.test(text);
 
 /** The apostrophe keeps a spreadsheet from evaluating the text. */
 function cell(text: string | undefined, form: CsvForm): string {
     if (text === undefined) return "";
-    return `"${FORMULA.test(text) || isFragile(text, form) ? "'" : ""}${text.replaceAll('"', '""')}"`;
+    const marked = FORMULA.test(text) || isFragile(text, form) || isMisread(text, form);
+    return `"${marked ? "'" : ""}${text.replaceAll('"', '""')}"`;
 }
 
 /** A field's JSON, but a string without its quotes and escapes. */

@@ -42,17 +42,21 @@ export function isWhole({
     return headers.length === header_count && !parts.some((part) => part?.truncated);
 }
 
-/** Collects what the pages of one search say about its filter. */
+/** Collects what the pages of one search say about its filter and columns. */
 export class FilterNotices {
     private readonly found = new Map<string, boolean>();
     private readonly notices = new Set<string>();
+    private absentColumns?: string[];
 
     /** Returns the sentences for all pages so far. */
-    add({ filter_fields = [], filter_notices = [] }: Schema<"Messages">): string[] {
+    add({ filter_fields = [], filter_notices = [], absent_columns = [], items }: Schema<"Messages">): string[] {
+        if (items.length)
+            this.absentColumns = absent_columns.filter((name) => this.absentColumns?.includes(name) ?? true);
         for (const { name, found } of filter_fields)
             if (found !== null && !this.found.get(name)) this.found.set(name, found);
         for (const notice of filter_notices) if (this.notices.size < NOTICES_MAX) this.notices.add(notice);
         const absent = [...this.found].flatMap(([name, found]) => (found ? [] : `No record had the field ${name}.`));
-        return [...absent, ...[...this.notices].map((notice) => `Filter: ${notice}.`)];
+        const columns = (this.absentColumns ?? []).map((name) => `Columns: no result has the field ${name}.`);
+        return [...absent, ...columns, ...[...this.notices].map((notice) => `Filter: ${notice}.`)];
     }
 }
