@@ -212,6 +212,15 @@ static void start_write(struct audit_log *log)
     }
 }
 
+static void retry_later(struct audit_log *log)
+{
+    lock(log);
+    log->counters.write_errors++;
+    unlock(log);
+    stall(log, log->status);
+    env_timer_start(log->env, &log->write_timer, AUDIT_PATIENCE_NS);
+}
+
 static void write_done(struct env_job *job)
 {
     struct audit_log *log = CONTAINER_OF(job, struct audit_log, job);
@@ -220,11 +229,7 @@ static void write_done(struct env_job *job)
     env_timer_stop(log->env, &log->write_timer);
     free_entries(log, log->stored);
     if (log->status != STATUS_OK) {
-        lock(log);
-        log->counters.write_errors++;
-        unlock(log);
-        stall(log, log->status);
-        env_timer_start(log->env, &log->write_timer, AUDIT_PATIENCE_NS);
+        retry_later(log);
         return;
     }
     if (log->counters.stalled) {
@@ -596,7 +601,13 @@ static enum status open_file(struct audit_log *log)
         json_member_text(&record.json, "previous_run", "incomplete");
         trace_warn("audit_log_incomplete", T_TEXT("path", log->file.path));
     }
-    return write_now(log, "audit_started", &record);
+    status = write_now(log, "audit_started", &record);
+    /* A full disk is no configuration error, and only a running server can serve its logs and delete old ones. */
+    if (status == STATUS_NO_SPACE) {
+        retry_later(log);
+        return STATUS_OK;
+    }
+    return status;
 }
 
 static void free_log(struct audit_log *log)

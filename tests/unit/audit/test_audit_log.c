@@ -244,6 +244,23 @@ static void a_full_disk_refuses_changes_and_loses_none(void **state)
     }
 }
 
+static void a_start_on_a_full_disk_refuses_changes_until_there_is_space(void **state)
+{
+    struct fixture *f = *state;
+
+    audit_log_destroy(f->log);
+    f->disk.fail_status = STATUS_NO_SPACE;
+    f->disk.fail_at = f->disk.operations + 1;
+    open_log(f);
+    assert_false(audit_log_allows_change(f->log));
+    world_sleep(&f->world, 5 * AUDIT_PATIENCE_NS);
+    assert_false(audit_log_allows_change(f->log));
+    f->disk.fail_at = 0;
+    world_sleep(&f->world, AUDIT_PATIENCE_NS);
+    assert_true(audit_log_allows_change(f->log));
+    assert_int_equal(occurrences(f, PATH, "\"previous_run\":\"complete\""), 1);
+}
+
 static void a_slow_disk_delays_a_response_only_for_a_while(void **state)
 {
     struct fixture *f = *state;
@@ -276,6 +293,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_principal_with_many_addresses_gives_way, set_up, tear_down),
         cmocka_unit_test_setup_teardown(one_principal_cannot_replace_the_files, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_full_disk_refuses_changes_and_loses_none, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_start_on_a_full_disk_refuses_changes_until_there_is_space, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_slow_disk_delays_a_response_only_for_a_while, set_up, tear_down),
     };
 
