@@ -66,6 +66,17 @@ static void add_difference(struct difference_collector *collector, struct mirror
     buffer_append(&collector->items, &item, sizeof(item));
 }
 
+/* A check also compares the mirrors that the link is about to create, but not those that it leaves out. */
+static bool check_has_compared(const struct mirror_task_result *check, struct string topic)
+{
+    for (int32_t i = 0; i < check->topics_count; i++) {
+        if (string_equal(check->topics[i].name, topic)) {
+            return check->topics[i].refusal.size == 0;
+        }
+    }
+    return false;
+}
+
 static void add_reported_losses(struct difference_collector *collector, const struct mirror_view *view,
                                 const struct mirror_finding *findings, int32_t count)
 {
@@ -76,6 +87,9 @@ static void add_reported_losses(struct difference_collector *collector, const st
 
         if (findings[i].loss > 0 && !created_since) {
             add_difference(collector, (struct mirror_difference){.finding = findings[i]});
+        }
+        if (created_since && collector->check != NULL && collector->check->compared == MIRROR_COMPARISON_CURRENT) {
+            collector->partial |= !check_has_compared(collector->check, findings[i].topic);
         }
     }
 }
@@ -205,7 +219,7 @@ struct mirror_differences mirror_differences_of(const struct mirror_view *view, 
     buffer_init(&collector.items);
     if (check != NULL) {
         add_reported_losses(&collector, view, check->findings, check->findings_count);
-        collector.partial = check->compared == MIRROR_COMPARISON_STALE;
+        collector.partial |= check->compared == MIRROR_COMPARISON_STALE;
         if (check->compared == MIRROR_COMPARISON_UNKNOWN && link != NULL) {
             add_unmirrored_topics(&collector, view);
             add_reported_losses(&collector, view, link->agent.findings, link->agent.findings_count);

@@ -259,6 +259,31 @@ static void a_list_says_how_far_it_can_be_trusted(void **state)
     arena_deinit(&scene.arena);
 }
 
+static void a_check_that_skipped_a_new_mirror_is_stale(void **state)
+{
+    struct mirror_finding loss = {.name = STRING(MIRROR_TOPIC_LEFT_BEHIND), .topic = STRING("orders"), .loss = 1};
+    struct mirror_task_result_topics row = {.name = STRING("orders")};
+    struct mirror_task_result check = {
+        .findings = &loss, .findings_count = 1, .topics = &row, .compared = MIRROR_COMPARISON_CURRENT};
+    struct mirror_differences list;
+    struct scene scene;
+
+    (void)state;
+    scene_init(&scene);
+    scene.topic.name = row.name;
+    (void)link_figures(&scene);
+    list = mirror_differences_of(&scene.view, scene.view.links, &check, &scene.arena);
+    assert_int_equal(list.count, 0);
+    assert_false(mirror_differences_pass(&list));
+    check.topics_count = 1;
+    list = mirror_differences_of(&scene.view, scene.view.links, &check, &scene.arena);
+    assert_true(mirror_differences_pass(&list));
+    row.refusal = STRING("its name exists here");
+    list = mirror_differences_of(&scene.view, scene.view.links, &check, &scene.arena);
+    assert_false(mirror_differences_pass(&list));
+    arena_deinit(&scene.arena);
+}
+
 static void a_cutover_covers_the_whole_link(void **state)
 {
     struct mirror_pattern pattern = {.text = STRING("order*")};
@@ -320,6 +345,7 @@ int main(void)
         cmocka_unit_test(an_acceptance_covers_no_larger_or_other_loss),
         cmocka_unit_test(stranded_records_outlast_the_agent_and_the_source),
         cmocka_unit_test(a_list_says_how_far_it_can_be_trusted),
+        cmocka_unit_test(a_check_that_skipped_a_new_mirror_is_stale),
         cmocka_unit_test(a_cutover_covers_the_whole_link),
         cmocka_unit_test(a_failover_counts_what_it_cannot_know),
     };
