@@ -99,6 +99,7 @@ static void records_done(void *context, const void *response)
         historian_take(historian, &fetched->responses[0].partitions[0]);
     }
     if (historian->sweeping && historian->offset > before) {
+        historian->sweep_fetches++;
         env_timer_start(historian->caller.agent.env, &historian->caller.timer, 0);
     }
 }
@@ -315,6 +316,22 @@ static bool historian_is_idle(void *context)
     return !historian->sweeping && !historian->caller.pending;
 }
 
+/* A fetch may return a single chunk, so each one that advances adds a round trip of the layout to the bound. */
+static bool historian_await_sweep(struct historian *historian, struct sim_world *world)
+{
+    const uint64_t round_ns = (sim_bound_ns(world, NS_PER_SECOND) - NS_PER_SECOND) / SIM_ROUNDS_PER_SECOND;
+    uint64_t left_ns = sim_bound_ns(world, SCENE_PATIENCE_NS);
+
+    while (left_ns > 0) {
+        historian->sweep_fetches = 0;
+        if (sim_run_until(world, historian_is_idle, historian, left_ns)) {
+            return true;
+        }
+        left_ns = historian->sweep_fetches * round_ns;
+    }
+    return false;
+}
+
 bool historian_sweep(struct historian *historian)
 {
     struct scene *scene = historian->caller.options.scene;
@@ -326,7 +343,7 @@ bool historian_sweep(struct historian *historian)
     historian->sweeping = true;
     historian->log_index = 0;
     historian->offset = -1;
-    if (!sim_run_until(scene->world, historian_is_idle, historian, sim_bound_ns(scene->world, SCENE_PATIENCE_NS))) {
+    if (!historian_await_sweep(historian, scene->world)) {
         const struct archive_log *log = historian_log(historian);
 
         historian_fail(historian, "H4: it cannot be read; the high watermark is",

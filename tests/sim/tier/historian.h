@@ -25,6 +25,7 @@ struct historian {
     int64_t timestamp;
     bool remote; /* the replica's disk did not have the offset */
     bool stale;  /* its metadata lacked the last upload */
+    uint64_t sweep_fetches; /* that have advanced, and have not yet extended the bound of the sweep */
 };
 
 void historian_add(struct historian *historian, struct scene *scene, const struct archive *archive);
