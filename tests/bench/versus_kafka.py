@@ -77,7 +77,7 @@ class System:
         self.fleet, self.python, self.producer, self.options = fleet, python, producer, fleet.bench.options
         self.authority = os.path.join(fleet.bench.scratch, "authority.pem")
         self.topic_numbers = itertools.count()
-        self.backlog = None
+        self.backlog, self.warm = None, False
 
     def client(self, *words):
         return [self.python, "-B", TRAFFIC, *map(str, words)]
@@ -147,8 +147,11 @@ class System:
 def run_rounds(options, systems, workload):
     """The JVMs warm up with the same workload. TLS and consumers are measured with the default setups only."""
     setups = list(SETUPS)[:2 if "tls" in workload or workload.startswith("consume") else None]
-    systems["kafka"].run_once("warm-up", workload, "kafka-default",
-                              options.kafka_warmup * systems["kafka"].fleet.brokers)
+    kafka = systems["kafka"]
+    # JVMs that share their cores compile slowly, so they need minutes after their start.
+    for _ in range(1 if kafka.warm else kafka.fleet.brokers):
+        kafka.run_once("warm-up", workload, "kafka-default", options.kafka_warmup * kafka.fleet.brokers)
+    kafka.warm = True
     return [{setup: systems[setup.split("-")[0]].run_once(f"round {number + 1}", workload, setup, options.seconds)
              for setup in (setups if number % 2 == 0 else setups[::-1])} for number in range(options.rounds)]
 

@@ -66,7 +66,7 @@ def table(results):
             lines.append("| " + " | ".join(["" if row else WORKLOADS[workload], MEASURES[measure], *cells]) + " |")
     lines += ["", conditions(results),
               f"Median [minimum - maximum] of {rounds(results)}. "
-              f"Kafka {results['kafka']} warmed up for {results['kafka_warmup_s']:.0f} s per workload and broker."]
+              f"Kafka {results['kafka']} warmed up for at least {results['kafka_warmup_s']:.0f} s per workload."]
     return "\n".join(lines)
 
 
