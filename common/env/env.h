@@ -72,7 +72,7 @@ enum env_lane {
     ENV_LANE_COMPUTE,    /* compression: work for the processor that a client waits for */
     ENV_LANE_BACKGROUND, /* recovery, retention, snapshots */
     ENV_LANE_LOOKUP,     /* host names: a link to a controller must not wait for thousands of logs */
-    ENV_LANE_REQUESTS,   /* requests about thousands of things: one at a time, behind whatever else wants to run */
+    ENV_LANE_REQUESTS,   /* requests about thousands of things: behind whatever else wants to run */
     ENV_LANE_COMPACTION, /* reads and writes gigabytes, and nobody waits for it: what others leave */
     ENV_LANE_HANDSHAKE,  /* private keys: who they are that come, before they are listened to */
     ENV_LANE_STORE_READ,  /* downloads from the object store (env/store.h) that a client waits for */

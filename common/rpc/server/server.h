@@ -208,9 +208,9 @@ void rpc_request_run_later(struct rpc_request *request, void (*run)(struct rpc_r
 /* Continues it on a worker: long work that needs nothing of a loop. `run` sees only what the request carries and what
  * nobody changes; it ends with rpc_request_complete, which encodes the answer there, or with rpc_request_run_on for the
  * request's own loop. To be called on that loop. What comes behind the request in its connection is not started
- * meanwhile, unless the server does them side by side. A server has one request at a worker, its connections take
- * turns. If the client goes before `run` began, the request ends without it, unless it has a `cancel` or was
- * cancelled: then there is something to bring to an end. */
+ * meanwhile, unless the server does them side by side. A loop has one request for records at a worker, and one of any
+ * other API; its connections take turns. If the client goes before `run` began, the request ends without it, unless it
+ * has a `cancel` or was cancelled: then there is something to bring to an end. */
 void rpc_request_run_aside(struct rpc_request *request, void (*run)(struct rpc_request *request));
 /* For a request that may wait for long, or is worked on in several turns: until it is answered, nothing that comes
  * behind it in its connection is started, as Kafka has it for all requests. To be called on its own loop before
