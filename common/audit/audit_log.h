@@ -34,7 +34,8 @@ struct audit_options {
 };
 
 /* Locks the file and writes `audit_started`; blocks. Call on the loop of `env`, which keeps the log's timers, or before
- * it runs. `*log` is NULL without a path, and on failure: STATUS_LOCKED, or the status of the failed I/O. */
+ * it runs. `*log` is NULL without a path, and on failure: STATUS_LOCKED, or the status of the failed I/O. On a full
+ * disk the log is created stalled. */
 MUST_USE enum status audit_log_create(struct env *env, const struct audit_options *options, struct audit_log **log);
 /* Writes what is left and `audit_stopped`; blocks. Call after the loops have been drained. NULL is allowed. */
 void audit_log_destroy(struct audit_log *log);
