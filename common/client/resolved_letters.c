@@ -1,6 +1,8 @@
 /* See resolved_letters.h. */
 #include "common/client/resolved_letters.h"
 
+#include "common/base/string_list.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -64,17 +66,7 @@ bool resolved_letters_has(const struct resolved_letters *resolved, int32_t parti
 {
     char text[RESOLVED_ENTRY_SIZE];
 
-    if (resolved->list.size == 0) {
-        return false;
-    }
-    const struct string wanted = format_entry(resolved, partition, record, text);
-
-    for (struct string rest = resolved->list; rest.size > 0;) {
-        if (string_equal(take_until(&rest, ','), wanted)) {
-            return true;
-        }
-    }
-    return false;
+    return resolved->list.size > 0 && string_list_has(resolved->list, format_entry(resolved, partition, record, text));
 }
 
 int64_t resolved_letters_count(const struct resolved_letters *resolved, int32_t partition, int64_t start, int64_t end)
