@@ -133,7 +133,7 @@ static void print_json(struct cli *cli, const struct describe_quorum_response_ba
     cli_json_end(cli);
 }
 
-/* The protocol and the JSON keep their values; people read the names in docs/status.md. */
+/* The protocol and the JSON keep their values; people read the names in docs/troubleshooting.md. */
 static struct string node_state_name(struct string state)
 {
     if (string_is(state, "up")) {

@@ -1,4 +1,4 @@
-/* Part `controller_disk`: controllers get empty disks, one after the other, by the rule of docs/backup.md: the next
+/* Part `controller_disk`: controllers get empty disks, one after the other, as in docs/controllers.md: the next
  * one only when the others are ready. No metadata is lost (watch.h), and in the calm spell all of them catch up. */
 #include "controller/controller.h"
 #include "tests/sim/checkers/watch.h"

@@ -11,7 +11,7 @@ import { Name } from "../../ui/text";
 
 type Node = Schema<"Node">;
 
-// The API's values, and their names in docs/status.md.
+// The API's values, and their names in docs/troubleshooting.md.
 const STATES = {
     online: ["good", "Online"],
     unreachable: ["warn", "Unreachable"],
