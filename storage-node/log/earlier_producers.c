@@ -55,6 +55,7 @@ enum status log_write_earlier_producers(struct partition_log *log, int64_t offse
     struct buffer contents;
     bool released = false;
 
+    ASSERT(!partition_log_forgot_producers(log));
     buffer_init(&contents);
     partition_log_encode_earlier_producers(log, offset, SIZE_MAX, &contents);
     enum status status = segment_write_part(&log->files, offset, SEGMENT_PRODUCERS, buffer_bytes(&contents));

@@ -22,7 +22,8 @@ struct partition_log;
 /* Whether the log is empty, starts above offset 0, and has no record of the producers before that. */
 bool partition_log_lacks_producers(const struct partition_log *log);
 /* Whether the log is tiered, has rebuilt its producers from batches that start above offset 0, and has not grown since:
- * a crash came before the file, or the file is damaged. */
+ * a crash came before the file, or the file is damaged. Such a log writes neither that file nor a snapshot, because the
+ * next start would take either for complete. */
 bool partition_log_forgot_producers(const struct partition_log *log);
 /* For such a log, while it is detached: adds the earlier producers from a leader's or a manifest's `contents`, unless
  * those are corrupt. Maintenance writes the file later, because the disk may still be full. */

@@ -10,6 +10,7 @@
 #include "common/env/disk.h"
 #include "storage-node/log/directory/log_journal.h"
 #include "storage-node/log/directory/offset_list.h"
+#include "storage-node/log/earlier_producers.h"
 #include "storage-node/log/producers/producer_snapshot.h"
 #include "storage-node/log/segment/batch_cursor.h"
 
@@ -46,7 +47,7 @@ enum status log_write_snapshot(struct partition_log *log, int64_t offset)
     struct buffer contents;
     enum status status;
 
-    if (offset == 0 || log_snapshot_may_wait(log)) {
+    if (offset == 0 || log_snapshot_may_wait(log) || partition_log_forgot_producers(log)) {
         return STATUS_OK;
     }
     buffer_init(&contents);
@@ -274,7 +275,8 @@ static enum status log_load_snapshot(struct partition_log *log, int64_t snapshot
         if (offset < log->segments[0]->base_offset) {
             break; /* batches behind it were deleted: it would know too little of its producers */
         }
-        if (offset <= log->saved.journal_offset) {
+        /* A tiered log may have recalled producers between an entry and a snapshot of the same offset. */
+        if (offset < log->saved.journal_offset || (offset == log->saved.journal_offset && !log->config.tiered)) {
             log->saved.snapshot_offset = offset;
             break; /* the journal knows more */
         }

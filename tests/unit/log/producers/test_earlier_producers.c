@@ -1,8 +1,11 @@
 /* A tiered log recognizes retries of batches that precede its first segment. */
 #include "tests/unit/log/world.h"
 
+#include "storage-node/log/directory/log_journal.h"
+#include "storage-node/log/directory/offset_list.h"
 #include "storage-node/log/earlier_producers.h"
 #include "storage-node/log/log_state.h"
+#include "storage-node/log/producers/producer_snapshot.h"
 
 #define RECORDS 2
 #define HEADER_BYTES 10
@@ -154,6 +157,87 @@ static void without_a_reserve_the_segment_makes_room_for_the_file(void **state)
     expect_earlier_batches(world);
 }
 
+/* The power fails before there was room for the file. `known` gets what a leader would send. */
+static void forget(struct world *world, struct buffer *known)
+{
+    delete_on_full_disk(world, WORLD_AROUND "/.millrace_reserve.3");
+    partition_log_encode_earlier_producers(world->log, 20, SIZE_MAX, known);
+    world_crash(world, MEMORY_CRASH_LOSES);
+    world_open(world, false);
+    assert_true(partition_log_forgot_producers(world->log));
+}
+
+static void recall(struct world *world, struct buffer *known)
+{
+    assert_true(partition_log_forgot_producers(world->log));
+    partition_log_detach(world->log);
+    partition_log_recall_producers(world->log, buffer_bytes(known));
+    partition_log_attach(world->log, &world->env, world->cache, NULL, NULL);
+    buffer_deinit(known);
+    (void)partition_log_maintain(world->log, world->wall_ms, 20);
+    world_work(world);
+}
+
+static void restart(struct world *world)
+{
+    world_work(world);
+    world_stop(world);
+    world_open(world, true);
+}
+
+static void a_roll_does_not_hide_that_producers_are_forgotten(void **state)
+{
+    struct world *world = *state;
+    struct buffer known = {0};
+
+    forget(world, &known);
+    assert_int_equal(log_roll(world->log, 20), STATUS_OK);
+    restart(world);
+    recall(world, &known);
+    restart(world);
+    expect_earlier_batches(world);
+}
+
+static void a_deletion_does_not_hide_that_producers_are_forgotten(void **state)
+{
+    struct world *world = *state;
+    struct buffer known = {0};
+
+    forget(world, &known);
+    delete_before(world, 12);
+    world_work(world);
+    (void)partition_log_maintain(world->log, world->wall_ms, 20);
+    world_work(world);
+    assert_int_equal(world_count_files(world, ".log"), 2);
+    world_crash(world, MEMORY_CRASH_LOSES);
+    world_open(world, false);
+    recall(world, &known);
+    restart(world);
+    expect_earlier_batches(world);
+    assert_int_equal(expect(world, 3, 4, APPEND_DUPLICATE).base_offset, 10);
+}
+
+static void a_journal_entry_from_before_the_recall_yields_to_a_snapshot(void **state)
+{
+    struct world *world = *state;
+    struct offset_list snapshots = {0};
+    struct buffer incomplete = {0};
+    struct buffer known = {0};
+
+    forget(world, &known);
+    producer_snapshot_encode(&world->log->producers, &incomplete);
+    const struct log_journal_entry entry = {.offset = 20, .snapshot = buffer_bytes(&incomplete)};
+
+    recall(world, &known);
+    assert_int_equal(log_roll(world->log, 20), STATUS_OK);
+    offset_list_add(&snapshots, 20);
+    producer_state_clear(&world->log->producers);
+    assert_int_equal(log_load_producers_from(world->log, &entry, 20, &snapshots), STATUS_OK);
+    expect_earlier_batches(world);
+    offset_list_free(&snapshots);
+    buffer_deinit(&incomplete);
+}
+
 /* Producer 3's window has only batches from offset 10 on, and the follower gets none of them. */
 static void a_producer_whose_window_is_lost_resumes_in_order(void **state)
 {
@@ -202,6 +286,9 @@ int main(void)
         LOG_TEST(a_segment_stays_until_the_file_is_durable),
         LOG_TEST(on_a_full_disk_the_file_takes_space_from_the_reserve),
         LOG_TEST(without_a_reserve_the_segment_makes_room_for_the_file),
+        LOG_TEST(a_roll_does_not_hide_that_producers_are_forgotten),
+        LOG_TEST(a_deletion_does_not_hide_that_producers_are_forgotten),
+        LOG_TEST(a_journal_entry_from_before_the_recall_yields_to_a_snapshot),
         LOG_TEST(a_producer_whose_window_is_lost_resumes_in_order),
         LOG_TEST(a_restarted_follower_knows_the_batches_before_its_start),
         LOG_TEST(the_size_limit_leaves_out_the_oldest_batches),
