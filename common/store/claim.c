@@ -2,6 +2,7 @@
 #include "common/store/claim.h"
 
 #include "common/base/assert.h"
+#include "common/base/crc32c.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -9,7 +10,13 @@
 
 #define CLAIM_CONTENTS "A running Millrace cluster owns this folder.\n"
 #define CONTEST_CONTENTS "A former owner of this folder has run after a takeover.\n"
-#define CONTEST_NAME_SIZE (STORE_NAME_MAX + 32)
+#define LONG_NAME_SIZE (STORE_NAME_MAX + 32)
+#define NOTE_CONTENTS "A note between two Millrace servers.\n"
+#define NOTE_DISPUTE "dispute"
+#define NOTE_PING "ping"
+#define NOTE_PONG "pong"
+/* Answered with one claim. More would delay the next claim. */
+#define PINGS_MAX 32
 #define CLAIM_NUMBER_MAX (INT64_MAX / 2)
 /* Every so many claims, those that failed removals and late puts have left are removed too. */
 #define CLAIMS_TIDY_EVERY INT64_C(256)
@@ -19,6 +26,10 @@ struct claim_listing {
     struct store_claim own;
     struct store_claims found;
     struct buffer earlier; /* of struct store_name; at most STORE_REMOVE_MAX */
+    int64_t pings[PINGS_MAX]; /* their tokens */
+    size_t ping_count;
+    int64_t token; /* of the pong that sets `answered` */
+    bool answered;
 };
 
 bool store_claim_parse(const char *text, struct store_claim *claim)
@@ -32,40 +43,94 @@ bool store_claim_parse(const char *text, struct store_claim *claim)
 }
 
 /* It sorts after all claims, so each listing ends with it. */
-static const char *contest_name(const struct store_name *folder, struct store_claim claim, char text[CONTEST_NAME_SIZE])
+static const char *contest_name(const struct store_name *folder, struct store_claim claim, char text[LONG_NAME_SIZE])
 {
-    (void)snprintf(text, CONTEST_NAME_SIZE, "%scontested-%" PRId64, folder->text, claim.number / CLAIM_SERIES);
+    (void)snprintf(text, LONG_NAME_SIZE, "%scontested-%" PRId64, folder->text, claim.number / CLAIM_SERIES);
     return text;
 }
 
-enum status store_claim_contest(struct store *store, struct store_call *call, const struct store_name *folder,
-                                struct store_claim claim)
+static enum status note_put(struct store *store, struct store_call *call, const struct store_name *folder,
+                            struct store_claim claim, const char *kind, int64_t token)
 {
-    char name[CONTEST_NAME_SIZE];
+    char name[LONG_NAME_SIZE];
 
-    return store_put_bytes(store, call, contest_name(folder, claim, name),
-                           bytes_of(CONTEST_CONTENTS, strlen(CONTEST_CONTENTS)));
+    (void)snprintf(name, sizeof(name), "%s.%s-%" PRId64, store_name_of_claim(folder, claim.number, claim.nonce).text,
+                   kind, token);
+    return store_put_bytes(store, call, name, bytes_of(NOTE_CONTENTS, strlen(NOTE_CONTENTS)));
 }
 
-static bool claim_visit(void *context, const struct store_entry *entry)
+enum status store_claim_contest(struct store *store, struct store_call *call, const struct store_name *folder,
+                                struct store_claim own, const struct store_claims *found)
 {
-    struct claim_listing *listing = context;
-    struct store_claim claim;
-    struct store_name name;
-    char contest[CONTEST_NAME_SIZE];
+    char name[LONG_NAME_SIZE];
 
-    listing->found.contested |= strcmp(entry->name, contest_name(listing->folder, listing->found.newest, contest)) == 0;
-    if (!store_name_set(&name, string_of(entry->name)) ||
-        !string_starts_with(string_of(name.text), string_of(listing->folder->text)) ||
-        !store_claim_parse(name.text + strlen(listing->folder->text), &claim)) {
-        return true;
+    if (found->newest.number / CLAIM_SERIES > own.number / CLAIM_SERIES) {
+        return found->contested ? STATUS_OK
+                                : store_put_bytes(store, call, contest_name(folder, found->newest, name),
+                                                  bytes_of(CONTEST_CONTENTS, strlen(CONTEST_CONTENTS)));
     }
+    return found->newest.number > own.number ? note_put(store, call, folder, found->newest, NOTE_DISPUTE, own.number)
+                                             : STATUS_OK;
+}
+
+/* Whether `note`, the part of a name after the dot, is of this kind. */
+static bool note_is(const char *note, const char *kind, int64_t *token)
+{
+    const size_t size = strlen(kind);
+
+    if (strncmp(note, kind, size) != 0 || note[size] != '-') {
+        return false;
+    }
+    *token = strtoll(note + size + 1, NULL, 10);
+    return true;
+}
+
+static void listing_add_note(struct claim_listing *listing, const char *note)
+{
+    int64_t token;
+
+    listing->found.disputed |= note_is(note, NOTE_DISPUTE, &token);
+    listing->answered |= note_is(note, NOTE_PONG, &token) && token == listing->token;
+    if (note_is(note, NOTE_PING, &token) && listing->ping_count < PINGS_MAX) {
+        listing->pings[listing->ping_count++] = token;
+    }
+}
+
+static void listing_add_claim(struct claim_listing *listing, struct store_claim claim)
+{
     listing->found.newest = claim;
     if (claim.number == listing->own.number && claim.nonce == listing->own.nonce) {
         listing->found.own = true;
     } else if (claim.number >= listing->own.number) {
         listing->found.foreign = true;
-    } else if (listing->earlier.size / sizeof(name) < STORE_REMOVE_MAX) {
+    }
+}
+
+static bool claim_visit(void *context, const struct store_entry *entry)
+{
+    struct claim_listing *listing = context;
+    const size_t folder_size = strlen(listing->folder->text);
+    struct store_claim claim;
+    struct store_name name;
+    char contest[LONG_NAME_SIZE];
+
+    listing->found.contested |= strcmp(entry->name, contest_name(listing->folder, listing->found.newest, contest)) == 0;
+    if (!store_name_set(&name, string_of(entry->name)) || strncmp(name.text, listing->folder->text, folder_size) != 0) {
+        return true;
+    }
+    const size_t stem_size = folder_size + strcspn(name.text + folder_size, ".");
+    struct store_name stem = name;
+
+    stem.text[stem_size] = '\0';
+    if (!store_claim_parse(stem.text + folder_size, &claim)) {
+        return true;
+    }
+    if (name.text[stem_size] == '\0') {
+        listing_add_claim(listing, claim);
+    } else if (claim.number >= listing->own.number - 1) { /* older notes are left over */
+        listing_add_note(listing, name.text + stem_size + 1);
+    }
+    if (claim.number < listing->own.number && listing->earlier.size / sizeof(name) < STORE_REMOVE_MAX) {
         buffer_append(&listing->earlier, &name, sizeof(name));
     }
     return true;
@@ -120,6 +185,25 @@ enum status store_claim_find(struct store *store, struct store_call *call, const
                       store->url);
 }
 
+uint32_t store_address_hash(const struct store *store)
+{
+    return crc32c(store->url, strlen(store->url)) | 1U;
+}
+
+enum status store_claim_ping(struct store *store, struct store_call *call, const struct store_name *folder,
+                             struct store_claim committed, int64_t token, bool *answered)
+{
+    struct claim_listing listing = {.folder = folder, .own = committed, .token = token};
+    enum status status = claims_list_from(store, call, &listing, committed.number - 1);
+
+    buffer_deinit(&listing.earlier);
+    *answered = listing.answered;
+    if (status == STATUS_OK && !listing.answered) {
+        status = note_put(store, call, folder, committed, NOTE_PING, token);
+    }
+    return status == STATUS_NO_SPACE ? STATUS_OK : status; /* a failure would stop the deletions that make room */
+}
+
 enum status store_claim_put(struct store *store, struct store_call *call, const struct store_name *folder,
                             struct store_claim own, struct store_claims *found)
 {
@@ -137,6 +221,11 @@ enum status store_claim_put(struct store *store, struct store_call *call, const 
 
     for (size_t i = 0; i < count; i++) {
         names[i] = earlier[i].text;
+    }
+    for (size_t i = 0; status == STATUS_OK && !listing.found.foreign && i < listing.ping_count; i++) {
+        if (note_put(store, call, folder, own, NOTE_PONG, listing.pings[i]) != STATUS_OK) {
+            break; /* the nodes ping again */
+        }
     }
     if (status == STATUS_OK && !listing.found.foreign && count > 0) {
         (void)!store_remove_many(store, call, names, count);

@@ -1,5 +1,6 @@
 /* Claims: small objects by which the owner of a cluster's folder shows that it runs
- * (docs/decisions/0075-one-owner.md). Only their names matter. The functions that take a store block. */
+ * (docs/decisions/0075-one-owner.md). Only their names matter. Other servers reach the owner by notes, whose names
+ * begin with that of a claim, and which are removed with it. The functions that take a store block. */
 #ifndef STORE_CLAIM_H
 #define STORE_CLAIM_H
 
@@ -19,6 +20,7 @@ struct store_claims {
     bool own;       /* the caller's claim is there */
     bool foreign;   /* so is another one with the same or a higher number */
     bool contested; /* the series of the newest claim is */
+    bool disputed;  /* a guest whose own claims are of that series has left a note */
 };
 
 /* False unless `text` is the last component of a claim's name. */
@@ -31,12 +33,20 @@ MUST_USE enum status store_claims_list(struct store *store, struct store_call *c
  * NOT_FOUND: the store has none of them. */
 MUST_USE enum status store_claim_find(struct store *store, struct store_call *call, const struct store_name *folder,
                                       struct store_claim committed, bool *current);
+/* Equal for two servers that have the same URL and endpoint. Never 0. */
+uint32_t store_address_hash(const struct store *store);
+/* Checks that the owner sees what is written here: a replica of its store has its claims too. Sets *answered if the
+ * owner has responded to an earlier call with the same `token`, and otherwise leaves a note, to which it responds with
+ * one of its next claims. Call it at each new `committed` claim. */
+MUST_USE enum status store_claim_ping(struct store *store, struct store_call *call, const struct store_name *folder,
+                                      struct store_claim committed, int64_t token, bool *answered);
 /* Stores the claim and then lists, so of two rivals at least one finds the other. Unless it finds one, it tries to
- * remove the claim before its own, and now and then those that were left recently. May be repeated. */
+ * answer some pings, and to remove the claim before its own, and now and then those that were left recently. May be
+ * repeated. */
 MUST_USE enum status store_claim_put(struct store *store, struct store_call *call, const struct store_name *folder,
                                      struct store_claim own, struct store_claims *found);
-/* Tells the owner that has made this claim that a cluster from before its takeover still runs. */
+/* For a guest whose last claim was `own`: tells the cluster that has made a later one, if any, that this one runs. */
 MUST_USE enum status store_claim_contest(struct store *store, struct store_call *call, const struct store_name *folder,
-                                         struct store_claim claim);
+                                         struct store_claim own, const struct store_claims *found);
 
 #endif

@@ -31,8 +31,8 @@ struct store_owner {
     uint32_t failures; /* in a row */
 
     struct birthmark birthmark;
-    bool copied;          /* its directory is a copy, and so the whole cluster may be */
-    int64_t copied_claim; /* the number of the claim with which it has caught up; -1: it has not */
+    enum birthmark_verdict origin; /* of its directory, and so perhaps of the whole cluster */
+    int64_t copied_claim;          /* the number of the claim with which it has caught up; -1: it has not */
 
     struct store_task task;
     struct owner_check check;
@@ -120,12 +120,13 @@ static bool owner_has_moved(const struct store_owner *owner)
     return known;
 }
 
-/* A copied controller makes no claim in a used folder. So a new claim shows that only this one has been moved. */
+/* A copied controller makes no claim in a used folder, and a remounted one only with a grace period. So after a new
+ * claim either that period has begun, or only this controller has been moved. */
 static void owner_review_copy(struct store_owner *owner, const struct tier_ownership *ownership)
 {
     struct quorum_status status = {0};
 
-    if (owner->copied && owner->machine->quorum != NULL) {
+    if (owner->origin != BIRTHMARK_ORIGINAL && owner->machine->quorum != NULL) {
         quorum_status_get(owner->machine->quorum, &status);
     }
     if (!status.has_caught_up) {
@@ -135,7 +136,7 @@ static void owner_review_copy(struct store_owner *owner, const struct tier_owner
         owner->copied_claim = ownership->claim.number;
     }
     if (ownership->role == TIER_GUEST || ownership->claim.number > owner->copied_claim) {
-        owner->copied = false;
+        owner->origin = BIRTHMARK_ORIGINAL;
         birthmark_renew(&owner->birthmark);
     }
 }
@@ -167,6 +168,12 @@ static void step_claim(struct owner_step *step)
     struct string addresses = STRING("");
     char text[ADDRESS_SIZE];
 
+    /* A reboot must need no operator, but it looks just like a clone whose original is stopped. */
+    if (owner->origin == BIRTHMARK_REMOUNTED && step->next.role == TIER_OWNER && step->next.claim.number > 0) {
+        step->next.rebooted |= step->next.grace_ms == 0;
+        step->next.grace_ms = step->decision.now_ms;
+    }
+    step->next.store_address = store_address_hash(owner->store);
     step->next.claim.number++;
     step->next.claim.nonce = (int64_t)(env_random(owner->machine->env) >> 1);
     owner->term.drawn = step->next.claim;
@@ -181,6 +188,13 @@ static void step_claim(struct owner_step *step)
     /* Without renewals the addresses would become outdated. */
     tier_owner_addresses_store(step->decision.records, step->decision.image,
                                tier_has_claims(step->decision.image) ? addresses : STRING_NULL);
+}
+
+static void end_grace(struct tier_ownership *ownership)
+{
+    ownership->grace_ms = 0;
+    ownership->contested = false;
+    ownership->rebooted = false;
 }
 
 static void step_refuse(struct owner_step *step)
@@ -215,8 +229,7 @@ static void step_become_guest(struct owner_step *step)
         step_refuse(step);
     }
     next->role = TIER_GUEST;
-    next->grace_ms = 0;
-    next->contested = false;
+    end_grace(next);
     next->generation++;
     next->accepts_loss = false;
     owner->term = (struct owner_term){.number = owner->term.number};
@@ -302,14 +315,15 @@ static void step_as_guest(struct owner_step *step)
 
 static void step_review_grace(struct owner_step *step)
 {
+    const struct store_claims *claims = &step->owner->check.claims;
     struct tier_ownership *next = &step->next;
 
     ASSERT(next->role == TIER_OWNER);
-    next->contested |= next->grace_ms != 0 && step->owner->check.claims.contested;
+    /* A series stays contested for good, so that says nothing about a later reboot. */
+    next->contested |= next->grace_ms != 0 && (claims->disputed || (claims->contested && !next->rebooted));
     if (next->request == TIER_FORCE_CLAIM ||
         (next->grace_ms != 0 && !next->contested && store_grace_has_passed(&step->decision, next->grace_ms))) {
-        next->grace_ms = 0;
-        next->contested = false;
+        end_grace(next);
     }
 }
 
@@ -466,7 +480,7 @@ static void owner_start_check(struct store_owner *owner, const struct tier_owner
     struct owner_term *term = &owner->term;
     const bool fresh = ownership->claim.number > 0 && claims_equal(ownership->claim, term->drawn);
     const bool moved = !fresh && ownership->role != TIER_GUEST && tier_has_claims(owner->machine->image) &&
-                       (owner->copied || owner_has_moved(owner));
+                       (owner->origin == BIRTHMARK_COPIED || owner_has_moved(owner));
 
     term->check_ns = owner_now(owner);
     owner->check = (struct owner_check){
@@ -519,7 +533,7 @@ struct store_owner *store_owner_create(struct machine *machine, struct store *st
     owner->silence_ns = OWNER_SILENCE_NS(owner->period_ns);
     owner->created_ns = owner_now(owner);
     owner->birthmark = birthmark;
-    owner->copied = birthmark_shows_copy(&birthmark);
+    owner->origin = birthmark_check(&birthmark);
     owner->copied_claim = -1;
     env_timer_init(&owner->timer, owner_tick, owner);
     store_owner_activate(owner);

@@ -137,10 +137,9 @@ enum status owner_check_run(struct owner_check *check, struct store *store, stru
     if (status == STATUS_OK && !(stores && check->fresh)) {
         status = store_claims_list(store, call, &folder, claim, &check->claims);
     }
-    /* The folder was taken over after this cluster's last claim. The next check repeats a put that fails. */
-    if (status == STATUS_OK && check->ownership.role == TIER_GUEST && !check->claims.contested &&
-        check->claims.newest.number / CLAIM_SERIES > claim.number / CLAIM_SERIES) {
-        (void)!store_claim_contest(store, call, &folder, check->claims.newest);
+    /* The next check repeats a put that fails. */
+    if (status == STATUS_OK && check->ownership.role == TIER_GUEST) {
+        (void)!store_claim_contest(store, call, &folder, claim, &check->claims);
     }
     /* Also an inherited claim: if its number were skipped, a rival with that number would go unnoticed. */
     if (status == STATUS_OK && stores && !check->claims.own && !check->claims.foreign) {

@@ -14,6 +14,7 @@
 #define MARKER_CHECK_NS (60 * NS_PER_SECOND)
 #define CLAIM_EXPIRY_NS (60 * NS_PER_SECOND)
 #define CLAIM_STALLED_NS (20 * NS_PER_SECOND)
+#define PING_TIMEOUT_NS (45 * NS_PER_SECOND)
 #define OVERDUE_MARGIN_MS 60000
 
 /* --- the store --- */
@@ -103,13 +104,41 @@ struct store *tier_leader_store(const struct tier *tier)
 static enum status marker_work(struct store_task *task)
 {
     struct tier_marker *marker = CONTAINER_OF(task, struct tier_marker, task);
-    const enum status status = store_marker_check(task->store, &task->call, marker->cluster, marker->id);
+    enum status status = store_marker_check(task->store, &task->call, marker->cluster, marker->id);
 
     marker->marked = status == STATUS_OK;
     marker->claimed = false;
-    return marker->marked && marker->claim.number > 0
-               ? store_claim_find(task->store, &task->call, &marker->claims, marker->claim, &marker->claimed)
-               : status;
+    if (marker->marked && marker->claim.number > 0) {
+        status = store_claim_find(task->store, &task->call, &marker->claims, marker->claim, &marker->claimed);
+    }
+    if (status == STATUS_OK && marker->ping_token >= 0) {
+        status = store_claim_ping(task->store, &task->call, &marker->claims, marker->claim, marker->ping_token,
+                                  &marker->claimed);
+    }
+    return status;
+}
+
+/* Fails a check whose pings have stayed unanswered while the controller went on making claims. */
+static enum status marker_review_pings(struct tier *tier, enum status status)
+{
+    struct tier_marker *marker = &tier->marker;
+    const uint64_t now_ns = env_now_ns(tier->env);
+
+    if (status != STATUS_OK || marker->ping_token < 0 || marker->claimed ||
+        now_ns - tier->renewed_ns >= CLAIM_STALLED_NS) {
+        marker->pinged_ns = 0;
+        return status;
+    }
+    if (marker->pinged_ns == 0) {
+        marker->pinged_ns = now_ns;
+    }
+    /* A replica that lags has the recent claims only now and then, which must not clear the problem. */
+    return now_ns - marker->pinged_ns < PING_TIMEOUT_NS && !marker->differs
+               ? STATUS_OK
+               : store_fail(&marker->task.call, STATUS_NOT_FOUND,
+                            "the active controller does not see what is written to %s, which may be a replica of its "
+                            "store: compare their remote.storage.* settings",
+                            marker->task.store->url);
 }
 
 static void marker_done(struct store_task *task, enum status status)
@@ -121,6 +150,7 @@ static void marker_done(struct store_task *task, enum status status)
     if (tier->stopping || !uuid_equal(marker->id, tier_store_id(tier->shard->image))) {
         return;
     }
+    status = marker_review_pings(tier, status);
     if (status == STATUS_OK) {
         if (reports && !marker_is_verified(tier)) {
             trace_info("store_available", T_TEXT("store", task->store->url));
@@ -152,6 +182,20 @@ static void marker_done(struct store_task *task, enum status status)
     marker->due_ns = env_now_ns(tier->env) + store_backoff_ns(++marker->failures, env_random(tier->env));
 }
 
+/* Another address than the controller's may be another path to the same store, or a replica of it. The broker epoch
+ * tells the answers for this process from all others. */
+static int64_t marker_ping_token(const struct tier *tier)
+{
+    const struct shard *shard = tier->shard;
+    const struct broker_image *self = image_broker(shard->image, shard->node_id);
+    const uint32_t address = tier->ownership.store_address;
+
+    return self != NULL && tier->marker.claim.number > 0 && !tier->marker.same && address != 0 &&
+                   address != store_address_hash(shard->service->store)
+               ? self->epoch
+               : -1;
+}
+
 static void marker_check(struct tier *tier)
 {
     struct tier_marker *marker = &tier->marker;
@@ -172,6 +216,7 @@ static void marker_check(struct tier *tier)
     marker->cluster = tier_cluster_id(tier->shard);
     marker->claims = store_folder_of_claims(marker->cluster, tier_history(tier->shard->image));
     marker->claim = claim;
+    marker->ping_token = marker_ping_token(tier);
     store_task_start(&marker->task, tier->env, tier->shard->service->store, ENV_LANE_STORE_READ);
 }
 

@@ -48,9 +48,11 @@ struct tier {
         struct store_name claims;
         struct store_claim claim; /* that the task looks for too; zero: none */
         bool marked;              /* the task has found the marker, ... */
-        bool claimed;             /* ... and that claim or a later one */
+        bool claimed;             /* ... and that claim or a later one; if it pings, an answer */
         bool same;                /* the store has had a claim that is newer than this process, so it is no copy */
-        bool differs;             /* it lacks the recent claims */
+        bool differs;             /* it lacks the recent claims, or the controller does not see its pings */
+        int64_t ping_token;       /* for the task; -1: it need not ping */
+        uint64_t pinged_ns;       /* when the checks began to succeed without an answer; 0: they have not */
         uint64_t due_ns;
         uint32_t failures; /* in a row */
         char problem[STORE_PROBLEM_MAX]; /* empty: the last check has succeeded */

@@ -99,6 +99,41 @@ static void try_container_url(struct string text)
     arena_deinit(&arena);
 }
 
+/* A store with one object. */
+struct single_store {
+    struct store base;
+    struct store_name name;
+};
+
+static enum status single_list(struct store *base, struct store_call *call, const char *folder, const char *after,
+                               store_visitor visit, void *context)
+{
+    (void)call;
+    (void)folder;
+    (void)after;
+    (void)visit(context, &(struct store_entry){.name = CONTAINER_OF(base, struct single_store, base)->name.text});
+    return STATUS_OK;
+}
+
+/* A name that extends a claim's is never taken for a claim. */
+static void try_note(struct string suffix)
+{
+    static const struct store_ops ops = {.list = single_list};
+    const struct store_name folder = {"claim/"};
+    struct single_store store = {.base = {.ops = &ops, .url = "single"}, .name = store_name_of_claim(&folder, 2, 1)};
+    const size_t size = strlen(store.name.text);
+    struct store_claims found;
+
+    if (suffix.size == 0 || size + suffix.size + 1 >= sizeof(store.name.text)) {
+        return;
+    }
+    store.name.text[size] = '.';
+    memcpy(store.name.text + size + 1, suffix.data, suffix.size);
+    store.name.text[size + 1 + suffix.size] = '\0';
+    (void)!store_claims_list(&store.base, &(struct store_call){0}, &folder, (struct store_claim){.number = 2}, &found);
+    ASSERT(!found.own && !found.foreign && found.newest.number == 0);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct bytes input = bytes_of(data, size);
@@ -118,6 +153,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     } else if (kind == 4) {
         ASSERT(!store_name_parse(text, &key) || store_name_is_valid(text));
         ASSERT(!store_name_set(&name, text) || !store_claim_parse(name.text, &claim) || claim.nonce >= 0);
+        try_note(text);
         try_manifest(input);
     } else {
         check_keys(s3_keys_from_file(&keys, input, "default"), &keys);

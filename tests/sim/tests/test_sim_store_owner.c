@@ -244,20 +244,40 @@ static void expect_claim_back(int64_t end)
 
 static void the_original_gets_all_back_from_a_clone_that_passed_for_it(void **state)
 {
-    struct store_name manifest;
-
     (void)state;
+    configure(CONFIG_BROKER, "log.remote.undelete.ms", "120000");
     send_records(2);
-    assert_true(store_name_set(&manifest, pointer().manifest));
     kill_all();
     make_twin(TWIN_CLONED);
     sim_store_protect(site.store, NULL);
     cluster_start(twin.cluster);
+    operator_allows_deletion(site.world, twin.cluster);
     wait_ns(2 * EXPOSED_NS);
     assert_int_equal(ownership_of(twin.cluster).role, TIER_OWNER);
-    assert_null(sim_store_object(site.store, manifest.text).data);
+    assert_false(cluster_is_contested(twin.cluster));
     start_all();
+    wait_ns(3 * EXPOSED_NS);
+    assert_true(cluster_is_contested(twin.cluster));
     expect_claim_back(14);
+}
+
+static void a_reboot_only_delays_deletions_and_a_restart_does_not(void **state)
+{
+    (void)state;
+    configure(CONFIG_BROKER, "log.remote.undelete.ms", "120000");
+    sim_process_crash(server(site.cluster, NODES), SIM_POWER_CUT);
+    kill_all();
+    start_all();
+    offload(4);
+    expect_starts(0, 16);
+    delete_before(12);
+    wait_ns(EXPOSED_NS);
+    assert_int_equal(objects("data"), 4);
+    wait_ns(3 * EXPOSED_NS);
+    assert_int_equal(objects("data"), 1);
+    kill_all();
+    start_all();
+    assert_int_equal(ownership_of(site.cluster).grace_ms, 0);
 }
 
 static void an_owner_that_is_deposed_while_it_hangs_loses_nothing(void **state)
@@ -829,6 +849,7 @@ int main(void)
         TEST(a_copy_with_the_same_addresses_is_a_guest_too),
         TEST(copied_files_need_only_one_claim),
         TEST(the_original_gets_all_back_from_a_clone_that_passed_for_it),
+        TEST(a_reboot_only_delays_deletions_and_a_restart_does_not),
         TEST(an_owner_that_is_deposed_while_it_hangs_loses_nothing),
         TEST(a_forced_claim_makes_the_running_owner_a_guest),
         TEST(a_refused_claim_does_not_take_effect_later),

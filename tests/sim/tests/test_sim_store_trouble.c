@@ -163,6 +163,31 @@ static void nodes_with_a_copy_of_the_store_are_unhealthy_and_upload_nothing(void
     sim_store_destroy(copy);
 }
 
+static void another_address_is_accepted_unless_it_is_a_replica(void **state)
+{
+    (void)state;
+    send_records(2);
+    wait_ns(SETTLE_NS);
+    struct sim_store *replicated = sim_store_replicate(site.store);
+
+    for (unsigned i = 0; i < NODES; i++) {
+        sim_store_of(site.store, node(i))->url = "s3://other";
+    }
+    restart_nodes_with(replicated);
+    wait_ns(SETTLE_NS);
+    send_records(3);
+    wait_ns(70 * NS_PER_SECOND);
+    assert_int_equal(pointer().end_offset, 2);
+    assert_true(reports("store_differs", PROBLEM_UNHEALTHY));
+
+    restart_nodes_with(site.store);
+    wait_ns(50 * NS_PER_SECOND);
+    expect_starts(0, 5);
+    (void)expect_records(0, 5);
+    assert_false(reports("store_differs", PROBLEM_UNHEALTHY));
+    assert_true(sim_store_count(site.store, CLUSTER_ID "/cluster/claim/") <= 2); /* the notes are gone */
+}
+
 static void running_nodes_notice_that_the_controller_has_moved_to_a_copy(void **state)
 {
     struct sim_process *controller = cluster_controller(site.cluster, 0);
@@ -252,6 +277,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(an_outage_is_unhealthy_once_records_have_left_the_disk, set_up, tear_down),
         cmocka_unit_test_setup_teardown(nodes_with_a_copy_of_the_store_are_unhealthy_and_upload_nothing, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(another_address_is_accepted_unless_it_is_a_replica, set_up, tear_down),
         cmocka_unit_test_setup_teardown(running_nodes_notice_that_the_controller_has_moved_to_a_copy, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_large_purge_takes_few_requests_and_holds_up_no_other, set_up, tear_down),

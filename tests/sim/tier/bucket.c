@@ -5,6 +5,7 @@
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/situations.h"
 #include "tests/sim/thresholds.h"
+#include "tests/sim/tier/twin.h"
 #include "tests/sim/world/process.h"
 #include "tests/sim/world/store.h"
 
@@ -74,6 +75,9 @@ void bucket_configure(struct bucket *bucket, struct scene *scene)
 void bucket_open(struct bucket *bucket, struct ledger *ledger)
 {
     bucket->archive = archive_create(bucket->scene->world, bucket->scene->cluster, bucket->store, ledger);
+    if (bucket_draw(bucket, 0, 3) == 0) { /* this node must ping the controller before it uploads */
+        sim_store_of(bucket->store, cluster_node(bucket->scene->cluster, 0))->url = "s3://simulated at a gateway";
+    }
 }
 
 void bucket_close(struct bucket *bucket)
@@ -291,6 +295,10 @@ bool bucket_settles(struct bucket *bucket)
     while (sim_failure(world) == NULL && !settling_is_over(&settling, soon_ms)) {
         if (sim_now_ns(world) >= end_ns) {
             sim_fail(world, "%s: not within %d s", settling.lack, (int)(SCENE_PATIENCE_NS / NS_PER_SECOND));
+        }
+        /* The operator ends the day for which a power cut of the controllers delays deletions (D25). */
+        if (ownership_of(bucket->scene->cluster).rebooted) {
+            (void)operator_requests(world, bucket->scene->cluster, TIER_FORCE_CLAIM);
         }
         sim_run_for(world, SETTLE_POLL_NS);
     }

@@ -28,7 +28,7 @@ WORKLOAD_SITUATIONS("tier", "tier: undeleted with its offsets", "tier: undelete 
                     "tier: read after a restore of the metadata", "tier: undeleted from a whole copy",
                     "tier: retry after an undelete", "tier: retry after a restore", "tier: retry on a lossy topic",
                     "tier: twin from a backup", "tier: twin moved", "tier: twin cloned", "tier: twin copied",
-                    "tier: folder claimed back", "tier: manifests repaired");
+                    "tier: folder claimed back", "tier: manifests repaired", "tier: clone passes for a reboot");
 
 static void process_restart(struct sim_process *process)
 {
@@ -403,16 +403,23 @@ static bool twin_claims_by_mistake(struct scene *scene, struct tier_part *part)
 {
     struct sim_world *world = scene->world;
     struct cluster *twin = part->twin.cluster;
+    const bool cloned = part->twin.kind == TWIN_CLONED;
 
     clients_stop(scene, part);
     controllers_kill(scene->cluster);
+    if (cloned) {
+        sim_store_protect(part->bucket.store, NULL); /* it passes for the original, unless that has claimed since */
+    }
     cluster_start(twin);
     operator_allows_deletion(world, twin);
-    if (!scene_wait(scene, cluster_is_guest, twin, "T2: the twin becomes a guest")) {
+    if (!cloned && !scene_wait(scene, cluster_is_guest, twin, "T2: the twin becomes a guest")) {
         return false;
     }
     sim_store_protect(part->bucket.store, NULL);
-    if (!operator_requests(world, twin, TIER_CLAIM)) {
+    sim_run_for(world, cloned ? 2 * RESUMED_NS : 0);
+    if (cloned && !cluster_is_guest(twin)) {
+        sim_reached(world, "tier: clone passes for a reboot");
+    } else if (!operator_requests(world, twin, TIER_CLAIM)) {
         sim_fail(world, "T3: the folder of a silent cluster cannot be claimed");
     }
     sim_run_for(world, 2 * RESUMED_NS);
@@ -448,7 +455,7 @@ bool ending_twin(struct scene *scene, struct tier_part *part)
     if (prng_below(prng, 2) == 0) {
         sim_run_for(world, prng_below(prng, RESUMED_NS));
     }
-    if (twin->kind != TWIN_CLONED && prng_below(prng, 2) == 0) {
+    if (prng_below(prng, 2) == 0) {
         return twin_claims_by_mistake(scene, part);
     }
     /* Only the live cluster's next claim exposes a clone, so that must not be held up. */

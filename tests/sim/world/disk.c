@@ -817,7 +817,8 @@ static enum status disk_life_path(struct disk *base, const char *path, char text
 
     (void)path;
     if (status == STATUS_OK) {
-        snprintf(text, DISK_LIFE_MAX, "life-%llu", (unsigned long long)disk->power_cuts);
+        snprintf(text, DISK_LIFE_MAX, "%s-%llu", disk->process->isolated ? "twin" : "life",
+                 (unsigned long long)disk->power_cuts);
     }
     return status;
 }

@@ -48,6 +48,7 @@ struct sim_store {
     void (*removing)(void *context, const char *name);
     void *removing_context;
     const char *protected_folder;
+    struct sim_store *replica; /* may be NULL */
     struct store_handle handles[SIM_PROCESSES_MAX + 1];
     struct store_handle offline;
     uint32_t offline_calls;
@@ -92,6 +93,14 @@ static struct stored_object *object_create(const char *name, size_t size)
     (void)snprintf(object->name, sizeof(object->name), "%s", name);
     object->size = size;
     return object;
+}
+
+static struct stored_object *object_copy(const struct stored_object *object)
+{
+    struct stored_object *copy = object_create(object->name, object->size);
+
+    memcpy(copy->data, object->data, object->size);
+    return copy;
 }
 
 /* Takes `object`. */
@@ -142,6 +151,9 @@ static void objects_remove(struct sim_store *store, const char *name)
 /* Takes `object`. */
 static void objects_change(struct sim_store *store, struct stored_object *object, bool removes)
 {
+    if (store->replica != NULL) {
+        objects_change(store->replica, object_copy(object), removes);
+    }
     if (removes) {
         objects_remove(store, object->name);
         sim_free(object);
@@ -401,6 +413,9 @@ void sim_store_destroy(struct sim_store *store)
     for (size_t i = 0; i < store->count; i++) {
         sim_free(store->objects[i]);
     }
+    if (store->replica != NULL) {
+        sim_store_destroy(store->replica);
+    }
     free((void *)store->objects);
     sim_free(store);
 }
@@ -437,12 +452,15 @@ struct sim_store *sim_store_copy(const struct sim_store *store)
     struct sim_store *copy = sim_store_create(store->world);
 
     for (size_t i = 0; i < store->count; i++) {
-        struct stored_object *object = object_create(store->objects[i]->name, store->objects[i]->size);
-
-        memcpy(object->data, store->objects[i]->data, object->size);
-        objects_insert(copy, object);
+        objects_insert(copy, object_copy(store->objects[i]));
     }
     return copy;
+}
+
+struct sim_store *sim_store_replicate(struct sim_store *store)
+{
+    store->replica = sim_store_copy(store);
+    return store->replica;
 }
 
 void sim_store_divert(struct sim_store *store, struct sim_process *process, struct sim_store *target)

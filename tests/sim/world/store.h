@@ -50,6 +50,8 @@ struct store *sim_store_offline(struct sim_store *store);
 
 /* Another store with the same objects. */
 struct sim_store *sim_store_copy(const struct sim_store *store);
+/* Likewise, but it gets every later change of `store`, which owns it. At most once. */
+struct sim_store *sim_store_replicate(struct sim_store *store);
 /* The calls of `process` to `store` go to `target` from now on, which may be `store` again. */
 void sim_store_divert(struct sim_store *store, struct sim_process *process, struct sim_store *target);
 

@@ -12,6 +12,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 static char directory[64];
 static char mark_path[128];
@@ -47,21 +48,21 @@ static void writing_the_mark_keeps_its_real_birth_time(void **state)
 {
     (void)state;
     mark.birth_ns = file_system_birth_ns;
-    assert_false(birthmark_shows_copy(&mark));
+    assert_int_equal(birthmark_check(&mark), BIRTHMARK_ORIGINAL);
     birthmark_renew(&mark);
-    assert_false(birthmark_shows_copy(&mark));
+    assert_int_equal(birthmark_check(&mark), BIRTHMARK_ORIGINAL);
 }
 
 static void only_a_known_birth_time_proves_a_copy(void **state)
 {
     (void)state;
-    assert_false(birthmark_shows_copy(&mark));
+    assert_int_equal(birthmark_check(&mark), BIRTHMARK_ORIGINAL);
     chosen_ns = 1; /* a later kernel tells it */
-    assert_false(birthmark_shows_copy(&mark));
+    assert_int_equal(birthmark_check(&mark), BIRTHMARK_ORIGINAL);
     chosen_ns = 0;
-    assert_true(birthmark_shows_copy(&mark));
+    assert_int_equal(birthmark_check(&mark), BIRTHMARK_COPIED);
     birthmark_renew(&mark);
-    assert_false(birthmark_shows_copy(&mark));
+    assert_int_equal(birthmark_check(&mark), BIRTHMARK_ORIGINAL);
 }
 
 static void a_damaged_mark_is_renewed(void **state)
@@ -74,10 +75,22 @@ static void a_damaged_mark_is_renewed(void **state)
             disk_write_file(mark.disk, mark_path, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, bytes_of(damage, size)),
             STATUS_OK);
         chosen_ns = 1;
-        assert_false(birthmark_shows_copy(&mark));
+        assert_int_equal(birthmark_check(&mark), BIRTHMARK_ORIGINAL);
         chosen_ns = 2;
-        assert_true(birthmark_shows_copy(&mark));
+        assert_int_equal(birthmark_check(&mark), BIRTHMARK_COPIED);
     }
+}
+
+static void a_mark_without_the_mount_still_proves_a_copy(void **state)
+{
+    (void)state;
+    chosen_ns = 1;
+    birthmark_renew(&mark);
+    assert_int_equal(truncate(mark_path, 16), 0);
+    chosen_ns = 2;
+    assert_int_equal(birthmark_check(&mark), BIRTHMARK_COPIED);
+    chosen_ns = 1;
+    assert_int_equal(birthmark_check(&mark), BIRTHMARK_ORIGINAL);
 }
 
 int main(void)
@@ -86,6 +99,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(writing_the_mark_keeps_its_real_birth_time, set_up, tear_down),
         cmocka_unit_test_setup_teardown(only_a_known_birth_time_proves_a_copy, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_damaged_mark_is_renewed, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_mark_without_the_mount_still_proves_a_copy, set_up, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
