@@ -30,6 +30,9 @@ millrace_test(test_sim_schemas SOURCES tests/test_sim_schemas.c LINK test_fixtur
 millrace_test(test_sim_store_trouble SOURCES tests/test_sim_store_trouble.c
     LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 millrace_test(test_sim_tiering SOURCES tests/test_sim_tiering.c LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
+if(MILLRACE_TESTS)
+    millrace_searches(test_sim_tiering)
+endif()
 millrace_test(test_sim_store_owner SOURCES tests/test_sim_store_owner.c
     LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 millrace_test(test_sim_store_restore SOURCES tests/test_sim_store_restore.c

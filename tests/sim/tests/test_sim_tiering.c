@@ -5,6 +5,7 @@
 #include "storage-node/log/log_state.h"
 #include "tests/sim/tests/tiering_rig.h"
 #include "tests/sim/tier/twin.h"
+#include "tests/support/sweep_stride.h"
 
 static void a_topic_with_records_is_tiered_from_its_start(void **state)
 {
@@ -299,7 +300,7 @@ static void a_follower_that_crashes_at_any_step_of_its_restart_raises_no_alarm(v
     struct sim_process *follower = node(leader_index() + 1);
     bool crashed = true;
 
-    for (uint64_t step = 2; crashed; step++) {
+    for (uint64_t step = 2; crashed; step += sweep_stride()) {
         const int64_t start = trim_past_follower();
 
         narration_ring_clear(&site.ring);

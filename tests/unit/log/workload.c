@@ -178,15 +178,6 @@ void check_windows(struct world *world, struct owner *owner)
     world_check_contents(world);
 }
 
-uint64_t sweep_stride(void)
-{
-    const char *text = getenv("MILLRACE_SWEEP_STRIDE");
-    const uint64_t stride = text != NULL ? strtoull(text, NULL, 10) : 1;
-
-    assert_true(stride > 0);
-    return stride;
-}
-
 void tell_points(const char *what, uint64_t points)
 {
     print_message("sweep: %s: %llu points, 0 violations\n", what, (unsigned long long)points);

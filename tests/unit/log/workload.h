@@ -3,6 +3,7 @@
 #ifndef TESTS_UNIT_LOG_WORKLOAD_H
 #define TESTS_UNIT_LOG_WORKLOAD_H
 
+#include "tests/support/sweep_stride.h"
 #include "tests/unit/log/world.h"
 
 #define PRODUCERS 3
@@ -26,8 +27,6 @@ void step_append(struct world *world, struct owner *owner);
 void check_promises(struct world *world, struct owner *owner);
 /* Whoever sends a confirmed batch again is told so, and the next in order is taken. */
 void check_windows(struct world *world, struct owner *owner);
-/* The long sweeps try every point, or every Nth with MILLRACE_SWEEP_STRIDE=N in the environment. */
-uint64_t sweep_stride(void);
 /* At the end of a sweep that found nothing: how many points it tried. */
 void tell_points(const char *what, uint64_t points);
 
