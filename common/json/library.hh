@@ -9,9 +9,15 @@ extern "C" {
 #include "common/json/json.h"
 }
 
+// A null pointer, whether RapidJSON writes RAPIDJSON_NEW(Type()), as 1.1.0 does, or RAPIDJSON_NEW(Type)().
+struct NoAllocator {
+    template <typename Type> operator Type *() const { return nullptr; }
+    decltype(nullptr) operator()() const { return nullptr; }
+};
+
 // Every reader and writer is given its allocator, so the programs need no C++ runtime for JSON.
 #define RAPIDJSON_ASSERT(condition) ASSERT(condition)
-#define RAPIDJSON_NEW(type) nullptr
+#define RAPIDJSON_NEW(type) NoAllocator()
 #define RAPIDJSON_DELETE(pointer) ASSERT((pointer) == nullptr)
 
 #include <rapidjson/reader.h>

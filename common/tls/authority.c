@@ -61,7 +61,7 @@ static bool extend(X509 *certificate, X509 *issuer, int kind, const char *value)
 static bool describe(X509 *certificate, X509 *issuer, const struct certificate_request *request, EVP_PKEY *key)
 {
     const bool is_authority = issuer == certificate;
-    X509_NAME *subject = X509_get_subject_name(certificate);
+    X509_NAME *subject;
     char hosts[HOSTS_TEXT_MAX];
     uint8_t serial[16];
     BIGNUM *number;
@@ -73,14 +73,18 @@ static bool describe(X509 *certificate, X509 *issuer, const struct certificate_r
     }
     serial[0] = (uint8_t)((serial[0] & 0x7f) | 0x40);
     number = BN_bin2bn(serial, sizeof(serial), NULL);
-    done = number != NULL && BN_to_ASN1_INTEGER(number, X509_get_serialNumber(certificate)) != NULL &&
+    subject = X509_NAME_new();
+    done = number != NULL && subject != NULL &&
+           BN_to_ASN1_INTEGER(number, X509_get_serialNumber(certificate)) != NULL &&
            X509_set_version(certificate, 2) == 1 &&
            ASN1_TIME_set(X509_getm_notBefore(certificate), (time_t)request->from_s) != NULL &&
            ASN1_TIME_set(X509_getm_notAfter(certificate), (time_t)request->until_s) != NULL &&
            X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8, (const unsigned char *)request->name, -1, -1,
                                       0) == 1 &&
+           X509_set_subject_name(certificate, subject) == 1 &&
            X509_set_issuer_name(certificate, X509_get_subject_name(issuer)) == 1 &&
            X509_set_pubkey(certificate, key) == 1;
+    X509_NAME_free(subject);
     BN_free(number);
     done = done && extend(certificate, issuer, NID_subject_key_identifier, "hash") &&
            extend(certificate, issuer, NID_authority_key_identifier, "keyid:always") &&

@@ -130,7 +130,7 @@ struct tls_session *tls_session_connect(struct tls *tls, int descriptor, const c
     is_address = inet_pton(AF_INET, host, &address) == 1 || inet_pton(AF_INET6, host, &address) == 1;
     if (!tls_allows_any_host(tls)) {
         fits = is_address ? X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(session->ssl), host) == 1
-                          : SSL_set1_host(session->ssl, host) == 1;
+                          : X509_VERIFY_PARAM_set1_host(SSL_get0_param(session->ssl), host, 0) == 1;
     }
     if (!fits || (!is_address && SSL_set_tlsext_host_name(session->ssl, host) != 1)) {
         tls_session_free(session);

@@ -86,6 +86,7 @@ static const struct identity *issue(struct fixture *fixture, const struct identi
 {
     struct identity *identity = &fixture->identities[fixture->identity_count++];
     X509 *certificate = X509_new();
+    X509_NAME *subject = X509_NAME_new();
 
     *identity = (struct identity){EVP_EC_gen(profile.curve != NULL ? profile.curve : "P-256"), certificate};
     issuer = issuer != NULL ? issuer : identity;
@@ -93,8 +94,9 @@ static const struct identity *issue(struct fixture *fixture, const struct identi
     assert_non_null(X509_gmtime_adj(X509_getm_notBefore(certificate), -LONG_S));
     assert_non_null(X509_gmtime_adj(X509_getm_notAfter(certificate), profile.life_s != 0 ? profile.life_s : LONG_S));
     assert_true(profile.name == NULL ||
-                X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), "CN", MBSTRING_UTF8,
-                                           (const unsigned char *)profile.name, -1, -1, 0) == 1);
+                X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8, (const uint8_t *)profile.name, -1, -1, 0));
+    assert_int_equal(X509_set_subject_name(certificate, subject), 1);
+    X509_NAME_free(subject);
     assert_int_equal(X509_set_issuer_name(certificate, X509_get_subject_name(issuer->certificate)), 1);
     assert_int_equal(X509_set_pubkey(certificate, identity->key), 1);
     extend(certificate, NID_basic_constraints, profile.authority ? "critical,CA:TRUE" : NULL);
