@@ -1,5 +1,6 @@
 // Builds the model of model.h with libprotobuf, which parses the files and resolves their type names. The library
 // recurses without limit and takes quadratic time or memory for some schemas, so its input is bounded and simplified.
+// That also hides where its versions differ: see docs/decisions/0068-decoding-records.md.
 extern "C" {
 #include "common/base/base64.h"
 #include "common/schema/protobuf/model.h"
@@ -8,6 +9,10 @@ extern "C" {
 
 #include <google/protobuf/compiler/parser.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
+#include <google/protobuf/stubs/common.h>
+#if GOOGLE_PROTOBUF_VERSION >= 4022000
+#include <absl/log/globals.h>
+#endif
 
 #include <algorithm>
 #include <map>
@@ -18,6 +23,35 @@ extern "C" {
 namespace {
 
 namespace pb = google::protobuf;
+
+#if GOOGLE_PROTOBUF_VERSION >= 4022000
+#define ON_ERROR RecordError
+using Text = absl::string_view;
+
+// The level is the process's, and stays: nothing else of ours logs through Abseil.
+struct LogSilencer {
+    LogSilencer() { absl::SetMinLogLevel(absl::LogSeverityAtLeast::kFatal); }
+};
+
+// These versions refuse names that collide in JSON even in proto2, although registries hold such schemas.
+template <typename Options> void allow_similar_names(Options *options)
+{
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+    options->set_deprecated_legacy_json_field_conflicts(true);
+#pragma GCC diagnostic pop
+}
+#else
+#define ON_ERROR AddError
+using Text = const std::string &;
+using pb::LogSilencer;
+
+template <typename Options> void allow_similar_names(Options * /* options */) {}
+#endif
+
+// Newer parsers refuse the option map_entry, which Confluent's registry prints, so they get it under this name. It has
+// the same length, which keeps the columns in error messages right.
+const char MAP_ENTRY_ALIAS[] = "mAp_eNtRy";
 
 // Limits of one file. A registry stores a schema in one record, so real ones have less than a megabyte.
 const size_t BRACES_MAX = 64;
@@ -37,10 +71,10 @@ const struct {
 #include "google_protobuf.inc"
 };
 
-// Returns the status of `work`, or of what libprotobuf throws when memory is exhausted or one of its checks fails.
+// Returns the status of `work`, or of what libprotobuf throws when memory is exhausted or, in version 3, a check fails.
 template <typename Work> enum status guarded(schema_problem *problem, Work work)
 {
-    const pb::LogSilencer silencer;
+    const LogSilencer silencer;
 
     try {
         return work();
@@ -63,17 +97,38 @@ string built_in(const std::string &path)
 
 // A text that ends within one small block after an error. The parser must not go on: when it recovers from errors, it
 // recurses more deeply than the braces are nested.
-struct Input : pb::io::ArrayInputStream {
+struct Input : pb::io::ZeroCopyInputStream {
+    pb::io::ArrayInputStream blocks;
     const enum status &status;
 
     Input(string text, const enum status &watched)
-        : ArrayInputStream(text.data, static_cast<int>(text.size), 256), status(watched)
+        : blocks(text.data, static_cast<int>(text.size), 256), status(watched)
     {
     }
 
-    bool Next(const void **data, int *size) override
+    bool Next(const void **data, int *size) override { return status == STATUS_OK && blocks.Next(data, size); }
+    void BackUp(int count) override { blocks.BackUp(count); }
+    bool Skip(int count) override { return blocks.Skip(count); }
+    int64_t ByteCount() const override { return blocks.ByteCount(); }
+};
+
+// Finds the offsets of a text's tokens, in their order, by counting lines and columns as the tokenizer does.
+struct Cursor {
+    string text;
+    size_t offset = 0;
+    int line = 0;
+    int column = 0;
+
+    size_t advance(const pb::io::Tokenizer::Token &token)
     {
-        return status == STATUS_OK && ArrayInputStream::Next(data, size);
+        for (; offset < text.size && (line < token.line || column < token.column); offset++) {
+            column += text.data[offset] == '\t' ? 8 - column % 8 : 1;
+            if (text.data[offset] == '\n') {
+                line++;
+                column = 0;
+            }
+        }
+        return offset;
     }
 };
 
@@ -96,26 +151,36 @@ struct Reader : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCollector {
         return status;
     }
 
-    void AddError(int line, int column, const std::string &what) override
+    void ON_ERROR(int line, int column, Text what) override
     {
+        // Newer parsers stop at the depth that the Simplifier refuses.
+        if (what == "Reached maximum recursion limit for nested messages.") {
+            refuse_depth();
+        }
         fail(STATUS_INVALID,
-             "line " + std::to_string(line + 1) + ", column " + std::to_string(column + 1) + ": " + what);
+             "line " + std::to_string(line + 1) + ", column " + std::to_string(column + 1) + ": " + std::string(what));
     }
 
-    void AddError(const std::string & /* file */, const std::string &element, const pb::Message * /* descriptor */,
-                  ErrorLocation /* location */, const std::string &what) override
+    void ON_ERROR(Text /* file */, Text element, const pb::Message * /* descriptor */, ErrorLocation /* location */,
+                  Text what) override
     {
-        fail(STATUS_INVALID, element.substr(0, 100) + ": " + what);
+        fail(STATUS_INVALID, std::string(element.substr(0, 100)) + ": " + std::string(what));
     }
 
     void refuse_editions() { fail(STATUS_UNSUPPORTED, "Protobuf editions are not supported"); }
 
-    void check_tokens(string text)
+    void refuse_depth() { fail(STATUS_TOO_LARGE, "the schema is nested too deeply"); }
+
+    // Checks the limits, and returns the text for the parser.
+    std::string prepare(string text)
     {
+        std::string prepared(text.data, text.size);
+        Cursor cursor{text};
         Input input(text, status);
         pb::io::Tokenizer tokens(&input, this);
         std::vector<std::map<std::string, int>> scopes(1); // counts the names of optional fields
         bool optional = false;
+        size_t statement = 0; // the number of its first token
 
         for (size_t count = 0; tokens.Next(); count++) {
             const std::string &token = tokens.current().text;
@@ -126,22 +191,26 @@ struct Reader : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCollector {
                 scopes.pop_back();
             } else if (token == "=" && optional && ++scopes.back()[tokens.previous().text] > NAMESAKES_MAX) {
                 fail(STATUS_INVALID, "a message has several fields named " + tokens.previous().text);
+            } else if (count == statement + 1 && token == "map_entry" && tokens.previous().text == "option") {
+                prepared.replace(cursor.advance(tokens.current()), token.size(), MAP_ENTRY_ALIAS);
             }
+            statement = token == "{" || token == "}" || token == ";" ? count + 1 : statement;
             optional = token == "optional" || (optional && token != "=");
             if (count == 0 && token == "edition") {
                 refuse_editions();
             } else if (scopes.size() > BRACES_MAX) {
-                fail(STATUS_TOO_LARGE, "the schema is nested too deeply");
+                refuse_depth();
             } else if (count == TOKENS_MAX) {
                 fail(STATUS_TOO_LARGE, "the schema has more than " + std::to_string(TOKENS_MAX) + " tokens");
             }
         }
+        return prepared;
     }
 
     void read_text(string text, pb::FileDescriptorProto *file)
     {
-        check_tokens(text);
-        Input input(text, status);
+        const std::string prepared = prepare(text);
+        Input input({prepared.data(), prepared.size()}, status);
         pb::io::Tokenizer tokens(&input, this);
         pb::compiler::Parser parser;
 
@@ -159,6 +228,8 @@ struct Reader : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCollector {
             fail(STATUS_INVALID, "the schema is base64, but not of a FileDescriptorProto");
         } else if (file->syntax() == "editions") {
             refuse_editions();
+        } else if (!file->syntax().empty() && file->syntax() != "proto2" && file->syntax() != "proto3") {
+            fail(STATUS_INVALID, "the descriptor's syntax is neither proto2 nor proto3");
         }
     }
 
@@ -222,6 +293,7 @@ struct Simplifier {
         scope = declare(scope, values.name());
         values.clear_options();
         values.mutable_options()->set_allow_alias(true);
+        allow_similar_names(values.mutable_options());
         values.clear_reserved_range();
         values.clear_reserved_name();
         for (pb::EnumValueDescriptorProto &value : *values.mutable_value()) {
@@ -230,8 +302,7 @@ struct Simplifier {
         }
     }
 
-    // Two options that are valid on any field carry to the model what proto2 cannot say: `deprecated` that the field is
-    // packed if its type allows that, and `ctype` that it was declared in proto3.
+    // The option `deprecated`, which is valid on any field, tells the model that it is packed if its type allows that.
     void simplify(pb::FieldDescriptorProto &field, size_t scope)
     {
         const pb::FieldOptions &options = field.options();
@@ -241,26 +312,28 @@ struct Simplifier {
         if (field.name()[0] >= '0' && field.name()[0] <= '9') {
             reader.fail(STATUS_INVALID, "the field name " + field.name() + " begins with a digit");
         }
+        if (field.number() >= pb::FieldDescriptor::kFirstReservedNumber &&
+            field.number() <= pb::FieldDescriptor::kLastReservedNumber) {
+            reader.fail(STATUS_INVALID, field.name().substr(0, 100) + ": field numbers 19000 to 19999 are reserved");
+        }
         declare(scope, field.name());
         field.clear_options();
         field.mutable_options()->set_deprecated(packed);
-        if (proto3) {
-            field.mutable_options()->set_ctype(pb::FieldOptions::STRING);
-        }
         field.clear_proto3_optional(); // the field stays in a oneof of its own
         field.clear_default_value();
     }
 
     void simplify(pb::DescriptorProto &message, size_t scope, int depth)
     {
-        const bool is_map_entry = option_of(message.options(), "map_entry", message.options().map_entry());
+        const bool is_map_entry = option_of(message.options(), MAP_ENTRY_ALIAS, message.options().map_entry());
 
         if (depth == SCHEMA_INDEXES_MAX) {
-            reader.fail(STATUS_TOO_LARGE, "the schema is nested too deeply");
+            reader.refuse_depth();
         }
         scope = declare(scope, message.name());
         message.clear_options();
         message.mutable_options()->set_map_entry(is_map_entry);
+        allow_similar_names(message.mutable_options());
         message.clear_extension();
         message.clear_extension_range();
         message.clear_reserved_range();
@@ -280,16 +353,18 @@ struct Simplifier {
         }
     }
 
+    // Takes only what is needed, since newer versions know further members, such as the edition.
     void simplify(pb::FileDescriptorProto &file)
     {
-        if (proto3) {
-            file.clear_syntax();
-        }
-        file.clear_options();
-        file.clear_service();
-        file.clear_extension();
-        file.clear_weak_dependency();
-        file.clear_source_code_info();
+        pb::FileDescriptorProto whole;
+
+        whole.Swap(&file);
+        file.set_name(reader.path.empty() ? "the schema" : reader.path);
+        file.set_package(whole.package());
+        file.mutable_dependency()->Swap(whole.mutable_dependency());
+        file.mutable_public_dependency()->Swap(whole.mutable_public_dependency());
+        file.mutable_enum_type()->Swap(whole.mutable_enum_type());
+        file.mutable_message_type()->Swap(whole.mutable_message_type());
         for (pb::EnumDescriptorProto &values : *file.mutable_enum_type()) {
             simplify(values, file.package().size());
         }
@@ -375,10 +450,12 @@ private:
         pb::FileDescriptorProto proto;
 
         begun_.insert(path);
-        if (reader.read(text, &proto) == STATUS_OK) {
-            proto.set_name(path.empty() ? "the schema" : path);
-            Simplifier{reader, declared_, proto.syntax() == "proto3"}.simplify(proto);
+        if (reader.read(text, &proto) != STATUS_OK) {
+            return reader.status;
         }
+        const bool proto3 = proto.syntax() == "proto3";
+
+        Simplifier{reader, declared_, proto3}.simplify(proto);
         for (int i = 0; i < proto.dependency_size() && reader.status == STATUS_OK; i++) {
             reader.status = load_import(proto.dependency(i), reader);
         }
@@ -386,7 +463,7 @@ private:
             return reader.fail(STATUS_INVALID, "the schema is invalid");
         }
         for (int i = 0; i < (*file)->message_type_count(); i++) {
-            fill((*file)->message_type(i));
+            fill((*file)->message_type(i), proto3);
         }
         return STATUS_OK;
     }
@@ -396,7 +473,7 @@ private:
         return static_cast<Item *>(arena_need(&schema_->arena, count, sizeof(Item[1])));
     }
 
-    string copy(const std::string &text) { return arena_copy_string(&schema_->arena, {text.data(), text.size()}); }
+    string copy(Text text) { return arena_copy_string(&schema_->arena, {text.data(), text.size()}); }
 
     // A message is filled with the file that declares it.
     protobuf_message *model_of(const pb::Descriptor *descriptor)
@@ -426,7 +503,7 @@ private:
         return values;
     }
 
-    static protobuf_label label_of(const pb::FieldDescriptor *field)
+    static protobuf_label label_of(const pb::FieldDescriptor *field, bool proto3)
     {
         if (field->is_repeated()) {
             return field->is_map() ? PROTOBUF_MAP : PROTOBUF_REPEATED;
@@ -434,13 +511,11 @@ private:
         if (field->is_required()) {
             return PROTOBUF_REQUIRED;
         }
-        const bool proto3 = field->options().has_ctype();
-
         return proto3 && field->message_type() == nullptr && field->containing_oneof() == nullptr ? PROTOBUF_IMPLICIT
                                                                                                   : PROTOBUF_OPTIONAL;
     }
 
-    void fill(const pb::Descriptor *descriptor)
+    void fill(const pb::Descriptor *descriptor, bool proto3)
     {
         protobuf_message *message = model_of(descriptor);
 
@@ -460,13 +535,13 @@ private:
             field.number = from->number();
             field.oneof = oneof != nullptr && oneof->field_count() > 1 ? oneof->index() : PROTOBUF_NO_ONEOF;
             field.type = static_cast<protobuf_type>(from->type());
-            field.label = label_of(from);
+            field.label = label_of(from, proto3);
             field.packed = from->is_packable() && from->options().deprecated();
         }
         message->nested = allocate<protobuf_message *>(descriptor->nested_type_count());
         for (int i = 0; i < descriptor->nested_type_count(); i++) {
             message->nested[message->nested_count++] = model_of(descriptor->nested_type(i));
-            fill(descriptor->nested_type(i));
+            fill(descriptor->nested_type(i), proto3);
         }
     }
 };
@@ -482,7 +557,7 @@ enum status protobuf_model_load(const schema_file *files, size_t count, protobuf
 size_t protobuf_imports(string text, struct arena *arena, string **names)
 {
     const std::string path;
-    pb::FileDescriptorProto file;
+    google::protobuf::FileDescriptorProto file; // out here, `pb` is also a namespace of newer versions
     schema_problem problem;
     size_t count = 0;
 

@@ -10,12 +10,12 @@ extern "C" {
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 #include <google/protobuf/util/json_util.h>
 
-namespace pb = google::protobuf;
+namespace gpb = google::protobuf;
 
 struct oracle {
-    pb::DescriptorPool pool;
-    pb::DynamicMessageFactory factory;
-    std::unique_ptr<pb::Message> message;
+    gpb::DescriptorPool pool;
+    gpb::DynamicMessageFactory factory;
+    std::unique_ptr<gpb::Message> message;
 };
 
 static bool replace(buffer *out, const std::string &text)
@@ -25,30 +25,32 @@ static bool replace(buffer *out, const std::string &text)
     return true;
 }
 
-static bool serialize(const pb::Message &message, buffer *out)
+static bool serialize(const gpb::Message &message, buffer *out)
 {
     std::string payload;
 
     {
-        pb::io::StringOutputStream stream(&payload);
-        pb::io::CodedOutputStream coded(&stream);
+        gpb::io::StringOutputStream stream(&payload);
+        gpb::io::CodedOutputStream coded(&stream);
 
         coded.SetSerializationDeterministic(true);
-        message.SerializeToCodedStream(&coded);
+        if (!message.SerializeToCodedStream(&coded)) {
+            return false;
+        }
     }
     return replace(out, payload);
 }
 
 oracle *oracle_create(const char *text)
 {
-    pb::io::ArrayInputStream input(text, static_cast<int>(strlen(text)));
-    pb::io::Tokenizer tokens(&input, nullptr);
-    pb::FileDescriptorProto proto;
+    gpb::io::ArrayInputStream input(text, static_cast<int>(strlen(text)));
+    gpb::io::Tokenizer tokens(&input, nullptr);
+    gpb::FileDescriptorProto proto;
     auto *created = new oracle;
-    const bool parsed = pb::compiler::Parser().Parse(&tokens, &proto);
+    const bool parsed = gpb::compiler::Parser().Parse(&tokens, &proto);
 
     proto.set_name("test.proto");
-    const pb::FileDescriptor *file = created->pool.BuildFile(proto);
+    const gpb::FileDescriptor *file = created->pool.BuildFile(proto);
 
     ASSERT(parsed && file != nullptr);
     created->message.reset(created->factory.GetPrototype(file->message_type(0))->New());
@@ -68,7 +70,8 @@ bool oracle_normalize(oracle *oracle, bytes payload, buffer *out)
 
 bool oracle_encode(oracle *oracle, bytes json, buffer *out)
 {
-    return pb::util::JsonStringToMessage(std::string(json.data, json.data + json.size), oracle->message.get()).ok() &&
+    oracle->message->Clear(); // newer versions merge
+    return gpb::util::JsonStringToMessage(std::string(json.data, json.data + json.size), oracle->message.get()).ok() &&
            serialize(*oracle->message, out);
 }
 
@@ -77,5 +80,5 @@ bool oracle_decode(oracle *oracle, bytes payload, buffer *out)
     std::string json;
 
     return oracle->message->ParseFromArray(payload.data, static_cast<int>(payload.size)) &&
-           pb::util::MessageToJsonString(*oracle->message, &json).ok() && replace(out, json);
+           gpb::util::MessageToJsonString(*oracle->message, &json).ok() && replace(out, json);
 }

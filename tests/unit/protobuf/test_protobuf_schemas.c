@@ -2,6 +2,9 @@
 #include "common/base/base64.h"
 #include "tests/unit/protobuf/support.h"
 
+#include <sys/mman.h>
+#include <unistd.h>
+
 static void expect_refused_files(const struct schema_file *files, size_t count, enum status status, const char *words)
 {
     struct schema_problem problem = {{0}};
@@ -87,6 +90,50 @@ static void what_registries_accept_is_accepted(void **state UNUSED)
     expect_json(parse_text(PROTO3 "message M { repeated TagsEntry tags = 1;"
                                   "message TagsEntry { option map_entry = true; string key = 1; int32 value = 2; } }"),
                 "0a05 0a0161 1001", "{\"tags\":{\"a\":1}}");
+}
+
+/* Left to themselves, versions of libprotobuf disagree on these. */
+static void the_version_of_the_library_does_not_matter(void **state UNUSED)
+{
+    struct buffer text = {0};
+
+    expect_json(parse_text("message M { optional E e = 1; } enum E { E_ON = 0; on = 1; }"), "0801", "{\"e\":\"on\"}");
+    expect_json(parse_text(PROTO3 "message M { bool a = 1 [json_name = 'x']; bytes b = 2 [json_name = 'x']; }"), "",
+                "{\"a\":false,\"b\":\"\"}");
+    expect_json(parse_text("message M { repeated AEntry a = 1; optional option map_entry = 2; message option {}\r\n"
+                           " \tmessage AEntry { /* \xc3\xa4\n */\toption /* map_entry */\tmap_entry = true;"
+                           "optional string key = 1; optional int32 value = 2; } }"),
+                "0a05 0a0161 1001 1200", "{\"a\":{\"a\":1},\"map_entry\":{}}");
+    expect_refused(PROTO3 "message M { int32 a = 19000; }", STATUS_INVALID, "19999 are reserved");
+    /* A descriptor with the syntax "x", and one in proto3 that also has an edition. */
+    expect_refused(base64_of("2203 0a014d 6201 78", &text), STATUS_INVALID, "neither proto2 nor proto3");
+    expect_json(parse_text(base64_of("220e 0a014d 1209 0a0161 1801 2001 2805 6206 70726f746f33 7001", &text)), "",
+                "{\"a\":0}");
+
+    buffer_clear(&text);
+    repeat(&text, "message M {", SCHEMA_INDEXES_MAX - 1);
+    repeat(&text, "}", SCHEMA_INDEXES_MAX - 1);
+    expect_json(parse_text((const char *)text.data), "", "{}");
+    buffer_deinit(&text);
+}
+
+static void the_library_logs_nothing(void **state UNUSED)
+{
+    const struct schema_file without_syntax = {.text = STRING("message M {}")};
+    const int original = dup(STDERR_FILENO);
+    const int log = memfd_create("log", 0);
+    struct schema_problem problem;
+    void *schema;
+
+    assert_int_equal(dup2(log, STDERR_FILENO), STDERR_FILENO);
+    const enum status status = PROTOBUF_FORMAT.parse(&without_syntax, 1, &schema, &problem);
+
+    assert_int_equal(dup2(original, STDERR_FILENO), STDERR_FILENO);
+    assert_int_equal(status, STATUS_OK);
+    assert_int_equal(lseek(log, 0, SEEK_END), 0);
+    PROTOBUF_FORMAT.destroy(schema);
+    close(original);
+    close(log);
 }
 
 static void every_built_in_file_can_be_imported(void **state UNUSED)
@@ -229,6 +276,8 @@ int main(void)
         cmocka_unit_test(a_descriptor_in_base64_is_a_schema),
         cmocka_unit_test(errors_name_their_place),
         cmocka_unit_test(what_registries_accept_is_accepted),
+        cmocka_unit_test(the_version_of_the_library_does_not_matter),
+        cmocka_unit_test(the_library_logs_nothing),
         cmocka_unit_test(every_built_in_file_can_be_imported),
         cmocka_unit_test(references_are_resolved_in_any_order),
         cmocka_unit_test(imports_are_listed_without_the_built_in_ones),
