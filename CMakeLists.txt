@@ -14,7 +14,7 @@ project(millrace VERSION ${version} LANGUAGES C CXX)
 set(CMAKE_C_STANDARD 11)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
-set(CMAKE_CXX_STANDARD 17) # of the wrappers of RE2 and RapidJSON
+set(CMAKE_CXX_STANDARD 17) # of the wrappers of RE2, RapidJSON and libprotobuf
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
@@ -32,28 +32,8 @@ endif()
 
 include(CheckCCompilerFlag)
 include(CheckLinkerFlag)
-find_package(PkgConfig REQUIRED)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
-find_package(Threads REQUIRED)
-pkg_check_modules(LIBUV REQUIRED libuv)
-pkg_check_modules(OPENSSL REQUIRED openssl)
-pkg_check_modules(ZLIB REQUIRED zlib)
-pkg_check_modules(LZ4 REQUIRED liblz4)
-pkg_check_modules(ZSTD REQUIRED libzstd)
-pkg_check_modules(CRYPTO REQUIRED libcrypto)
-pkg_check_modules(MICROHTTPD REQUIRED libmicrohttpd)
-pkg_check_modules(RE2 REQUIRED re2)
-find_path(RAPIDJSON_INCLUDE_DIR rapidjson/reader.h REQUIRED)
-find_path(CURL_INCLUDE_DIR curl/curl.h REQUIRED) # the library is loaded at run time: common/runtime/libcurl.c
-find_path(EXPAT_INCLUDE_DIR expat.h REQUIRED) # likewise: common/runtime/store/xml.c
-find_library(ISAL_LIBRARY isal REQUIRED)
-find_library(SNAPPY_LIBRARY snappy REQUIRED)
-find_library(RAFT_LIBRARY libraft.a REQUIRED)
-pkg_check_modules(RAFT REQUIRED raft)
-if(RAFT_VERSION VERSION_LESS 0.22)
-    message(FATAL_ERROR "The Raft library is ${RAFT_VERSION}, which loses committed entries; 0.22 is needed. On Debian 12 "
-        "it is in the backports: apt install -t bookworm-backports libraft-dev")
-endif()
+include(deploy/libraries.cmake)
 
 add_compile_options(-Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wno-sign-conversion -Wvla -Wundef -Wformat=2 -Wno-format-nonliteral -fno-common -fno-strict-aliasing)
 if(MILLRACE_WERROR)

@@ -8,6 +8,4 @@ target_compile_options(json PRIVATE -fno-sanitize=pointer-overflow)
 # The inner loops of decoders. A library of its own, because ./start optimises `json` only lightly.
 millrace_library(json_text SOURCES json_decimal.c json_float.cc json_text.c json_time.c LINK json)
 target_compile_options(json_text PRIVATE $<$<COMPILE_LANGUAGE:CXX>:-fno-exceptions -Wno-pedantic -Wno-shadow>)
-if(RE2_VERSION VERSION_LESS 11) # as in common/pattern
-    target_link_options(json_text PUBLIC -static-libstdc++)
-endif()
+target_link_options(json_text PUBLIC ${CXX_RUNTIME})

@@ -1,2 +1,2 @@
 # Who somebody is, by password: the rules of PLAIN and SCRAM, both sides of them, and JAAS texts. Pure.
-millrace_library(sasl SOURCES client.c jaas.c mechanism.c membership.c scram.c server.c LINK base ${CRYPTO_LIBRARIES})
+millrace_library(sasl SOURCES client.c jaas.c mechanism.c membership.c scram.c server.c LINK base ${CRYPTO_LIBRARY})

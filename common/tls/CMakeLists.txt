@@ -2,4 +2,4 @@
 # Nobody else knows its types.
 millrace_library(tls
     SOURCES authority.c context.c identity.c jks.c pem.c pkcs12.c principal.c principal_rules.c session.c store.c tls.c
-    LINK env pattern base ${OPENSSL_LINK_LIBRARIES} Threads::Threads)
+    LINK env pattern base ${SSL_LIBRARY} ${CRYPTO_LIBRARY} Threads::Threads)

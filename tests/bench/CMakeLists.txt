@@ -2,7 +2,7 @@
 millrace_program(millrace-null-broker SOURCES null_broker.c null_describe.c LINK wire base)
 millrace_program(millrace-load
     SOURCES load.c options.c link.c client.c batch.c engine.c producer.c fetcher.c spread.c storm.c group.c report.c histogram.c usage.c
-    LINK wire batch base ${OPENSSL_LINK_LIBRARIES})
+    LINK wire batch base ${SSL_LIBRARY} ${CRYPTO_LIBRARY})
 millrace_program(millrace-micro SOURCES micro.c batch.c deal.c LINK group_assignor wire batch base)
 if(MILLRACE_TESTS)
     add_test(NAME bench_smoke COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/smoke.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})

@@ -1,16 +1,9 @@
-# Protobuf. libprotobuf only parses schemas, and is linked statically, as RE2 is. Debian has the parser's header in
-# libprotoc-dev, and its code in libprotobuf-dev.
-pkg_check_modules(PROTOBUF REQUIRED protobuf)
-find_path(PROTOBUF_PARSER_DIR google/protobuf/compiler/parser.h REQUIRED)
-find_library(PROTOBUF_ARCHIVE libprotobuf.a REQUIRED)
-if(NOT PROTOBUF_VERSION MATCHES "^3\\.")
-    message(FATAL_ERROR "libprotobuf is ${PROTOBUF_VERSION}; Millrace needs version 3, as in Debian 12 and 13")
-endif()
+# Protobuf. libprotobuf only parses schemas.
 
 # The texts of the well-known types, without their comments.
 set(texts "")
 foreach(name any api descriptor duration empty field_mask source_context struct timestamp type wrappers)
-    file(READ ${PROTOBUF_PARSER_DIR}/google/protobuf/${name}.proto text)
+    file(READ ${PROTOBUF_INCLUDE_DIR}/google/protobuf/${name}.proto text)
     string(REGEX REPLACE "(^|\n) *//[^\n]*" "" text "${text}")
     string(APPEND texts "{\"google/protobuf/${name}.proto\", R\"proto(${text})proto\"},\n")
 endforeach()
@@ -18,7 +11,7 @@ file(CONFIGURE OUTPUT google_protobuf.inc CONTENT "@texts@" @ONLY)
 
 millrace_library(schema_protobuf
     SOURCES decode.c descriptor.cc encode.c field_path.c fields.c model.c numbered.c protobuf.c
-    LINK schema json_text base ${PROTOBUF_ARCHIVE} Threads::Threads)
+    LINK schema json_text base ${PROTOBUF_LIBRARY} Threads::Threads)
 target_include_directories(schema_protobuf PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 # The C headers use compound literals, and give a function the name of a structure.
 set_source_files_properties(descriptor.cc PROPERTIES COMPILE_OPTIONS "-Wno-pedantic;-Wno-shadow")
