@@ -2,12 +2,15 @@
 #include "common/runtime/libcurl.h"
 
 #include "common/base/version.h"
+#include "common/tls/system_trust.h"
 
 #include <dlfcn.h>
 #include <string.h>
 
 /* CURLOPT_QUICK_EXIT, which headers before 7.87 lack. */
 #define OPTION_QUICK_EXIT ((CURLoption)(CURLOPTTYPE_LONG + 322))
+/* CURLINFO_CAINFO, which headers before 7.84 lack. */
+#define INFO_CAINFO ((CURLINFO)(CURLINFO_STRING + 61))
 
 /* ISO C has no cast from dlsym's result to a pointer to a function. */
 bool library_find(void *library, const char *name, void *function)
@@ -40,11 +43,21 @@ static int is_cancelled(void *context, curl_off_t to_receive, curl_off_t receive
     return __atomic_load_n(cancelled, __ATOMIC_RELAXED);
 }
 
+/* NULL if libcurl's own CA file serves. A library before 7.84 does not name that file, but is always the system's. */
+static const char *fallback_file(const struct libcurl *curl, CURL *handle)
+{
+    char *built_in = NULL;
+
+    return curl->get(handle, INFO_CAINFO, &built_in) == CURLE_OK ? system_trust_fallback(built_in) : NULL;
+}
+
 bool libcurl_prepare(const struct libcurl *curl, CURL *handle, const struct libcurl_transfer *transfer)
 {
+    const char *authorities = transfer->authorities != NULL ? transfer->authorities : fallback_file(curl, handle);
+
     /* The default directory of CA certificates would be trusted in addition to the file. */
-    if (transfer->authorities != NULL && (curl->set(handle, CURLOPT_CAINFO, transfer->authorities) != CURLE_OK ||
-                                          curl->set(handle, CURLOPT_CAPATH, (char *)NULL) != CURLE_OK)) {
+    if (authorities != NULL && (curl->set(handle, CURLOPT_CAINFO, authorities) != CURLE_OK ||
+                                curl->set(handle, CURLOPT_CAPATH, (char *)NULL) != CURLE_OK)) {
         return false;
     }
     /* After a timeout libcurl would wait for its resolver thread. With this option it detaches the thread, which frees

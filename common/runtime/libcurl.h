@@ -1,5 +1,5 @@
 /* libcurl, loaded on first use instead of being linked: it brings some thirty libraries (Kerberos, LDAP, SSH), which
- * every start of every program would have to map and the Python wheel would have to carry. */
+ * every start of every program would have to map. */
 #ifndef RUNTIME_LIBCURL_H
 #define RUNTIME_LIBCURL_H
 

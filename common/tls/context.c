@@ -5,6 +5,7 @@
 #include "common/base/memory.h"
 #include "common/tls/principal.h"
 #include "common/tls/store.h"
+#include "common/tls/system_trust.h"
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -12,6 +13,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <time.h>
 
 /* Certificates of one file. */
@@ -148,6 +150,20 @@ static enum status use_identity(SSL_CTX *context, const struct tls_settings *set
     return status;
 }
 
+/* The fallback never widens the trust that the user's variables or OpenSSL's own file or directory define. */
+static bool use_system_authorities(SSL_CTX *context)
+{
+    const char *file = system_trust_fallback(X509_get_default_cert_file());
+
+    if (file != NULL && system_trust_fallback(X509_get_default_cert_dir()) != NULL &&
+        getenv(X509_get_default_cert_file_env()) == NULL && getenv(X509_get_default_cert_dir_env()) == NULL) {
+        /* As with OpenSSL's own file, an empty one is no error: a listener may not need any CA. */
+        (void)SSL_CTX_load_verify_file(context, file);
+        ERR_clear_error();
+    }
+    return SSL_CTX_set_default_verify_paths(context) == 1;
+}
+
 /* Loads the trusted CAs. A listener sends their names to its clients, which choose their certificate by them. */
 static enum status use_authorities(SSL_CTX *context, const struct tls_settings *settings,
                                    const struct tls_material *material, char problem[TLS_PROBLEM_MAX])
@@ -159,7 +175,7 @@ static enum status use_authorities(SSL_CTX *context, const struct tls_settings *
     BIO *pem;
 
     if (material->authorities.data == NULL) {
-        return SSL_CTX_set_default_verify_paths(context) == 1
+        return use_system_authorities(context)
                    ? STATUS_OK
                    : refuse(problem, &settings->authorities, "cannot load the system's CA certificates: %s", reason());
     }

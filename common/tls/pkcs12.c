@@ -183,6 +183,17 @@ static void choose_trusted(struct pkcs12_reader *reader)
     *trusted = empty;
 }
 
+/* In the archive and the wheel, the provider is beside libcrypto, whose directory the loader puts for $ORIGIN. */
+static OSSL_PROVIDER *load_legacy(OSSL_LIB_CTX *library)
+{
+    OSSL_PROVIDER *provider = OSSL_PROVIDER_load(library, "legacy");
+
+    if (provider == NULL && OSSL_PROVIDER_set_default_search_path(library, "$ORIGIN/ossl-modules") == 1) {
+        provider = OSSL_PROVIDER_load(library, "legacy");
+    }
+    return provider;
+}
+
 enum store_result pkcs12_read(struct bytes data, const struct store_request *request, struct store_contents *contents)
 {
     struct pkcs12_reader reader = {.request = request,
@@ -198,8 +209,7 @@ enum store_result pkcs12_read(struct bytes data, const struct store_request *req
         reader.others != NULL) {
         /* Older keytools encrypt certificates with RC2, which only the legacy provider has. It is loaded into a private
          * library context, so that TLS itself never gains its ciphers. */
-        OSSL_PROVIDER *providers[] = {OSSL_PROVIDER_load(reader.library, "default"),
-                                      OSSL_PROVIDER_load(reader.library, "legacy")};
+        OSSL_PROVIDER *providers[] = {OSSL_PROVIDER_load(reader.library, "default"), load_legacy(reader.library)};
 
         ERR_clear_error();
         result = read_safes(&reader, store);
