@@ -16,15 +16,15 @@ add_custom_command(
     COMMENT "Making manual pages and completions" VERBATIM)
 add_custom_target(pages ALL DEPENDS ${pages}/millrace.1)
 
-# The storage node for the Python wheel (python/wheel.py), which is to run where the C++ runtime is older than here.
-add_executable(portable-node EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/storage-node/main.c)
-get_target_property(libraries millrace-node LINK_LIBRARIES)
-target_link_libraries(portable-node PRIVATE ${libraries})
-# snappy from its archive comes first, so that its shared library, which needs the shared runtime, is not needed.
-target_link_options(portable-node PRIVATE -static-libstdc++ -static-libgcc -Wl,--as-needed -Wl,--gc-sections
-    -Wl,--whole-archive -l:libsnappy.a -Wl,--no-whole-archive)
-set_target_properties(portable-node PROPERTIES OUTPUT_NAME millrace-node
-    RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/portable)
+# An unused part of the static C++ runtime needs glibc 2.36, which release/bundle.sh refuses. The linker drops it only
+# if no library loads the shared runtime, as snappy's does. So snappy's archive comes first and makes that one unneeded.
+prefer_archive(SNAPPY)
+if(CXX_RUNTIME AND SNAPPY_LIBRARY MATCHES "\\.a$" AND NOT MILLRACE_SANITIZE)
+    foreach(program millrace millrace-controller millrace-node)
+        target_link_options(${program} PRIVATE
+            "LINKER:--gc-sections,--as-needed,--whole-archive,${SNAPPY_LIBRARY},--no-whole-archive")
+    endforeach()
+endif()
 
 install(TARGETS millrace millrace-controller millrace-node)
 install(FILES ${pages}/millrace.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)

@@ -4,8 +4,7 @@
 #   deploy/deb.sh [--build FOLDER] [PACKAGES]
 #
 # PACKAGES is the folder that gets them, build/packages if not given. FOLDER is a finished release build; without it
-# everything is built anew, as for a release. The tools come from the packages debhelper, dpkg-dev and those that
-# `deploy/packages.sh build` installs. DEBFULLNAME and DEBEMAIL say whose packages they are.
+# everything is built anew. Missing tools are installed. DEBFULLNAME and DEBEMAIL say whose packages they are.
 set -eu
 cd "$(dirname "$0")/.."
 
@@ -26,6 +25,7 @@ version=$(sed -n 's/^#define MILLRACE_VERSION "\(.*\)"/\1/p' common/base/version
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
 export SOURCE_DATE_EPOCH
 
+deploy/packages.sh deb
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 tree=$work/millrace-$version

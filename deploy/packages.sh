@@ -6,6 +6,7 @@
 #   deploy/packages.sh check        what ./check needs beside that: cmocka, clients and their toolchains
 #   deploy/packages.sh extended     what ./check extended needs beside those: other compilers, linters, packaging tools
 #   deploy/packages.sh kubernetes   what ./check kubernetes needs, with conda-forge's Kubernetes
+#   deploy/packages.sh release      what deploy/release.sh needs; `deb` and `bundle` are parts of it
 #   deploy/packages.sh list WHAT    only names those that are missing
 #   deploy/packages.sh count WHAT   only says how many are needed
 #   deploy/packages.sh libraries    names the libraries that the programs link
@@ -30,7 +31,10 @@ extended="clang libclang-rt-14-dev golang-go nodejs npm e2fsprogs xfsprogs mount
 # The shells whose completions are tried, what checks manual pages, and systemd's lists of system calls.
 extended="$extended fish mandoc zsh systemd"
 # Debian packages, an empty Debian to install them on, the Python wheel, the build for ARM64.
-extended="$extended build-essential debhelper lintian mmdebstrap patchelf g++-aarch64-linux-gnu qemu-user"
+deb="build-essential debhelper"
+bundle="ca-certificates patchelf python3-venv"
+release="$deb $bundle buildah mmdebstrap g++-aarch64-linux-gnu"
+extended="$extended $release lintian qemu-user"
 # What tests/lint/tools.py runs, beside tests/lint/requirements.txt.
 extended="$extended clang-tidy shellcheck node-typescript"
 # The browser of tests/console, and the fonts of its screenshots.
@@ -49,8 +53,11 @@ build) wanted=$build ;;
 check) wanted="$build $check" ;;
 extended) wanted="$build $check $extended" ;;
 kubernetes) wanted="$build $check $container mmdebstrap" ;;
+deb) wanted="$build $deb" ;;
+bundle) wanted="$build $bundle" ;;
+release) wanted="$build $release" ;;
 libraries) echo "$build" | tr ' ' '\n' | grep -- '-dev$' | xargs; exit 0 ;;
-*) echo "usage: deploy/packages.sh [list|count] build|check|extended|kubernetes" >&2; exit 2 ;;
+*) echo "usage: deploy/packages.sh [list|count] build|check|extended|kubernetes|release" >&2; exit 2 ;;
 esac
 
 installed() { dpkg-query -W -f '${Status}' "$1" 2>/dev/null | grep -q '^install ok installed'; }

@@ -96,8 +96,8 @@ clone)
     case "$source" in
     file://*) git clone -q --bare --depth 1 "$source" "$root${source#file://}" ;;
     esac
-    order="03"
-    [ "$suite" != bookworm ] || order="02 03"
+    order="04"
+    [ "$suite" != bookworm ] || order="03 04"
     cat >"$root/readme/clone" <<'END'
 set -ex
 export CFLAGS=-g0 # nobody debugs this build

@@ -9,8 +9,7 @@ build=$(cd "$1" && pwd)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-# wheel.py builds a target, and ./check may be building in the same directory.
-flock "$build" python3 -B deploy/python/wheel.py "$build" "$work"
+python3 -B deploy/python/wheel.py "$build" "$work"
 python3 -m venv "$work/venv"
 "$work/venv/bin/pip" install -q --disable-pip-version-check "$work"/*.whl auditwheel pytest pytest-xdist
 # The tag is true.
