@@ -467,9 +467,15 @@ static const struct example top_examples[] = {
     {"top orders -o json", "print the busiest partitions of one topic, with their keys and clients"},
     NO_EXAMPLE,
 };
+static const struct option doctor_options[] = {
+    {"production", 0, NULL, "also check replication, racks, security, backups and metrics; what is unknown fails"},
+    {"accept", 0, "CHECK[:PATTERN]", "let a production check fail, or only these topics or listeners; may be repeated"},
+    NO_OPTION,
+};
 static const struct example doctor_examples[] = {
     {"doctor --bootstrap kafka.example.com:9092 -X @client.properties",
      "try an application's settings, on the application's machine"},
+    {"doctor --production --accept 'topic_backup:cache-*'", "go through the production checklist, with one exception"},
     NO_EXAMPLE,
 };
 static const struct option bundle_options[] = {
@@ -921,7 +927,7 @@ const struct command command_table[] = {
     {"doctor", "", 0, 0, "Check that the cluster is usable from this machine, and say what to change",
      "Tries the bootstrap addresses, advertised addresses, host names, certificates and credentials, and\n"
      "checks clocks, disks and limits. It changes nothing. The exit code is 1 if it finds an error.",
-     NULL, doctor_examples, doctor_command},
+     doctor_options, doctor_examples, doctor_command},
     {"bundle", "", 0, 0, "Collect what a bug report needs into one file",
      "The file has one JSON document per line: state, settings, recent log lines and metrics. It has no\n"
      "passwords, private keys, record keys or values. It does name hosts, topics, groups and users.",

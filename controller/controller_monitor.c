@@ -187,9 +187,10 @@ struct controller_monitor *controller_monitor_start(struct env *env, struct cont
 {
     static const struct monitor_pages pages = {
         .health = controller_health, .metrics = controller_metrics, .image = monitor_image};
-    struct monitor_server server = {config, controller_security(controller), controller_credentials(controller),
-                                    controller_audit(controller), NULL, MONITOR_SPARE_PORT_CONTROLLER};
     struct machine *machine = controller_machine(controller);
+    struct monitor_server server = {config, controller_security(controller), controller_credentials(controller),
+                                    controller_audit(controller), NULL, MONITOR_SPARE_PORT_CONTROLLER,
+                                    &machine->scraped_ms};
     struct controller_monitor *monitor = memory_alloc_zero(1, sizeof(*monitor));
 
     monitor->env = env;

@@ -44,6 +44,15 @@ const struct describe_cluster_response *cluster_describe(struct server *server, 
     return server_query(server, API_DESCRIBE_CLUSTER, &request, reply);
 }
 
+const struct describe_cluster_response_self *cluster_describe_self(struct server *server, int8_t endpoint_type,
+                                                                   struct reply *reply)
+{
+    const struct describe_cluster_request request = {.endpoint_type = endpoint_type, .include_self = true};
+    const struct describe_cluster_response *body = server_query(server, API_DESCRIBE_CLUSTER, &request, reply);
+
+    return body != NULL && body->self_count > 0 ? body->self : NULL;
+}
+
 const struct describe_cluster_response *cluster_nodes_or_complain(struct server *server, const char *what,
                                                                   struct reply *reply)
 {

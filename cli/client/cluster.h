@@ -14,6 +14,9 @@ extern const struct describe_quorum_request cluster_quorum_request;
  * controllers. The reply is for reply_deinit in any case; the body is NULL if there is none, and nothing is printed. */
 const struct describe_cluster_response *cluster_describe(struct server *server, int8_t endpoint_type,
                                                          struct reply *reply);
+/* Likewise for what the server reports about itself. NULL also if it is not Millrace. */
+const struct describe_cluster_response_self *cluster_describe_self(struct server *server, int8_t endpoint_type,
+                                                                   struct reply *reply);
 /* The request that cluster_describe sends to an open server. */
 struct describe_cluster_request cluster_request(const struct server *server, int8_t endpoint_type);
 #define CLUSTER_NODES 1

@@ -60,14 +60,14 @@ const struct describe_configs_response *configs_describe_cordons(struct server *
     return body;
 }
 
-static bool is_drained(const struct describe_configs_response_results *result)
+struct string configs_value(const struct describe_configs_response_results *result, const char *key)
 {
     for (int32_t i = 0; result->error_code == ERROR_NONE && i < result->configs_count; i++) {
-        if (string_is(result->configs[i].name, CORDON_KEY) && string_is(result->configs[i].value, "*")) {
-            return true;
+        if (string_is(result->configs[i].name, key)) {
+            return result->configs[i].value;
         }
     }
-    return false;
+    return STRING_NULL;
 }
 
 bool configs_drained(const struct describe_configs_response *response, int32_t node_id)
@@ -77,7 +77,7 @@ bool configs_drained(const struct describe_configs_response *response, int32_t n
     snprintf(name, sizeof(name), "%d", node_id);
     for (int32_t i = 0; i < response->results_count; i++) {
         if (string_is(response->results[i].resource_name, name)) {
-            return is_drained(&response->results[i]);
+            return string_is(configs_value(&response->results[i], CORDON_KEY), "*");
         }
     }
     return false;

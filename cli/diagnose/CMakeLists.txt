@@ -1,4 +1,5 @@
 # The commands for trouble: top, doctor, bundle, log-level and log scrub.
 millrace_library(cli_diagnose
-    SOURCES bundle.c doctor.c findings.c inventory.c log_level.c log_scrub.c redact.c top.c
-    LINK cli_client cli_text topic_config runtime wire json base)
+    SOURCES bundle.c doctor.c findings.c inventory.c log_level.c log_scrub.c production.c production_rules.c redact.c
+        top.c
+    LINK cli_client cli_text tier topic_config runtime wire json base)

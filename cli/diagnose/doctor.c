@@ -6,6 +6,8 @@
 #include "cli/diagnose/diagnose_commands.h"
 #include "cli/diagnose/findings.h"
 #include "cli/diagnose/inventory.h"
+#include "cli/diagnose/production.h"
+#include "cli/diagnose/production_rules.h"
 #include "cli/text/mirror_text.h"
 #include "cli/text/text.h"
 #include "common/base/memory.h"
@@ -165,7 +167,7 @@ static const struct describe_cluster_response *ask_self(const struct member *mem
     return body;
 }
 
-static void check_state(struct doctor *doctor, const struct member *member)
+static void check_state(struct doctor *doctor, struct member *member)
 {
     struct findings *findings = &doctor->findings;
     const int64_t sent_ms = env_wall_ms(doctor->session->env);
@@ -182,6 +184,7 @@ static void check_state(struct doctor *doctor, const struct member *member)
                      "the advertised address %s leads to %s %d", member->server->name, role_name(member->role),
                      self->id);
     } else {
+        member->responds = true;
         findings_add(findings, SEVERITY_OK, "connection", NULL, "it responds at %s", member->server->name);
         if (self != NULL) {
             judge_self(findings, self, sent_ms, env_wall_ms(doctor->session->env));
@@ -205,7 +208,7 @@ static void check_state(struct doctor *doctor, const struct member *member)
     reply_deinit(&reply);
 }
 
-static void check_member(struct doctor *doctor, const struct member *member, const char *bootstrap_host)
+static void check_member(struct doctor *doctor, struct member *member, const char *bootstrap_host)
 {
     struct reply reply = {.done = false};
 
@@ -363,6 +366,9 @@ static void check_uploads(struct doctor *doctor, struct server *node)
     const struct string problem = tier_uploads_problem(view->topics, view->topic_count, &findings->arena);
 
     findings->subject = "tiered storage";
+    if (tiering.first == NULL && arguments_has(&doctor->cli->arguments, "production")) {
+        findings_add(findings, SEVERITY_UNCHECKED, "uploads", NULL, "%s did not describe the uploads", node->name);
+    }
     if (view->topic_count > 0) {
         buffer_init(&text);
         tier_append_figures(&text, &view->figures);
@@ -406,9 +412,9 @@ static bool check_mirrors(struct doctor *doctor, struct server *node)
     return answered;
 }
 
-static void print_findings(struct cli *cli, const struct findings *findings)
+static void print_findings(struct cli *cli, const struct findings *findings, bool production, bool passed)
 {
-    static const char *const severities[SEVERITY_COUNT] = {"ok", "unchecked", "warning", "error"};
+    static const char *const severities[SEVERITY_COUNT] = {"ok", "accepted", "unchecked", "warning", "error"};
     const size_t errors = findings->counts[SEVERITY_ERROR];
     const size_t warnings = findings->counts[SEVERITY_WARNING];
     struct buffer *text = &cli->text;
@@ -425,8 +431,13 @@ static void print_findings(struct cli *cli, const struct findings *findings)
             json_end_object(&cli->writer);
             continue;
         }
-        buffer_append_format(text, "%-10s %.*s: ", severities[finding->severity], STRING_ARGS(finding->subject));
+        buffer_append_format(text, "%-10s ", severities[finding->severity]);
+        text_append_shown(text, finding->subject);
+        buffer_append(text, ": ", 2);
         text_append_shown(text, finding->message);
+        if (production) {
+            buffer_append_format(text, " [%s]", finding->check); /* for --accept */
+        }
         if (finding->advice != NULL) {
             buffer_append_format(text, "\n%-10s what to do: ", "");
             cli_append_commands(text, string_of(finding->advice));
@@ -435,16 +446,25 @@ static void print_findings(struct cli *cli, const struct findings *findings)
     }
     cli_list_end(cli);
     if (!cli->json) {
-        buffer_append_format(text, "\n%zu error%s, %zu warning%s\n", errors, errors == 1 ? "" : "s", warnings,
+        buffer_append_format(text, "\n%zu error%s, %zu warning%s", errors, errors == 1 ? "" : "s", warnings,
                              warnings == 1 ? "" : "s");
+        if (production) {
+            buffer_append_format(text, ", %zu unchecked, %zu accepted: %s for production",
+                                 findings->counts[SEVERITY_UNCHECKED], findings->counts[SEVERITY_ACCEPTED],
+                                 passed ? "ready" : "not ready");
+        }
+        buffer_append(text, "\n", 1);
         (void)cli_print(buffer_bytes(text));
     }
 }
 
 int doctor_command(struct cli *cli)
 {
+    if (!production_options_valid(cli)) {
+        return EXIT_USAGE;
+    }
+    const bool production = arguments_has(&cli->arguments, "production");
     struct doctor doctor = {.cli = cli, .session = cli_session(cli)};
-    int code;
 
     if (doctor.session == NULL) {
         return EXIT_FAILED;
@@ -456,24 +476,34 @@ int doctor_command(struct cli *cli)
     check_role(&doctor, &cli->nodes, CLUSTER_NODES);
     const size_t node_count = doctor.inventory.count;
 
-    if (has_controllers(&doctor)) {
+    if (has_controllers(&doctor) ||
+        (production && node_count > 0 && session_ask_for_controllers(doctor.session) != NULL)) {
         check_role(&doctor, &cli->controllers, CLUSTER_CONTROLLERS);
     }
     struct server *node = responsive_node(&doctor);
 
     if (node != NULL && check_mirrors(&doctor, node)) {
         check_uploads(&doctor, node);
-        if (doctor.inventory.count == node_count) {
+        if (production || doctor.inventory.count == node_count) {
             check_quorum(&doctor, node);
         }
+    } else if (production) {
+        doctor.findings.subject = "cluster";
+        findings_add(&doctor.findings, SEVERITY_UNCHECKED, "production", NULL,
+                     "no node has described the quorum, the mirrors and the uploads");
     }
     if (cli->nodes.count == 0) {
         doctor.findings.subject = "nodes";
         findings_add(&doctor.findings, SEVERITY_UNCHECKED, "bootstrap", "add --bootstrap", "no address is given");
     }
-    print_findings(cli, &doctor.findings);
-    code = doctor.findings.counts[SEVERITY_ERROR] > 0 ? EXIT_FAILED : EXIT_DONE;
+    if (production) {
+        production_check(doctor.session, &doctor.inventory, node, &doctor.findings);
+    }
+    const bool passed =
+        doctor.findings.counts[SEVERITY_ERROR] == 0 && (!production || production_unchecked(&doctor.findings) == 0);
+
+    print_findings(cli, &doctor.findings, production, passed);
     inventory_deinit(&doctor.inventory);
     findings_deinit(&doctor.findings);
-    return code;
+    return passed ? EXIT_DONE : EXIT_FAILED;
 }

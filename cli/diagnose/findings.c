@@ -3,6 +3,7 @@
 
 #include "cli/text/integrity_text.h"
 #include "common/base/format.h"
+#include "common/config/members.h"
 #include "common/wire/error.h"
 
 #include <inttypes.h>
@@ -12,7 +13,6 @@
 
 #define MESSAGE_MAX 1200
 #define MS_PER_DAY 86400000.0
-#define CERTIFICATE_DAYS_MIN 30
 #define SKEW_WARNING_MS 2000
 /* The default of log.message.timestamp.after.max.ms. */
 #define SKEW_ERROR_MS 3600000
@@ -130,8 +130,7 @@ void judge_connection(struct findings *findings, const struct failed_connection 
 
 static bool is_loopback(const char *host)
 {
-    return strcasecmp(host, "localhost") == 0 || strcmp(host, "::1") == 0 ||
-           (strncmp(host, "127.", 4) == 0 && host[strspn(host, "0123456789.")] == '\0');
+    return strcasecmp(host, "localhost") == 0 || members_host_is_loopback(string_of(host));
 }
 
 bool judge_advertised_host(struct findings *findings, const char *host, const char *bootstrap_host)

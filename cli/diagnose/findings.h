@@ -7,7 +7,9 @@
 #include "wire/describe_cluster.h"
 #include "wire/describe_log_dirs.h"
 
-enum severity { SEVERITY_OK, SEVERITY_UNCHECKED, SEVERITY_WARNING, SEVERITY_ERROR, SEVERITY_COUNT };
+#define CERTIFICATE_DAYS_MIN 30
+
+enum severity { SEVERITY_OK, SEVERITY_ACCEPTED, SEVERITY_UNCHECKED, SEVERITY_WARNING, SEVERITY_ERROR, SEVERITY_COUNT };
 
 struct finding {
     struct finding *next;

@@ -28,6 +28,7 @@ void inventory_add(struct inventory *inventory, struct session *session, int8_t 
                                   .fenced = listed->is_fenced,
                                   .server = server_at_host(session, listed->host, listed->port)};
         (void)snprintf(member->name, sizeof(member->name), "%s %d", role_name(role), member->id);
+        (void)snprintf(member->rack, sizeof(member->rack), "%.*s", STRING_ARGS(listed->rack));
     }
 }
 

@@ -5,13 +5,16 @@
 #include "cli/client/cluster.h"
 
 #define CLUSTER_ID_TEXT_MAX 64
+#define RACK_TEXT_MAX 256
 
 struct member {
     int8_t role; /* CLUSTER_NODES or CLUSTER_CONTROLLERS */
     int32_t id;
     bool fenced;
+    bool responds;         /* set by `doctor`: its address has led to this very server */
     struct server *server; /* at its advertised address; it may be connecting or closed */
     char name[sizeof("controller -2147483648")];
+    char rack[RACK_TEXT_MAX]; /* "": none */
 };
 
 struct inventory {

@@ -2,8 +2,9 @@
  * those that Strimzi's dashboards choose by. */
 #include "cli/client/cluster.h"
 #include "cli/client/configs.h"
-#include "cli/text/text.h"
 #include "cli/tools/tools_commands.h"
+#include "common/base/memory.h"
+#include "common/config/members.h"
 
 #include <stdio.h>
 
@@ -12,12 +13,20 @@
 #define PORT_PROBE_MS 1000
 /* From a member's port to its HTTP port, where several are on one machine: as `dev up` has it. */
 #define HTTP_PORT_ABOVE (HTTP_PORT - 9092)
+/* Prometheus looks for these files beside its configuration. */
+#define CA_FILE "millrace-ca.pem"
+#define PASSWORD_FILE "millrace-password"
+#define SCRAPE_USER "prometheus"
 
 struct member {
     const char *role;
     int32_t id;
     struct string host;
-    int64_t http_port;
+    int64_t http_port; /* 0: it has no HTTP listener */
+    bool described;    /* false: the rest is unknown */
+    bool loopback;
+    bool tls;
+    bool password;
 };
 
 /* The configuration being written. Prometheus reads JSON as YAML and rejects unknown members, so the JSON form has no
@@ -26,6 +35,11 @@ struct output {
     struct buffer *text;
     struct json_writer *json; /* writes to `text`; NULL for YAML */
     const char *cluster;
+    struct member *members; /* the nodes, then the controllers */
+    size_t count;
+    size_t node_count;
+    bool tls; /* some member needs it */
+    bool password;
 };
 
 static int64_t http_port_beside(int32_t port)
@@ -45,47 +59,35 @@ static int64_t assumed_http_port(const struct describe_cluster_response *nodes,
     return HTTP_PORT;
 }
 
-/* Takes the port, and says what the jobs need for a protected listener: those files are on Prometheus's machine. */
-static void read_http_settings(const struct describe_configs_response_results *result, int32_t node, int64_t *port)
+/* The port on which the server says that it listens differs from the default if that was in use. */
+static void ask_member(struct server *server, int8_t role, struct member *member)
 {
-    char text[16];
-
-    for (int32_t i = 0; i < result->configs_count; i++) {
-        const struct string value = result->configs[i].value;
-
-        if (string_is(result->configs[i].name, "http.port")) {
-            snprintf(text, sizeof(text), "%.*s", STRING_ARGS(value));
-            (void)integer_parse(text, port);
-        } else if (string_is(value, "true")) {
-            cli_note("node %d uses TLS: add scheme: https and tls_config to each job", node);
-        } else if (string_is(value, "basic")) {
-            cli_note("node %d requires a password: add basic_auth to each job", node);
-        }
-    }
-}
-
-/* The port on which the server says that it listens, which differs from the default if that was in use. */
-static int64_t reported_http_port(struct server *server, int8_t role, int64_t otherwise)
-{
-    const struct describe_cluster_request request = {.endpoint_type = role, .include_self = true};
     struct reply reply = {.done = false};
-    const struct describe_cluster_response *body =
-        server_wait(server, PORT_PROBE_MS) ? server_query(server, API_DESCRIBE_CLUSTER, &request, &reply) : NULL;
-    const int64_t port = body != NULL && body->self_count > 0 ? body->self->http_port : 0;
+    const struct describe_cluster_response_self *self =
+        server_wait(server, PORT_PROBE_MS) ? cluster_describe_self(server, role, &reply) : NULL;
 
+    if (self != NULL && (self->http_port > 0 || self->setup_count > 0)) {
+        member->http_port = self->http_port;
+    }
+    if (self != NULL && self->setup_count > 0) {
+        member->described = true;
+        member->loopback = self->setup->http.loopback;
+        member->tls = self->setup->http.encrypted;
+        member->password = !self->setup->http.anonymous;
+    }
     reply_deinit(&reply);
-    return port > 0 ? port : otherwise;
 }
 
-/* The node's http.port; 0: it has no HTTP listener. A guess if the node does not report it. */
-static int64_t node_http_port(struct session *session, const struct describe_cluster_response *nodes,
-                              const struct describe_cluster_response_brokers *node)
+/* Reads the settings first, because an older node reports no setup. */
+static struct member find_node(struct session *session, const struct describe_cluster_response *nodes,
+                               const struct describe_cluster_response_brokers *node)
 {
     struct server *server = server_at_host(session, node->host, node->port);
-    struct string keys[] = {STRING("http.port"), STRING("http.ssl.enable"), STRING("http.authentication")};
+    struct string keys[] = {STRING("http.port"), STRING("http.host"), STRING("http.ssl.enable"),
+                            STRING("http.authentication")};
     const struct describe_configs_response_results *result = NULL;
+    struct member member = {.role = "node", .id = node->broker_id, .host = node->host, .http_port = HTTP_PORT};
     struct reply reply = {.done = false};
-    int64_t port = HTTP_PORT;
     char name[16];
 
     snprintf(name, sizeof(name), "%d", node->broker_id);
@@ -93,14 +95,20 @@ static int64_t node_http_port(struct session *session, const struct describe_clu
         result = configs_describe(server, RESOURCE_NODE, string_of(name), keys, ARRAY_COUNT(keys), &reply);
     }
     if (!reply.done || reply.call.status != STATUS_OK) {
-        port = assumed_http_port(nodes, node);
-        cli_note("node %d did not report its http.port; assuming %d", node->broker_id, (int)port);
+        member.http_port = assumed_http_port(nodes, node);
+        cli_note("node %d did not report its http.port; assuming %d", node->broker_id, (int)member.http_port);
     } else if (result != NULL) {
-        read_http_settings(result, node->broker_id, &port);
-        port = reported_http_port(server, CLUSTER_NODES, port);
+        int64_t port;
+
+        member.described = config_read_number(configs_value(result, "http.port"), UINT16_MAX, &port);
+        member.http_port = member.described ? port : HTTP_PORT;
+        member.loopback = members_host_is_loopback(configs_value(result, "http.host"));
+        member.tls = string_is(configs_value(result, "http.ssl.enable"), "true");
+        member.password = string_is(configs_value(result, "http.authentication"), "basic");
+        ask_member(server, CLUSTER_NODES, &member);
     }
     reply_deinit(&reply);
-    return port;
+    return member;
 }
 
 /* A guess for a controller that does not report it: derived from its port if a node shares its host. */
@@ -145,7 +153,6 @@ static void write_member(const struct output *out, const struct member *member)
     const char *cluster = out->cluster;
 
     if (member->http_port <= 0) {
-        cli_note("%s %d has no metrics: its http.port is 0", member->role, member->id);
         return;
     }
     if (out->json != NULL) {
@@ -161,63 +168,130 @@ static void write_member(const struct output *out, const struct member *member)
                          cluster, cluster, pod, member->id);
 }
 
-static void write_nodes(struct session *session, const struct describe_cluster_response *nodes,
-                        const struct output *out)
-{
-    for (int32_t i = 0; i < nodes->brokers_count; i++) {
-        const struct member member = {"node", nodes->brokers[i].broker_id, nodes->brokers[i].host,
-                                      node_http_port(session, nodes, &nodes->brokers[i])};
-
-        write_member(out, &member);
-    }
-}
-
-/* Lists the controllers with DescribeQuorum, which nodes serve too: clients may be unable to reach controllers. */
-static void write_controllers(struct server *server, const struct describe_cluster_response *nodes,
-                              const struct output *out)
+/* Lists the controllers with DescribeQuorum, which nodes serve too: clients may be unable to reach controllers. The
+ * caller frees out->members, which borrow from `nodes` and the session. */
+static void find_members(struct server *server, const struct describe_cluster_response *nodes, struct output *out)
 {
     struct reply reply;
     const struct describe_quorum_response *body =
         server_query(server, API_DESCRIBE_QUORUM, &cluster_quorum_request, &reply);
+    const size_t controllers = body != NULL && body->nodes_count > 0 ? (size_t)body->nodes_count : 0;
 
-    if (body == NULL || body->nodes_count <= 0) {
+    out->node_count = (size_t)nodes->brokers_count;
+    out->members = memory_alloc_zero(out->node_count + controllers + 1, sizeof(*out->members));
+    for (size_t i = 0; i < out->node_count; i++) {
+        out->members[out->count++] = find_node(server->session, nodes, &nodes->brokers[i]);
+    }
+    if (controllers == 0) {
         cli_note("%s did not list the controllers; add them manually", server->name);
     }
-    for (int32_t i = 0; body != NULL && i < body->nodes_count; i++) {
+    for (size_t i = 0; i < controllers; i++) {
         const struct describe_quorum_response_nodes *node = &body->nodes[i];
 
         if (node->listeners_count > 0) {
-            const struct string host = node->listeners[0].host;
-            struct server *controller = server_at_host(server->session, host, node->listeners[0].port);
-            const int64_t guess = controller_http_port(nodes, host, node->listeners[0].port);
-            const struct member member = {"controller", node->node_id, host,
-                                          reported_http_port(controller, CLUSTER_CONTROLLERS, guess)};
+            struct server *controller = server_at_host(server->session, node->listeners->host, node->listeners->port);
+            struct member *member = &out->members[out->count++];
 
-            write_member(out, &member);
+            member->role = "controller";
+            member->id = node->node_id;
+            member->host = string_of(controller->address.host);
+            member->http_port = controller_http_port(nodes, member->host, controller->address.port);
+            ask_member(controller, CLUSTER_CONTROLLERS, member);
         }
+    }
+    for (size_t i = 0; i < out->count; i++) {
+        out->tls |= out->members[i].tls;
+        out->password |= out->members[i].password;
     }
     reply_deinit(&reply);
 }
 
-static void write_yaml(struct server *server, const struct describe_cluster_response *nodes, bool partitions,
-                       const struct output *out)
+/* Says what else Prometheus needs, and which targets it may be unable to scrape. */
+static void print_notes(const struct output *out)
+{
+    for (const struct member *member = out->members; member < out->members + out->count; member++) {
+        if (member->http_port <= 0) {
+            cli_note("%s %d has no metrics: its http.port is 0 or was in use", member->role, member->id);
+        } else if (!member->described) {
+            cli_note("%s %d did not describe its HTTP listener: check its target", member->role, member->id);
+        } else if (member->loopback) {
+            cli_note("%s %d serves metrics on loopback only: set http.host, or no other machine can scrape it",
+                     member->role, member->id);
+        }
+        if (member->http_port > 0 && member->described && member->tls != out->tls) {
+            cli_note("%s %d cannot be scraped by HTTPS like the others: set http.ssl.enable=true", member->role,
+                     member->id);
+        }
+    }
+    if (out->tls) {
+        cli_note("for scheme: https, put the servers' CA certificate into " CA_FILE " beside this configuration");
+    }
+    if (out->password) {
+        cli_note("for basic_auth, put the password of the user " SCRAPE_USER " into " PASSWORD_FILE
+                 " beside this configuration");
+    }
+}
+
+/* The rest of a job that scrapes the first `count` members. */
+static void write_job_yaml(const struct output *out, size_t count)
+{
+    if (out->tls) {
+        buffer_append_format(out->text, "    scheme: https\n    tls_config: {ca_file: " CA_FILE "}\n");
+    }
+    if (out->password) {
+        buffer_append_format(out->text,
+                             "    basic_auth: {username: " SCRAPE_USER ", password_file: " PASSWORD_FILE "}\n");
+    }
+    buffer_append_format(out->text, "    static_configs:\n");
+    for (size_t i = 0; i < count; i++) {
+        write_member(out, &out->members[i]);
+    }
+}
+
+static void write_yaml(const struct output *out, bool partitions)
 {
     buffer_append_format(out->text, "# Prometheus configuration, generated by millrace generate prometheus.\n"
                                     "global:\n  scrape_interval: 15s\n"
                                     "# rule_files: [alerts.yml]   # millrace generate alerts > alerts.yml\n"
-                                    "scrape_configs:\n  - job_name: millrace\n    static_configs:\n");
-    write_nodes(server->session, nodes, out);
-    write_controllers(server, nodes, out);
+                                    "scrape_configs:\n  - job_name: millrace\n");
+    write_job_yaml(out, out->count);
     if (partitions) {
         buffer_append_format(out->text, "  # One series per partition in each metric family.\n"
                                         "  - job_name: millrace-partitions\n    metrics_path: /metrics/partitions\n"
-                                        "    scrape_interval: 60s\n    static_configs:\n");
-        write_nodes(server->session, nodes, out);
+                                        "    scrape_interval: 60s\n");
+        write_job_yaml(out, out->node_count);
     }
 }
 
-static void write_json(struct server *server, const struct describe_cluster_response *nodes, bool partitions,
-                       const struct output *out)
+/* Like write_job_yaml. */
+static void write_job_json(const struct output *out, size_t count)
+{
+    struct json_writer *json = out->json;
+
+    if (out->tls) {
+        json_member_text(json, "scheme", "https");
+        json_name(json, "tls_config");
+        json_begin_object(json);
+        json_member_text(json, "ca_file", CA_FILE);
+        json_end_object(json);
+    }
+    if (out->password) {
+        json_name(json, "basic_auth");
+        json_begin_object(json);
+        json_member_text(json, "username", SCRAPE_USER);
+        json_member_text(json, "password_file", PASSWORD_FILE);
+        json_end_object(json);
+    }
+    json_name(json, "static_configs");
+    json_begin_array(json);
+    for (size_t i = 0; i < count; i++) {
+        write_member(out, &out->members[i]);
+    }
+    json_end_array(json);
+    json_end_object(json);
+}
+
+static void write_json(const struct output *out, bool partitions)
 {
     struct json_writer *json = out->json;
 
@@ -231,22 +305,13 @@ static void write_json(struct server *server, const struct describe_cluster_resp
     json_begin_array(json);
     json_begin_object(json);
     json_member_text(json, "job_name", "millrace");
-    json_name(json, "static_configs");
-    json_begin_array(json);
-    write_nodes(server->session, nodes, out);
-    write_controllers(server, nodes, out);
-    json_end_array(json);
-    json_end_object(json);
+    write_job_json(out, out->count);
     if (partitions) {
         json_begin_object(json);
         json_member_text(json, "job_name", "millrace-partitions");
         json_member_text(json, "metrics_path", "/metrics/partitions");
         json_member_text(json, "scrape_interval", "60s");
-        json_name(json, "static_configs");
-        json_begin_array(json);
-        write_nodes(server->session, nodes, out);
-        json_end_array(json);
-        json_end_object(json);
+        write_job_json(out, out->node_count);
     }
     json_end_array(json);
     json_end_object(json);
@@ -281,9 +346,12 @@ int generate_prometheus_command(struct cli *cli)
     }
     nodes = cluster_nodes_or_complain(server, "find the cluster's nodes", &reply);
     if (nodes != NULL) {
-        const struct output out = {&cli->text, cli->json ? &cli->writer : NULL, cluster};
+        struct output out = {.text = &cli->text, .json = cli->json ? &cli->writer : NULL, .cluster = cluster};
 
-        (cli->json ? write_json : write_yaml)(server, nodes, arguments_has(&cli->arguments, "partitions"), &out);
+        find_members(server, nodes, &out);
+        print_notes(&out);
+        (cli->json ? write_json : write_yaml)(&out, arguments_has(&cli->arguments, "partitions"));
+        memory_free(out.members);
         done = cli_print(buffer_bytes(&cli->text));
     }
     reply_deinit(&reply);

@@ -101,16 +101,19 @@ const char *members_weakness(const struct membership *membership, enum security_
            "certificates, and name it in inter.broker.listener.name on nodes";
 }
 
-bool members_listener_is_local(const struct config_listener *listener)
+bool members_host_is_loopback(struct string host)
 {
-    const struct string host = listener->address.host;
     bool numeric = host.size > 4 && memcmp(host.data, "127.", 4) == 0;
 
     for (size_t i = 0; numeric && i < host.size; i++) {
         numeric = host.data[i] == '.' || (host.data[i] >= '0' && host.data[i] <= '9');
     }
-    return listener->protocol == SECURITY_PLAINTEXT &&
-           (numeric || string_is(host, "localhost") || string_is(host, "::1"));
+    return numeric || string_is(host, "localhost") || string_is(host, "::1");
+}
+
+bool members_listener_is_local(const struct config_listener *listener)
+{
+    return listener->protocol == SECURITY_PLAINTEXT && members_host_is_loopback(listener->address.host);
 }
 
 /* NULL if there is nothing to report. All loopback listeners share one text, which `status` prints once. */

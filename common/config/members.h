@@ -16,6 +16,8 @@ struct membership members_of_listener(const struct config *config, const struct 
 /* NULL if the listener can tell members from clients; else a static clause that says who passes for a member and
  * what to change. */
 const char *members_weakness(const struct membership *membership, enum security_protocol protocol);
+/* By its spelling: no name is resolved. */
+bool members_host_is_loopback(struct string host);
 /* Whether the listener is like the default one: plaintext, and only this machine can connect to it. */
 bool members_listener_is_local(const struct config_listener *listener);
 /* For `status`: a sentence for each listener with a weakness, in `arena`, ended by NULL. A node includes the

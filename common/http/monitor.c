@@ -147,6 +147,7 @@ static void answer_metrics(const struct monitor *monitor, const struct http_requ
         audit_log_metrics(monitor->parts.audit, &out);
         exposition_family(&out, METRIC_GAUGE, "millrace_scrape_seconds", "Time taken to generate this page.");
         exposition_number(&out, NULL, 0, seconds_now() - begun);
+        *monitor->parts.scraped_ms = (int64_t)time(NULL) * 1000;
     }
     exposition_end(&out);
     buffer_deinit(answer->body);

@@ -65,6 +65,7 @@ struct monitor_server {
     struct audit_log *audit; /* may be NULL */
     const struct http_application *application; /* served beside the monitoring pages; may be NULL */
     uint16_t spare_port; /* used if http.port is not set and its default is in use; 0: none */
+    _Atomic int64_t *scraped_ms; /* gets the wall-clock time whenever /metrics is served; 0 until then */
 };
 
 /* One for each role, so that a node never takes the port that controllers are usually given. */

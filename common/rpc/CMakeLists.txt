@@ -10,4 +10,4 @@ millrace_library(rpc
         server/offload.c server/order.c server/quota/connection_limiter.c server/quota/crowding.c
         server/quota/lock_grace.c server/quota/quota_ledger.c server/quota/quota_limit.c server/quota/throttling.c
         server/receive_block.c server/request.c server/request_counters.c server/server.c server/migration.c
-    LINK mirror tier oauth audit topic_config metadata wire env metrics sasl tls trace base)
+    LINK mirror tier oauth audit topic_config metadata wire env metrics sasl security tls trace base)

@@ -8,6 +8,7 @@
 #include "common/rpc/server/auth/authorizer.h"
 #include "common/tier/tier.h"
 #include "common/wire/error.h"
+#include "controller/store/keeper.h"
 #include "wire/describe_cluster.h"
 
 #define ENDPOINT_TYPE_NODES 1
@@ -61,6 +62,22 @@ static void list_nodes(struct rpc_request *request, struct describe_cluster_resp
     response->brokers_count = at;
 }
 
+static void report_self(struct rpc_request *request, const struct machine *machine)
+{
+    const struct store_keeper_status store = store_keeper_status(machine->keeper);
+    const struct self_facts facts = {.config = machine->options.config,
+                                     .image = machine->image,
+                                     .env = request->env,
+                                     .tls = machine->options.quorum.self.tls,
+                                     .http_port = machine->http_port,
+                                     .scraped_ms = machine->scraped_ms,
+                                     .keystore = machine->options.keystore,
+                                     .active = machine->active,
+                                     .state_backup = {.stored = store.backed_up, .age_ms = store.backup_age_ms}};
+
+    rpc_report_self(request, &facts);
+}
+
 void api_describe_cluster(struct rpc_request *request)
 {
     const struct machine *machine = api_machine(request);
@@ -98,10 +115,6 @@ void api_describe_cluster(struct rpc_request *request)
         mirror_report_stored(machine->image, body->mirror_query, rpc_acl_view(request), &request->arena,
                              response->mirror_report);
     }
-    rpc_report_self(request, &(struct self_facts){.config = machine->options.config,
-                                                  .image = machine->image,
-                                                  .env = request->env,
-                                                  .http_port = machine->http_port,
-                                                  .tls = machine->options.quorum.self.tls});
+    report_self(request, machine);
     rpc_request_complete(request);
 }

@@ -59,6 +59,7 @@ struct machine_write {
 struct machine_options {
     struct quorum_options quorum;
     const struct config *config; /* borrowed: defaults of topics */
+    const struct keystore *keystore; /* borrowed */
     char cluster_id[UUID_TEXT_SIZE + 1];
     char listener_name[64];      /* of the controllers' addresses */
     uint64_t session_timeout_ns;
@@ -93,6 +94,7 @@ struct machine {
     struct image *offered; /* of a snapshot that a leader has sent, until it is restored; or NULL */
     bool failed;
     uint16_t http_port; /* on which the HTTP listener has opened; 0: none */
+    _Atomic int64_t scraped_ms; /* see struct monitor_server */
 
     bool active;
     bool closing;

@@ -524,6 +524,7 @@ struct store_keeper_status store_keeper_status(const struct store_keeper *keeper
 
     return (struct store_keeper_status){
         .backup_age_ms = active ? (int64_t)((keeper_now(keeper) - keeper->saved_ns) / NS_PER_MS) : -1,
+        .backed_up = active && keeper->saved != NULL,
         .backup_failures = keeper->backup_failures,
         .marker_error = keeper->marker_error[0] != '\0' ? keeper->marker_error : store_owner_error(keeper->owner),
         .backup_error = active && keeper->backup_error[0] != '\0' ? keeper->backup_error : NULL};

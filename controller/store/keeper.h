@@ -16,6 +16,7 @@ struct store_keeper;
 struct store_keeper_status {
     /* Since the last backup began, or since this controller became active if it has made none; -1: it is not active. */
     int64_t backup_age_ms;
+    bool backed_up; /* it is active, and has made one */
     uint64_t backup_failures;
     const char *marker_error; /* why the marker or a claim could not be written or read; NULL: no failure */
     const char *backup_error; /* why the last backup failed; NULL: it did not, or the controller is not active */

@@ -104,3 +104,15 @@ bool backups_are_failing(const struct backups *backups)
 {
     return backups->schedules[0].failing > 0 || backups->schedules[1].failing > 0;
 }
+
+uint32_t backups_stored(const struct backups *backups, bool internal, uint64_t *oldest_ns)
+{
+    const struct copy_schedule *schedule = &backups->schedules[internal ? 0 : 1];
+    const uint32_t stored = schedule->stored;
+    const uint64_t stored_ns = schedule->stored_ns;
+
+    if (stored > 0 && stored_ns < *oldest_ns) {
+        *oldest_ns = stored_ns;
+    }
+    return stored;
+}

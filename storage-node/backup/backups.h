@@ -32,5 +32,8 @@ struct backups_status {
 struct backups_status backups_status(const struct backups *backups);
 /* On any thread: whether the last copy of a partition has failed. */
 bool backups_are_failing(const struct backups *backups);
+/* On any thread: how many of the partitions that the shard leads it has copied, as of its last pass over the internal
+ * topics or the others. Lowers *oldest_ns to the time of the oldest of those copies. */
+uint32_t backups_stored(const struct backups *backups, bool internal, uint64_t *oldest_ns);
 
 #endif

@@ -67,6 +67,8 @@ struct copy_schedule {
     struct copy_target *current; /* of `upload` */
     struct copy_upload upload;
     _Atomic uint32_t failing; /* targets */
+    _Atomic uint32_t stored;  /* this and the next are for backups_stored */
+    _Atomic uint64_t stored_ns;
     char error[STORE_PROBLEM_MAX];
 };
 

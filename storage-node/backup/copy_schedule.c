@@ -27,6 +27,7 @@ struct copy_target {
     int32_t generation; /* of the store: after a repair or a takeover, its copy may be gone */
     bool erase;    /* its topic is no longer copied */
     bool finished; /* its last copy, or the erasing, has succeeded */
+    bool stored;   /* any of its copies has */
     bool failing;
     bool cleanup_failing;
     bool loss_accepted; /* by a repair after `loss_ns`: an earlier one was meant for another loss */
@@ -131,6 +132,7 @@ static void schedule_copied(struct copy_upload *upload, enum status status)
         target->cleanup_failing = upload->cleanup_failed;
         target->loss_accepted = false;
         target->loss_ns = 0;
+        target->stored = !target->erase;
         target->skips = 0;
         target->backoff_ns = 0;
         target->whole_ns = target->begun_ns;
@@ -194,17 +196,21 @@ static bool schedule_visit(struct copy_schedule *schedule, const struct partitio
     return true;
 }
 
-/* Forgets the targets that the pass has not seen. */
+/* Forgets the targets that the pass has not seen, and publishes the totals of the others. */
 static void schedule_end_pass(struct copy_schedule *schedule)
 {
     struct copy_target *target;
     struct map kept;
+    uint64_t oldest_ns = UINT64_MAX;
+    uint32_t stored = 0;
     size_t at = 0;
 
     map_init(&kept);
     while ((target = map_next(&schedule->targets, &at)) != NULL) {
         if (target->pass == schedule->pass) {
             map_insert(&kept, topic_partition_hash(target->key.topic_id, target->key.index), target);
+            stored += target->stored;
+            oldest_ns = target->stored && target->whole_ns < oldest_ns ? target->whole_ns : oldest_ns;
         } else {
             target_set_failing(schedule, target, false);
             memory_free(target);
@@ -212,6 +218,8 @@ static void schedule_end_pass(struct copy_schedule *schedule)
     }
     map_deinit(&schedule->targets);
     schedule->targets = kept;
+    schedule->stored_ns = oldest_ns;
+    schedule->stored = stored;
     image_unref(schedule->image);
     schedule->image = NULL;
 }

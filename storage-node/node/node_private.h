@@ -53,6 +53,7 @@ struct node {
     struct credentials *logins;
     struct keystore *security; /* keys and certificates */
     _Atomic uint16_t http_port; /* on which the HTTP listener has opened; 0: none */
+    _Atomic int64_t scraped_ms; /* see struct monitor_server */
     struct audit_log *audit;   /* NULL: none */
     int32_t id;
     struct incarnation incarnation;

@@ -141,6 +141,18 @@ void node_find_problems(struct service *service, struct problems *problems)
     tier_report_problems(&service->shards[0], problems);
 }
 
+static struct setup_backup stored_copies(const struct node *node, bool internal)
+{
+    const uint64_t now_ns = env_now_ns(node->env);
+    uint64_t oldest_ns = now_ns;
+    uint32_t stored = 0;
+
+    for (uint32_t i = 0; i < node->service.shard_count; i++) {
+        stored += backups_stored(node->service.shards[i].backups, internal, &oldest_ns);
+    }
+    return (struct setup_backup){.stored = (int32_t)stored, .age_ms = (int64_t)((now_ns - oldest_ns) / NS_PER_MS)};
+}
+
 void node_report_self(struct service *service, struct rpc_request *request)
 {
     const struct node *node = CONTAINER_OF(service, struct node, service);
@@ -151,6 +163,10 @@ void node_report_self(struct service *service, struct rpc_request *request)
         .tls = keystore_of_listener(node->security, service->listener_names[request->listener]),
         .gate = &node->gate,
         .http_port = node->http_port,
+        .scraped_ms = node->scraped_ms,
+        .keystore = node->security,
+        .state_backup = stored_copies(node, true),
+        .topic_backup = stored_copies(node, false),
         .descriptor_limit = node->options.descriptor_limit,
     };
 

@@ -134,6 +134,7 @@ def generate_says_what_to_set(cluster):
     expect('exit code', 0, done.returncode)
     for key in ('scheme: https', 'basic_auth'):
         expect_in('the notes', key, done.stderr)
+        expect_in('the configuration', key, done.stdout)
 
 
 def keystore_of_its_own(cluster):

@@ -387,7 +387,7 @@ def run_guarded(suite, cluster):
                      bench_deletes_only_its_own_topic, scrub_needs_alter_on_the_cluster):
             suite.test(test.__name__, test, cluster)
     for test in (operations_doctor.names_wrong_client_settings, operations_doctor.names_wrong_advertised_addresses,
-                 operations_doctor.warns_of_limits_and_expiry):
+                 operations_doctor.warns_of_limits_and_expiry, operations_doctor.judges_listeners_for_production):
         suite.test('doctor_' + test.__name__, test, cluster)
     suite.test('log_level_and_bundle_work_without_a_controller', log_level_and_bundle_work_without_a_controller,
                cluster)

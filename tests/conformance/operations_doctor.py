@@ -77,6 +77,17 @@ def warns_of_limits_and_expiry(cluster):
            [found for found in findings if found['check'] in ('open_files', 'sync_method')])
 
 
+def judges_listeners_for_production(cluster):
+    """The listener SSL, through which doctor does not connect, requires certificates and has one that expires."""
+    done = cluster.run('doctor', '--production', '-o', 'json', '--timeout', str(HANG_SECONDS))
+    expect('exit code', 1, done.returncode)
+    errors = {found['check']: found['subject'] for found in json.loads(done.stdout)['findings']
+              if found['severity'] == 'error'}
+    for listener, checks in (('SASL', ['tls']), ('SSL', ['certificate']), ('CONTROLLER', ['tls'])):
+        expect(f'checks that {listener} fails', checks,
+               [check for check, subject in errors.items() if f'listener {listener}' in subject])
+
+
 class Impostor(socketserver.BaseRequestHandler):
     """Responds as a node would whose state a test cannot easily bring about; `server.responses` has the bodies."""
 

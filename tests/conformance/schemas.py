@@ -35,7 +35,7 @@ def samples():
     program = SAMPLES or built('wire_samples')
     # Kafka has no classes for the structures of mirroring and tiered storage.
     lines = [line for line in command([program], COMPARE_SECONDS).splitlines(keepends=True)
-             if not line.startswith(('Mirror', 'Tier'))]
+             if not line.startswith(('Mirror', 'ServerSetup', 'Setup', 'Tier'))]
     protocol = [line for line in lines if line.split(' ', 1)[0].endswith(('Request', 'Response'))]
     # Requests and responses through the newest client; records of the metadata log are in a jar of 4.3.1.
     for which, part in (('client', protocol), ('tools', sorted(set(lines) - set(protocol)))):

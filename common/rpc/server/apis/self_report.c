@@ -1,9 +1,17 @@
 /* See self_report.h. */
 #include "common/rpc/server/apis/self_report.h"
 
+#include "common/base/integers.h"
 #include "common/base/version.h"
 #include "common/config/cluster/cluster_acls.h"
+#include "common/config/cluster/reported_settings.h"
+#include "common/config/cluster/topic_config.h"
+#include "common/config/members.h"
+#include "common/config/monitoring_config.h"
+#include "common/config/server_config.h"
+#include "common/config/tls_config.h"
 #include "common/rpc/server/auth/authorizer.h"
+#include "common/security/keystore.h"
 #include "common/tls/tls.h"
 #include "common/trace/control.h"
 
@@ -31,6 +39,79 @@ static void report_acl_settings(struct rpc_request *request, const struct image 
     }
 }
 
+static int64_t certificate_expiry_ms(struct tls *tls)
+{
+    return tls != NULL && tls_expires_ms(tls) != INT64_MAX ? tls_expires_ms(tls) : -1;
+}
+
+static void report_listeners(const struct self_facts *facts, struct arena *arena, struct server_setup *setup)
+{
+    const struct config *config = facts->config;
+    size_t count;
+    const struct config_listener *listeners = server_config_listeners(config, arena, &count);
+
+    setup->listeners = arena_need(arena, count, sizeof(*setup->listeners));
+    for (const struct config_listener *listener = listeners; listener < listeners + count; listener++) {
+        const struct membership membership = members_of_listener(config, listener, STRING_NULL);
+
+        setup->listeners[setup->listeners_count++] = (struct setup_listener){
+            .name = listener->name,
+            .loopback = members_host_is_loopback(listener->address.host),
+            .encrypted = security_is_encrypted(listener->protocol),
+            .anonymous = membership.presumes == PRESUME_EVERYBODY ||
+                         (!security_needs_sasl(listener->protocol) && !membership.refuses_anonymous &&
+                          tls_config_client_auth(config, listener) != TLS_CLIENT_AUTH_REQUIRED),
+            .presumes_members = membership.presumes != PRESUME_NOBODY,
+            .certificate_expiry_ms = certificate_expiry_ms(keystore_of_listener(facts->keystore, listener->name))};
+    }
+    setup->http = (struct setup_listener){
+        .name = HTTP_LISTENER_NAME,
+        .loopback = members_host_is_loopback(string_of(config_string(config, "http.host"))),
+        .encrypted = monitoring_config_http_tls(config),
+        .anonymous = strcmp(config_string(config, "http.authentication"), "basic") != 0,
+        .certificate_expiry_ms = certificate_expiry_ms(keystore_of_listener(facts->keystore, HTTP_LISTENER_NAME))};
+}
+
+static void report_setup(const struct self_facts *facts, struct arena *arena,
+                         struct describe_cluster_response_self *self)
+{
+    const struct config *config = facts->config;
+    const bool node = config_find(config, STRING(REPORTED_OFFSETS_FACTOR)) != NULL;
+    const struct topic_config_sources new_topic = {
+        .image = facts->image, .config = config, .broker_id = node ? self->id : -1, .topic = STRING("")};
+    const struct acl_settings acls = members_acl_settings(config);
+    struct server_setup *setup = arena_need(arena, 1, sizeof(*setup));
+
+    *setup = (struct server_setup){
+        .scrape_age_ms = facts->scraped_ms > 0 ? int64_max(self->now_ms - facts->scraped_ms, 0) : -1,
+        .authorizer = acls.enabled,
+        .allow_if_no_acl = acls.allow_if_no_acl,
+        .replication_factor = config_int16(config, "default.replication.factor"),
+        .min_insync_replicas = (int32_t)topic_config_integer(&new_topic, REPORTED_MIN_ISR),
+        .fsync = topic_config_durability(&new_topic) == TOPIC_DURABILITY_FSYNC,
+        .unclean_election = topic_config_integer(&new_topic, "unclean.leader.election.enable") != 0,
+        .internal_factor = -1,
+        .internal_min_isr = -1,
+        .node_count = (int32_t)image_broker_count(facts->image),
+        .topic_count = (int32_t)image_topic_count(facts->image),
+        .has_store = string_of(config_string(config, "remote.storage.url")).size > 0,
+        .active = facts->active,
+        .state_backup = facts->state_backup,
+        .topic_backup = facts->topic_backup};
+    setup->state_backup.interval_ms = config_int64(config, "remote.backup.interval.ms");
+    setup->topic_backup.interval_ms = config_int64(config, "remote.backup.topic.interval.ms");
+    if (node) {
+        setup->internal_factor = (int32_t)int64_min(
+            config_int64(config, REPORTED_OFFSETS_FACTOR),
+            int64_min(config_int64(config, REPORTED_TRANSACTIONS_FACTOR), config_int64(config, REPORTED_SHARE_FACTOR)));
+        setup->internal_min_isr = (int32_t)int64_min(config_int64(config, REPORTED_TRANSACTIONS_MIN_ISR),
+                                                     config_int64(config, REPORTED_SHARE_MIN_ISR));
+    }
+    report_listeners(facts, arena, setup);
+    self->setup = setup;
+    self->setup_count = 1;
+}
+
 void rpc_report_self(struct rpc_request *request, const struct self_facts *facts)
 {
     const struct describe_cluster_request *body = request->body;
@@ -47,9 +128,7 @@ void rpc_report_self(struct rpc_request *request, const struct self_facts *facts
     self->id = config_int32(facts->config, "node.id");
     self->version = STRING(MILLRACE_VERSION);
     self->now_ms = env_wall_ms(facts->env);
-    if (facts->tls != NULL && tls_expires_ms(facts->tls) != INT64_MAX) {
-        self->certificate_expiry_ms = tls_expires_ms(facts->tls);
-    }
+    self->certificate_expiry_ms = certificate_expiry_ms(facts->tls);
     if (rpc_is_allowed(request, ACL_DESCRIBE, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
         self->http_port = facts->http_port;
         self->open_files_limit = facts->descriptor_limit > 0 ? (int64_t)facts->descriptor_limit : -1;
@@ -57,6 +136,9 @@ void rpc_report_self(struct rpc_request *request, const struct self_facts *facts
             self->connections = facts->gate->places;
             self->connections_limit = facts->gate->places_max;
             self->connections_limit_name = string_of(facts->gate->places_limit);
+        }
+        if (facts->image != NULL && rpc_is_allowed(request, ACL_DESCRIBE_CONFIGS, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
+            report_setup(facts, &request->arena, self);
         }
     }
     report_acl_settings(request, facts->image, self);
