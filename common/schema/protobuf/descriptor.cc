@@ -387,7 +387,7 @@ public:
         const pb::FileDescriptor *file = nullptr;
         const enum status status = load(std::string(last.name.data, last.name.data + last.name.size), last.text, &file);
 
-        if (file == nullptr) {
+        if (status != STATUS_OK || file == nullptr) {
             return status;
         }
         schema_->file.nested = allocate<protobuf_message *>(file->message_type_count());
@@ -443,7 +443,6 @@ private:
         return load(path, text_of(path), &file);
     }
 
-    // Sets *file only if it succeeds.
     enum status load(const std::string &path, string text, const pb::FileDescriptor **file)
     {
         Reader reader(path, problem_);
@@ -463,9 +462,9 @@ private:
             return reader.fail(STATUS_INVALID, "the schema is invalid");
         }
         for (int i = 0; i < (*file)->message_type_count(); i++) {
-            fill((*file)->message_type(i), proto3);
+            fill((*file)->message_type(i), proto3, reader);
         }
-        return STATUS_OK;
+        return reader.status;
     }
 
     template <typename Item> Item *allocate(size_t count)
@@ -515,7 +514,7 @@ private:
                                                                                                   : PROTOBUF_OPTIONAL;
     }
 
-    void fill(const pb::Descriptor *descriptor, bool proto3)
+    void fill(const pb::Descriptor *descriptor, bool proto3, Reader &reader)
     {
         protobuf_message *message = model_of(descriptor);
 
@@ -528,6 +527,11 @@ private:
             const pb::OneofDescriptor *oneof = from->containing_oneof();
             protobuf_field &field = message->fields[message->field_count++];
 
+            // In version 35, is_map() aborts for such a field.
+            if (from->type() == pb::FieldDescriptor::TYPE_GROUP && from->message_type()->options().map_entry()) {
+                reader.fail(STATUS_INVALID, std::string(from->name()) + ": groups cannot be map entries");
+                return;
+            }
             field.name = copy(from->name());
             field.json_name = copy(from->json_name());
             field.message = from->message_type() != nullptr ? model_of(from->message_type()) : nullptr;
@@ -541,7 +545,7 @@ private:
         message->nested = allocate<protobuf_message *>(descriptor->nested_type_count());
         for (int i = 0; i < descriptor->nested_type_count(); i++) {
             message->nested[message->nested_count++] = model_of(descriptor->nested_type(i));
-            fill(descriptor->nested_type(i), proto3);
+            fill(descriptor->nested_type(i), proto3, reader);
         }
     }
 };

@@ -105,6 +105,10 @@ static void the_version_of_the_library_does_not_matter(void **state UNUSED)
                            "optional string key = 1; optional int32 value = 2; } }"),
                 "0a05 0a0161 1001 1200", "{\"a\":{\"a\":1},\"map_entry\":{}}");
     expect_refused(PROTO3 "message M { int32 a = 19000; }", STATUS_INVALID, "19999 are reserved");
+    /* map<int32, int32> a = 1, but with the type of a group. */
+    expect_refused(base64_of("2240 0a014d 1211 0a0161 1801 2003 280a 3206 41456e747279 1a28 0a06 41456e747279"
+                             "120b 0a036b6579 1801 2001 2805 120d 0a0576616c7565 1802 2001 2805 3a02 3801", &text),
+                   STATUS_INVALID, "cannot be map entries");
     /* A descriptor with the syntax "x", and one in proto3 that also has an edition. */
     expect_refused(base64_of("2203 0a014d 6201 78", &text), STATUS_INVALID, "neither proto2 nor proto3");
     expect_json(parse_text(base64_of("220e 0a014d 1209 0a0161 1801 2001 2805 6206 70726f746f33 7001", &text)), "",
