@@ -90,7 +90,7 @@ if(missing MATCHES "raft")
         "Where no package has it, build it:\n"
         "  git clone -b v0.22.1 https://github.com/cowsql/raft && cd raft && autoreconf -i\n"
         "  ./configure --prefix=/opt/raft --disable-uv --with-pic && make && sudo make install\n"
-        "  export CMAKE_PREFIX_PATH=/opt/raft\n")
+        "  export PKG_CONFIG_PATH=/opt/raft/lib/pkgconfig\n")
 endif()
 if(missing)
     message(FATAL_ERROR "Libraries are missing. Install them with their headers, or add their prefixes to "

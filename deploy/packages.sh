@@ -73,9 +73,8 @@ satisfied() {
     nodejs) command -v node >/dev/null 2>&1 ;;
     npm) command -v npm >/dev/null 2>&1 ;;
     node-typescript) command -v tsc >/dev/null 2>&1 ;;
-    libraft-dev)
-        installed libraft-dev && dpkg --compare-versions "$(dpkg-query -W -f '${Version}' libraft-dev)" ge 0.22
-        ;;
+    # Where the package is too old, it may have been built from source.
+    libraft-dev) pkg-config --atleast-version=0.22 raft 2>/dev/null ;;
     *) installed "$1" ;;
     esac
 }

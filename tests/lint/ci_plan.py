@@ -16,7 +16,7 @@ import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 SERIES_HOURS = 4
-BUILD = ("CMakeLists.txt", "deploy/packages.sh")
+BUILD = ("CMakeLists.txt", "deploy/libraries.cmake", "deploy/packages.sh")
 # Patterns of paths from the root; `*` also matches a slash.
 INPUTS = {
     "tools": (".clang-tidy", "ruff.toml", "tests/lint/requirements.txt", "tests/lint/tools*"),
@@ -30,6 +30,8 @@ INPUTS = {
     "debian13": (*BUILD, "docs/installation.md", "docs/local-cluster.md", "tests/install/fresh.sh"),
     "arm64": (*BUILD, "tests/install/arm64.sh", "deploy/release/cross_build.sh"),
     "container": ("deploy/container/*", "deploy/compose/*", "cli/server/*", "tests/container/*"),
+    "libraries": ("deploy/libraries.cmake", "*.cc", "*.hh", "common/tls/*", "common/runtime/libcurl.*",
+                  "tests/install/libraries.sh"),
     "upgrade": ("common/wire/schema/*_records.kmsg", "controller/state/feature_table.*", "controller/quorum/edge*",
                 "controller/quorum/wal_record.*", "common/metadata/snapshot.*", "storage-node/log/*/checkpoint.*",
                 "storage-node/log/*/producer_snapshot.*", "storage-node/log/wal/wal_format.*",
