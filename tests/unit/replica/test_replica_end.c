@@ -42,6 +42,33 @@ static void closing_while_a_sync_is_in_flight_waits_for_it(void **state)
     assert_false(directory_is_there(fixture));
 }
 
+/* The replica lags, is elected uncleanly, and is replaced before any follower has its new records. */
+static void a_former_leaders_high_watermark_commits_no_later_record(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition = open_leader(fixture);
+    const int32_t ids[] = {partition->host->node_id, 2};
+    struct partition_role role = {
+        .leader_id = 2, .leader_epoch = 10, .replicas = ids, .replica_count = 2, .isr = ids, .isr_count = 2};
+    struct wait wait;
+
+    partition_set_role(partition, &role);
+    partition_follow(partition, 9);
+    role.leader = true;
+    role.leader_epoch++;
+    partition_set_role(partition, &role);
+    append(fixture, partition, &wait, 0, true, NULL);
+    world_run(&fixture->world);
+    role.leader = false;
+    role.leader_epoch++;
+    partition_set_role(partition, &role);
+    assert_int_equal(partition_log_written_end(partition->log), 2);
+    assert_int_equal(partition->high_watermark, 0);
+    replica_set_close(&fixture->set, partition, false);
+    assert_int_equal(fixture->wait_count, 1);
+    assert_int_not_equal(fixture->waits_status[0], STATUS_OK);
+}
+
 static void closing_in_the_turn_of_an_append_writes_what_was_appended(void **state)
 {
     struct fixture *fixture = *state;
@@ -803,6 +830,7 @@ int main(void)
 {
     static const struct CMUnitTest tests[] = {
         TEST(closing_while_a_sync_is_in_flight_waits_for_it),
+        TEST(a_former_leaders_high_watermark_commits_no_later_record),
         TEST(closing_in_the_turn_of_an_append_writes_what_was_appended),
         TEST(closing_survives_a_write_error_in_its_turn),
         TEST(closing_survives_a_sync_error_in_flight),
