@@ -79,6 +79,7 @@ struct download {
     uint64_t ended_ns; /* when it became ready, or failed */
     bool for_memory;   /* a chunk that is not to be written to the disk */
     bool search;       /* as in struct download_request */
+    bool needed;       /* a reader has waited for it */
     bool served;       /* a reader has had it */
     bool reserved;     /* a descriptor of the file cache */
     struct store_task task;
@@ -253,6 +254,18 @@ static bool downloads_evict(const struct downloads *downloads, const struct list
     return false;
 }
 
+/* A reader that could not wait, such as a mirror's probe, returns after a back-off. If its download were gone by then,
+ * such readers would evict each other's for ever. */
+static bool download_had_time(const struct download *download, uint64_t now_ns)
+{
+    const bool held = download->ended_ns + download_pool_of(download)->hold_ns <= now_ns;
+
+    if (download->served) {
+        return held || download->used_ns + READER_PAUSE_NS <= now_ns;
+    }
+    return held && (!download->needed || download->ended_ns + READER_PAUSE_NS <= now_ns);
+}
+
 /* Frees a ready download to make room for `wanted`: at once for a user with a much smaller part, and otherwise after
  * its hold. A user that holds less than the one in need loses only what it does not use. False: there is none. */
 static bool downloads_displace(const struct download *wanted)
@@ -266,8 +279,7 @@ static bool downloads_displace(const struct download *wanted)
     LIST_EACH(link, &pool->ready)
     {
         struct download *download = LIST_ENTRY(link, struct download, link);
-        const bool had_time = download->ended_ns + pool->hold_ns <= now_ns ||
-                              (download->served && download->used_ns + READER_PAUSE_NS <= now_ns);
+        const bool had_time = download_had_time(download, now_ns);
         const bool yields = donor != NULL ? download->owner.user == donor->id
                                           : had_time && fair_limit_used_by(users, download->owner.user) >= own;
 
@@ -754,6 +766,7 @@ enum status downloads_get(struct downloads *downloads, const struct download_req
         *result = &download->result;
         return STATUS_OK;
     }
+    download->needed |= !request->ahead;
     if (download->state != DOWNLOAD_LOADING && !request->ahead) {
         download_enqueue(download, request);
     }
