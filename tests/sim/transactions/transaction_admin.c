@@ -6,6 +6,7 @@
 #include "tests/sim/clients/agent.h"
 #include "wire/describe_producers.h"
 #include "wire/describe_transactions.h"
+#include "wire/find_coordinator.h"
 #include "wire/incremental_alter_configs.h"
 #include "wire/list_transactions.h"
 #include "wire/offset_fetch.h"
@@ -14,6 +15,7 @@
 #include <stdio.h>
 
 #define WATCH_PACE_MOST_NS (800 * NS_PER_MS)
+#define UNANSWERED_MAX 20
 #define RETRY_NS (50 * NS_PER_MS)
 #define STATE_SIZE 24
 #define RESOURCE_BROKER 4
@@ -34,6 +36,7 @@ struct admin_run {
     struct agent agent;
     struct env_timer timer;
     struct rpc_call call;
+    unsigned unanswered; /* calls in a row */
     bool pending;
     enum admin_goal goal; /* when the request was sent */
     uint64_t question;
@@ -58,6 +61,7 @@ static void admin_answered(struct admin_run *run, bool settled)
     run->pending = false;
     rpc_call_deinit(&run->call);
     run->agent.next_host += settled ? 0 : 1;
+    run->unanswered = settled ? 0 : run->unanswered + 1;
     if (settled && admin->goal == run->goal) {
         admin->question++;
     }
@@ -268,6 +272,23 @@ static void offset_done(struct rpc_call *call)
     admin_answered(run, stable && (run->goal == ADMIN_OFFSETS || offset < 0));
 }
 
+static void find_done(struct rpc_call *call)
+{
+    admin_answered(call->context, false);
+}
+
+/* Only this request creates the offsets topic, and no producer may have got that far. */
+static void admin_find_coordinator(struct admin_run *run, struct rpc_client *rpc)
+{
+    struct find_coordinator_request request;
+    char name[TRANSFERS_GROUP_SIZE];
+
+    find_coordinator_request_init(&request);
+    request.key = transfers_group(run->transfers, run->question - QUESTION_TRANSFERS, name);
+    run->unanswered = 0;
+    admin_send(run, rpc, find_done, API_FIND_COORDINATOR, 3, &request);
+}
+
 /* All offsets of the transfer's group. */
 static void admin_fetch_offsets(struct admin_run *run, struct rpc_client *rpc)
 {
@@ -361,6 +382,8 @@ static void admin_act(struct admin_run *run)
         admin_shorten_expiry(run, rpc);
     } else if (run->question < QUESTION_PARTITIONS) {
         admin_describe(run, rpc);
+    } else if (run->unanswered >= UNANSWERED_MAX) {
+        admin_find_coordinator(run, rpc);
     } else {
         admin_fetch_offsets(run, rpc);
     }
