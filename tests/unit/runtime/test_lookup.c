@@ -63,6 +63,7 @@ static void names_that_nobody_waits_for_are_not_looked_up(void **state)
     struct world *world = *state;
     int closed = 0;
 
+    runtime_workers_limit(world->workers, ENV_LANE_LOOKUP, THREADS);
     for (int i = 0; i < ATTEMPTS; i++) {
         stream_close(net_connect(world->env->net, "controller.example", 1, &handler, &closed));
     }
@@ -260,6 +261,29 @@ static void a_reconnection_does_not_wait_for_a_slow_name_server(void **state)
     assert_false(again.resolving);
 }
 
+static void slow_names_do_not_delay_another(void **state)
+{
+    static const struct stream_handler client = {.opened = stop_when_open, .space = no_space, .closed = ignore_closed};
+    struct world *world = *state;
+    struct stream *streams[ATTEMPTS + 1];
+    struct listener *listener;
+
+    atomic_store(&slow_allowed, 0);
+    assert_int_equal(net_listen(world->env->net, "127.0.0.1", 0, refuse, world, &listener), STATUS_OK);
+    for (int i = 0; i <= ATTEMPTS; i++) {
+        streams[i] = net_connect(world->env->net, i < ATTEMPTS ? "slow.example" : "two.example",
+                                 listener_port(listener), &client, world);
+    }
+    world_run(world);
+    assert_memory_equal(stream_peer(streams[ATTEMPTS]), "127.0.0.1:", 10);
+    for (int i = 0; i <= ATTEMPTS; i++) {
+        stream_close(streams[i]);
+    }
+    atomic_store(&slow_allowed, INT32_MAX);
+    listener_close(listener);
+    runtime_loop_drain(world->loop);
+}
+
 static void assert_kept_alive(int descriptor)
 {
     int value = 0;
@@ -301,6 +325,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_lookup_that_outlasts_its_attempt_serves_the_next_attempt, world_open,
                                         world_close),
         cmocka_unit_test_setup_teardown(a_reconnection_does_not_wait_for_a_slow_name_server, world_open, world_close),
+        cmocka_unit_test_setup_teardown(slow_names_do_not_delay_another, world_open, world_close),
         cmocka_unit_test_setup_teardown(both_ends_probe_an_idle_connection_within_a_minute, world_open, world_close),
     };
 
