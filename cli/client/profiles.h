@@ -9,6 +9,10 @@
 
 #include "cli/client/property_options.h"
 
+/* The default addresses in a container, as a profile. Only the image has this path: it is a symbolic link into
+ * /dev/shm, which is writable with a read-only root and empty at each start. */
+#define CLI_CONTAINER_SERVERS "/etc/kafka/docker/servers"
+
 #define PROFILE_NAME_MAX 64
 #define PROFILE_PATH_MAX 4096
 

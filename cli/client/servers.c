@@ -190,6 +190,18 @@ static enum status find_profile(struct cli *cli, struct buffer *text, struct ser
     return status;
 }
 
+/* The names borrow `text`. */
+static struct server_names default_names(struct buffer *text)
+{
+    if (property_file_read(CLI_CONTAINER_SERVERS, text) != 0 || text->size == 0) {
+        return (struct server_names){STRING("localhost"), STRING("localhost")};
+    }
+    const struct string lines = {(const char *)text->data, text->size};
+
+    return (struct server_names){unquote(properties_find(lines, "bootstrap")),
+                                 unquote(properties_find(lines, "controllers"))};
+}
+
 static bool take_list(struct string text, uint16_t port, const char *from, struct address_list *list)
 {
     const enum status status = text.data != NULL ? address_list_parse(text, port, list) : STATUS_OK;
@@ -228,7 +240,7 @@ bool cli_find_servers(struct cli *cli)
         status = find_profile(cli, &profile, &names);
     }
     if (status == STATUS_NOT_FOUND) {
-        names = (struct server_names){STRING("localhost"), STRING("localhost")};
+        names = default_names(&profile);
         cli->servers_from = CLI_DEFAULT_SERVERS;
         status = STATUS_OK;
     }

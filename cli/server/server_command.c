@@ -1,14 +1,17 @@
 /* millrace server: collects the settings, divides them between the roles and runs the programs. */
+#include "cli/client/profiles.h"
 #include "cli/server/server_commands.h"
 #include "cli/server/server_processes.h"
 #include "cli/server/server_volume.h"
 
+#include <stdio.h>
 #include <unistd.h>
 
 /* Where the image apache/kafka looks for a configuration file. */
 #define CONTAINER_CONFIG "/mnt/shared/config/server.properties"
-/* Testcontainers waits for the end of this line, which Kafka logs when a broker has started. */
-#define CONTAINER_READY "millrace: the node serves clients (in Kafka's words: Transitioning from RECOVERY to RUNNING)"
+/* Each module of Testcontainers waits for one of the two texts that Kafka logs when a broker has started. */
+#define CONTAINER_READY \
+    "millrace: the node serves clients (in Kafka's words: Transitioning from RECOVERY to RUNNING), Kafka Server started"
 
 static bool add_file(struct server_settings *settings, const char *path)
 {
@@ -149,6 +152,17 @@ static void place_links(struct server_settings *node, const char *config_path)
     }
 }
 
+/* This fails outside the image, where commands keep their own defaults. */
+static void publish_addresses(const char *addresses)
+{
+    FILE *file = fopen(CLI_CONTAINER_SERVERS, "we");
+
+    if (file != NULL) {
+        (void)fputs(addresses != NULL ? addresses : "", file);
+        (void)fclose(file);
+    }
+}
+
 static int run(const struct cli *cli, struct arena *arena)
 {
     const bool container = arguments_has(&cli->arguments, "container");
@@ -187,9 +201,13 @@ static int run(const struct cli *cli, struct arena *arena)
     if (restore_count(&cli->arguments) > 0) {
         return restore(&roles, &cli->arguments);
     }
-    return arguments_has(&cli->arguments, "check-config")
-               ? server_processes_check(&roles)
-               : server_processes_run(&roles, container ? CONTAINER_READY : NULL);
+    if (arguments_has(&cli->arguments, "check-config")) {
+        return server_processes_check(&roles);
+    }
+    if (container) {
+        publish_addresses(roles.addresses);
+    }
+    return server_processes_run(&roles, container ? CONTAINER_READY : NULL);
 }
 
 int server_command(struct cli *cli)

@@ -1,6 +1,7 @@
 /* See server_roles.h. */
 #include "cli/server/server_roles.h"
 
+#include "cli/server/server_addresses.h"
 #include "cli/server/server_volume.h"
 #include "common/base/assert.h"
 #include "common/config/controller_config.h"
@@ -371,6 +372,9 @@ static void check_role(struct division *division, enum server_role role)
 
         config_problem_set(division->problem, "%s", problem.text + (has_origin ? strlen(FLAG_ORIGIN) : 0));
         division->failed = true;
+    } else if (role == SERVER_NODE || !division->roles->runs[SERVER_NODE]) {
+        division->roles->addresses =
+            server_addresses_choose(config, role, division->roles->runs[SERVER_CONTROLLER], division->arena);
     }
     config_destroy(config);
 }

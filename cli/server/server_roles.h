@@ -14,6 +14,7 @@ struct server_roles {
     struct server_settings settings[SERVER_ROLES];
     const char *directory; /* where Apache Kafka would keep its metadata log with these settings; NULL: not set */
     const char *unused;    /* the keys of a role that does not run, separated by commas; may be empty */
+    const char *addresses; /* for commands in the same container, see server_addresses.h; may be NULL */
 };
 
 /* Completes `all` with defaults, those of the container image if `container` is set, and divides it. Each role's

@@ -16,8 +16,9 @@ x-node: &node
   # Compose stops a service before those that it depends on, so a node can hand over its partitions.
   depends_on: [controller-101, controller-102, controller-103]
   healthcheck:
-    test: [CMD, millrace, node, ls, --bootstrap, "localhost:19092", --timeout, "3"]
+    test: [CMD, millrace, node, ls, --timeout, "3"]
     interval: 5s
+    start_period: 2m
 
 x-settings: &settings
   CLUSTER_ID: ${CLUSTER_ID:-bWlsbHJhY2UtY29tcG9zZQ}

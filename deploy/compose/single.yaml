@@ -8,6 +8,7 @@ services:
   millrace:
     image: ${MILLRACE_IMAGE:-millrace:latest}
     read_only: true
+    stop_grace_period: 1m
     ports:
       - 127.0.0.1:9092:9092
       - 127.0.0.1:9645:9645
@@ -22,6 +23,7 @@ services:
     healthcheck:
       test: [CMD, millrace, status, --timeout, "3"]
       interval: 5s
+      start_period: 2m
 volumes:
   data:
   links:

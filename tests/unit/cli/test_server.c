@@ -127,6 +127,35 @@ static void assert_problem(void **state, const char *expected)
     }
 }
 
+static void assert_addresses(void **state, const char *expected)
+{
+    const char *addresses = ((const struct fixture *)*state)->roles.addresses;
+
+    assert_string_equal(addresses != NULL ? addresses : "(none)", expected);
+}
+
+static void commands_in_a_container_get_a_listener_that_they_can_use(void **state)
+{
+    const char *both = "KAFKA_ADVERTISED_LISTENERS=HOST://localhost:9092,IN://a:19092";
+    const char *internal = "KAFKA_INTER_BROKER_LISTENER_NAME=in";
+    const char *plain = "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=HOST:PLAINTEXT,IN:PLAINTEXT,CONTROLLER:PLAINTEXT";
+
+    assert_true(DIVIDE(true, QUORUM, "KAFKA_NODE_ID=4", "KAFKA_PROCESS_ROLES=broker", both, internal, plain));
+    assert_addresses(state, "bootstrap=localhost:19092\ncontrollers=localhost\n");
+    assert_true(DIVIDE(true, QUORUM, "KAFKA_NODE_ID=2", "KAFKA_PROCESS_ROLES=controller"));
+    assert_addresses(state, "controllers=localhost:9193\n");
+    assert_true(DIVIDE(true, "KAFKA_LISTENERS=HOST://:9092,IN://[::1]:19092", internal, plain,
+                       "KAFKA_ADVERTISED_LISTENERS=HOST://localhost:32768"));
+    assert_addresses(state, "bootstrap=[::1]:19092\ncontrollers=localhost\n");
+
+    assert_true(DIVIDE(true, both, internal, plain));
+    assert_addresses(state, "(none)");
+    assert_true(DIVIDE(true, QUORUM, "KAFKA_NODE_ID=4", "KAFKA_PROCESS_ROLES=broker", both, internal,
+                       "KAFKA_SASL_ENABLED_MECHANISMS=SCRAM-SHA-256",
+                       "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=HOST:SASL_PLAINTEXT,IN:PLAINTEXT,CONTROLLER:PLAINTEXT"));
+    assert_addresses(state, "(none)");
+}
+
 static void only_a_container_listens_everywhere_by_default(void **state)
 {
     assert_true(DIVIDE(false, "PATH=/bin"));
@@ -352,6 +381,7 @@ int main(void)
         TEST(only_a_container_listens_everywhere_by_default),
         TEST(listeners_follow_from_what_is_advertised),
         TEST(two_roles_share_no_port_file_or_directory),
+        TEST(commands_in_a_container_get_a_listener_that_they_can_use),
         TEST(variables_become_keys),
         TEST(a_password_reaches_the_program_unchanged),
         TEST(mistakes_and_missing_security_are_refused),
