@@ -5,6 +5,7 @@
 #   deploy/packages.sh build        what ./start needs: compiler, libraries, cmake
 #   deploy/packages.sh check        what ./check needs beside that: cmocka, clients and their toolchains
 #   deploy/packages.sh extended     what ./check extended needs beside those: other compilers, linters, packaging tools
+#   deploy/packages.sh container    what ./check container needs: Podman, Docker, and conda-forge's Compose
 #   deploy/packages.sh kubernetes   what ./check kubernetes needs, with conda-forge's Kubernetes
 #   deploy/packages.sh release      what deploy/release.sh needs; `deb` and `bundle` are parts of it
 #   deploy/packages.sh list WHAT    only names those that are missing
@@ -52,12 +53,13 @@ case "$what" in
 build) wanted=$build ;;
 check) wanted="$build $check" ;;
 extended) wanted="$build $check $extended" ;;
+container) wanted="$build $check $container mmdebstrap podman iptables" ;;
 kubernetes) wanted="$build $check $container mmdebstrap" ;;
 deb) wanted="$build $deb" ;;
 bundle) wanted="$build $bundle" ;;
 release) wanted="$build $release" ;;
 libraries) echo "$build" | tr ' ' '\n' | grep -- '-dev$' | xargs; exit 0 ;;
-*) echo "usage: deploy/packages.sh [list|count] build|check|extended|kubernetes|release" >&2; exit 2 ;;
+*) echo "usage: deploy/packages.sh [list|count] build|check|extended|container|kubernetes|release" >&2; exit 2 ;;
 esac
 
 installed() { dpkg-query -W -f '${Status}' "$1" 2>/dev/null | grep -q '^install ok installed'; }
@@ -106,6 +108,22 @@ kubernetes_tools() {
     deploy/conda_forge.sh build/kubernetes kubernetes-server=1.34 kubernetes-client=1.34 kubernetes-helm=4 etcd
 }
 
+# Docker is only unpacked: installing it would start a daemon, change the firewall, and replace another edition.
+container_tools() {
+    [ "$what" = container ] || return 0
+    deploy/conda_forge.sh build/compose docker-compose=2
+    [ ! -f build/docker/.installed ] || return 0
+    mkdir -p build/docker
+    (
+        cd build/docker
+        apt-get download -qq docker.io containerd
+        [ "${VERSION_CODENAME:-}" = bookworm ] || apt-get download -qq docker-cli
+        for archive in *.deb; do dpkg-deb --extract "$archive" .; done
+        rm ./*.deb
+        touch .installed
+    )
+}
+
 missing=
 for package in $wanted; do
     satisfied "$package" || missing="$missing $package"
@@ -117,6 +135,7 @@ esac
 if [ -z "$missing" ]; then
     python_tools
     node_tools
+    container_tools
     kubernetes_tools
     echo "packages: all present"
     exit 0
@@ -154,5 +173,6 @@ for package in $missing; do
 done
 python_tools
 node_tools
+container_tools
 kubernetes_tools
 echo "packages: done"

@@ -4,7 +4,7 @@ import sys
 
 import yaml
 from control_plane import BASE, CHART, ControlPlane
-from engine import ROOT, Host, read, run_tests, wait_for
+from host import ROOT, Host, read, run_tests, wait_for
 
 host = Host(sys.argv[1])
 plane = ControlPlane(host)

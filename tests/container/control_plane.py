@@ -17,7 +17,8 @@ import traceback
 import urllib.error
 import urllib.request
 
-from engine import GATEWAY, ROOT, Container, Port, certificate, read, run, wait_for, write
+from host import GATEWAY, ROOT, certificate, read, run, wait_for, write
+from pods import Container, Port
 
 TOOLS = f"{ROOT}/build/kubernetes/bin"
 SERVER = "https://localhost:6443"

@@ -3,7 +3,7 @@ import json
 import sys
 
 from control_plane import CHART
-from engine import Host, Process, run, run_tests
+from host import Host, Process, run, run_tests
 
 IDS = (1, 2, 3, 4)
 

@@ -10,7 +10,8 @@ import threading
 import urllib.error
 
 from control_plane import ControlPlane, Kubelet
-from engine import GATEWAY, Engine, certificate, consume, read, run_tests, wait_for, write
+from host import GATEWAY, certificate, consume, read, run_tests, wait_for, write
+from pods import Engine
 
 PASSWORD = 'a "quoted" \\ $(HOME) $$ `word`'
 

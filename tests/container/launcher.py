@@ -2,7 +2,7 @@
 import os
 import sys
 
-from engine import Host, Process, run_tests, write
+from host import Host, Process, run_tests, write
 
 host = Host(sys.argv[1])
 

@@ -1,4 +1,4 @@
-"""The environments and ports of compose files that are published for Kafka's images, and of Testcontainers."""
+"""The environments and ports of compose files that are published for Kafka's images."""
 
 COMMON = {
     "KAFKA_PROCESS_ROLES": "broker,controller",
@@ -22,7 +22,7 @@ APACHE_SINGLE = {"broker": {"ports": ["9092:9092"], "environment": APACHE | {
 }}}
 
 # apache/kafka, docker/examples/docker-compose-files/single-node/ssl
-APACHE_SSL = {"broker": {"ports": ["9093:9093"], "volumes": ["secrets:/etc/kafka/secrets"], "environment": APACHE | {
+APACHE_SSL = {"broker": {"ports": ["9093:9093"], "volumes": ["./:/etc/kafka/secrets"], "environment": APACHE | {
     "KAFKA_NODE_ID": 1,
     "KAFKA_LISTENERS": "SSL://:9093,CONTROLLER://:29093,SSL-INTERNAL://:19093",
     "KAFKA_ADVERTISED_LISTENERS": "SSL://localhost:9093,SSL-INTERNAL://broker:19093",
@@ -82,21 +82,3 @@ BITNAMI = {"kafka": {"ports": ["9092:9092"], "volumes": ["bitnami:/bitnami"], "e
     "KAFKA_CFG_LISTENERS": "PLAINTEXT://:9092,CONTROLLER://:9093",
     "KAFKA_CFG_ADVERTISED_LISTENERS": "PLAINTEXT://localhost:9092",
 }}}
-
-# testcontainers/testcontainers-java, org.testcontainers.kafka.KafkaContainer
-TESTCONTAINERS = {
-    "CLUSTER_ID": "4L6g3nShT-eMCtK--X86sw",
-    "KAFKA_NODE_ID": "1",
-    "KAFKA_PROCESS_ROLES": "broker,controller",
-    "KAFKA_LISTENERS": "BROKER://:9093,PLAINTEXT://:9092,CONTROLLER://:9094",
-    "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "BROKER:PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
-    "KAFKA_INTER_BROKER_LISTENER_NAME": "BROKER",
-    "KAFKA_CONTROLLER_LISTENER_NAMES": "CONTROLLER",
-    "KAFKA_CONTROLLER_QUORUM_VOTERS": "1@localhost:9094",
-    "KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR": "1",
-    "KAFKA_OFFSETS_TOPIC_NUM_PARTITIONS": "1",
-    "KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR": "1",
-    "KAFKA_TRANSACTION_STATE_LOG_MIN_ISR": "1",
-    "KAFKA_LOG_FLUSH_INTERVAL_MESSAGES": "9223372036854775807",
-    "KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS": "0",
-}

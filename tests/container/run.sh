@@ -1,11 +1,10 @@
 #!/bin/sh
-# Builds the image from the programs of a build, without a registry, and runs suites on it under runc.
+# Builds the image from the programs of a build, without a registry, and runs suites on it.
 #
 #   tests/container/run.sh BUILD SUITE...
 #
-#   image         the image by itself, in compose files, and as Testcontainers starts it
+#   image         the image in Docker, Podman, Compose and Testcontainers; needs deploy/packages.sh container
 #   kubernetes    the Helm chart with its pods on a real API server; needs deploy/packages.sh kubernetes
-#   figures       measures the time from the start of a container to the first acknowledgement
 #
 # These need no image and no pods:
 #
@@ -21,7 +20,14 @@ build=$(cd "${1:?a build folder}" && pwd)
 shift
 cd "$(dirname "$0")/../.."
 work=$(mktemp -d /tmp/millrace-container.XXXXXX)
-trap 'rm -rf --one-file-system "$work"' EXIT
+
+# Docker names its control groups after the work folder.
+clean_up() {
+    find /sys/fs/cgroup -depth -type d -path "*/${work##*/}*" -delete 2>/dev/null || true
+    rm -rf --one-file-system "$work"
+}
+trap clean_up EXIT
+trap 'exit 1' HUP INT TERM
 chmod 755 "$work"
 
 export MILLRACE_BIN="$build/bin"
@@ -36,14 +42,18 @@ build_image() {
         mount -t tmpfs tmpfs "$2/storage"
         export TMPDIR="$2/storage"
         deploy/container/build.sh --engine buildah --bootstrap --build "$1" --tag millrace
+        buildah push --quiet millrace "docker-archive:$2/image.tar:millrace:latest"
         buildah push --quiet millrace "oci:$2/image:millrace"' sh "$build" "$work"
-    umoci unpack --image "$work/image:millrace" "$work/bundle"
 }
 
 for suite in "$@"; do
     case $suite in
     launcher | hooks | chart) ;;
-    *) [ -d "$work/bundle" ] || build_image ;;
+    *) [ -d "$work/image" ] || build_image ;;
+    esac
+    case $suite in
+    image) PYTHONPATH=tests/conformance python3 -B -c 'import clients; clients.java_jars("testcontainers")' ;;
+    kubernetes) umoci unpack --image "$work/image:millrace" "$work/bundle" ;;
     esac
     # Debian's own Python, which has the package python3-yaml.
     unshare --net --mount --pid --fork --kill-child --mount-proc /usr/bin/python3 -B "tests/container/$suite.py" "$work"
