@@ -31,6 +31,8 @@ check="libcmocka-dev kcat ca-certificates python3-venv default-jdk-headless mave
 extended="clang libclang-rt-14-dev golang-go nodejs npm e2fsprogs xfsprogs mount"
 # The shells whose completions are tried, what checks manual pages, and systemd's lists of system calls.
 extended="$extended fish mandoc zsh systemd"
+# What finds the first process of a machine in tests/install/recipe.py.
+extended="$extended procps"
 # Debian packages, an empty Debian to install them on, the Python wheel, the build for ARM64.
 deb="build-essential debhelper"
 bundle="ca-certificates patchelf python3-venv"

@@ -14,7 +14,7 @@ import tools
 class Choice(unittest.TestCase):
     def test_changed_inputs_select_their_parts(self):
         changed = ["cli/server/launcher.c", "docs/installation.md"]
-        self.assertEqual(ci_plan.choose(changed, "0"), ["debian13", "container"])
+        self.assertEqual(ci_plan.choose(changed, "0"), ["recipe", "debian13", "container"])
 
     def test_other_changes_rotate_through_all_parts(self):
         changed = ["storage-node/replica/partition.c", "storage-node/replica/CMakeLists.txt"]

@@ -1,0 +1,226 @@
+"""Follows docs/installation.md on three machines with systemd, and tries doctor --production. recipe.sh starts it.
+
+This process is the operator's machine, and runs MinIO and Prometheus. Only the recipe's variables for S3 are edited,
+and `ssh` enters a machine's namespaces."""
+import concurrent.futures
+import contextlib
+import json
+import os
+import re
+import signal
+import ssl
+import subprocess
+import sys
+import tempfile
+import threading
+import urllib.request
+from collections.abc import Iterator
+
+import stores
+from host import GATEWAY, HANG_SECONDS, ROOT, Host, read, run, run_tests, wait_for, write
+
+HOST = Host(sys.argv[1])
+HOME = HOST.environment["HOME"]
+PROMETHEUS = "127.0.0.1:9090"
+BATCH = 50
+
+
+class Machine:
+    def __init__(self, number: int) -> None:
+        self.name = f"m{number}.example"
+        self.address = f"{GATEWAY}{number}"
+        self.disk = HOST.folder(self.name)
+        run("mount", "-t", "tmpfs", "tmpfs", self.disk)
+        run("ip", "-batch", "-", input=f"netns add {self.name}\n"
+            f"link add {self.name} master bridge type veth peer name eth0 netns {self.name}\n")
+        run("ip", "-netns", self.name, "-batch", "-",
+            input=f"link set lo up\nlink set eth0 up\naddress add {self.address}/16 dev eth0\n")
+
+    def boot(self) -> None:
+        run("ip", "link", "set", self.name, "up")
+        cgroup = tempfile.mkdtemp(dir=os.environ["CGROUP"])
+        with open(f"{self.disk}/boot.log", "wb") as log:
+            self.process = subprocess.Popen(
+                ["sh", "-ec", 'echo $$ >"$0/cgroup.procs"; exec "$@"', cgroup,
+                 "nsenter", f"--net=/run/netns/{self.name}",
+                 "unshare", "--mount", "--pid", "--uts", "--ipc", "--cgroup", "--kill-child",
+                 f"{ROOT}/tests/install/boot.sh", self.disk, f"{HOST.work}/installed"],
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        self.pid = int(wait_for("a first process", lambda: run("pgrep", f"-P{self.process.pid}", check=False).stdout))
+        write(f"{HOME}/root@{self.name}", str(self.pid))
+        HOST.containers.append(self)
+        wait_for("systemd", lambda: self.process.poll() is not None or
+                 "/run/systemd/private" in read(f"/proc/{self.process.pid}/net/unix"))
+        assert self.process.poll() is None, f"{self.name} did not boot"
+
+    def log(self) -> str:
+        return run("cat", f"{self.disk}/boot.log", f"{self.disk}/rootfs/var/log/services", check=False).stdout
+
+    def remove(self) -> None:
+        """The link goes first, so that peers get no reset, as after a power cut."""
+        run("ip", "link", "set", self.name, "down")
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(self.pid, signal.SIGKILL)
+        self.process.wait(HANG_SECONDS)
+        HOST.containers.remove(self)
+
+
+def shell(script: str) -> None:
+    ssh = 'ssh() { nsenter --all --target "$(cat ~/"$1")" sh -c "${*:2}"; }\n'
+    run("bash", "-exo", "pipefail", "-c", ssh + script, env=HOST.environment, cwd=HOME, stdin=subprocess.DEVNULL)
+
+
+def doctor(*words: str) -> dict[str, dict[str, str]]:
+    """The subjects of the findings by severity and check. Asserts that the exit code agrees with them."""
+    done = HOST.millrace("doctor", "--production", "-o", "json", *words, check=False)
+    found: dict[str, dict[str, str]] = {name: {} for name in ("ok", "accepted", "unchecked", "warning", "error")}
+    for finding in json.loads(done.stdout)["findings"]:
+        checks = found[finding["severity"]]
+        checks[finding["check"]] = f"{checks.get(finding['check'], '')}{finding['subject']};"
+    found["unchecked"].pop("integrity", None)
+    assert done.returncode == bool(found["error"] or found["unchecked"]), done.stdout
+    return found
+
+
+def wait_until_ready(command: str) -> None:
+    """Backups and scrapes are periodic. If the wait times out, `command` shows why."""
+    try:
+        wait_for("doctor to pass", lambda: HOST.millrace("doctor", "--production", check=False).returncode == 0, 2)
+    finally:
+        shell(command)
+
+
+@contextlib.contextmanager
+def prometheus() -> Iterator[None]:
+    with subprocess.Popen([f"{ROOT}/build/prometheus/bin/prometheus", "--config.file=cluster/prometheus/prometheus.yml",
+                           f"--web.listen-address={PROMETHEUS}", "--log.level=warn"], cwd=HOME, env={}) as process:
+        try:
+            yield
+        finally:
+            process.kill()
+
+
+def download(url: str) -> str:
+    trust = ssl.create_default_context(cafile=f"{HOME}/cluster/authority.pem")
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=trust))
+    with opener.open(urllib.request.Request(url, headers={"Accept": "text/html"}), timeout=HANG_SECONDS) as response:
+        return response.read().decode(errors="replace")
+
+
+def ask_prometheus(path: str) -> dict:
+    return json.loads(download(f"http://{PROMETHEUS}/api/v1/{path}"))["data"]
+
+
+def keep_writing(acknowledged: list[str], stop: threading.Event) -> None:
+    """The keys of each batch reach all partitions. Every batch must succeed."""
+    while not stop.wait(0.05):
+        batch = [str(len(acknowledged) + i) for i in range(BATCH)]
+        HOST.millrace("produce", "orders", "-K", ":", input="".join(f"{key}:{key}\n" for key in batch))
+        acknowledged += batch
+
+
+def lose_under_writes(machine: Machine) -> None:
+    acknowledged: list[str] = []
+    stop = threading.Event()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        writer = pool.submit(keep_writing, acknowledged, stop)
+        try:
+            wait_for("writes", lambda: writer.done() or len(acknowledged) >= 5 * BATCH)
+            machine.remove()
+            wanted = len(acknowledged) + 3 * BATCH
+            wait_for("writes without the machine", lambda: writer.done() or len(acknowledged) >= wanted)
+        finally:
+            stop.set()
+        writer.result()
+    records = HOST.millrace("consume", "orders", "--from", "beginning", "--exit", "-f", "%s ").stdout.split()
+    assert sorted(records, key=int) == acknowledged
+
+
+def missing_rights_are_no_pass() -> None:
+    user = ("-X", "sasl.username=prometheus", "-X", f"sasl.password={read(f'{HOME}/cluster/prometheus.password')[:-1]}")
+    found = doctor(*user)
+    assert not found["error"] and {"tls", "acls", "backup", "replicas"} <= set(found["unchecked"]), found
+    HOST.millrace("acl", "add", "prometheus", "DescribeConfigs", "cluster")
+    wait_for("the new right", lambda: "tls" in doctor(*user)["ok"])
+    assert doctor(*user)["unchecked"]["production"] == "topics;"
+
+
+def the_recipe_passes_and_survives_a_machine() -> None:
+    page = re.search(r"(?s)## Setting up a cluster.*## Starting and stopping.*?\n## ",
+                     read(f"{ROOT}/docs/installation.md"))[0]
+    setup, *steps, check = re.findall(r"(?s)```\w*\n(.*?)```", page)
+    machines = [Machine(number) for number in (1, 2, 3)]
+    HOST.publish([(machine.name, machine.address) for machine in machines])
+    for machine in machines:
+        machine.boot()
+    stores.HOST = GATEWAY
+    with stores.Minio(HOST.work) as store:
+        for name, value in (("ENDPOINT", store.endpoint), ("KEY", stores.ACCESS_KEY), ("SECRET", stores.SECRET_KEY)):
+            setup, count = re.subn(f"(?m)^S3_{name}=.*", f"S3_{name}={value}", setup)
+            assert count == 1, name
+        write(f"{HOME}/setup.sh", setup)
+        shell("".join(steps))
+        shell("! sh setup.sh")  # it would replace the keys and the cluster's id
+        HOST.millrace("consume", "orders", "--group", "readers", "--exit")  # creates an internal topic
+        assert "<html" in download(re.search(r"console is at `(.*?)`", page)[1])
+        assert "scrapes" in doctor()["error"]
+        with prometheus():
+            wait_until_ready(check)
+            wait_for("six targets", lambda: len(ask_prometheus("query?query=up%3D%3D1")["result"]) == 6, 1)
+            assert ask_prometheus("rules")["groups"]
+            missing_rights_are_no_pass()
+
+            active = json.loads(HOST.millrace("quorum", "-o", "json").stdout)["leader"]
+            lose_under_writes(machines[active - 1])
+            found = doctor()
+            assert "topic orders" in found["error"]["in_sync"], found
+            assert f"node {active}, controller {active}" in found["unchecked"]["production"], found
+            assert "tls" not in found["ok"], found
+
+            machines[active - 1].boot()
+            wait_until_ready(check)
+            shell("ssh root@m1.example systemctl stop millrace-node millrace-controller\n"
+                  "! ssh root@m1.example systemctl is-failed millrace-node millrace-controller")
+
+
+@contextlib.contextmanager
+def local_cluster(*options: str) -> Iterator[None]:
+    HOST.millrace("dev", "up", *options)
+    try:
+        yield
+    finally:
+        HOST.millrace("dev", "down", "--purge", "--yes")
+
+
+def a_local_cluster_fails() -> None:
+    with local_cluster("--set-controller", "unclean.leader.election.enable=true"):
+        HOST.millrace("topic", "create", "single", "--replicas", "1", "--config", "durability=memory")
+        HOST.millrace("topic", "create", "strict", "--config", "min.insync.replicas=3")
+        errors = doctor()["error"]
+        assert set(errors) == {"controllers", "replicas", "min_isr", "durability", "unclean_election", "racks", "tls",
+                               "authentication", "acls", "backup", "topic_backup", "metrics", "scrapes"}, errors
+        assert errors["replicas"] == errors["durability"] == "topic single;", errors
+        assert errors["min_isr"] == "topic strict;", errors
+        assert errors["unclean_election"] == "controller 101, controller 102, controller 103;", errors
+        found = doctor(*(f"--accept={check}" for check in errors))
+        assert (found["accepted"], found["error"], found["unchecked"]) == (errors, {}, {}), found
+        for words in (("--production", "--accept=everything"), ("--accept=tls",)):
+            assert HOST.millrace("doctor", *words, check=False).returncode == 2
+        assert HOST.millrace("generate", "prometheus").stderr.count("loopback only") == 6
+
+
+def a_backup_that_is_only_configured_fails() -> None:
+    store = HOST.folder("store")
+    with local_cluster("--controllers=1", "--nodes=1", "--store", store, "--set=remote.backup.topic.interval.ms=400"):
+        HOST.millrace("topic", "create", "tiered", "--config", "remote.storage.enable=true")
+        HOST.millrace("topic", "create", "copied", "--config", "remote.backup.enable=true")
+        wait_for("backups", lambda: {"backup", "topic_backup"} <= set(doctor()["ok"]), 0.5)
+        os.rename(store, f"{store}.unmounted")
+        HOST.millrace("topic", "create", "late", "--config", "remote.backup.enable=true")
+        wait_for("a failed copy",
+                 lambda: "store_copy_failed" in HOST.millrace("status", "-o", "json", check=False).stdout)
+        assert doctor()["error"]["topic_backup"] == "node 1;"
+
+
+run_tests(HOST, [a_local_cluster_fails, a_backup_that_is_only_configured_fails,
+                 the_recipe_passes_and_survives_a_machine])
