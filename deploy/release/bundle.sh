@@ -86,4 +86,8 @@ for file in "$system/libprotobuf.a" "$system/libraft.a" "$system/libre2.a" "$sys
     "$(g++ -print-file-name=libstdc++.a)" /usr/include/rapidjson/rapidjson.h; do
     credit "$file"
 done
+outdated=$(apt-get --simulate upgrade | while read -r action package _; do
+    if [ "$action" = Inst ] && [ -f "$licences/$package" ]; then printf ' %s' "$package"; fi
+done)
+[ -z "$outdated" ] || echo "bundle.sh: warning: apt has updates, perhaps security fixes, for the bundled$outdated" >&2
 echo "$glibc"
