@@ -15,6 +15,7 @@
 #define CLAIM_EXPIRY_NS (60 * NS_PER_SECOND)
 #define CLAIM_STALLED_NS (20 * NS_PER_SECOND)
 #define PING_TIMEOUT_NS (45 * NS_PER_SECOND)
+#define PING_ADDRESS_SHIFT 31 /* the highest that keeps a token positive */
 #define OVERDUE_MARGIN_MS 60000
 
 /* --- the store --- */
@@ -72,6 +73,9 @@ static void tier_follow_ownership(struct tier *tier)
     if (ownership.claim.number != tier->ownership.claim.number) {
         tier->renewed_ns = env_now_ns(tier->env);
     }
+    if (ownership.store_address != tier->ownership.store_address) {
+        tier->marker.same = false; /* the controller may now use a store of which this one is a replica */
+    }
     tier->ownership = ownership;
     tier->claim_expired = env_now_ns(tier->env) - tier->claimed_ns >= CLAIM_EXPIRY_NS;
     tier->owns = ownership.role == TIER_OWNER && (!claims || (confirmed && !tier->claim_expired));
@@ -89,9 +93,10 @@ static bool marker_is_verified(const struct tier *tier)
 
 bool tier_is_usable(const struct tier *tier)
 {
-    /* A full store takes no claim, and only deletions make room in it. */
+    /* A full store takes no claim, and only deletions make room in it. Unlike an outage, it does not stop the
+     * confirmations. */
     return marker_is_verified(tier) && tier->owns &&
-           (tier_may_upload(tier->shard) || env_now_ns(tier->env) - tier->renewed_ns >= CLAIM_STALLED_NS);
+           (tier_may_upload(tier->shard) || tier->claimed_ns >= tier->renewed_ns + CLAIM_STALLED_NS);
 }
 
 struct store *tier_leader_store(const struct tier *tier)
@@ -125,7 +130,7 @@ static enum status marker_review_pings(struct tier *tier, enum status status)
     const uint64_t now_ns = env_now_ns(tier->env);
 
     if (status != STATUS_OK || marker->ping_token < 0 || marker->claimed ||
-        now_ns - tier->renewed_ns >= CLAIM_STALLED_NS) {
+        (now_ns - tier->renewed_ns >= CLAIM_STALLED_NS && !marker->differs)) {
         marker->pinged_ns = 0;
         return status;
     }
@@ -158,7 +163,7 @@ static void marker_done(struct store_task *task, enum status status)
         marker->found = marker->id;
         marker->problem[0] = '\0';
         marker->differs = false;
-        marker->same |= marker->claimed;
+        marker->same |= marker->claimed && marker->address == tier->ownership.store_address;
         marker->failures = marker->same || marker->claim.number == 0 ? 0 : marker->failures + 1;
         marker->due_ns = env_now_ns(tier->env);
         marker->due_ns +=
@@ -182,8 +187,8 @@ static void marker_done(struct store_task *task, enum status status)
     marker->due_ns = env_now_ns(tier->env) + store_backoff_ns(++marker->failures, env_random(tier->env));
 }
 
-/* Another address than the controller's may be another path to the same store, or a replica of it. The broker epoch
- * tells the answers for this process from all others. */
+/* Another address than the controller's may be another path to the same store, or a replica of it. The token
+ * tells the answers for this process, and from that address, from all others. */
 static int64_t marker_ping_token(const struct tier *tier)
 {
     const struct shard *shard = tier->shard;
@@ -192,7 +197,7 @@ static int64_t marker_ping_token(const struct tier *tier)
 
     return self != NULL && tier->marker.claim.number > 0 && !tier->marker.same && address != 0 &&
                    address != store_address_hash(shard->service->store)
-               ? self->epoch
+               ? self->epoch ^ ((int64_t)address << PING_ADDRESS_SHIFT)
                : -1;
 }
 
@@ -216,6 +221,7 @@ static void marker_check(struct tier *tier)
     marker->cluster = tier_cluster_id(tier->shard);
     marker->claims = store_folder_of_claims(marker->cluster, tier_history(tier->shard->image));
     marker->claim = claim;
+    marker->address = tier->ownership.store_address;
     marker->ping_token = marker_ping_token(tier);
     store_task_start(&marker->task, tier->env, tier->shard->service->store, ENV_LANE_STORE_READ);
 }

@@ -47,6 +47,7 @@ struct tier {
         struct uuid found; /* zero: none */
         struct store_name claims;
         struct store_claim claim; /* that the task looks for too; zero: none */
+        uint32_t address;         /* the store_address of the controller that has made it */
         bool marked;              /* the task has found the marker, ... */
         bool claimed;             /* ... and that claim or a later one; if it pings, an answer */
         bool same;                /* the store has had a claim that is newer than this process, so it is no copy */

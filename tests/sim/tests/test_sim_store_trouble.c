@@ -188,6 +188,52 @@ static void another_address_is_accepted_unless_it_is_a_replica(void **state)
     assert_true(sim_store_count(site.store, CLUSTER_ID "/cluster/claim/") <= 2); /* the notes are gone */
 }
 
+static void an_outage_does_not_let_nodes_write_manifests_to_a_replica(void **state)
+{
+    (void)state;
+    send_records(2);
+    wait_ns(SETTLE_NS);
+    for (unsigned i = 0; i < NODES; i++) {
+        sim_store_of(site.store, node(i))->url = "s3://other";
+    }
+    restart_nodes_with(sim_store_replicate(site.store));
+    wait_ns(SETTLE_NS);
+    delete_before(1);
+    for (int known = 0; known < 2; known++) { /* before and after the pings have timed out */
+        set_store_down(true);
+        wait_ns(45 * NS_PER_SECOND);
+        assert_int_equal(pointer().start_offset, 0);
+        assert_int_equal(reports("store_differs", PROBLEM_UNHEALTHY), known);
+        set_store_down(false);
+        wait_ns(90 * NS_PER_SECOND);
+    }
+}
+
+static void running_nodes_ping_a_controller_with_a_new_address(void **state)
+{
+    struct store *controllers = sim_store_of(site.store, cluster_controller(site.cluster, 0));
+
+    (void)state;
+    send_records(2);
+    wait_ns(SETTLE_NS);
+    controllers->url = "s3://alias";
+    wait_ns(40 * NS_PER_SECOND);
+    send_records(1);
+    wait_ns(SETTLE_NS);
+    assert_int_equal(pointer().end_offset, 3);
+    struct sim_store *replicated = sim_store_replicate(site.store);
+
+    for (unsigned i = 0; i < NODES; i++) {
+        sim_store_divert(site.store, node(i), replicated);
+    }
+    controllers->url = "s3://source";
+    wait_ns(15 * NS_PER_SECOND);
+    send_records(1);
+    wait_ns(70 * NS_PER_SECOND);
+    assert_int_equal(pointer().end_offset, 3);
+    assert_true(reports("store_differs", PROBLEM_UNHEALTHY));
+}
+
 static void running_nodes_notice_that_the_controller_has_moved_to_a_copy(void **state)
 {
     struct sim_process *controller = cluster_controller(site.cluster, 0);
@@ -278,6 +324,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(nodes_with_a_copy_of_the_store_are_unhealthy_and_upload_nothing, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(another_address_is_accepted_unless_it_is_a_replica, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(an_outage_does_not_let_nodes_write_manifests_to_a_replica, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(running_nodes_ping_a_controller_with_a_new_address, set_up, tear_down),
         cmocka_unit_test_setup_teardown(running_nodes_notice_that_the_controller_has_moved_to_a_copy, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_large_purge_takes_few_requests_and_holds_up_no_other, set_up, tear_down),
