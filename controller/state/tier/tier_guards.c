@@ -146,7 +146,11 @@ struct string tier_table_config_refusal(const struct decision *decision, const s
     }
     if (!was_tiered) {
         if (topic != NULL && tier_has_objects(decision->image, topic)) {
-            return STRING(ENABLE ": the topic's earlier records are still being deleted from the store; retry later");
+            return tier_ownership_of(decision->image).grace_ms != 0
+                       ? STRING(ENABLE ": the topic's earlier records stay in the store until a grace period ends; see "
+                                       "millrace status")
+                       : STRING(ENABLE ": the topic's earlier records are still being deleted from the store; retry "
+                                       "later");
         }
         refusal = enabling_refusal(decision, next->topic, ENABLE);
         refusal = refusal.data != NULL ? refusal : size_refusal(decision, partition_count);

@@ -258,6 +258,9 @@ static void tiering_ends_only_with_consent_and_resumes_only_when_erased(void **s
     assert_int_equal(propose(fixture, 2, "m/2", 0, 20), ERROR_POLICY_VIOLATION);
     assert_int_equal(propose(fixture, 2, "m/1", 0, 10), ERROR_NONE);
     REFUSED("still being deleted", CONFIG_TOPIC, "a", ENABLE, "true");
+    tier_ownership_store(decide(fixture)->records, fixture->image, &(struct tier_ownership){.grace_ms = 1});
+    commit(fixture);
+    REFUSED("grace period", CONFIG_TOPIC, "a", ENABLE, "true");
     assert_int_equal(propose(fixture, 3, "", 0, 0), ERROR_NONE);
     ACCEPTED(CONFIG_TOPIC, "a", ENABLE, "true");
     /* A late copy of the first proposal names objects that are erased. */
