@@ -27,6 +27,7 @@ struct salvage {
     int64_t end_max;
     struct buffer inventories; /* of struct store_inventory */
     struct buffer objects;     /* of struct object_entry: those that exist */
+    struct buffer missing;     /* likewise: those of the committed manifest that do not, in their order */
     struct buffer epochs;      /* of struct manifest_epoch, in any order */
     bool incomplete;           /* the committed manifest leads to something that is missing or damaged */
     int64_t expired_end;       /* the start of the store's newest manifest, if that was read */
@@ -84,6 +85,9 @@ static enum status salvage_take_list(struct salvage *salvage, const struct objec
             buffer_append(&salvage->objects, entry, sizeof(*entry));
         } else {
             salvage->incomplete = true;
+            if (salvage->revision->loaded) {
+                buffer_append(&salvage->missing, entry, sizeof(*entry));
+            }
         }
     }
     return status;
@@ -172,6 +176,17 @@ static bool salvage_describe(struct salvage *salvage, struct bytes object, struc
     return intact;
 }
 
+/* A former owner's objects have other records at the same offsets, so only an exact copy replaces a missing object. */
+static bool salvage_contradicts_manifest(const struct salvage *salvage, const struct object_entry *entry)
+{
+    const struct object_list missing = {(void *)salvage->missing.data,
+                                        (uint32_t)(salvage->missing.size / sizeof(*entry))};
+    const uint32_t index = object_list_find(&missing, entry->base_offset);
+
+    return index < missing.count && missing.entries[index].base_offset < entry->end_offset &&
+           missing.entries[index].index_crc != entry->index_crc;
+}
+
 /* The first `described` objects are those of a manifest, in their order. */
 static enum status salvage_download(struct salvage *salvage, const struct inventory_item *item, uint32_t described)
 {
@@ -199,7 +214,8 @@ static enum status salvage_download(struct salvage *salvage, const struct invent
                                                OBJECT_BYTES_MAX + OBJECT_FOOTER_BYTES_MAX, &object);
     const bool intact = object.size > 0 && salvage_describe(salvage, buffer_bytes(&object), &entry);
 
-    if (intact && entry.end_offset > int64_max(key.number, start) && entry.end_offset <= salvage->end_max) {
+    if (intact && entry.end_offset > int64_max(key.number, start) && entry.end_offset <= salvage->end_max &&
+        !salvage_contradicts_manifest(salvage, &entry)) {
         buffer_append(&salvage->objects, &entry, sizeof(entry));
     } else {
         salvage->epochs.size = epochs_size;
@@ -517,6 +533,7 @@ enum status repair_run(struct repair *repair, struct store *store, struct store_
     }
     buffer_deinit(&salvage.inventories);
     buffer_deinit(&salvage.objects);
+    buffer_deinit(&salvage.missing);
     buffer_deinit(&salvage.epochs);
     return status;
 }

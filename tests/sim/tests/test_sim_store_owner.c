@@ -473,6 +473,23 @@ static void missing_records_are_given_up_only_with_consent(void **state)
     expect_starts(0, 12);
 }
 
+static void a_repair_does_not_fill_a_gap_with_the_former_owners_records(void **state)
+{
+    (void)state;
+    kill_all();
+    make_twin(TWIN_CLONED); /* it only holds the copies */
+    start_all();
+    offload(4);
+    put_back();
+    start_all();
+    assert_true(request(TIER_CLAIM));
+    offload(4);
+    assert_int_equal(objects("data"), 5);
+    lose_object(STORE_KIND_DATA, 4);
+    assert_true(request(TIER_REPAIR));
+    expect_loss(4, 12, 16);
+}
+
 static void objects_after_a_missing_one_stay_until_they_are_replaced(void **state)
 {
     (void)state;
@@ -861,6 +878,7 @@ int main(void)
         TEST(a_new_bucket_gets_the_local_records_again),
         TEST(a_lost_manifest_is_rebuilt_from_the_data_objects),
         TEST(missing_records_are_given_up_only_with_consent),
+        TEST(a_repair_does_not_fill_a_gap_with_the_former_owners_records),
         TEST(objects_after_a_missing_one_stay_until_they_are_replaced),
         TEST(readers_get_past_a_loss_at_the_end),
         TEST(a_guest_skips_only_what_the_owner_has_deleted),
