@@ -271,7 +271,8 @@ static void work_prepare_repair(struct tier_leader *leader)
     work->revision.local_start = remote_log_contradicts(partition->role.remote, partition->log)
                                      ? INT64_MAX
                                      : partition_log_start_offset(partition->log);
-    if (!work->repair.stale && work->revision.local_start != INT64_MAX) {
+    if (!work->repair.stale && work->revision.local_start != INT64_MAX &&
+        !remote_log_has_forgotten_producers(partition->role.remote, partition->log)) {
         remote_producers_capture(tier->shard, partition, &work->revision.producers);
     } else if (work->repair.stale || work->revision.base.has_producers) {
         work->repair.finds_producers = remote_producers_are_kept(tier->shard, partition);

@@ -4,7 +4,7 @@
 #include "common/metadata/features.h"
 #include "storage-node/log/earlier_producers.h"
 #include "storage-node/log/producers/producer_snapshot.h"
-#include "storage-node/tier/tier.h"
+#include "storage-node/tier/tier_private.h"
 
 bool remote_producers_are_kept(const struct shard *shard, const struct partition *partition)
 {
@@ -27,8 +27,13 @@ bool remote_producers_load(struct shard *shard, const struct partition *partitio
     const struct manifest *manifest;
     struct producer_state state;
     struct producer *producer;
+    struct tier_leader *leader = tier_leader_find(partition);
+    const enum status status = tier_manifest(shard, &remote->manifest, NULL, &manifest);
 
-    if (tier_manifest(shard, &remote->manifest, NULL, &manifest) != STATUS_OK) {
+    if (leader != NULL && status != STATUS_PENDING) {
+        leader->recall_failed = status != STATUS_OK;
+    }
+    if (status != STATUS_OK) {
         return false;
     }
     producer_state_init(&state);

@@ -31,13 +31,17 @@ static bool report_is_offloaded(const struct shard *shard, const struct partitio
     return partition->role.leader && unreadable_needs_store(partition, 0);
 }
 
-/* After a restore a leader serves nothing until it has a manifest, although the metadata shows it as online. */
+/* After a restore, or the loss of its log or its producers, a leader serves nothing until it has a manifest, although
+ * the metadata shows it as online. */
 static bool report_is_blocked(const struct shard *shard, const struct partition *partition)
 {
     struct tier_progress progress;
 
-    return partition->role.remote->blocks && tier_partition_progress(shard, partition, &progress) &&
-           progress.error != NULL;
+    if (partition->role.leader) {
+        return false;
+    }
+    return shard->tier == NULL || (tier_partition_progress(shard, partition, &progress) &&
+                                   (progress.error != NULL || tier_leader_find(partition)->recall_failed));
 }
 
 bool tier_report_partition(const struct shard *shard, const struct partition *partition,

@@ -140,6 +140,7 @@ struct tier_leader {
     uint64_t retry_ns;
     uint32_t failures; /* in a row */
     bool fenced;        /* the committed pointer is its own last proposal */
+    bool recall_failed; /* the manifest with the producers that its log needs could not be loaded */
     char *error;        /* NULL: the last work has succeeded */
     int64_t number;     /* of the last manifest that it has tried to store */
     struct first_object {

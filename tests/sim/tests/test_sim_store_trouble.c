@@ -8,8 +8,10 @@
 static bool reports(const char *name, enum problem_severity severity)
 {
     const struct describe_cluster_request request = {.endpoint_type = 1, .include_problems = true};
+    const struct kafka_route leader = {.kind = KAFKA_TO_SERVER,
+                                       .server = kafka_server_of(&site.rig.client, row().leader, false)};
     const struct describe_cluster_response *response =
-        ask(&site.rig, to_leader(), API_DESCRIBE_CLUSTER, 1, &request, no_error);
+        ask(&site.rig, leader, API_DESCRIBE_CLUSTER, 1, &request, no_error);
 
     for (int32_t i = 0; i < response->problems_count; i++) {
         if (string_is(response->problems[i].name, name)) {
@@ -71,14 +73,19 @@ static void a_node_is_unhealthy_while_it_cannot_read_an_object(void **state)
     assert_false(reports_unreadable());
 }
 
-static void offload_and_lose(enum store_kind kind)
+static void lose_objects(enum store_kind kind)
 {
     const struct store_location location = {.cluster = tier_cluster_id(leader_shard()), .topic = site.id};
 
-    send_records(4);
-    wait_ns(SETTLE_NS);
     assert_int_equal(store_inventory_erase_folder(sim_store_of(site.store, NULL), &(struct store_call){0},
                                                   store_folder_of_kind(&location, kind).text), STATUS_OK);
+}
+
+static void offload_and_lose(enum store_kind kind)
+{
+    send_records(4);
+    wait_ns(SETTLE_NS);
+    lose_objects(kind);
 }
 
 static void repair(enum tier_operation operation)
@@ -127,6 +134,33 @@ static void an_outage_is_unhealthy_once_records_have_left_the_disk(void **state)
         wait_ns(2 * SETTLE_NS);
         assert_false(reports_unreadable());
     }
+}
+
+#define KEPT_SEGMENT "/data/events-0/00000000000000000001"
+
+static void a_leader_without_its_producers_is_unhealthy_until_a_repair_finds_them(void **state)
+{
+    (void)state;
+    assert_int_equal(send_record(7, 0), 0);
+    wait_ns(SETTLE_NS);
+    configure(CONFIG_TOPIC, "local.retention.ms", "-2");
+    set_store_down(true);
+    assert_int_equal(send_record(8, 0), 1);
+    lose_objects(STORE_KIND_MANIFEST);
+    for (unsigned i = 0; i < NODES; i++) {
+        sim_process_crash(node(i), SIM_KILL);
+        assert_int_equal(disk_remove(sim_disk(node(i)), KEPT_SEGMENT ".producers"), STATUS_OK);
+        assert_int_equal(disk_remove(sim_disk(node(i)), KEPT_SEGMENT ".snapshot"), STATUS_OK);
+        sim_process_start(node(i));
+    }
+    for (int reachable = 0; reachable < 2; reachable++) {
+        set_store_down(!reachable);
+        wait_ns(60 * NS_PER_SECOND);
+        assert_true(reports_unreadable());
+    }
+    repair(TIER_REPAIR);
+    assert_int_equal(send_record(7, 0), 0);
+    assert_false(reports_unreadable());
 }
 
 static void restart_nodes_with(struct sim_store *store)
@@ -321,6 +355,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_loss_is_unhealthy_until_it_is_given_up_and_then_a_notice, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_lost_manifest_is_unhealthy_before_a_consumer_needs_it, set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_outage_is_unhealthy_once_records_have_left_the_disk, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_leader_without_its_producers_is_unhealthy_until_a_repair_finds_them, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(nodes_with_a_copy_of_the_store_are_unhealthy_and_upload_nothing, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(another_address_is_accepted_unless_it_is_a_replica, set_up, tear_down),
