@@ -17,6 +17,8 @@
 #define NOTE_PONG "pong"
 /* Answered with one claim. More would delay the next claim. */
 #define PINGS_MAX 32
+/* A note that crosses a slow link arrives after later claims than the one in its name. */
+#define NOTE_LAG_MAX 4
 #define CLAIM_NUMBER_MAX (INT64_MAX / 2)
 /* Every so many claims, those that failed removals and late puts have left are removed too. */
 #define CLAIMS_TIDY_EVERY INT64_C(256)
@@ -26,7 +28,7 @@ struct claim_listing {
     struct store_claim own;
     struct store_claims found;
     struct buffer earlier; /* of struct store_name; at most STORE_REMOVE_MAX */
-    int64_t pings[PINGS_MAX]; /* their tokens */
+    int64_t pings[PINGS_MAX]; /* a ring of the newest tokens: answered pings stay where DELETE is denied */
     size_t ping_count;
     int64_t token; /* of the pong that sets `answered` */
     bool answered;
@@ -91,8 +93,8 @@ static void listing_add_note(struct claim_listing *listing, const char *note)
 
     listing->found.disputed |= note_is(note, NOTE_DISPUTE, &token);
     listing->answered |= note_is(note, NOTE_PONG, &token) && token == listing->token;
-    if (note_is(note, NOTE_PING, &token) && listing->ping_count < PINGS_MAX) {
-        listing->pings[listing->ping_count++] = token;
+    if (note_is(note, NOTE_PING, &token)) {
+        listing->pings[listing->ping_count++ % PINGS_MAX] = token;
     }
 }
 
@@ -127,7 +129,7 @@ static bool claim_visit(void *context, const struct store_entry *entry)
     }
     if (name.text[stem_size] == '\0') {
         listing_add_claim(listing, claim);
-    } else if (claim.number >= listing->own.number - 1) { /* older notes are left over */
+    } else if (claim.number >= listing->own.number - NOTE_LAG_MAX) { /* older notes are left over */
         listing_add_note(listing, name.text + stem_size + 1);
     }
     if (claim.number < listing->own.number && listing->earlier.size / sizeof(name) < STORE_REMOVE_MAX) {
@@ -212,7 +214,7 @@ enum status store_claim_put(struct store *store, struct store_call *call, const 
                                          bytes_of(CLAIM_CONTENTS, strlen(CLAIM_CONTENTS)));
 
     ASSERT(own.number > 0 && own.nonce >= 0);
-    const int64_t back = own.number % CLAIMS_TIDY_EVERY == 0 ? 2 * CLAIMS_TIDY_EVERY : 1;
+    const int64_t back = own.number % CLAIMS_TIDY_EVERY == 0 ? 2 * CLAIMS_TIDY_EVERY : NOTE_LAG_MAX;
 
     status = status == STATUS_OK ? claims_list_from(store, call, &listing, own.number - back) : status;
     const struct store_name *earlier = (const void *)listing.earlier.data;
@@ -222,7 +224,7 @@ enum status store_claim_put(struct store *store, struct store_call *call, const 
     for (size_t i = 0; i < count; i++) {
         names[i] = earlier[i].text;
     }
-    for (size_t i = 0; status == STATUS_OK && !listing.found.foreign && i < listing.ping_count; i++) {
+    for (size_t i = 0; status == STATUS_OK && !listing.found.foreign && i < listing.ping_count && i < PINGS_MAX; i++) {
         if (note_put(store, call, folder, own, NOTE_PONG, listing.pings[i]) != STATUS_OK) {
             break; /* the nodes ping again */
         }

@@ -41,8 +41,8 @@ uint32_t store_address_hash(const struct store *store);
 MUST_USE enum status store_claim_ping(struct store *store, struct store_call *call, const struct store_name *folder,
                                       struct store_claim committed, int64_t token, bool *answered);
 /* Stores the claim and then lists, so of two rivals at least one finds the other. Unless it finds one, it tries to
- * answer some pings, and to remove the claim before its own, and now and then those that were left recently. May be
- * repeated. */
+ * answer some pings, and to remove the last few claims before its own, and now and then those that were left recently.
+ * May be repeated. */
 MUST_USE enum status store_claim_put(struct store *store, struct store_call *call, const struct store_name *folder,
                                      struct store_claim own, struct store_claims *found);
 /* For a guest whose last claim was `own`: tells the cluster that has made a later one, if any, that this one runs. */

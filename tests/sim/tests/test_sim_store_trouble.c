@@ -222,6 +222,25 @@ static void another_address_is_accepted_unless_it_is_a_replica(void **state)
     assert_true(sim_store_count(site.store, CLUSTER_ID "/cluster/claim/") <= 2); /* the notes are gone */
 }
 
+static void a_ping_that_arrives_after_the_next_claim_is_answered(void **state)
+{
+    struct store *store = sim_store_of(site.store, NULL);
+    const struct store_name folder = {"slow/"};
+    const struct store_claim first = {.number = 1};
+    struct store_call call = {0};
+    struct store_claims found;
+    bool answered;
+
+    (void)state;
+    for (int64_t number = 2; number <= 3; number++) {
+        assert_int_equal(store_claim_put(store, &call, &folder, (struct store_claim){.number = number}, &found),
+                         STATUS_OK);
+        assert_int_equal(store_claim_ping(store, &call, &folder, first, 7, &answered), STATUS_OK);
+        assert_int_equal(answered, number == 3);
+    }
+    assert_int_equal(sim_store_count(site.store, folder.text), 2); /* the last claim and the answer */
+}
+
 static void an_outage_does_not_let_nodes_write_manifests_to_a_replica(void **state)
 {
     (void)state;
@@ -360,6 +379,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(nodes_with_a_copy_of_the_store_are_unhealthy_and_upload_nothing, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(another_address_is_accepted_unless_it_is_a_replica, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_ping_that_arrives_after_the_next_claim_is_answered, set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_outage_does_not_let_nodes_write_manifests_to_a_replica, set_up, tear_down),
         cmocka_unit_test_setup_teardown(running_nodes_ping_a_controller_with_a_new_address, set_up, tear_down),
         cmocka_unit_test_setup_teardown(running_nodes_notice_that_the_controller_has_moved_to_a_copy, set_up,
