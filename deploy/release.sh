@@ -56,13 +56,13 @@ step chart
 build/helm/bin/helm package deploy/helm/millrace --destination "$work" >/dev/null
 mv "$work/millrace-$version.tgz" "$work/millrace-$version-chart.tgz"
 step "image for x86-64"
-$as_root deploy/release/image.sh $build amd64 "millrace:$version" >"$work/millrace-$version-image-amd64.tar.gz"
+$as_root deploy/release/image.sh $build amd64 "millrace:$version" >"$work/millrace-$version-image-amd64.tar"
 
 step "programs for ARM64"
 deploy/release/cross_build.sh
 step "image for ARM64"
 $as_root deploy/release/with_arm64.sh deploy/release/image.sh build/arm64/out arm64 "millrace:$version" \
-    >"$work/millrace-$version-image-arm64.tar.gz"
+    >"$work/millrace-$version-image-arm64.tar"
 
 (cd "$work" && sha256sum millrace* >SHA256SUMS)
 chmod 755 "$work"

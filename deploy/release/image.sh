@@ -14,4 +14,5 @@ printf '[storage]\ndriver = "vfs"\ngraphroot = "%s/images"\nrunroot = "%s/run"\n
 export CONTAINERS_STORAGE_CONF="$work/storage.conf" BUILDAH_ISOLATION=chroot
 "$(dirname "$0")/../container/build.sh" --engine buildah --bootstrap --build "$1" --arch "$2" --tag "$3" >&2
 buildah push --quiet "$3" "docker-archive:$work/image.tar:$3" >&2
-gzip -n <"$work/image.tar"
+# It is not compressed, because the Podman of Debian 12 cannot load it after gzip.
+cat "$work/image.tar"
