@@ -503,7 +503,7 @@ void copy_take(struct copy *copy, const struct fetch_response_responses_partitio
     } else if (!copy_rules_response(&copy->rules, &log, copier_time(copy->copier), &response)) {
         copy_fail(copy, response.redirected ? "the source's replica selector does not let the link read from the leader"
                                             : copy_error_text(response.error));
-    } else if (copy_prepare_append(copy, &log)) {
+    } else if (response.error != ERROR_KAFKA_STORAGE_ERROR && copy_prepare_append(copy, &log)) {
         const int64_t end = log.end;
         const enum status status = copy_append(copy, &log, &response);
 

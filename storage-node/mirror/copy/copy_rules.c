@@ -661,6 +661,12 @@ bool copy_rules_response(struct copy_rules *rules, const struct copy_log *log, s
     if (!phase_fetches(rules->tail.phase)) {
         return true;
     }
+    /* A tiered source answers so while it downloads the records, and its session reports a real failure too. Leaving
+     * the session would abandon the download, which would then hold up the link's other partitions. */
+    if (response->alone && response->error == ERROR_KAFKA_STORAGE_ERROR && rules->tail.phase != COPY_EPOCH_PENDING) {
+        rules->fetching.deferred_ns = time.now_ns + COPY_DOWNLOAD_NS;
+        return true;
+    }
     if (response->error == ERROR_OFFSET_OUT_OF_RANGE) {
         rules->tail.phase = COPY_OUT_OF_RANGE;
     }
@@ -812,7 +818,7 @@ bool copy_rules_next_batch(struct copy_rules *rules, struct copy_log *log, struc
 bool copy_rules_wants_lone_fetch(const struct copy_rules *rules, const struct copy_log *log, uint64_t slack_ns)
 {
     /* A session does not report an empty partition again that has left it and come back between two fetches. */
-    return slack_ns > rules->fetching.active_ns + COPY_STALL_NS &&
+    return slack_ns > rules->fetching.active_ns + COPY_STALL_NS && slack_ns > rules->fetching.deferred_ns &&
            (!is_compared(rules, log) || rules->source.end.offset > fetch_offset(rules, log));
 }
 

@@ -22,6 +22,9 @@
 #define COPY_STANDSTILL_NS (THRESHOLD("mirror.standstill_ms", UINT64_C(5000), 300, 1000) * NS_PER_MS)
 /* How long a partition gets no records that it expects before it is fetched alone. */
 #define COPY_STALL_NS (THRESHOLD("mirror.stall_ms", UINT64_C(2000), 200, 1000) * NS_PER_MS)
+/* How long it is not fetched alone again if the source is downloading its records. Each such fetch takes a round trip
+ * from the session, and hundreds of partitions may be waiting for their turns. */
+#define COPY_DOWNLOAD_NS (10 * NS_PER_SECOND)
 
 struct copy_time {
     uint64_t now_ns;
@@ -116,6 +119,7 @@ struct copy_rules {
     } source;
     struct copy_fetching {
         uint64_t active_ns;  /* of the last response with records, the last lone fetch, or the last interruption */
+        uint64_t deferred_ns; /* no stall causes a fetch alone before this time */
         int64_t gap_end;     /* a lone fetch has found no batch between the log's end and this offset */
         int32_t bad_batches; /* in a row */
     } fetching;

@@ -360,7 +360,7 @@ static void fetcher_fetch_session(struct source_fetcher *fetcher, struct arena *
         if (!copy->in_session) {
             map_insert(&fetcher->session, session_hash(copy_key(copy)), copy);
             copy->in_session = true;
-            request.max_wait_ms = 0; /* to learn its offsets at once */
+            request.max_wait_ms = 1; /* to learn its offsets at once; 0 would make it a probe, which may fail */
         }
         copy->sent = copy->wanted;
         fetch_list(&request, entry++, copy);

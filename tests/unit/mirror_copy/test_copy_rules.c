@@ -377,6 +377,25 @@ static void an_empty_partition_that_the_session_leaves_out_is_verified_alone(voi
     assert_false(copy_rules_wants_lone_fetch(&scene->rules, &scene->log, scene->time.now_ns));
 }
 
+static void a_partition_whose_source_downloads_waits_in_the_session(void **state)
+{
+    struct scene *scene = *state;
+
+    copy_ten(scene);
+    assert_true(respond(scene, 20));
+    pass_ms(scene, 3000);
+    scene->response.alone = true;
+    scene->response.error = ERROR_KAFKA_STORAGE_ERROR;
+    assert_true(respond(scene, -1));
+    pass_ms(scene, 9000);
+    assert_false(copy_rules_wants_lone_fetch(&scene->rules, &scene->log, scene->time.now_ns));
+    pass_ms(scene, 2000);
+    assert_true(copy_rules_wants_lone_fetch(&scene->rules, &scene->log, scene->time.now_ns));
+    scene->response.alone = false;
+    scene->response.error = ERROR_KAFKA_STORAGE_ERROR;
+    assert_false(respond(scene, -1));
+}
+
 static void stale_metadata_is_not_believed_at_once(void **state)
 {
     struct scene *scene = *state;
@@ -887,6 +906,7 @@ int main(void)
         TEST(the_epoch_decides_where_the_source_has_compacted_the_last_batch_away),
         TEST(a_source_that_has_lost_exactly_the_last_offset_is_noticed),
         TEST(an_empty_partition_that_the_session_leaves_out_is_verified_alone),
+        TEST(a_partition_whose_source_downloads_waits_in_the_session),
         TEST(stale_metadata_is_not_believed_at_once),
         TEST(another_topic_id_stops_the_partition),
         TEST(a_recreated_topic_without_an_id_does_not_overtake_the_copy),
