@@ -60,7 +60,7 @@ static bool needs_fast_fetches(const char *name)
     static const char *const names[] = {
         "metadata.fetch_bytes", "metadata.block_bytes", "metadata.snapshot_piece_bytes", "reports.isr",
         "log.checked_headers",  "log.read_headers",     "fetch.idle_results_ms",         "index.bytes",
-        "fetcher.unsynced_responses", "mirror.response_bytes", "share.node_runs"};
+        "fetcher.unsynced_responses", "mirror.response_bytes", "share.node_runs", "tier.cache_files"};
 
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
         if (strcmp(names[i], name) == 0) {

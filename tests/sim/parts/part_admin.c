@@ -380,6 +380,8 @@ static bool admin_quiet(struct scene *scene, void *state)
         sim_reached(scene->world, "idle replicas moved to a directory");
         well = carry_out_throttled(part, &order, PLANS_DIRECTORY_RATE) &&
                wait_for(part, logs_are_moved, "idle replicas move to another log directory");
+        /* A replica whose move was slow has resigned, and the request may still be on its way. */
+        sim_run_for(scene->world, sim_bound_ns(scene->world, NS_PER_SECOND));
     }
     if (well && prng_below(prng, 2) == 0) {
         well = wait_for(part, is_settled, "every replica stays in sync") &&

@@ -465,11 +465,14 @@ void queue_ack_sent(struct queue_group *group, const struct queue_delivery *deli
     }
 }
 
-/* Whether an acknowledgement that has just succeeded may have been a late accept. */
+/* Whether an acknowledgement that has just succeeded may have been a late accept.
+ * A new leader epoch ends a lock too. */
 static bool may_be_late(const struct queue *queue, const struct queue_group *group,
-                        const struct queue_delivery *delivery, enum queue_ack type)
+                        const struct queue_delivery *delivery, int32_t partition, enum queue_ack type)
 {
-    return group->paced && type == QUEUE_ACCEPT && (delivery->reign < 0 || now_ns(queue) >= delivery->locked_ns);
+    return group->paced && type == QUEUE_ACCEPT &&
+           (delivery->reign < 0 || now_ns(queue) >= delivery->locked_ns ||
+            delivery->reign != queue_reign(queue, delivery->node, partition));
 }
 
 /* Q1 and Q5. An acknowledgement that succeeds proves that the record was locked from its delivery until the request was
@@ -534,7 +537,7 @@ void queue_ack_answered(struct queue *queue, struct queue_group *group, const st
                         struct queue_delivery *delivery, int number, enum queue_ack type)
 {
     struct queue_fate *fate = &group->fates[number];
-    const bool late = may_be_late(queue, group, delivery, type);
+    const bool late = may_be_late(queue, group, delivery, queue->records[number].partition, type);
 
     if (request->era != group->era) {
         return;
