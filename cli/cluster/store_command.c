@@ -21,6 +21,7 @@ struct store_run {
     int64_t offset;     /* of the request in the metadata */
     int32_t generation; /* after it was carried out */
     bool lost_earlier;
+    bool ended; /* the controller has refused the request, or every leader has carried it out */
 };
 
 enum outcome {
@@ -67,7 +68,9 @@ static bool store_send(struct store_run *run)
     struct reply reply;
     bool accepted = false;
 
-    store_print_earlier_losses(run);
+    if (run->offset == 0) {
+        store_print_earlier_losses(run);
+    }
     tier_change_request(&request, &change);
     const void *body = server_call_or_complain(run->node, run->what, API_INCREMENTAL_ALTER_CONFIGS, &request, &reply);
 
@@ -147,6 +150,7 @@ static bool store_await_controller(struct store_run *run)
         cli_error("cannot %s yet: the controller has not finished, and goes on trying", run->what);
         cli_hint("see whether it reaches the store: millrace status --controllers HOST:PORT");
     }
+    run->ended = refused;
     return done && !refused;
 }
 
@@ -263,6 +267,7 @@ static bool store_await_leaders(struct store_run *run)
                  "their contents",
                  run->lost_earlier ? "other " : "", counts[OUTCOME_INTACT]);
     }
+    run->ended = status.first != NULL && counts[OUTCOME_FAILED] + counts[OUTCOME_UNKNOWN] == 0;
     tier_status_deinit(&status);
     store_advise(counts);
     return complete && counts[OUTCOME_MISSING] == 0;
@@ -285,6 +290,18 @@ int store_claim_command(struct cli *cli)
     return store_await_leaders(&run) ? EXIT_DONE : EXIT_FAILED;
 }
 
+/* Otherwise a leader that returns days later would give up whatever the store lacks at that moment. */
+static void store_withdraw_consent(struct store_run *run)
+{
+    run->operation = TIER_REPAIR;
+    run->what = "withdraw --accept-loss";
+    if (store_send(run)) {
+        cli_note("--accept-loss is withdrawn for the partitions that have not been repaired");
+    } else {
+        cli_hint("leaders that return will still give up records; to prevent that: millrace store repair");
+    }
+}
+
 int store_repair_command(struct cli *cli)
 {
     const bool forced = arguments_has(&cli->arguments, "accept-loss");
@@ -295,8 +312,13 @@ int store_repair_command(struct cli *cli)
                             .operation = forced ? TIER_FORCE_REPAIR : TIER_REPAIR,
                             .what = "repair the store"};
 
-    return run.node != NULL && (!forced || confirm(cli, "%s", question)) && store_send(&run) &&
-                   store_await_controller(&run) && store_await_leaders(&run)
-               ? EXIT_DONE
-               : EXIT_FAILED;
+    if (run.node == NULL || (forced && !confirm(cli, "%s", question)) || !store_send(&run)) {
+        return EXIT_FAILED;
+    }
+    const bool repaired = store_await_controller(&run) && store_await_leaders(&run);
+
+    if (forced && !run.ended) {
+        store_withdraw_consent(&run);
+    }
+    return repaired ? EXIT_DONE : EXIT_FAILED;
 }

@@ -102,8 +102,23 @@ class Undelete(LoadedCluster):
         expect('the loss', [lost], self.json('store', 'repair', '--accept-loss', '--yes')['partitions'])
         expect_in('the next repair', 'events-0: 2 offsets from 0 to 1', self.attempt('store', 'repair').stderr)
 
-    def a_repair_outlasts_the_node_that_it_has_asked(self):
+    def a_repair_that_fails_leaves_no_consent_behind(self):
+        self.run('produce', 'events', input='one\ntwo\n')
+        await_equal('the local start', 4, lambda: self.json('topic', 'describe', 'events', '--offsets')
+                    ['topics'][0]['partitions'][0]['tiering']['local_start_offset'])
         self.run('dev', 'add', 'node')
+        self.run('dev', 'kill', 'node', '1')
+        expect_in('the notes', 'withdrawn',
+                  self.refusal('store', 'repair', '--accept-loss', '--yes', '--timeout', '5s'))
+        data = os.path.dirname(glob.glob(os.path.join(self.home, '.local', 'store', '*/*/0/data/*'))[0])
+        hidden = os.path.join(self.home, 'hidden')
+        os.rename(data, hidden)
+        self.run('dev', 'restart', 'node', '1')
+        await_equal('advice to repair', True, lambda: 'store repair' in self.problems())
+        os.rename(hidden, data)
+        expect('the records', ['one', 'two'], self.run('consume', 'events', '--from', 'beginning', '--exit').split())
+
+    def a_repair_outlasts_the_node_that_it_has_asked(self):
         with subprocess.Popen([MILLRACE, 'store', 'repair', '--timeout', '3s', '-o', 'json'], stdout=subprocess.PIPE,
                               stderr=subprocess.PIPE, text=True, cwd=self.home, env=self.environment) as repair:
             expect_in('the first line', 'waiting', repair.stderr.readline())
@@ -156,6 +171,7 @@ def run(suite):
                      cluster.a_purge_erases_the_topic_and_then_its_deleted_namesakes,
                      cluster.partitions_without_a_whole_copy_are_named, cluster.a_deleted_topic_expires,
                      cluster.a_repair_lists_the_missing_records_and_gives_them_up,
+                     cluster.a_repair_that_fails_leaves_no_consent_behind,
                      cluster.the_doctor_finds_a_node_that_uses_a_copy_of_the_store,
                      cluster.a_repair_outlasts_the_node_that_it_has_asked,
                      cluster.a_copy_of_the_directory_does_not_run_on_the_original_data):

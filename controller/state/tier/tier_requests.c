@@ -27,6 +27,11 @@ bool tier_table_request(const struct decision *decision, enum tier_operation ope
         result->error_message = denial.data != NULL ? denial : string_of(refusal);
         return false;
     }
+    /* This ends an earlier consent at once, even if the controller cannot reach the store. */
+    if (operation == TIER_REPAIR && ownership.accepts_loss) {
+        ownership.accepts_loss = false;
+        ownership.generation++;
+    }
     ownership.request = (int8_t)operation;
     ownership.refused = false;
     tier_ownership_store(decision->records, decision->image, &ownership);
