@@ -44,6 +44,7 @@ struct tier_ownership {
     int64_t grace_ms;
     bool contested; /* the former owner has run in that period, which now ends only by TIER_FORCE_CLAIM */
     bool rebooted;  /* no takeover began the period, but a start that may have been that of a clone */
+    int64_t takeover_ms;    /* the wall-clock time of the last takeover; 0: there was none */
     uint32_t store_address; /* store_address_hash on the controller that has made `claim`; 0: unknown */
 };
 

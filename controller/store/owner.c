@@ -282,7 +282,7 @@ static void step_take_over(struct owner_step *step)
             record_list_add_partition(decision->records, used[i].partition.topic_id, used[i].partition.index, &row);
         }
     }
-    step->next.grace_ms = decision->now_ms;
+    step->next.grace_ms = step->next.takeover_ms = decision->now_ms;
     step_become_owner(step);
 }
 

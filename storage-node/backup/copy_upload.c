@@ -326,6 +326,18 @@ static bool log_lacks_records_of(const struct partition_log *log, const struct m
            (last >= partition_log_end_offset(log) || (epoch >= 0 && partition_log_epoch_of(log, last) > epoch));
 }
 
+/* Whether a former owner has added records of its own to a history that this log shares. The operator has decided
+ * against those by the takeover. A log that began again on an empty disk shares nothing with the copy. */
+static bool copy_is_of_former_owner(const struct copy_upload *upload, const struct partition_log *log)
+{
+    const struct manifest *copy = &upload->previous;
+    const int64_t start = partition_log_start_offset(log);
+    const int32_t epoch = start < partition_log_end_offset(log) ? partition_log_epoch_of(log, start) : -1;
+
+    return copy->written_ms < tier_ownership_of(upload->shard->image).takeover_ms && epoch >= 0 &&
+           epoch <= manifest_epoch_of(copy, copy->end_offset - 1);
+}
+
 static void upload_continue(void *context)
 {
     struct copy_upload *upload = context;
@@ -365,12 +377,13 @@ static void upload_begun(struct store_task *task, enum status status)
         upload_end(task, partition == NULL ? STATUS_CLOSED : status);
         return;
     }
-    upload->lacks_records = log_lacks_records_of(partition->log, &upload->previous);
+    upload->lacks_records =
+        log_lacks_records_of(partition->log, &upload->previous) && !copy_is_of_former_owner(upload, partition->log);
     if (upload->lacks_records && !upload->accepts_loss) {
         upload_end(task, store_fail(&task->call, STATUS_TRUNCATED,
                                     "the log has lost records that its copy has, up to offset %lld, so no new copy is "
-                                    "made for remote.undelete.ms; get them back by an undelete or a restore from the "
-                                    "store, or give them up with millrace store repair --accept-loss",
+                                    "made for remote.undelete.ms; replace the log by the copy with an undelete or a "
+                                    "restore, or keep the log with millrace store repair --accept-loss",
                                     (long long)upload->previous.end_offset - 1));
         return;
     }

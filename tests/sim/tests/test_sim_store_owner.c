@@ -674,6 +674,26 @@ static void a_log_with_other_records_replaces_its_copy_after_the_undelete_time(v
     assert_int_equal(copy_end(), 6);
 }
 
+static void a_takeover_supersedes_the_whole_copy_of_the_other_history(void **state)
+{
+    (void)set_up_local(state);
+    send_records(4);
+    configure(CONFIG_TOPIC, "remote.backup.enable", "true");
+    wait_ns(EXPOSED_NS);
+    kill_all();
+    make_twin(TWIN_CLONED); /* it only holds the copies */
+    start_all();
+    send_records(6);
+    kill_all(); /* new leaders make a copy at once */
+    start_all();
+    assert_int_equal(copy_end(), 10);
+    put_back();
+    start_all();
+    send_records(1);
+    assert_true(request(TIER_CLAIM));
+    assert_int_equal(copy_end(), 5);
+}
+
 static void whole_copies_outlast_pruning_and_a_purge_in_the_grace_period(void **state)
 {
     struct delete_topics_request_topics topic = {.topic_id = site.id};
@@ -894,6 +914,7 @@ int main(void)
         EMPTIED_TEST(a_guest_is_told_how_to_claim_a_full_store),
         TEST(a_long_repair_outlasts_refused_requests),
         TEST(tidying_looks_only_at_recent_claims),
+        cmocka_unit_test_teardown(a_takeover_supersedes_the_whole_copy_of_the_other_history, tear_down_both),
         cmocka_unit_test_teardown(a_new_bucket_gets_the_whole_copies_at_once, tear_down_both),
         cmocka_unit_test_teardown(without_claims_a_newer_backup_exposes_a_copy, tear_down_both),
         cmocka_unit_test_teardown(replacing_the_controller_during_an_outage_keeps_the_owner, tear_down_both),
