@@ -101,6 +101,7 @@ static void listing_add_note(struct claim_listing *listing, const char *note)
 static void listing_add_claim(struct claim_listing *listing, struct store_claim claim)
 {
     listing->found.newest = claim;
+    listing->found.previous |= claim.number == listing->own.number - 1;
     if (claim.number == listing->own.number && claim.nonce == listing->own.nonce) {
         listing->found.own = true;
     } else if (claim.number >= listing->own.number) {

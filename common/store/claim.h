@@ -19,6 +19,7 @@ struct store_claims {
     struct store_claim newest;
     bool own;       /* the caller's claim is there */
     bool foreign;   /* so is another one with the same or a higher number */
+    bool previous;  /* so is the one before the caller's */
     bool contested; /* the series of the newest claim is */
     bool disputed;  /* a guest whose own claims are of that series has left a note */
 };

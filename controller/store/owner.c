@@ -341,6 +341,12 @@ static void step_without_rival(struct owner_step *step)
         }
         return;
     }
+    /* A store that has lost the last claim was rolled back or exchanged, and may lack other objects too. */
+    if (term->proven && !check->full && !check->claims.previous && next->claim.number == term->verified.number + 1 &&
+        term->verified.number > 0 && next->generation == check->ownership.generation) {
+        next->generation++;
+        next->accepts_loss = false;
+    }
     if (!check->full) {
         term->verified = next->claim; /* else no new claim may follow, because this number would be skipped */
     }

@@ -394,6 +394,18 @@ static void a_drill_serves_a_tiered_partition_whose_only_replica_is_empty(void *
     assert_int_equal(peek_high_watermark(twin.cluster, id, 0), 5);
 }
 
+static void a_store_that_is_rolled_back_is_compared_without_a_request(void **state)
+{
+    (void)state;
+    lose_object(STORE_KIND_DATA, 2);
+    wait_ns(EXPOSED_NS);
+    assert_int_equal(ownership_of(site.cluster).generation, 0);
+    lose_folder(CLUSTER_ID "/cluster/claim/");
+    wait_ns(EXPOSED_NS);
+    expect_loss(4, 8, 12);
+    assert_false(ownership_of(site.cluster).accepts_loss);
+}
+
 static void a_lost_marker_returns_by_itself(void **state)
 {
     (void)state;
@@ -893,6 +905,7 @@ int main(void)
         TEST(nodes_stop_uploading_when_the_claim_is_not_renewed),
         TEST(a_copy_that_is_put_back_serves_and_takes_over),
         TEST(a_drill_serves_a_tiered_partition_whose_only_replica_is_empty),
+        TEST(a_store_that_is_rolled_back_is_compared_without_a_request),
         TEST(a_lost_marker_returns_by_itself),
         TEST(a_repair_writes_the_marker_into_a_store_that_has_only_records),
         TEST(a_new_bucket_gets_the_local_records_again),
