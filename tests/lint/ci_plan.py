@@ -4,12 +4,14 @@
     tests/lint/ci_plan.py          prints the base commit (`-` if there is none), then the chosen parts, on one line
     tests/lint/ci_plan.py --all    prints all occasional parts
 
-A part runs if one of its inputs differs from the base. If that selects none, the hash of HEAD selects one. Without a
-base, as in a shallow clone, all run. The base is CHECK_BASE; or the commit where HEAD left its upstream branch or
-origin/main; or, if HEAD has no commits of its own, the last commit before the newest SERIES_HOURS of its
-history.
+A part is due if one of its inputs differs from the base. If none is, the hash of HEAD selects one. Without a base, as
+in a shallow clone, all are due. The cheapest of them run, up to BUDGET_SECONDS, and standard error names the others.
+
+The base is CHECK_BASE; or the commit where HEAD left its upstream branch or origin/main; or, if HEAD has no commits of
+its own, the last commit before the newest SERIES_HOURS of its history.
 """
 import fnmatch
+import itertools
 import os
 import subprocess
 import sys
@@ -45,6 +47,11 @@ INPUTS = {
     "s3": ("common/store/*", "common/runtime/store*", "*/store_config.*", "tests/conformance/stores.py",
            "tests/conformance/tier*", "deploy/conda_forge.sh"),
 }
+# Rough seconds of CPU time that each part adds to a run, and how many keep a run on two cores within 35 minutes.
+COST_SECONDS = {"recipe": 30, "archive": 60, "s3": 60, "libraries": 100, "upgrade": 150, "container": 200,
+                "mirroring": 200, "arm64": 250, "debian13": 250, "sweeps": 250, "tools": 300, "install": 350,
+                "release": 450, "clang": 500}
+BUDGET_SECONDS = 700
 
 
 def git(*words):
@@ -75,15 +82,25 @@ def choose(changed, commit):
     return parts or [list(INPUTS)[int(commit, 16) % len(INPUTS)]]
 
 
+def affordable(parts: list[str]) -> list[str]:
+    """The cheapest of the parts that fit into the budget together."""
+    ordered = sorted(parts, key=COST_SECONDS.__getitem__)
+    totals = itertools.accumulate(COST_SECONDS[part] for part in ordered)
+    return [part for part, total in zip(ordered, totals, strict=True) if total <= BUDGET_SECONDS]
+
+
 def main(arguments):
     if arguments == ["--all"]:
         print(*INPUTS)
     elif arguments:
         sys.exit(__doc__)
-    elif base := find_base():
-        print(base, *choose(changed_files(base), git("rev-parse", "HEAD")))
     else:
-        print("-", *INPUTS)
+        base = find_base()
+        due = choose(changed_files(base), git("rev-parse", "HEAD")) if base else list(INPUTS)
+        chosen = affordable(due)
+        print(base or "-", *chosen)
+        if left := [part for part in due if part not in chosen]:
+            print("due, but over the time budget; run them yourself: ./check", *left, file=sys.stderr)
 
 
 if __name__ == "__main__":

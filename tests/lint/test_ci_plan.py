@@ -21,6 +21,11 @@ class Choice(unittest.TestCase):
         chosen = [ci_plan.choose(changed, f"{number:x}") for number in range(len(ci_plan.INPUTS))]
         self.assertEqual(chosen, [[part] for part in ci_plan.INPUTS])
 
+    def test_the_cheapest_parts_fill_the_budget(self):
+        self.assertEqual(ci_plan.affordable(["clang", "release", "s3"]), ["s3", "release"])
+        for part in ci_plan.INPUTS:
+            self.assertEqual(ci_plan.affordable([part]), [part])
+
     def test_every_input_exists(self):
         files = list(tools.all_files())
         for patterns in ci_plan.INPUTS.values():
