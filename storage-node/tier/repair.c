@@ -30,6 +30,7 @@ struct salvage {
     struct buffer missing;     /* likewise: those of the committed manifest that do not, in their order */
     struct buffer epochs;      /* of struct manifest_epoch, in any order */
     bool incomplete;           /* the committed manifest leads to something that is missing or damaged */
+    bool lost_page;            /* so nothing names the objects of its offsets */
     int64_t expired_end;       /* the start of the store's newest manifest, if that was read */
     int64_t end;               /* of the new manifest */
 };
@@ -105,7 +106,7 @@ static enum status salvage_take_manifest(struct salvage *salvage, const struct m
         if (status == STATUS_OK) {
             status = salvage_take_list(salvage, &page, manifest->pages.entries[i].base_offset);
         } else if (repair_may_help(status)) {
-            salvage->incomplete = true;
+            salvage->incomplete = salvage->lost_page = true;
             status = STATUS_OK;
         }
         object_list_deinit(&page);
@@ -144,7 +145,20 @@ static enum status salvage_take_described(struct salvage *salvage)
 
 /* --- other objects --- */
 
-/* Completes `entry` from the whole object, and notes its epochs. False: it is damaged. */
+/* Whether the committed manifest has another leader epoch at the batch's offset, as it has for a former owner's. The
+ * markers and the empty batch of a gap were made up by a repair, and show nothing. */
+static bool salvage_batch_is_foreign(const struct salvage *salvage, const struct batch_header *header)
+{
+    const struct revision *revision = salvage->revision;
+    const int32_t epoch = revision->loaded && header->base_offset >= revision->manifest.start_offset
+                              ? manifest_epoch_of(&revision->manifest, header->base_offset)
+                              : -1;
+
+    return epoch >= 0 && !header->control && header->record_count > 0 && header->partition_leader_epoch >= 0 &&
+           header->partition_leader_epoch != epoch;
+}
+
+/* Completes `entry` from the whole object, and notes its epochs. False: it is damaged, or of another history. */
 static bool salvage_describe(struct salvage *salvage, struct bytes object, struct object_entry *entry)
 {
     struct manifest_epoch last = {.epoch = -1};
@@ -155,6 +169,9 @@ static bool salvage_describe(struct salvage *salvage, struct bytes object, struc
 
     while (batch_next(&rest, &batch) == STATUS_OK && batch_header_read(batch, &header) == STATUS_OK &&
            batch_crc_matches(batch)) {
+        if (salvage_batch_is_foreign(salvage, &header)) {
+            return false;
+        }
         if (header.partition_leader_epoch > last.epoch) {
             last = (struct manifest_epoch){header.partition_leader_epoch, header.base_offset};
             buffer_append(&salvage->epochs, &last, sizeof(last));
@@ -339,7 +356,7 @@ static enum status salvage_judge(const struct salvage *salvage)
     }
     if (repair->lost_offsets == 0 && salvage->end == base->end_offset && found.objects.count > 0 &&
         found.objects.entries[0].base_offset <= base->start_offset && manifest_bytes(&found) != (uint64_t)base->bytes &&
-        !salvage->revision->loaded) {
+        (!salvage->revision->loaded || salvage->lost_page)) {
         return store_fail(salvage->call, STATUS_CORRUPT,
                           "the store lacks the manifest, and the objects have another size than was uploaded, so they "
                           "may be another cluster's; millrace store repair --accept-loss uses them");
@@ -504,7 +521,7 @@ static enum status salvage_run(struct salvage *salvage)
     if (status == STATUS_OK) {
         return salvage_rebuild(salvage);
     }
-    return salvage->revision->loaded ? STATUS_OK : status;
+    return salvage->revision->loaded && salvage->repair->lost_offsets > 0 ? STATUS_OK : status;
 }
 
 enum status repair_run(struct repair *repair, struct store *store, struct store_call *call)

@@ -6,6 +6,7 @@
 #include "controller/store/backups.h"
 #include "storage-node/backup/backups.h"
 #include "tests/sim/tests/tiering_rig.h"
+#include "tests/sim/thresholds.h"
 #include "tests/sim/tier/twin.h"
 #include "tests/sim/world/disk.h"
 #include "tests/sim/world/file_system.h"
@@ -502,6 +503,34 @@ static void a_repair_does_not_fill_a_gap_with_the_former_owners_records(void **s
     expect_loss(4, 12, 16);
 }
 
+static void a_lost_page_is_not_rebuilt_from_the_former_owners_objects(void **state)
+{
+    thresholds_begin(1, "store.page_objects"); /* at most 6 */
+    (void)set_up_offloaded(state);
+    kill_all();
+    make_twin(TWIN_CLONED); /* it only holds the copies */
+    start_all();
+    for (int i = 0; i < 2; i++) {
+        produce(&site.rig, 0, 2, 0); /* in one batch, so the size differs */
+        wait_ns(SETTLE_NS);
+    }
+    put_back();
+    start_all();
+    assert_true(request(TIER_CLAIM));
+    for (int i = 0; i < 7; i++) {
+        offload(4);
+    }
+    const struct store_location location = home();
+    const struct tier_pointer before = pointer();
+
+    assert_true(objects("page") > 0);
+    lose_folder(store_folder_of_kind(&location, STORE_KIND_PAGE).text);
+    assert_true(request(TIER_REPAIR));
+    thresholds_end();
+    expect_loss(0, 0, 0);
+    assert_int_equal(pointer().bytes, before.bytes);
+}
+
 static void objects_after_a_missing_one_stay_until_they_are_replaced(void **state)
 {
     (void)state;
@@ -927,6 +956,7 @@ int main(void)
         EMPTIED_TEST(a_guest_is_told_how_to_claim_a_full_store),
         TEST(a_long_repair_outlasts_refused_requests),
         TEST(tidying_looks_only_at_recent_claims),
+        cmocka_unit_test_teardown(a_lost_page_is_not_rebuilt_from_the_former_owners_objects, tear_down_both),
         cmocka_unit_test_teardown(a_takeover_supersedes_the_whole_copy_of_the_other_history, tear_down_both),
         cmocka_unit_test_teardown(a_new_bucket_gets_the_whole_copies_at_once, tear_down_both),
         cmocka_unit_test_teardown(without_claims_a_newer_backup_exposes_a_copy, tear_down_both),
