@@ -130,7 +130,8 @@ static bool store_await_controller(struct store_run *run)
     bool done = false;
     bool refused = false;
 
-    cli_note("waiting for the controller and the leaders, which go on if you interrupt this");
+    cli_note("waiting for the controller and the leaders, which go on if you interrupt this%s",
+             run->operation == TIER_FORCE_REPAIR ? "; a repair without --accept-loss then withdraws the consent" : "");
     while (!done && !session_is_past(session, end_ns)) {
         struct reply reply;
 

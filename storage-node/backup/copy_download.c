@@ -237,6 +237,10 @@ static void download_done(struct store_task *task, enum status status)
     if (download->backups->stopping) {
         download_free(download);
     } else if (status != STATUS_OK) {
+        if (status == STATUS_NOT_FOUND) {
+            (void)!store_fail(&task->call, status, "%s; if the original runs, it has replaced that copy: restore again",
+                              task->call.problem);
+        }
         download_fail(download, task->call.problem);
     } else if (partition != NULL && partition->state == PARTITION_ONLINE && !partition->held &&
                partition->role.leader_id < 0 && partition_log_end_offset(partition->log) == download->offset) {
