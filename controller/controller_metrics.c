@@ -189,13 +189,16 @@ static void write_raft(const struct controller_metrics *metrics, struct expositi
 static void write_store(const struct controller_metrics *metrics, struct exposition *out)
 {
     exposition_family(out, METRIC_GAUGE, "millrace_store_backup_age_seconds",
-                      "Time since the last backup of the metadata to the store; active controller only.");
+                      "Time since the last backup of the metadata, or the election; active controller only.");
     if (metrics->backup_age_ms >= 0) {
         exposition_number(out, NULL, 0, (double)metrics->backup_age_ms / 1000);
     }
     exposition_family(out, METRIC_COUNTER, "millrace_store_backup_failures_total",
                       "Backups of the metadata to the store that failed.");
     exposition_count(out, NULL, 0, metrics->backup_failures);
+    exposition_family(out, METRIC_GAUGE, "millrace_store_backup_unconfirmed",
+                      "1 if this controller is active, and its last backup failed or it has yet to make one.");
+    exposition_count(out, NULL, 0, metrics->backup_unconfirmed);
 }
 
 void controller_metrics_write(const struct controller_metrics *metrics, struct exposition *out)

@@ -20,6 +20,7 @@ struct controller_metrics {
     bool has_store;
     int64_t backup_age_ms; /* of the metadata's backup to the store; -1: this controller makes none */
     uint64_t backup_failures;
+    bool backup_unconfirmed;
     double commit_seconds;   /* recent average time to commit a batch */
     double entries_a_second; /* recent growth rate of the Raft log */
     struct rpc_server_stats server;

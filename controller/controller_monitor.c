@@ -66,6 +66,7 @@ static void monitor_gather(struct handoff *handoff)
     metrics->has_store = keeper != NULL;
     metrics->backup_age_ms = store.backup_age_ms;
     metrics->backup_failures = store.backup_failures;
+    metrics->backup_unconfirmed = store.backup_age_ms >= 0 && (!store.backed_up || store.backup_error != NULL);
     rpc_server_stats_get(server, &metrics->server);
     memcpy(metrics->tallies, rpc_server_tallies(server), metrics->route_count * sizeof(*metrics->tallies));
     handoff_give(handoff);

@@ -239,6 +239,12 @@ static const struct rule rules[] = {
     {"MillraceStoreBackupStale", "millrace_store_backup_age_seconds > 1800 or millrace_store_copy_age_seconds > 10800",
      "1m", "warning", "a backup by {{ $labels.instance }} to the store is {{ $value | humanizeDuration }} old",
      STORE_REMEDY},
+    /* An election resets the ages, and a new leader that cannot claim the store counts no failures. So this rule
+     * spans all servers, and the gap between two leaders. */
+    {"MillraceStoreBackupFailing",
+     "max(max_over_time(millrace_store_backup_unconfirmed[2m]) or "
+     "max_over_time(millrace_store_copies_unconfirmed[2m])) > 0",
+     "30m", "warning", "backups to the store keep failing, or do not finish", STORE_REMEDY " --production"},
 };
 
 static void write_rule_json(struct json_writer *json, const struct rule *rule)

@@ -89,9 +89,8 @@ struct backups_status backups_status(const struct backups *backups)
 
     for (size_t i = 0; i < ARRAY_COUNT(backups->schedules); i++) {
         const struct copy_schedule *schedule = &backups->schedules[i];
-        const int64_t age_ms = copy_schedule_age_ms(schedule);
 
-        status.copy_age_ms = age_ms > status.copy_age_ms ? age_ms : status.copy_age_ms;
+        copy_schedule_measure(schedule, &status);
         status.error = schedule->failing > 0 ? schedule->error : status.error;
     }
     if (status.downloading > 0 && backups->downloads.error[0] != '\0') {

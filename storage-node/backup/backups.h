@@ -24,6 +24,7 @@ struct backups_status {
     /* The longest time since a partition that the shard leads was last known to be fully copied, or since the shard has
      * led it; -1: it leads none that is copied. */
     int64_t copy_age_ms;
+    uint64_t unconfirmed; /* of those partitions: not copied since the shard has led them, or the last copy failed */
     uint64_t failures;    /* of copies and downloads, since the process started */
     uint64_t downloading; /* partitions, including those that wait */
     const char *error;    /* of a copy or download that has not succeeded since; NULL: none. Borrowed for the turn */

@@ -77,8 +77,8 @@ void copy_schedule_init(struct copy_schedule *schedule, struct backups *backups,
 void copy_schedule_begin(struct copy_schedule *schedule);
 void copy_schedule_stop(struct copy_schedule *schedule);
 void copy_schedule_deinit(struct copy_schedule *schedule);
-/* As copy_age_ms of struct backups_status. */
-int64_t copy_schedule_age_ms(const struct copy_schedule *schedule);
+/* Includes the schedule's partitions in `copy_age_ms` and `unconfirmed`. */
+void copy_schedule_measure(const struct copy_schedule *schedule, struct backups_status *status);
 
 struct copy_downloads {
     struct map all;      /* of struct copy_download */

@@ -315,17 +315,18 @@ void copy_schedule_deinit(struct copy_schedule *schedule)
     map_deinit(&schedule->targets);
 }
 
-int64_t copy_schedule_age_ms(const struct copy_schedule *schedule)
+void copy_schedule_measure(const struct copy_schedule *schedule, struct backups_status *status)
 {
     const uint64_t now_ns = env_now_ns(schedule->backups->shard->env);
     const struct copy_target *target;
-    int64_t oldest_ms = -1;
     size_t at = 0;
 
     while ((target = map_next(&schedule->targets, &at)) != NULL) {
         const int64_t age_ms = (int64_t)((now_ns - target->whole_ns) / NS_PER_MS);
 
-        oldest_ms = !target->erase && age_ms > oldest_ms ? age_ms : oldest_ms;
+        if (!target->erase) {
+            status->copy_age_ms = age_ms > status->copy_age_ms ? age_ms : status->copy_age_ms;
+            status->unconfirmed += !target->stored || target->failing;
+        }
     }
-    return oldest_ms;
 }

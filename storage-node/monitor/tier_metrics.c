@@ -9,13 +9,16 @@ void tier_snapshot_take(struct tier_snapshot *snapshot, const struct shard *shar
     if (shard->service->store == NULL) {
         return;
     }
+    const struct backups_status copies = backups_status(shard->backups);
+
     snapshot->configured = true;
     snapshot->usable = tier_readable_store(shard) != NULL && tier_store_problem(shard) == NULL;
     snapshot->uploads = tier_read_counters(shard);
     snapshot->cache = tier_cache_counts(shard->replicas.host.remote);
     snapshot->store = store_read_counters(shard->service->store);
-    snapshot->copy_age_ms = backups_status(shard->backups).copy_age_ms;
-    snapshot->copy_failures = backups_status(shard->backups).failures;
+    snapshot->copy_age_ms = copies.copy_age_ms;
+    snapshot->copy_failures = copies.failures;
+    snapshot->copies_unconfirmed = copies.unconfirmed;
 }
 
 void tier_snapshot_add(struct tier_snapshot *total, const struct tier_snapshot *loop)
@@ -36,6 +39,7 @@ void tier_snapshot_add(struct tier_snapshot *total, const struct tier_snapshot *
     total->cache.damaged += loop->cache.damaged;
     total->copy_age_ms = loop->copy_age_ms > total->copy_age_ms ? loop->copy_age_ms : total->copy_age_ms;
     total->copy_failures += loop->copy_failures;
+    total->copies_unconfirmed += loop->copies_unconfirmed;
 }
 
 static void write_tier_gauges(const struct tier_snapshot *total, struct exposition *out)
@@ -55,7 +59,8 @@ static void write_tier_gauges(const struct tier_snapshot *total, struct expositi
          total->led.pending_age_ms, true},
         {"millrace_tier_overdue_partitions", "Partitions led by this node whose next upload is long overdue.",
          total->led.overdue, false},
-        {"millrace_store_copy_age_seconds", "Age of the oldest whole copy among the partitions that this node leads.",
+        {"millrace_store_copy_age_seconds",
+         "Age of the oldest whole copy among the partitions that this node leads; an election resets it.",
          total->copy_age_ms, true},
     };
 
@@ -113,6 +118,9 @@ void tier_metrics_write(const struct tier_snapshot *total, struct exposition *ou
          "Operations that failed because credentials for the store were missing or refused.", total->store.denied},
         {METRIC_COUNTER, "millrace_store_copy_failures_total", "Whole copies of partitions that failed.",
          total->copy_failures},
+        {METRIC_GAUGE, "millrace_store_copies_unconfirmed",
+         "Partitions whose last whole copy failed, or that this node has yet to copy as their leader.",
+         total->copies_unconfirmed},
     };
 
     if (!total->configured) {

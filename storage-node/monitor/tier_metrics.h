@@ -19,6 +19,7 @@ struct tier_snapshot {
     struct store_counters store; /* of the whole node */
     int64_t copy_age_ms;         /* -1: the loop leads no partition that is copied whole */
     uint64_t copy_failures;
+    uint64_t copies_unconfirmed;
 };
 
 /* On the shard's loop. Sets all but `led`, which the walk over the partitions adds up. */
