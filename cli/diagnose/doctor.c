@@ -193,8 +193,12 @@ static void check_state(struct doctor *doctor, struct member *member)
                          "it does not report its clock, certificate and limits: it is not Millrace, or is older");
         }
         for (int32_t i = 0; i < body->problems_count; i++) {
-            findings_add(findings, body->problems[i].severity == PROBLEM_NOTICE ? SEVERITY_WARNING : SEVERITY_ERROR,
-                         "server_problem", NULL, "%.*s", STRING_ARGS(body->problems[i].message));
+            const bool error = body->problems[i].severity != PROBLEM_NOTICE ||
+                               (arguments_has(&doctor->cli->arguments, "production") &&
+                                production_rejects_notice(body->problems[i].name));
+
+            findings_add(findings, error ? SEVERITY_ERROR : SEVERITY_WARNING, "server_problem", NULL, "%.*s",
+                         STRING_ARGS(body->problems[i].message));
         }
         if (denied) {
             findings_add(findings, SEVERITY_UNCHECKED, "access", NULL,

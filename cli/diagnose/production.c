@@ -3,6 +3,7 @@
 
 #include "cli/client/configs.h"
 #include "cli/diagnose/production_rules.h"
+#include "common/acl/acl.h"
 #include "common/config/addresses.h"
 #include "common/wire/error.h"
 
@@ -10,11 +11,13 @@
 
 #define TOPICS_PER_REQUEST 500
 
-enum topic_key { KEY_MIN_ISR, KEY_DURABILITY, KEY_UNCLEAN, KEY_BACKUP, KEY_TIERED, KEY_DISABLED, KEY_LAG, KEY_COUNT };
+enum topic_key {
+    KEY_MIN_ISR, KEY_DURABILITY, KEY_UNCLEAN, KEY_BACKUP, KEY_TIERED, KEY_DISABLED, KEY_LAG_MS, KEY_LAG_BYTES, KEY_COUNT
+};
 
 static const char *const topic_keys[KEY_COUNT] = {
     "min.insync.replicas",   "durability",              "unclean.leader.election.enable", "remote.backup.enable",
-    "remote.storage.enable", "remote.log.copy.disable", "remote.copy.lag.ms"};
+    "remote.storage.enable", "remote.log.copy.disable", "remote.copy.lag.ms",             "remote.copy.lag.bytes"};
 
 bool production_options_valid(const struct cli *cli)
 {
@@ -70,7 +73,7 @@ static void read_topic_configs(const struct describe_configs_response_results *r
     topic->unclean_election = string_is(values[KEY_UNCLEAN], "true");
     topic->copied = string_is(values[KEY_BACKUP], "true");
     topic->uploaded = string_is(values[KEY_TIERED], "true") && string_is(values[KEY_DISABLED], "false") &&
-                      string_is(values[KEY_LAG], "0");
+                      (string_is(values[KEY_LAG_MS], "0") || string_is(values[KEY_LAG_BYTES], "0"));
 }
 
 static int topic_order(const void *a, const void *b)
@@ -130,6 +133,21 @@ static void fetch_topics(struct server *node, struct arena *arena, struct produc
     }
 }
 
+/* The result borrows `reply`. A cluster without an authorizer lists none. */
+static const struct describe_acls_response *fetch_public_acls(struct server *node, struct reply *reply)
+{
+    const struct describe_acls_request request = {.resource_type_filter = ACL_RESOURCE_ANY,
+                                                  .pattern_type_filter = ACL_PATTERN_ANY,
+                                                  .principal_filter = ACL_EVERY_PRINCIPAL,
+                                                  .host_filter = ACL_WILDCARD,
+                                                  .operation = ACL_OPERATION_ANY,
+                                                  .permission_type = ACL_ALLOW};
+    const struct describe_acls_response *body = server_query(node, API_DESCRIBE_ACLS, &request, reply);
+
+    return body != NULL && (body->error_code == ERROR_NONE || body->error_code == ERROR_SECURITY_DISABLED) ? body
+                                                                                                           : NULL;
+}
+
 void production_check(struct session *session, const struct inventory *inventory, struct server *node,
                       struct findings *findings)
 {
@@ -140,6 +158,7 @@ void production_check(struct session *session, const struct inventory *inventory
                                      .server_count = inventory->count,
                                      .now_ms = env_wall_ms(session->env),
                                      .exceptions = arena_need(arena, arguments->option_count + 1, sizeof(char *))};
+    struct reply acls = {.done = false};
     size_t at = 0;
 
     for (const char *text; (text = arguments_next(arguments, "accept", &at)) != NULL;) {
@@ -150,8 +169,10 @@ void production_check(struct session *session, const struct inventory *inventory
     }
     if (node != NULL) {
         fetch_topics(node, arena, &facts, &replies[inventory->count]);
+        facts.public_acls = fetch_public_acls(node, &acls);
     }
     production_judge(findings, &facts);
+    reply_deinit(&acls);
     for (size_t i = 0; i <= inventory->count; i++) {
         reply_deinit(&replies[i]);
     }

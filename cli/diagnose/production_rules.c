@@ -1,6 +1,7 @@
 /* See production_rules.h. */
 #include "cli/diagnose/production_rules.h"
 
+#include "common/acl/acl.h"
 #include "common/base/integers.h"
 #include "common/tier/copies.h"
 
@@ -16,7 +17,7 @@
 #define BACKUP_GRACE_MS 60000
 
 /* The kinds of facts that can be incomplete. */
-enum { OF_SERVERS = 1, OF_TOPICS = 2, OF_ACTIVE = 4 };
+enum { OF_SERVERS = 1, OF_TOPICS = 2, OF_ACTIVE = 4, OF_ACLS = 8 };
 
 static const struct check {
     const char *name;
@@ -32,7 +33,7 @@ static const struct check {
     {"racks", OF_SERVERS | OF_TOPICS, "every replicated partition survives the loss of a rack"},
     {"hosts", OF_SERVERS, "no host has nodes of several racks"},
     {"authentication", OF_SERVERS, "all listeners authenticate their clients"},
-    {"acls", OF_SERVERS, "all servers enforce ACLs"},
+    {"acls", OF_SERVERS | OF_ACLS, "all servers enforce ACLs, and none opens the cluster or all topics to every user"},
     {"tls", OF_SERVERS, "all listeners use TLS"},
     {"certificate", OF_SERVERS, "no certificate expires within 30 days"},
     {"backup", OF_SERVERS | OF_TOPICS | OF_ACTIVE, "the store has recent backups of the metadata and group offsets"},
@@ -42,13 +43,13 @@ static const struct check {
 };
 
 enum rule_id {
-    SERVER_SILENT, SERVER_UNDESCRIBED, ROLE_UNLISTED, ACTIVE_UNKNOWN, TOPICS_UNLISTED, TOPIC_UNDESCRIBED,
+    SERVER_SILENT, SERVER_UNDESCRIBED, ROLE_UNLISTED, ACTIVE_UNKNOWN, TOPICS_UNLISTED, TOPIC_UNDESCRIBED, ACLS_UNLISTED,
     FEW_CONTROLLERS, CONTROLLERS_TOGETHER,
-    FEW_NODES, DEFAULT_FACTOR, INTERNAL_FACTOR, TOPIC_FACTOR, TOPIC_OUT_OF_SYNC,
+    FEW_NODES, DEFAULT_FACTOR, DEFAULT_FACTOR_HIGH, INTERNAL_FACTOR, TOPIC_FACTOR, TOPIC_OUT_OF_SYNC,
     DEFAULT_MIN_ISR, INTERNAL_MIN_ISR, TOPIC_MIN_ISR_LOW, TOPIC_MIN_ISR_HIGH,
     DEFAULT_DURABILITY, TOPIC_DURABILITY, DEFAULT_UNCLEAN, TOPIC_UNCLEAN,
     NO_RACK, FEW_RACKS, TOPIC_PLACEMENT, SHARED_HOST,
-    ANONYMOUS, PRESUMES_MEMBERS, NO_AUTHORIZER, ALLOWS_EVERYONE, PLAINTEXT, EXPIRES,
+    ANONYMOUS, PRESUMES_MEMBERS, NO_AUTHORIZER, ALLOWS_EVERYONE, PUBLIC_ACL, PLAINTEXT, EXPIRES,
     NO_STORE, METADATA_BACKUP, OFFSETS_BACKUP, TOPIC_UNCOVERED, TOPIC_COPIES,
     NO_HTTP, HTTP_LOOPBACK, NOT_SCRAPED,
     RULE_COUNT
@@ -72,12 +73,15 @@ static const struct rule {
     [TOPICS_UNLISTED] = {NULL, "the list may be incomplete",
                          "use a user with Describe on all topics; try again if topics were just created or deleted"},
     [TOPIC_UNDESCRIBED] = {NULL, "the settings are not reported", "use a user with DescribeConfigs on all topics"},
+    [ACLS_UNLISTED] = {NULL, "they could not be listed", "use a user with Describe on the cluster"},
     [FEW_CONTROLLERS] = {"controllers", "fewer than 3 voters", "start more controllers, then: millrace quorum add ID"},
     [CONTROLLERS_TOGETHER] = {"controllers", "the loss of their host or rack leaves no majority",
                               "run each controller on its own machine, in its own rack"},
     [FEW_NODES] = {"replicas", "fewer than 3 are registered", "start more nodes"},
     [DEFAULT_FACTOR] = {"replicas", "new topics get fewer than 3 replicas",
                         "set default.replication.factor=3 in every server's file"},
+    [DEFAULT_FACTOR_HIGH] = {"replicas", "new topics need more replicas than there are nodes",
+                             "start more nodes, or set default.replication.factor=3 in every server's file"},
     [INTERNAL_FACTOR] = {"replicas", "internal topics get fewer than 3 replicas",
                          "remove offsets.topic.replication.factor, transaction.state.log.replication.factor and "
                          "share.coordinator.state.topic.replication.factor from the file"},
@@ -89,7 +93,7 @@ static const struct rule {
                          "set min.insync.replicas=2 in every server's file and in any dynamic setting"},
     [INTERNAL_MIN_ISR] = {"min_isr", "min.insync.replicas of internal topics is 1, or not below their factor",
                           "remove transaction.state.log.min.isr and share.coordinator.state.topic.min.isr from the "
-                          "file"},
+                          "file, and set min.insync.replicas=2"},
     [TOPIC_MIN_ISR_LOW] = {"min_isr", "min.insync.replicas is 1, so an acknowledged record can be on one disk only",
                            "millrace config set topic TOPIC min.insync.replicas=2"},
     [TOPIC_MIN_ISR_HIGH] = {"min_isr", "min.insync.replicas requires all replicas, so the loss of a node stops writes",
@@ -115,6 +119,8 @@ static const struct rule {
                        "set authorizer.class.name and super.users in every server's file, as docs/acls.md describes"},
     [ALLOWS_EVERYONE] = {"acls", "everybody may use a resource that has no ACL",
                          "add the ACLs, then remove allow.everyone.if.no.acl.found from every server's file"},
+    [PUBLIC_ACL] = {"acls", "an ACL allows this to every user",
+                    "give the users their own ACLs, then: millrace acl rm '*' OPERATION RESOURCE"},
     [PLAINTEXT] = {"tls", "traffic is not encrypted",
                    "use SASL_SSL or SSL in listener.security.protocol.map; for HTTP set http.ssl.enable=true"},
     [EXPIRES] = {"certificate", "the certificate has less than 30 days left",
@@ -332,6 +338,7 @@ static void judge_setup(struct verdict *verdict, const struct production_server 
     const bool node = !server->controller;
     const bool broken[RULE_COUNT] = {
         [DEFAULT_FACTOR] = setup->replication_factor < REPLICAS_MIN,
+        [DEFAULT_FACTOR_HIGH] = setup->replication_factor > int64_max(setup->node_count, REPLICAS_MIN),
         [INTERNAL_FACTOR] = node && setup->internal_factor < REPLICAS_MIN,
         [DEFAULT_MIN_ISR] = min_isr_is_unsafe(setup->min_insync_replicas, setup->replication_factor),
         [INTERNAL_MIN_ISR] = node && min_isr_is_unsafe(setup->internal_min_isr, setup->internal_factor),
@@ -448,6 +455,26 @@ static void judge_servers(struct verdict *verdict)
     judge_nodes(verdict, nodes);
 }
 
+/* --- ACLs --- */
+
+/* Rights that only describe, and rights on named topics, are taken as deliberate. */
+static void judge_public_acls(struct verdict *verdict, const struct describe_acls_response_resources *resource)
+{
+    const bool cluster = resource->resource_type == ACL_CLUSTER;
+    const bool all_topics = resource->resource_type == ACL_TOPIC && resource->pattern_type == ACL_LITERAL &&
+                            string_equal(resource->resource_name, ACL_WILDCARD);
+
+    for (int32_t i = 0; (cluster || all_topics) && i < resource->acls_count; i++) {
+        const int8_t operation = resource->acls[i].operation;
+        const char *key = acl_operation_name(operation);
+
+        if (operation != ACL_DESCRIBE && operation != ACL_DESCRIBE_CONFIGS && operation != ACL_IDEMPOTENT_WRITE) {
+            flag(verdict, PUBLIC_ACL,
+                 arena_format(verdict->arena, "%s on %s", key, cluster ? "cluster" : "topic:*").data, key);
+        }
+    }
+}
+
 /* --- findings --- */
 
 /* Frees the subjects' text. */
@@ -491,6 +518,12 @@ void production_judge(struct findings *findings, const struct production_facts *
 
     verdict.exception_used = arena_need(verdict.arena, facts->exception_count + 1, sizeof(bool));
     judge_servers(&verdict);
+    if (facts->public_acls == NULL) {
+        flag_unknown(&verdict, OF_ACLS, ACLS_UNLISTED, "ACLs");
+    }
+    for (int32_t i = 0; facts->public_acls != NULL && i < facts->public_acls->resources_count; i++) {
+        judge_public_acls(&verdict, &facts->public_acls->resources[i]);
+    }
     for (size_t i = 0; i < facts->topic_count; i++) {
         judge_topic(&verdict, &facts->topics[i]);
     }
@@ -506,6 +539,12 @@ void production_judge(struct findings *findings, const struct production_facts *
                          "--accept %s covers nothing", facts->exceptions[i]);
         }
     }
+}
+
+bool production_rejects_notice(struct string name)
+{
+    /* Both fill the disks until somebody acts. A guest also makes no backups, however recent its last one is. */
+    return string_is(name, "store_not_owned") || string_is(name, "deletion_paused");
 }
 
 size_t production_unchecked(const struct findings *findings)

@@ -6,6 +6,7 @@
 #define CLI_PRODUCTION_RULES_H
 
 #include "cli/diagnose/findings.h"
+#include "wire/describe_acls.h"
 #include "wire/metadata.h"
 
 struct production_server {
@@ -36,10 +37,11 @@ struct production_facts {
     struct production_topic *topics;
     size_t topic_count;
     int64_t now_ms; /* wall clock */
-    /* "CHECK" or "CHECK:PATTERN". The shell pattern is for the name of a topic or listener. What they cover is
-     * SEVERITY_ACCEPTED instead of an error. They never cover what is unchecked. */
+    /* "CHECK" or "CHECK:PATTERN". The shell pattern is for the name of a topic, a listener or an ACL's operation. What
+     * they cover is SEVERITY_ACCEPTED instead of an error. They never cover what is unchecked. */
     const char **exceptions;
     size_t exception_count;
+    const struct describe_acls_response *public_acls; /* those that allow User:* from any host; NULL: unknown */
 };
 
 /* Whether `text` names a check, and has no empty pattern. */
@@ -47,6 +49,8 @@ bool production_exception_valid(const char *text);
 /* Appends the names of all checks, separated by commas. */
 void production_append_checks(struct buffer *out);
 void production_judge(struct findings *findings, const struct production_facts *facts);
+/* Whether a server's notice of this name (common/rpc/problems.h) is an error in production. */
+bool production_rejects_notice(struct string name);
 /* How many unchecked findings, of these rules or of findings.h, keep the cluster from passing. */
 size_t production_unchecked(const struct findings *findings);
 

@@ -145,6 +145,15 @@ def missing_rights_are_no_pass() -> None:
     assert doctor(*user)["unchecked"]["production"] == "topics;"
 
 
+def leftovers_are_no_pass() -> None:
+    """Of turning ACLs on, and of a restore."""
+    shell("millrace acl add '*' All cluster; millrace acl add '*' Delete 'topic:*' --deny\n"
+          "millrace config set cluster log.deletion.paused=true")
+    errors = doctor()["error"]
+    assert errors["acls"] == "All on cluster;" and "server_problem" in errors, errors
+    shell("millrace acl rm '*' All cluster --yes; millrace config unset cluster log.deletion.paused")
+
+
 def the_recipe_passes_and_survives_a_machine() -> None:
     page = re.search(r"(?s)## Setting up a cluster.*## Starting and stopping.*?\n## ",
                      read(f"{ROOT}/docs/installation.md"))[0]
@@ -169,6 +178,7 @@ def the_recipe_passes_and_survives_a_machine() -> None:
             wait_for("six targets", lambda: len(ask_prometheus("query?query=up%3D%3D1")["result"]) == 6, 1)
             assert ask_prometheus("rules")["groups"]
             missing_rights_are_no_pass()
+            leftovers_are_no_pass()
 
             active = json.loads(HOST.millrace("quorum", "-o", "json").stdout)["leader"]
             lose_under_writes(machines[active - 1])
@@ -193,14 +203,15 @@ def local_cluster(*options: str) -> Iterator[None]:
 
 
 def a_local_cluster_fails() -> None:
-    with local_cluster("--set-controller", "unclean.leader.election.enable=true"):
+    with local_cluster("--set-controller", "unclean.leader.election.enable=true",
+                       "--set", "transaction.state.log.min.isr=3"):
         HOST.millrace("topic", "create", "single", "--replicas", "1", "--config", "durability=memory")
         HOST.millrace("topic", "create", "strict", "--config", "min.insync.replicas=3")
         errors = doctor()["error"]
         assert set(errors) == {"controllers", "replicas", "min_isr", "durability", "unclean_election", "racks", "tls",
                                "authentication", "acls", "backup", "topic_backup", "metrics", "scrapes"}, errors
         assert errors["replicas"] == errors["durability"] == "topic single;", errors
-        assert errors["min_isr"] == "topic strict;", errors
+        assert errors["min_isr"] == "node 1, node 2, node 3;topic strict;", errors
         assert errors["unclean_election"] == "controller 101, controller 102, controller 103;", errors
         found = doctor(*(f"--accept={check}" for check in errors))
         assert (found["accepted"], found["error"], found["unchecked"]) == (errors, {}, {}), found
@@ -209,17 +220,31 @@ def a_local_cluster_fails() -> None:
         assert HOST.millrace("generate", "prometheus").stderr.count("loopback only") == 6
 
 
+def unconfirmed_backups() -> list[int]:
+    """For each server of a local cluster, the gauge that the alert for failing backups reads."""
+    rule = re.search(r"MillraceStoreBackupFailing\n(.*)", HOST.millrace("generate", "alerts").stdout)[1]
+    names = "|".join(re.findall(r"millrace_\w+", rule))
+    targets = re.findall(r"targets: \['(.*)'", HOST.millrace("generate", "prometheus").stdout)
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    pages = "".join(opener.open(f"http://{target}/metrics", timeout=HANG_SECONDS).read().decode() for target in targets)
+    return [int(value) for value in re.findall(rf"(?m)^(?:{names}) (\d+)", pages)]
+
+
 def a_backup_that_is_only_configured_fails() -> None:
     store = HOST.folder("store")
     with local_cluster("--controllers=1", "--nodes=1", "--store", store, "--set=remote.backup.topic.interval.ms=400"):
-        HOST.millrace("topic", "create", "tiered", "--config", "remote.storage.enable=true")
+        HOST.millrace("topic", "create", "tiered", "--config", "remote.storage.enable=true",
+                      "--config", "remote.copy.lag.ms=60000", "--config", "remote.copy.lag.bytes=0")  # no delay
         HOST.millrace("topic", "create", "copied", "--config", "remote.backup.enable=true")
         wait_for("backups", lambda: {"backup", "topic_backup"} <= set(doctor()["ok"]), 0.5)
+        assert unconfirmed_backups() == [0, 0]
         os.rename(store, f"{store}.unmounted")
         HOST.millrace("topic", "create", "late", "--config", "remote.backup.enable=true")
         wait_for("a failed copy",
                  lambda: "store_copy_failed" in HOST.millrace("status", "-o", "json", check=False).stdout)
         assert doctor()["error"]["topic_backup"] == "node 1;"
+        shell("millrace dev down; millrace dev up")  # resets the ages and the counts of failures
+        wait_for("the cause of an alert", lambda: unconfirmed_backups() == [2, 1], 0.5)
 
 
 run_tests(HOST, [a_local_cluster_fails, a_backup_that_is_only_configured_fails,

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "cli/diagnose/production_rules.h"
+#include "common/acl/acl.h"
 
 #define NOW_MS 1800000000000
 #define DAY_MS INT64_C(86400000)
@@ -25,6 +26,7 @@ static struct production_topic topics[MANY_TOPICS];
 static struct metadata_response_topics metadata[TOPICS];
 static struct metadata_response_topics_partitions partitions[TOPICS];
 static const char *exception;
+static struct describe_acls_response public_acls;
 
 static int reset(void **state)
 {
@@ -57,7 +59,8 @@ static int reset(void **state)
         topics[i] = (struct production_topic){
             .metadata = &metadata[i], .described = true, .min_isr = 2, .fsync = true, .copied = i == ORDERS};
     }
-    facts = (struct production_facts){servers, SERVERS, topics, TOPICS, NOW_MS, &exception, 0};
+    facts = (struct production_facts){servers, SERVERS, topics, TOPICS, NOW_MS, &exception, 0, &public_acls};
+    public_acls = (struct describe_acls_response){0};
     exception = NULL;
     return 0;
 }
@@ -113,7 +116,7 @@ static void every_server_needs_safe_defaults(void **state)
     expect("min_isr(node 1, controller 2) min_isr(node 2, node 3)");
     setups[N1].min_insync_replicas = 3;
     setups[N1].replication_factor = 5;
-    expect("");
+    expect("replicas(node 1)"); /* for want of nodes; min_isr passes */
     setups[N3].fsync = false;
     setups[C2].unclean_election = true;
     expect("durability(node 3) unclean_election(controller 2)");
@@ -168,6 +171,35 @@ static void every_listener_must_be_protected(void **state)
     expect("tls(node 2 listener MAIN)");
     setups[C3].http.certificate_expiry_ms = NOW_MS + 29 * DAY_MS;
     expect("certificate(controller 3 listener HTTP)");
+}
+
+static void allow_everybody(int8_t operation, int8_t type, const char *name)
+{
+    static struct describe_acls_response_resources_acls acl;
+    static struct describe_acls_response_resources resource = {
+        .pattern_type = ACL_LITERAL, .acls = &acl, .acls_count = 1};
+
+    acl.operation = operation;
+    resource.resource_type = type;
+    resource.resource_name = string_of(name);
+    public_acls = (struct describe_acls_response){.resources = &resource, .resources_count = 1};
+}
+
+static void no_acl_may_open_everything_to_everybody(void **state)
+{
+    (void)state;
+    allow_everybody(ACL_ALTER, ACL_CLUSTER, "kafka-cluster");
+    exception = "acls:Read";
+    expect("acls(Alter on cluster) !production(cluster)");
+    allow_everybody(ACL_READ, ACL_TOPIC, "*");
+    exception = "acls:Read";
+    expect("+acls(Read on topic:*)");
+    allow_everybody(ACL_DESCRIBE, ACL_TOPIC, "*");
+    expect("");
+    allow_everybody(ACL_ALL, ACL_TOPIC, "news");
+    expect("");
+    facts.public_acls = NULL;
+    assert_int_equal(expect("?production(ACLs)"), 15);
 }
 
 static void backups_must_exist_and_be_recent(void **state)
@@ -257,6 +289,7 @@ int main(void)
         cmocka_unit_test_setup(every_topic_needs_safe_replication, reset),
         cmocka_unit_test_setup(the_real_placement_must_survive_a_rack, reset),
         cmocka_unit_test_setup(every_listener_must_be_protected, reset),
+        cmocka_unit_test_setup(no_acl_may_open_everything_to_everybody, reset),
         cmocka_unit_test_setup(backups_must_exist_and_be_recent, reset),
         cmocka_unit_test_setup(metrics_must_be_reachable_and_read, reset),
         cmocka_unit_test_setup(what_is_unknown_never_passes, reset),

@@ -72,6 +72,24 @@ static void report_listeners(const struct self_facts *facts, struct arena *arena
         .certificate_expiry_ms = certificate_expiry_ms(keystore_of_listener(facts->keystore, HTTP_LISTENER_NAME))};
 }
 
+/* How many replicas a partition can lose, and still have all acknowledged records and accept writes. */
+static int64_t losses_survived(int64_t factor, int64_t min_isr)
+{
+    return int64_max(int64_min(min_isr - 1, factor - min_isr), 0);
+}
+
+/* Keeps the settings of the topic that survives the fewest losses and, among those, has the fewest replicas. */
+static void report_internal_topic(struct server_setup *setup, int64_t factor, int64_t min_isr)
+{
+    const int64_t losses = losses_survived(factor, min_isr);
+    const int64_t fewest = losses_survived(setup->internal_factor, setup->internal_min_isr);
+
+    if (setup->internal_factor < 0 || losses < fewest || (losses == fewest && factor < setup->internal_factor)) {
+        setup->internal_factor = (int32_t)factor;
+        setup->internal_min_isr = (int32_t)min_isr;
+    }
+}
+
 static void report_setup(const struct self_facts *facts, struct arena *arena,
                          struct describe_cluster_response_self *self)
 {
@@ -101,11 +119,11 @@ static void report_setup(const struct self_facts *facts, struct arena *arena,
     setup->state_backup.interval_ms = config_int64(config, "remote.backup.interval.ms");
     setup->topic_backup.interval_ms = config_int64(config, "remote.backup.topic.interval.ms");
     if (node) {
-        setup->internal_factor = (int32_t)int64_min(
-            config_int64(config, REPORTED_OFFSETS_FACTOR),
-            int64_min(config_int64(config, REPORTED_TRANSACTIONS_FACTOR), config_int64(config, REPORTED_SHARE_FACTOR)));
-        setup->internal_min_isr = (int32_t)int64_min(config_int64(config, REPORTED_TRANSACTIONS_MIN_ISR),
-                                                     config_int64(config, REPORTED_SHARE_MIN_ISR));
+        report_internal_topic(setup, config_int64(config, REPORTED_OFFSETS_FACTOR), setup->min_insync_replicas);
+        report_internal_topic(setup, config_int64(config, REPORTED_TRANSACTIONS_FACTOR),
+                              config_int64(config, REPORTED_TRANSACTIONS_MIN_ISR));
+        report_internal_topic(setup, config_int64(config, REPORTED_SHARE_FACTOR),
+                              config_int64(config, REPORTED_SHARE_MIN_ISR));
     }
     report_listeners(facts, arena, setup);
     self->setup = setup;
