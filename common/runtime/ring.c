@@ -21,10 +21,13 @@
 
 /* A loop has one write in flight for each log directory. */
 #define RING_ENTRIES ENV_DRIVES_MAX
+/* A completion's signal can get lost. On an idle loop the write would then wait for unrelated traffic. */
+#define RING_POLL_NS (50 * NS_PER_MS)
 
 struct ring {
     struct runtime_loop *loop;
     struct turn_event woken;
+    struct env_timer poll; /* runs while writes are in flight */
     int descriptor;
     struct io_uring_params layout;
     uint8_t *queues; /* shared with the kernel, as is `entries` */
@@ -111,6 +114,16 @@ static void ring_handle_wake(struct turn_event *event)
     (void)workers_finish_all(ring->loop);
 }
 
+static void ring_poll(void *context)
+{
+    struct ring *ring = context;
+
+    if (ring->in_flight > 0) {
+        ring_on_wake(ring->loop);
+        env_timer_start(&ring->loop->env, &ring->poll, RING_POLL_NS);
+    }
+}
+
 /* Leaves loop->ring NULL if the system refuses. */
 static void ring_open(struct runtime_loop *loop)
 {
@@ -125,6 +138,7 @@ static void ring_open(struct runtime_loop *loop)
     ring = memory_alloc(sizeof(*ring));
     *ring = (struct ring){.loop = loop, .descriptor = descriptor, .layout = layout};
     turn_event_init(&ring->woken, ring_handle_wake);
+    env_timer_init(&ring->poll, ring_poll, ring);
     ring->queues = ring_map(ring, ring_queues_size(ring), IORING_OFF_SQ_RING);
     ring->entries = ring_map(ring, ring_entries_size(ring), IORING_OFF_SQES);
     if (ring->queues == NULL || ring->entries == NULL ||
@@ -168,6 +182,9 @@ bool ring_submit(struct runtime_loop *loop, struct durable_write *write)
         return false;
     }
     ring->in_flight++;
+    if (!env_timer_active(&ring->poll)) {
+        env_timer_start(&loop->env, &ring->poll, RING_POLL_NS);
+    }
     return true;
 }
 
@@ -186,6 +203,7 @@ void ring_close(struct runtime_loop *loop)
         while (ring->in_flight > 0) {
             ring_collect(ring, 1);
         }
+        env_timer_stop(&loop->env, &ring->poll);
         turn_event_cancel(&ring->woken);
         ring_free(ring);
         loop->ring = NULL;

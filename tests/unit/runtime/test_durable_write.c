@@ -21,6 +21,7 @@ static struct {
     size_t pending;
     bool stop_at_once;
     long refused;   /* the number of a system call that fails; 0: none does */
+    bool silent;    /* the kernel signals no completion */
     bool ring_made; /* the kernel has created a ring */
     atomic_uint syncs;
 } test;
@@ -39,6 +40,9 @@ long __wrap_syscall(long number, long a, long b, long c, long d, long e, long f)
     if (number == test.refused) {
         errno = EPERM;
         return -1;
+    }
+    if (number == SYS_io_uring_register && test.silent) {
+        return 0;
     }
     result = __real_syscall(number, a, b, c, d, e, f);
     if (number == SYS_io_uring_setup && result >= 0) {
@@ -145,6 +149,14 @@ static void no_worker_syncs_where_there_is_a_ring(void **state)
     }
 }
 
+static void a_write_ends_although_its_signal_is_lost(void **state)
+{
+    (void)state;
+    test.silent = true;
+    write_blocks(3, BLOCK);
+    expect_written(3);
+}
+
 static void workers_take_what_the_ring_has_no_room_for(void **state)
 {
     (void)state;
@@ -207,6 +219,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(no_worker_syncs_where_there_is_a_ring, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_write_ends_although_its_signal_is_lost, setup, teardown),
         cmocka_unit_test_setup_teardown(workers_take_what_the_ring_has_no_room_for, setup, teardown),
         cmocka_unit_test_setup_teardown(a_worker_writes_if_a_call_is_forbidden, setup, teardown),
         cmocka_unit_test_setup_teardown(a_worker_writes_through_the_page_cache, setup, teardown),
