@@ -20,7 +20,9 @@ struct listener_keys {
     enum status status;
     bool changed;
     char problem[TLS_PROBLEM_MAX];
-    char logged[TLS_PROBLEM_MAX]; /* the problem that the log has */
+    /* On the loop: */
+    char refusal[TLS_PROBLEM_MAX]; /* the problem of the last finished reload; "": none */
+    bool logged;                   /* the log has that problem */
     int64_t warned_ms;
 };
 
@@ -91,9 +93,10 @@ static void log_reload(struct listener_keys *keys, int64_t now_ms)
                    T_INT("hours", (tls_expires_ms(keys->tls) - now_ms) / 3600000));
     }
     if (keys->status == STATUS_OK) {
-        keys->logged[0] = '\0';
-    } else if (strcmp(keys->logged, keys->problem) != 0) {
-        memcpy(keys->logged, keys->problem, sizeof(keys->logged));
+        keys->refusal[0] = '\0';
+    } else if (!keys->logged || strcmp(keys->refusal, keys->problem) != 0) {
+        memcpy(keys->refusal, keys->problem, sizeof(keys->refusal));
+        keys->logged = true;
         trace_error("certificate_refused", T_STRING("listener", keys->name), T_TEXT("why", keys->problem),
                     T_TEXT("instead", "the previous certificate stays in use"));
     }
@@ -143,7 +146,7 @@ void keystore_reload(struct keystore *keystore)
         return;
     }
     for (size_t i = 0; i < keystore->count; i++) {
-        keystore->keys[i].logged[0] = '\0'; /* a requested reload logs its problem again */
+        keystore->keys[i].logged = false; /* a requested reload logs its problem again */
     }
     if (keystore->reloading) {
         keystore->reload_pending = true;
@@ -173,6 +176,19 @@ const char *keystore_problem(const struct keystore *keystore, struct string name
     for (size_t i = 0; i < keystore->count; i++) {
         if (string_equal(keystore->keys[i].name, name) && keystore->keys[i].status != STATUS_OK) {
             return keystore->keys[i].problem;
+        }
+    }
+    return NULL;
+}
+
+const char *keystore_refusal(const struct keystore *keystore, struct arena *arena)
+{
+    for (size_t i = 0; i < keystore->count; i++) {
+        const struct listener_keys *keys = &keystore->keys[i];
+
+        if (keys->refusal[0] != '\0') {
+            return arena_format(arena, "listener %.*s keeps its previous certificate, and a restart would fail until "
+                                "this is corrected: %s", STRING_ARGS(keys->name), keys->refusal).data;
         }
     }
     return NULL;

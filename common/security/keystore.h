@@ -32,6 +32,9 @@ struct keystore_waiter {
 void keystore_reload_and_notify(struct keystore *keystore, struct keystore_waiter *waiter);
 /* Why the last reload has refused this listener's files; NULL: it has not. Call on the keystore's loop, in `done`. */
 const char *keystore_problem(const struct keystore *keystore, struct string name);
+/* A message for `millrace status`, allocated from `arena`, about the first listener whose files the last finished
+ * reload has refused; NULL: there is none. Call on the keystore's loop, at any time. */
+const char *keystore_refusal(const struct keystore *keystore, struct arena *arena);
 
 /* The TLS context for incoming and outgoing connections of this listener; NULL: plaintext. Borrowed; may be called on
  * any loop. */

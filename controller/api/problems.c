@@ -3,6 +3,7 @@
 #include "common/metadata/restore.h"
 #include "common/tier/ownership.h"
 #include "common/metadata/restored_partitions.h"
+#include "common/security/keystore.h"
 #include "common/tier/tier.h"
 #include "controller/api/api.h"
 #include "controller/api/quorum_problems.h"
@@ -125,6 +126,11 @@ static void check_store(const struct machine *machine, struct problems *problems
 
 void api_find_problems(const struct machine *machine, struct problems *problems)
 {
+    const char *refusal = keystore_refusal(machine->options.keystore, problems->arena);
+
+    if (refusal != NULL) {
+        problems_add(problems, PROBLEM_UNHEALTHY, "certificate_refused", "%s", refusal);
+    }
     api_find_quorum_problems(machine, problems);
     check_quorum(machine, problems);
     check_listed_voters(machine, problems);

@@ -124,7 +124,11 @@ static void check_descriptors(const struct node_options *options, struct problem
 void node_find_problems(struct service *service, struct problems *problems)
 {
     struct node *node = CONTAINER_OF(service, struct node, service);
+    const char *refusal = keystore_refusal(node->security, problems->arena);
 
+    if (refusal != NULL) {
+        problems_add(problems, PROBLEM_UNHEALTHY, "certificate_refused", "%s", refusal);
+    }
     check_controllers(node, problems);
     check_descriptors(&node->options, problems);
     node_report_strays(node, problems);

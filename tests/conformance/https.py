@@ -1,6 +1,7 @@
 """The HTTP listener with TLS and Basic authentication, on a node and a controller."""
 import base64
 import http.client
+import json
 import shutil
 import signal
 import ssl
@@ -8,7 +9,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from cluster import wait_until
+from cluster import await_equal, wait_until
 from guarded_cluster import ACL_CLUSTER, DESCRIBE, MEMBER_PASSWORD, NODE, GuardedCluster, grant
 from suite import BUILD, HANG_SECONDS, Failure, expect, expect_in
 
@@ -127,6 +128,24 @@ def a_request_reloads_the_certificate(cluster):
         for event in ('change_failure', 'change'):
             expect_in('the audit record', 'ssl.keystore.location',
                       str(cluster.await_record(NODE, event=event, api=api, principal='User:member')))
+
+
+def a_refused_certificate_is_a_problem_until_it_is_mended(cluster):
+    def reporters():
+        done = cluster.run('status', '-o', 'json', '--controllers', f'127.0.0.1:{cluster.port(1)}')
+        return sorted(server.split()[0] for problem in json.loads(done.stdout)['problems']
+                      for server in problem['servers']
+                      if (problem['name'], problem['severity']) == ('certificate_refused', 'unhealthy'))
+
+    store = Path(cluster.path('server.pem'))
+    for text, expected in (('no certificate', ['controller', 'node']), (store.read_text(), [])):
+        store.write_text(text)
+        for server in SERVERS:
+            cluster.processes[server].send_signal(signal.SIGHUP)
+        await_equal('the servers with the problem', expected, reporters)
+        findings = json.loads(cluster.run('doctor', '--production', '-o', 'json').stdout)['findings']
+        expect("the doctor's findings", ['error'] * len(expected),
+               [each['severity'] for each in findings if 'previous certificate' in each['message']])
 
 
 def generate_says_what_to_set(cluster):
@@ -294,7 +313,8 @@ def run(suite):
         cluster.await_http()
         for test in (probes_are_open, metrics_need_a_password, metrics_need_describe, failures_are_slowed,
                      certificate_is_renewed, generate_says_what_to_set, keystore_of_its_own,
-                     a_request_reloads_the_certificate, bad_settings_refuse_the_start):
+                     a_request_reloads_the_certificate, a_refused_certificate_is_a_problem_until_it_is_mended,
+                     bad_settings_refuse_the_start):
             suite.test(test.__name__.replace('_', ' '), test, cluster)
     finally:
         cluster.kill_all()
