@@ -336,6 +336,19 @@ static void look_at_node(struct probe *probe, struct health *health,
     }
 }
 
+/* One node answers the probes of all that advertise its address, so each of them seems to be online. */
+static void look_for_shared_address(const struct probe *probes, const struct describe_cluster_response_brokers *nodes,
+                                    int32_t index, struct health *health)
+{
+    for (int32_t i = 0; i < index && !nodes[index].is_fenced; i++) {
+        if (!nodes[i].is_fenced && probes[i].server == probes[index].server) {
+            reason(health, "nodes %d and %d both advertise %s: correct advertised.listeners", nodes[i].broker_id,
+                   nodes[index].broker_id, probes[i].server->name);
+            return;
+        }
+    }
+}
+
 static void look_at_topics(const struct server *server, const struct metadata_response *body, struct health *health)
 {
     if (body == NULL) {
@@ -473,6 +486,7 @@ static bool look_at_listed_nodes(struct session *session, struct overview *overv
     snprintf(health->cluster_id, sizeof(health->cluster_id), "%.*s", STRING_ARGS(body->cluster_id));
     for (int32_t i = 0; i < body->brokers_count; i++) {
         look_at_node(&probes[i], health, &body->brokers[i]);
+        look_for_shared_address(probes, body->brokers, i, health);
     }
     if (body->brokers_count == 0) {
         reason(health, "no node is registered");

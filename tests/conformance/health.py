@@ -93,6 +93,29 @@ def loops_fit_the_open_file_limit():
                   pathlib.Path(cluster.directory, 'node-1.log').read_text())
 
 
+def nodes_at_one_address_are_unhealthy():
+    with tempfile.TemporaryDirectory(prefix='health-', dir=BUILD) as folder:
+        cluster = Cluster(directory=os.path.join(folder, 'cluster'))
+        try:
+            command([MILLRACE, 'dev', 'up', '--dir', cluster.directory, '--nodes', '1', '--controllers', '1',
+                     '--port', str(cluster_port())], UP_SECONDS)
+            settings = ('node.id=2', f'log.dirs={folder}/second', f'http.port={free_port()}',
+                        f'listeners=PLAINTEXT://127.0.0.1:{free_port()}',
+                        f'advertised.listeners=PLAINTEXT://{cluster.bootstrap}')
+            verdict = f'Unhealthy: nodes 1 and 2 both advertise {cluster.bootstrap}'
+            with subprocess.Popen([f'{MILLRACE}-node', '--config', f'{cluster.directory}/node-1.properties',
+                                   *(word for each in settings for word in ('--set', each))],
+                                  stderr=subprocess.DEVNULL) as second:
+                try:
+                    wait_until(verdict, SECONDS, lambda: verdict in subprocess.run(
+                        [MILLRACE, '-b', cluster.bootstrap, 'status'], capture_output=True, text=True,
+                        timeout=SECONDS, check=False).stdout)
+                finally:
+                    second.kill()
+        finally:
+            cluster.dev('down')
+
+
 def await_voters(cluster, online):
     """With the address of one controller, and with that of a node only."""
     def ask(*words):
@@ -252,7 +275,7 @@ class Health:
 def run(suite):
     for test in (check_reports_all_problems, check_names_keys_without_effect, check_opens_key_files,
                  loops_fit_the_open_file_limit, default_http_ports_do_not_collide, quorum_asks_for_a_majority,
-                 commands_ask_the_servers_side_by_side):
+                 nodes_at_one_address_are_unhealthy, commands_ask_the_servers_side_by_side):
         suite.test(test.__name__, test)
     with tempfile.TemporaryDirectory(prefix='health-', dir=BUILD) as folder:
         health = Health(folder)
