@@ -1,6 +1,7 @@
 /* From a command line to an exit code: see cli.h. */
 #include "cli/client/cli.h"
 
+#include "cli/client/profiles.h"
 #include "cli/client/properties.h"
 #include "cli/client/session.h"
 #include "cli/text/text.h"
@@ -236,6 +237,25 @@ static void warn_of_overridden_options(struct cli *cli)
     }
 }
 
+/* Whether no server could be reached, or one has closed its connection, as it does if it requires TLS or SASL. */
+static bool failed_to_connect(struct session *session)
+{
+    bool open = false;
+    bool failed = false;
+
+    LIST_EACH(link, &session->client.servers)
+    {
+        const struct server *server = server_of(LIST_ENTRY(link, struct kafka_server, link));
+
+        if (server->peer->why == STATUS_CLOSED || server->peer->why == STATUS_END) {
+            return true;
+        }
+        open = open || server_is_open(server);
+        failed = failed || server_why(server) != STATUS_OK;
+    }
+    return failed && !open;
+}
+
 int cli_main(const struct command *table, int argc, char *const *argv)
 {
     struct cli cli = {.table = table,
@@ -257,6 +277,9 @@ int cli_main(const struct command *table, int argc, char *const *argv)
     } else {
         warn_of_overridden_options(&cli);
         code = take_globals(&cli) ? cli.arguments.command->run(&cli) : EXIT_USAGE;
+    }
+    if (code == EXIT_FAILED && cli.session != NULL && failed_to_connect(cli.session)) {
+        profile_note_if_overridden(&cli);
     }
     /* Results that were not written were not given. */
     if ((!cli_print(bytes_of("", 0)) || ferror(stdout) != 0) && code == EXIT_DONE) {

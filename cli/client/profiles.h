@@ -37,4 +37,8 @@ MUST_USE bool profile_selected(char name[PROFILE_NAME_MAX + 1]);
 /* NULL selects none. */
 MUST_USE bool profile_select(const char *name);
 
+struct cli;
+/* Prints a note if the command has left the selected profile unused because it was given servers (servers.c). */
+void profile_note_if_overridden(const struct cli *cli);
+
 #endif

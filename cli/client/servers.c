@@ -14,6 +14,8 @@
 #define PORT_NODE 9092
 #define PORT_CONTROLLER 9093
 #define PROFILE_SIZE_MAX 65536
+#define FROM_OPTIONS "the options"
+#define FROM_ENVIRONMENT "the environment"
 
 /* Address lists as text; null: not given. */
 struct server_names {
@@ -224,7 +226,7 @@ bool cli_find_servers(struct cli *cli)
     enum status status = STATUS_OK;
 
     buffer_init(&profile);
-    cli->servers_from = "the options";
+    cli->servers_from = FROM_OPTIONS;
     if (!names_any(&names)) {
         names.nodes =
             string_of(property != NULL ? property : property_options_get(&cli->given, "metadata.broker.list"));
@@ -234,7 +236,7 @@ bool cli_find_servers(struct cli *cli)
     } else if (!names_any(&names)) {
         names = (struct server_names){string_of(getenv("MILLRACE_BOOTSTRAP")),
                                       string_of(getenv("MILLRACE_CONTROLLERS"))};
-        cli->servers_from = "the environment";
+        cli->servers_from = FROM_ENVIRONMENT;
     }
     if (named == NULL && !names_any(&names)) {
         status = find_profile(cli, &profile, &names);
@@ -249,4 +251,23 @@ bool cli_find_servers(struct cli *cli)
 
     buffer_deinit(&profile);
     return ok;
+}
+
+void profile_note_if_overridden(const struct cli *cli)
+{
+    const struct string from = string_of(cli->servers_from);
+    const char *name = getenv("MILLRACE_PROFILE");
+    char selected[PROFILE_NAME_MAX + 1];
+
+    if (arguments_global(&cli->arguments, "profile") != NULL ||
+        (!string_is(from, FROM_OPTIONS) && !string_is(from, FROM_ENVIRONMENT))) {
+        return;
+    }
+    if (name == NULL && profile_selected(selected)) {
+        name = selected;
+    }
+    if (name != NULL && name[0] != '\0') {
+        cli_note("the profile %s and its TLS and SASL settings were not used, because the servers come from %s; if "
+                 "they belong to its cluster, add --profile %s", name, cli->servers_from, name);
+    }
 }

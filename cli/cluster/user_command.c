@@ -71,6 +71,26 @@ static bool take_mechanisms(const struct cli *cli, enum sasl_mechanism mechanism
     return true;
 }
 
+/* Whether the user is known to have a password for one of the mechanisms. Prints nothing. */
+static bool has_password(struct server *server, const char *name, const enum sasl_mechanism *mechanisms)
+{
+    struct describe_user_scram_credentials_request_users user = {.name = string_of(name)};
+    const struct describe_user_scram_credentials_request request = {.users = &user, .users_count = 1};
+    struct reply reply;
+    const struct describe_user_scram_credentials_response *body =
+        server_query(server, API_DESCRIBE_USER_SCRAM_CREDENTIALS, &request, &reply);
+    const int32_t count = body != NULL && body->results_count == 1 ? body->results->credential_infos_count : 0;
+    bool found = false;
+
+    for (int32_t i = 0; i < count; i++) {
+        for (int j = 0; mechanisms[j] != SASL_PLAIN; j++) {
+            found = found || body->results->credential_infos[i].mechanism == (int8_t)mechanisms[j];
+        }
+    }
+    reply_deinit(&reply);
+    return found;
+}
+
 static int create(struct cli *cli, struct server *server, const char *name, const char *password,
                   const enum sasl_mechanism *mechanisms)
 {
@@ -78,6 +98,7 @@ static int create(struct cli *cli, struct server *server, const char *name, cons
     struct alter_user_scram_credentials_request request;
     uint8_t salts[CREDENTIALS_MAX][SALT_SIZE];
     struct scram_key salted[CREDENTIALS_MAX];
+    const bool replaces = has_password(server, name, mechanisms);
     int code;
 
     alter_user_scram_credentials_request_init(&request);
@@ -96,6 +117,9 @@ static int create(struct cli *cli, struct server *server, const char *name, cons
     }
     code = alter(server, "create", &request);
     scram_cleanse(salted, sizeof(salted));
+    if (code == EXIT_DONE && replaces) {
+        cli_note("warning: user %s already existed, and its password was replaced; its clients need the new one", name);
+    }
     if (code == EXIT_DONE && cli->json) {
         json_member_text(cli_json_begin(cli), "user", name);
         cli_json_end(cli);

@@ -221,11 +221,21 @@ def profiles(teams):
     expect_in('in the local cluster', './.local/profile takes precedence', teams.run('profile use gina').stderr)
     teams.run('acl ls')
     expect_in('elsewhere', 'acl add gina Describe cluster', teams.run('acl ls', 1, cwd=teams.home).stderr)
+    for line, dropped in (('status', True), ('topic ls', True), ('acl ls --profile gina', False)):
+        notes = teams.run(f'{line} --bootstrap {teams.bootstrap}', 1, cwd=teams.home).stderr
+        expect(f'{line} names the unused profile', dropped, 'add --profile gina' in notes)
     listed = teams.json('profile ls')['profiles']
     expect('selected', [('gina', 'gina')], [(each['name'], each['user']) for each in listed if each['selected']])
     teams.run('profile add gina --user gina', 1, 'other\n')
     teams.run('profile rm gina')
     expect_in('removed', 'cannot find the profile gina', teams.run('--profile gina topic ls', 2).stderr)
+
+
+def replaced_password(teams):
+    for options, replaced in (('--mechanism SCRAM-SHA-256', False), ('--mechanism SCRAM-SHA-512', False), ('', True)):
+        done = teams.run(f'user create rita -o json {options}', text='secret\n')
+        expect('the result', 'rita', json.loads(done.stdout)['user'])
+        expect('the warning', replaced, 'password was replaced' in done.stderr)
 
 
 def quotas(teams):
@@ -418,6 +428,7 @@ def run(suite):
         suite.test('acl rm removes what it shows', removal, teams)
         suite.test('acl export and acl import', files, teams)
         suite.test('named profiles', profiles, teams)
+        suite.test('user create says when it replaces a password', replaced_password, teams)
         suite.test('quota set, ls and rm', quotas, teams)
         suite.test('a hidden topic makes the lag of its group unknown', hidden_subscription, teams)
         suite.test('sizes and probes of tiered storage need rights on the cluster', tiering_by_rights, teams)
