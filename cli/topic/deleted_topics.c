@@ -5,6 +5,7 @@
 #include "cli/client/tier_status.h"
 #include "cli/text/times.h"
 #include "cli/topic/topic_commands.h"
+#include "common/base/memory.h"
 #include "common/tier/tier.h"
 #include "common/wire/error.h"
 #include "wire/describe_cluster.h"
@@ -319,7 +320,33 @@ int topic_undelete_command(struct cli *cli)
     return code;
 }
 
-/* --- topic delete --purge --- */
+/* --- topic delete --- */
+
+void deleted_topics_warn_of_pending(struct session *session, const char *const *names, int32_t count)
+{
+    struct server *node = session_find_node(session);
+    struct string *topics = memory_alloc_zero((size_t)count, sizeof(*topics));
+    struct tier_status status = {0};
+
+    for (int32_t i = 0; i < count; i++) {
+        topics[i] = string_of(names[i]);
+    }
+    if (node != NULL) {
+        tier_status_fetch(node, topics, count, &status);
+    }
+    for (size_t i = 0; i < status.view.topic_count; i++) {
+        const struct tier_topic_view *topic = &status.view.topics[i];
+        const int64_t pending = topic->figures.pending_bytes;
+        char size[SIZE_TEXT_MAX];
+
+        if (pending != 0) {
+            cli_note("warning: %s of %.*s is not uploaded to the store, and so cannot be undeleted",
+                     pending > 0 ? size_format(pending, size) : "an unknown amount", STRING_ARGS(topic->status.name));
+        }
+    }
+    tier_status_deinit(&status);
+    memory_free(topics);
+}
 
 /* Returns the error of the change, which is NETWORK_EXCEPTION after an error line. */
 static int16_t purge_deleted(struct server *server, const struct tier_tombstone *topic)

@@ -1,4 +1,4 @@
-/* The part of `topic delete --purge` that concerns topics that are deleted already. */
+/* The parts of `topic delete` that concern what can be undeleted. */
 #ifndef CLI_DELETED_TOPICS_H
 #define CLI_DELETED_TOPICS_H
 
@@ -8,5 +8,8 @@
 /* Erases the deleted topics that the response did not find under their names, and replaces the errors of those rows
  * with the result. The deleted namesakes of a topic that did exist stay, with a note. False after an error line. */
 bool deleted_topics_purge(struct server *server, struct delete_topics_response_responses *rows, int32_t count);
+/* Warns of each named topic that is tiered and has, or may have, records that are not in the store. Call it only if
+ * tier_status_fetch may be called. */
+void deleted_topics_warn_of_pending(struct session *session, const char *const *names, int32_t count);
 
 #endif

@@ -224,11 +224,12 @@ bool topic_warn_if_internal(const char *topic)
     return loss != NULL;
 }
 
-static void note_deleted_mirrors(struct cli *cli)
+/* Returns whether a node has answered. */
+static bool note_deleted_mirrors(struct cli *cli)
 {
     struct mirror_status_call mirrors = {.live = false};
+    const bool answered = mirrors_peek(cli->session, &mirrors);
 
-    (void)mirrors_peek(cli->session, &mirrors);
     for (int i = 0; i < cli->arguments.value_count; i++) {
         const char *name = cli->arguments.values[i];
         const struct mirror_topic_view *topic = mirror_view_find(&mirrors.view, string_of(name));
@@ -239,6 +240,7 @@ static void note_deleted_mirrors(struct cli *cli)
         }
     }
     mirror_status_deinit(&mirrors);
+    return answered;
 }
 
 static bool confirm_delete(const struct cli *cli)
@@ -294,7 +296,11 @@ int topic_delete_command(struct cli *cli)
     struct session *session = cli_session(cli);
 
     if (session != NULL && (arguments_has(&cli->arguments, "yes") || confirm_will_ask(cli))) {
-        note_deleted_mirrors(cli);
+        const bool answered = note_deleted_mirrors(cli);
+
+        if (answered && !arguments_has(&cli->arguments, "purge")) {
+            deleted_topics_warn_of_pending(session, cli->arguments.values, count);
+        }
     }
     if (!confirm_delete(cli)) {
         return EXIT_FAILED;

@@ -24,6 +24,7 @@ struct survey_tally {
     int64_t offsets;
     uint64_t bytes;
     int64_t written_ms; /* of the newest upload or copy */
+    int64_t oldest_ms;  /* of a topic: the least written_ms of its found partitions */
 };
 
 /* What the restore needs of a partition. The manifests of all partitions might not fit into memory. */
@@ -268,6 +269,9 @@ static void survey_add_records(const struct survey_finding *finding, const struc
 
 static void survey_count(struct survey_tally *sum, const struct survey_tally *partition)
 {
+    if (partition->found > 0) {
+        sum->oldest_ms = sum->found > 0 ? int64_min(sum->oldest_ms, partition->written_ms) : partition->written_ms;
+    }
     sum->found += partition->found;
     sum->lost += partition->lost;
     sum->older += partition->older;
@@ -286,9 +290,14 @@ static void survey_report_topic(struct store_survey *survey, struct string name,
     char when[SURVEY_TIME_SIZE];
 
     if (sum->found > 0) {
-        buffer_append_format(&survey->restored, "  %.*s: %" PRId64 " offsets, %" PRIu64 " bytes, last %s at %s\n",
+        buffer_append_format(&survey->restored, "  %.*s: %" PRId64 " offsets, %" PRIu64 " bytes, last %s at %s",
                              STRING_ARGS(name), sum->offsets, sum->bytes, tiered ? "uploaded" : "copied",
-                             survey_time(sum->written_ms, when));
+                             survey_time(sum->oldest_ms, when));
+        if (sum->written_ms / 1000 != sum->oldest_ms / 1000) {
+            buffer_append_format(&survey->restored, " (some partitions as late as %s)",
+                                 survey_time(sum->written_ms, when));
+        }
+        buffer_append_format(&survey->restored, "\n");
     }
     if (!tiered && !copied) {
         buffer_append_format(&survey->missing, "  %.*s: %s\n", STRING_ARGS(name),

@@ -4,10 +4,12 @@ import glob
 import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
+import time
 
-from cluster import MILLRACE, await_equal
+from cluster import MILLRACE, await_equal, wait_until
 from suite import HANG_SECONDS, expect, expect_in
 from upgrade import LoadedCluster
 
@@ -73,6 +75,19 @@ class Undelete(LoadedCluster):
         done = self.attempt('topic', 'undelete', 'accounts', '-o', 'json')
         expect('the result', (1, [1]), (done.returncode, json.loads(done.stdout)['partitions_without_copy']))
         expect_in('the error', 'are empty: 1', done.stderr)
+
+    def a_deletion_warns_of_what_is_not_uploaded(self):
+        def pending(topic):
+            return self.json('topic', 'describe', topic)['topics'][0]['tiering']['pending_bytes']
+        self.run('topic', 'create', 'waiting', 'uploaded', '-p', '1', '-c', 'remote.storage.enable=true',
+                 '-c', 'remote.undelete.ms=1')
+        self.run('topic', 'set', 'waiting', 'remote.copy.lag.ms=3600000')
+        for topic in ('waiting', 'uploaded'):
+            self.run('produce', topic, input='one\n')
+        await_equal('pending bytes', (71, 0), lambda: (pending('waiting'), pending('uploaded')))
+        notes = self.attempt('topic', 'delete', 'waiting', 'uploaded', '--yes').stderr.splitlines()
+        expect('the warnings', ['warning: 71 B of waiting is not uploaded to the store, and so cannot be undeleted'],
+               [note for note in notes if 'warning' in note])
 
     def a_deleted_topic_expires(self):
         self.create(1)
@@ -163,13 +178,38 @@ def a_store_that_never_worked_is_explained():
         cluster.stop()
 
 
+def a_restore_names_the_oldest_upload_of_a_topic():
+    """The third partition has none."""
+    cluster = Undelete()
+
+    def times(offsets):
+        settings = glob.glob(f'{cluster.home}/.local/controller-*.properties')[0]
+        done = subprocess.run([f'{MILLRACE}-controller', '--config', settings, '--restore-from-store'], check=False,
+                              capture_output=True, text=True, timeout=HANG_SECONDS)
+        return re.findall(f'events: {offsets} offsets.* last uploaded at (.*)', done.stdout)
+    try:
+        cluster.up(MILLRACE, '--controllers', '1', '--nodes', '1', '--tiered', '--set=remote.upload.interval.ms=200',
+                   '--set-controller=remote.backup.interval.ms=1000')
+        cluster.create(3)
+        cluster.run('produce', 'events', '-p', '1', input='one\n')
+        first, = wait_until('the first upload', HANG_SECONDS, lambda: times(1))
+        time.sleep(1)  # the resolution of the report
+        cluster.run('produce', 'events', '-p', '0', input='two\n')
+        both, = wait_until('the second upload', HANG_SECONDS, lambda: times(2))
+        expect_in('the times', f'{first} (some partitions as late as ', both)
+    finally:
+        cluster.stop()
+
+
 def run(suite):
+    suite.test('a restore names the oldest upload of a topic', a_restore_names_the_oldest_upload_of_a_topic)
     suite.test('a store that never worked is explained', a_store_that_never_worked_is_explained)
     cluster = Undelete()
     try:
         for step in (cluster.start, cluster.one_of_two_namesakes_is_chosen_by_its_id,
                      cluster.a_purge_erases_the_topic_and_then_its_deleted_namesakes,
-                     cluster.partitions_without_a_whole_copy_are_named, cluster.a_deleted_topic_expires,
+                     cluster.partitions_without_a_whole_copy_are_named,
+                     cluster.a_deletion_warns_of_what_is_not_uploaded, cluster.a_deleted_topic_expires,
                      cluster.a_repair_lists_the_missing_records_and_gives_them_up,
                      cluster.a_repair_that_fails_leaves_no_consent_behind,
                      cluster.the_doctor_finds_a_node_that_uses_a_copy_of_the_store,
