@@ -13,6 +13,16 @@ from suite import BUILD, HANG_SECONDS, HERE, ROOT, Failure, Skip, command, expec
 EXAMPLES = os.path.join(ROOT, 'docs', 'examples')
 PASSWORD = 'p\\a"ss'  # needs escapes in sasl.jaas.config
 JVM_TERMINATED = 128 + signal.SIGTERM
+ABORT = """
+import client, sys
+producer = client.Producer(client.connection() | {'transactional.id': 'aborts'})
+producer.init_transactions()
+producer.begin_transaction()
+for partition in range(3):
+    producer.produce(sys.argv[1], 'aborted', partition=partition)
+producer.flush()
+producer.abort_transaction()
+"""
 
 
 def expect_versions(pattern, example, tested):
@@ -75,8 +85,10 @@ class Example:
         expect('members left', [], self.teams.json(f'group describe {self.name}')['groups'][0]['members'])
 
     def resumes(self):
+        command([clients.venv_python(), '-Bc', ABORT, self.name], HANG_SECONDS, env=self.environment,
+                cwd=os.path.join(EXAMPLES, 'python'))
         for first in (0, 1000):
-            self.round_trip([f'order {number}' for number in range(first, first + 1000)])
+            self.round_trip([f'order {number}' for number in range(first, first + 1000)] + ['long' * 20000])
 
     def fails(self, line, variables, reason):
         done = subprocess.run([*self.words, *line.split()], input='order\n', env=self.environment | variables,
@@ -109,6 +121,7 @@ def run(suite):
         for name in languages:
             teams.run(f'acl add shop producer topic:{name} topic:write-only')
             teams.run(f'acl add shop consumer topic:{name} topic:read-only group:{name}')
+        teams.run('acl add shop transactional txn:aborts')
         teams.user('shop', PASSWORD)  # last: a node that knows the user has the ACLs too
         other_authority = os.path.join(teams.home, 'other.pem')
         command([clients.needs('openssl', 'openssl'), 'req', '-x509', '-newkey', 'ed25519', '-nodes', '-keyout',

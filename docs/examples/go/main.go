@@ -73,6 +73,7 @@ func produce(topic string) error {
 	ctx, fail := context.WithCancelCause(context.Background())
 	defer fail(nil)
 	lines := bufio.NewScanner(os.Stdin)
+	lines.Buffer(nil, 1<<20) // the default refuses lines above 64 KiB
 	for ctx.Err() == nil && lines.Scan() {
 		client.Produce(ctx, kgo.StringRecord(lines.Text()), func(_ *kgo.Record, err error) {
 			if err != nil {
@@ -88,6 +89,7 @@ func consume(topic, group string) error {
 		kgo.ConsumeTopics(topic),
 		kgo.ConsumerGroup(group),
 		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), // the default also returns aborted records
 		// Commit only what MarkCommitRecords has marked: periodically and before a rebalance.
 		kgo.AutoCommitMarks(),
 		kgo.BlockRebalanceOnPoll(),

@@ -64,6 +64,7 @@ public final class Client {
         var config = connection();
         config.put("group.id", group);
         config.put("auto.offset.reset", "earliest");
+        config.put("isolation.level", "read_committed"); // the default also returns aborted records
         config.put("enable.auto.commit", "false");
         var closed = new CompletableFuture<Void>();
         Runtime.getRuntime().addShutdownHook(new Thread(() -> {
