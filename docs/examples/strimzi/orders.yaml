@@ -7,7 +7,7 @@ metadata:
 spec:
   partitions: 6
   replicas: 3
-  config: {retention.ms: 86400000, durability: fsync}
+  config: {retention.ms: 604800000, remote.backup.enable: true}
 ---
 apiVersion: kafka.strimzi.io/v1
 kind: KafkaUser
