@@ -122,16 +122,26 @@ static int64_t controller_http_port(const struct describe_cluster_response *node
     return HTTP_PORT;
 }
 
+/* Returns `text`. An IPv6 address gets brackets. */
+static const char *member_target(const struct member *member, char text[ADDRESS_TEXT_MAX])
+{
+    struct address address = {.port = (uint16_t)member->http_port};
+
+    (void)snprintf(address.host, sizeof(address.host), "%.*s", STRING_ARGS(member->host));
+    return address_print(&address, text);
+}
+
 static void write_member_json(struct json_writer *json, const char *cluster, const struct member *member,
                               const char *pod)
 {
+    char target[ADDRESS_TEXT_MAX];
     struct arena arena;
 
     arena_init(&arena, SIZE_MAX);
     json_begin_object(json);
     json_name(json, "targets");
     json_begin_array(json);
-    json_string(json, arena_format(&arena, "%.*s:%d", STRING_ARGS(member->host), (int)member->http_port));
+    json_string(json, string_of(member_target(member, target)));
     json_end_array(json);
     json_name(json, "labels");
     json_begin_object(json);
@@ -151,6 +161,7 @@ static void write_member(const struct output *out, const struct member *member)
 {
     const char *pod = member->role[0] == 'n' ? "kafka-" : "controller-kafka-";
     const char *cluster = out->cluster;
+    char target[ADDRESS_TEXT_MAX];
 
     if (member->http_port <= 0) {
         return;
@@ -160,11 +171,11 @@ static void write_member(const struct output *out, const struct member *member)
         return;
     }
     buffer_append_format(out->text,
-                         "      - targets: ['%.*s:%d']\n"
+                         "      - targets: ['%s']\n"
                          "        labels: {role: %s, id: '%d', namespace: '%s', strimzi_io_cluster: '%s',\n"
                          "                 strimzi_io_name: '%s-kafka', kubernetes_pod_name: '%s-%s%d', "
                          "container: kafka}\n",
-                         STRING_ARGS(member->host), (int)member->http_port, member->role, member->id, cluster, cluster,
+                         member_target(member, target), member->role, member->id, cluster, cluster,
                          cluster, cluster, pod, member->id);
 }
 
