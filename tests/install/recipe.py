@@ -154,6 +154,15 @@ def leftovers_are_no_pass() -> None:
     shell("millrace acl rm '*' All cluster --yes; millrace config unset cluster log.deletion.paused")
 
 
+def renew_certificates(machine: Machine) -> None:
+    def served() -> str:
+        return ssl.get_server_certificate((machine.name, 9092), ca_certs=f"{HOME}/cluster/authority.pem")
+
+    before = served()
+    shell("cd cluster\n" + re.search(r"(?s)```sh\n(.*?)```", read(f"{ROOT}/docs/tls.md"))[1])
+    wait_for("the new certificate", lambda: served() != before, 0.5)
+
+
 def the_recipe_passes_and_survives_a_machine() -> None:
     page = re.search(r"(?s)## Setting up a cluster.*## Starting and stopping.*?\n## ",
                      read(f"{ROOT}/docs/installation.md"))[0]
@@ -172,6 +181,9 @@ def the_recipe_passes_and_survives_a_machine() -> None:
         shell("! sh setup.sh")  # it would replace the keys and the cluster's id
         HOST.millrace("consume", "orders", "--group", "readers", "--exit")  # creates an internal topic
         assert "<html" in download(re.search(r"console is at `(.*?)`", page)[1])
+        direct = ("quorum", "--controllers", "m1.example:9093")
+        assert "--profile prod" in HOST.millrace(*direct, check=False).stderr
+        HOST.millrace(*direct, "--profile", "prod")
         assert "scrapes" in doctor()["error"]
         with prometheus():
             wait_until_ready(check)
@@ -179,6 +191,7 @@ def the_recipe_passes_and_survives_a_machine() -> None:
             assert ask_prometheus("rules")["groups"]
             missing_rights_are_no_pass()
             leftovers_are_no_pass()
+            renew_certificates(machines[-1])
 
             active = json.loads(HOST.millrace("quorum", "-o", "json").stdout)["leader"]
             lose_under_writes(machines[active - 1])
@@ -220,6 +233,17 @@ def a_local_cluster_fails() -> None:
         assert HOST.millrace("generate", "prometheus").stderr.count("loopback only") == 6
 
 
+def ipv6_targets_have_brackets() -> None:
+    with subprocess.Popen(["millrace", "server", "--set=log.dirs=ipv6", "--set=listeners=PLAINTEXT://[::1]:9092"],
+                          env=HOST.environment, cwd=HOME, stderr=subprocess.DEVNULL) as server:
+        try:
+            HOST.millrace("-b", "[::1]", "status", "--wait", "--timeout", str(HANG_SECONDS))
+            for options in ((), ("-o", "json")):
+                assert "[::1]:9644" in HOST.millrace("-b", "[::1]", "generate", "prometheus", *options).stdout
+        finally:
+            server.terminate()
+
+
 def unconfirmed_backups() -> list[int]:
     """For each server of a local cluster, the gauge that the alert for failing backups reads."""
     rule = re.search(r"MillraceStoreBackupFailing\n(.*)", HOST.millrace("generate", "alerts").stdout)[1]
@@ -247,5 +271,5 @@ def a_backup_that_is_only_configured_fails() -> None:
         wait_for("the cause of an alert", lambda: unconfirmed_backups() == [2, 1], 0.5)
 
 
-run_tests(HOST, [a_local_cluster_fails, a_backup_that_is_only_configured_fails,
+run_tests(HOST, [a_local_cluster_fails, a_backup_that_is_only_configured_fails, ipv6_targets_have_brackets,
                  the_recipe_passes_and_survives_a_machine])
