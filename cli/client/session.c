@@ -3,7 +3,6 @@
 
 #include "cli/client/cluster.h"
 #include "cli/client/node_watch.h"
-#include "cli/client/profiles.h"
 #include "common/base/memory.h"
 #include "common/client/security.h"
 #include "common/runtime/runtime.h"
@@ -451,20 +450,8 @@ void session_tell_why(struct session *session, const struct address_list *list, 
     }
 }
 
-/* Addresses in the options turn the selected profile off, so that its password never goes to another cluster. Returns
- * whether that has left the session without TLS and credentials. */
-static bool lacks_selected_profile(const struct session *session, char name[PROFILE_NAME_MAX + 1])
-{
-    const struct arguments *arguments = &session->cli->arguments;
-
-    return session->tls == NULL && session->identity == NULL && arguments_global(arguments, "profile") == NULL &&
-           (arguments_global(arguments, "bootstrap") != NULL || arguments_global(arguments, "controllers") != NULL) &&
-           profile_selected(name) && name[0] != '\0';
-}
-
 static void complain_unreachable(struct session *session, const char *kind, const struct address_list *list)
 {
-    char profile[PROFILE_NAME_MAX + 1];
     struct buffer text;
 
     buffer_init(&text);
@@ -479,10 +466,6 @@ static void complain_unreachable(struct session *session, const char *kind, cons
             cli_hint(session->identity != NULL && session->identity->mechanism == SASL_OAUTHBEARER
                          ? "check the bearer token and sasl.mechanism; the server logs why it refuses a token"
                          : "check sasl.username, sasl.password and sasl.mechanism");
-            return;
-        }
-        if ((why == STATUS_CLOSED || why == STATUS_END) && lacks_selected_profile(session, profile)) {
-            cli_hint("if this is the cluster of the selected profile, add its settings: --profile %s", profile);
             return;
         }
     }
