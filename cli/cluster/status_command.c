@@ -157,9 +157,30 @@ static void collect_problems(struct probe *probe, const char *name, struct healt
     }
 }
 
+static bool is_sole_voter(const struct describe_cluster_response *body)
+{
+    return body != NULL && body->brokers_count == 1 && body->self_count > 0 && body->self->id == body->controller_id;
+}
+
+/* A restore leaves one voter, which contacts no other controller. So if several were restored, none of them knows. */
+static void look_for_second_quorum(struct session *session, struct probe *first, struct health *health)
+{
+    const struct describe_cluster_response *body = reply_body(&first->details);
+
+    for (struct probe *probe = first + 1; is_sole_voter(body) && probe->server != NULL; probe++) {
+        const struct describe_cluster_response *other =
+            session_wait(session, &probe->details.done, PROBE_MS) ? reply_body(&probe->details) : NULL;
+
+        if (is_sole_voter(other) && other->controller_id != body->controller_id) {
+            reason(health, "controllers %d and %d lead separate quorums (a restore must run on one controller only)",
+                   body->controller_id, other->controller_id);
+        }
+    }
+}
+
 /* Replaces the known controllers by the present voters, if those have changed since the cluster began. Returns
  * whether it has. */
-static bool follow_voters(struct session *session, struct probe *probe)
+static bool follow_voters(struct session *session, struct probe *probe, struct health *health)
 {
     struct address_list *known = &session->cli->controllers;
 
@@ -171,6 +192,7 @@ static bool follow_voters(struct session *session, struct probe *probe)
     }
     const struct describe_cluster_response *body = reply_await(session, &probe->details);
 
+    look_for_second_quorum(session, probe, health);
     if (body != NULL && body->members_changed && body->controller_id >= 0 && body->brokers_count <= ADDRESSES_MAX) {
         known->count = (size_t)body->brokers_count;
         for (size_t i = 0; i < known->count; i++) {
@@ -556,7 +578,7 @@ static void look_at_servers(struct session *session, struct health *health)
     if (knows_nodes) {
         overview_start(session_find_node(session), &overview);
     }
-    if (follow_voters(session, controllers)) {
+    if (follow_voters(session, controllers, health)) {
         probes_free(controllers);
         controllers = probe_controllers(session);
     }

@@ -1,6 +1,7 @@
 /* The problems that a node reports to `millrace status` (common/rpc/problems.h). Each check reads the node's current
  * state on the first loop and must be cheap: it runs for every `status`. */
 #include "common/config/cluster/internal_topics.h"
+#include "common/metadata/restore.h"
 #include "common/rpc/problems.h"
 #include "common/rpc/server/apis/self_report.h"
 #include "common/security/keystore.h"
@@ -133,6 +134,10 @@ void node_find_problems(struct service *service, struct problems *problems)
     check_descriptors(&node->options, problems);
     node_report_strays(node, problems);
     node_check_upgrade(node->image, problems);
+    if (image_restore_is_pending(node->image)) {
+        problems_add(problems, PROBLEM_UNHEALTHY, "restore_waits",
+                     "a restore has not finished: status with --controllers shows what it waits for");
+    }
     problems_add_restore(problems, node->image);
     if (node->load.rack_notice[0] != '\0') {
         problems_add(problems, PROBLEM_NOTICE, "replicas_share_rack", "%s", node->load.rack_notice);

@@ -10,6 +10,7 @@ import subprocess
 import time
 
 from cluster import MILLRACE, await_equal, wait_until
+from ports import free_port
 from suite import HANG_SECONDS, expect, expect_in
 from upgrade import LoadedCluster
 
@@ -201,7 +202,44 @@ def a_restore_names_the_oldest_upload_of_a_topic():
         cluster.stop()
 
 
+def status_explains_a_restore_that_has_gone_wrong():
+    """It was run on two controllers, and waits for a second node."""
+    cluster = Undelete()
+    addresses = {number: f'127.0.0.1:{free_port()}' for number in (1, 2, 3)}
+    servers = []
+
+    def words(role, number, voter):
+        listener, key = ('PLAINTEXT', 'log.dirs') if role == 'node' else ('CONTROLLER', 'metadata.log.dir')
+        settings = (f'node.id={number}', 'cluster.id=AAECAwQFBgcICQoLDA0ODw', f'{key}={cluster.home}/{number}',
+                    f'listeners={listener}://{addresses[number]}', f'http.port={free_port()}',
+                    f'controller.quorum.voters={voter}@{addresses[voter]}',
+                    f'remote.storage.url=file://{cluster.home}/.local/store')
+        return [f'{MILLRACE}-{role}', *(word for each in settings for word in ('--set', each))]
+
+    def restore(controller, *options):
+        return subprocess.run([*controller, '--restore-from-store', '--nodes', '2', *options], check=False,
+                              capture_output=True, text=True, timeout=HANG_SECONDS)
+    try:
+        cluster.up(MILLRACE, '--controllers', '1', '--nodes', '1', '--tiered',
+                   '--set-controller=remote.backup.interval.ms=1000')
+        cluster.create(1)
+        controllers = [words('controller', number, number) for number in (1, 2)]
+        wait_until('a backup', HANG_SECONDS, lambda: 'events' in restore(controllers[0]).stdout)
+        expect('exit codes', [0, 0], [restore(each, '--yes').returncode for each in controllers])
+        servers += [subprocess.Popen(each, stderr=subprocess.DEVNULL) for each in (*controllers, words('node', 3, 1))]
+        wait_until("the node's problem", HANG_SECONDS,
+                   lambda: 'restore_waits' in cluster.attempt('status', '-b', addresses[3], '-o', 'json').stdout)
+        wait_until('the second quorum', HANG_SECONDS, lambda: 'controllers 1 and 2 lead separate quorums' in
+                   cluster.attempt('status', '-C', f'{addresses[1]},{addresses[2]}').stdout)
+    finally:
+        for server in servers:
+            server.kill()
+            server.wait()
+        cluster.stop()
+
+
 def run(suite):
+    suite.test('status explains a restore that has gone wrong', status_explains_a_restore_that_has_gone_wrong)
     suite.test('a restore names the oldest upload of a topic', a_restore_names_the_oldest_upload_of_a_topic)
     suite.test('a store that never worked is explained', a_store_that_never_worked_is_explained)
     cluster = Undelete()
