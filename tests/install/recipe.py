@@ -1,6 +1,6 @@
 """Follows docs/installation.md on three machines with systemd, and tries doctor --production. recipe.sh starts it.
 
-This process is the operator's machine, and runs MinIO and Prometheus. Only the recipe's variables for S3 are edited,
+This process is the operator's machine, and runs MinIO and Prometheus. Only the recipe's variables are edited,
 and `ssh` enters a machine's namespaces."""
 import concurrent.futures
 import contextlib
@@ -47,7 +47,8 @@ class Machine:
                  f"{ROOT}/tests/install/boot.sh", self.disk, f"{HOST.work}/installed"],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         self.pid = int(wait_for("a first process", lambda: run("pgrep", f"-P{self.process.pid}", check=False).stdout))
-        write(f"{HOME}/root@{self.name}", str(self.pid))
+        for host in (self.name, self.address):
+            write(f"{HOME}/root@{host}", str(self.pid))
         HOST.containers.append(self)
         wait_for("systemd", lambda: self.process.poll() is not None or
                  "/run/systemd/private" in read(f"/proc/{self.process.pid}/net/unix"))
@@ -163,6 +164,14 @@ def renew_certificates(machine: Machine) -> None:
     wait_for("the new certificate", lambda: served() != before, 0.5)
 
 
+def wrong_machines_are_refused(setup: str) -> None:
+    for wrong, error in (("m2.example", "is not HOST:RACK"), ("m2.example:", "is not HOST:RACK"),
+                         ("m1.example:rack-b", "is listed twice")):
+        done = run("sh", "-c", setup.replace("m2.example:rack-b", wrong), cwd=HOME, check=False)
+        assert done.returncode == 1 and error in done.stderr, done
+        assert not os.path.exists(f"{HOME}/cluster")
+
+
 def the_recipe_passes_and_survives_a_machine() -> None:
     page = re.search(r"(?s)## Setting up a cluster.*## Starting and stopping.*?\n## ",
                      read(f"{ROOT}/docs/installation.md"))[0]
@@ -176,7 +185,8 @@ def the_recipe_passes_and_survives_a_machine() -> None:
         for name, value in (("ENDPOINT", store.endpoint), ("KEY", stores.ACCESS_KEY), ("SECRET", stores.SECRET_KEY)):
             setup, count = re.subn(f"(?m)^S3_{name}=.*", f"S3_{name}={value}", setup)
             assert count == 1, name
-        write(f"{HOME}/setup.sh", setup)
+        wrong_machines_are_refused(setup)
+        write(f"{HOME}/setup.sh", setup.replace(machines[1].name, machines[1].address))
         shell("".join(steps))
         shell("! sh setup.sh")  # it would replace the keys and the cluster's id
         HOST.millrace("consume", "orders", "--group", "readers", "--exit")  # creates an internal topic
