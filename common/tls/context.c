@@ -84,6 +84,35 @@ static int64_t end_of_certificate(const X509 *certificate)
     return ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) == 1 ? (int64_t)timegm(&end) * 1000 : INT64_MAX;
 }
 
+/* The earliest of `expires_ms` and the ends of the chain's certificates. `chain` may be NULL. */
+static int64_t end_of_chain(const STACK_OF(X509) *chain, int64_t expires_ms)
+{
+    for (int i = 0; i < sk_X509_num(chain); i++) {
+        const int64_t end_ms = end_of_certificate(sk_X509_value(chain, i));
+
+        expires_ms = end_ms < expires_ms ? end_ms : expires_ms;
+    }
+    return expires_ms;
+}
+
+/* A certificate is useless once one of its issuers has expired. Other CAs of the truststore do not matter. */
+static int64_t end_of_identity(SSL_CTX *context, X509 *own)
+{
+    X509_STORE_CTX *search = X509_STORE_CTX_new();
+    STACK_OF(X509) *sent = NULL;
+    int64_t expires_ms = end_of_certificate(own);
+
+    (void)SSL_CTX_get0_chain_certs(context, &sent);
+    if (search != NULL && X509_STORE_CTX_init(search, SSL_CTX_get_cert_store(context), own, sent) == 1) {
+        X509_STORE_CTX_set_flags(search, X509_VERIFY_PARAM_get_flags(SSL_CTX_get0_param(context)));
+        (void)X509_verify_cert(search); /* a failure leaves the issuers that were found */
+        expires_ms = end_of_chain(X509_STORE_CTX_get0_chain(search), expires_ms);
+    }
+    X509_STORE_CTX_free(search);
+    ERR_clear_error();
+    return expires_ms;
+}
+
 static EVP_PKEY *read_key(const struct tls_settings *settings, const struct tls_material *material,
                           char problem[TLS_PROBLEM_MAX])
 {
@@ -110,8 +139,7 @@ static EVP_PKEY *read_key(const struct tls_settings *settings, const struct tls_
 
 /* Key, certificate and chain for one context. */
 static enum status use_identity(SSL_CTX *context, const struct tls_settings *settings,
-                                const struct tls_material *material, int64_t *expires_ms,
-                                char problem[TLS_PROBLEM_MAX])
+                                const struct tls_material *material, char problem[TLS_PROBLEM_MAX])
 {
     BIO *pem = BIO_new_mem_buf(material->certificates.data, (int)material->certificates.size);
     EVP_PKEY *key = read_key(settings, material, problem);
@@ -133,7 +161,6 @@ static enum status use_identity(SSL_CTX *context, const struct tls_settings *set
         (void)refuse(problem, &settings->certificates, "OpenSSL rejected the certificate: %s", reason());
     } else {
         status = STATUS_OK;
-        *expires_ms = end_of_certificate(own);
     }
     while (status == STATUS_OK && (next = next_certificate(pem)) != NULL) {
         if (SSL_CTX_add0_chain_cert(context, next) != 1) {
@@ -265,19 +292,13 @@ static enum status use_ciphers(SSL_CTX *context, const struct tls_settings *sett
 static int ticket_issued(SSL *ssl, void *context)
 {
     STACK_OF(X509) *chain = SSL_get0_verified_chain(ssl);
-    int64_t expires_ms = INT64_MAX;
     uint8_t record[8];
 
     (void)context;
     if (chain == NULL) {
         return 1;
     }
-    for (int i = 0; i < sk_X509_num(chain); i++) {
-        const int64_t end_ms = end_of_certificate(sk_X509_value(chain, i));
-
-        expires_ms = end_ms < expires_ms ? end_ms : expires_ms;
-    }
-    store_i64(record, expires_ms);
+    store_i64(record, end_of_chain(chain, INT64_MAX));
     return SSL_SESSION_set1_ticket_appdata(SSL_get_session(ssl), record, sizeof(record));
 }
 
@@ -304,7 +325,7 @@ static SSL_TICKET_RETURN ticket_presented(SSL *ssl, SSL_SESSION *session, const 
 }
 
 static SSL_CTX *make(const struct tls_settings *settings, const struct tls_material *material, bool accepting,
-                     int64_t *expires_ms, char problem[TLS_PROBLEM_MAX])
+                     char problem[TLS_PROBLEM_MAX])
 {
     SSL_CTX *context = SSL_CTX_new(accepting ? TLS_server_method() : TLS_client_method());
     enum status status = STATUS_OK;
@@ -337,7 +358,7 @@ static SSL_CTX *make(const struct tls_settings *settings, const struct tls_mater
     }
     SSL_CTX_set_verify(context, verify, NULL);
     if (material->certificates.data != NULL) {
-        status = use_identity(context, settings, material, expires_ms, problem);
+        status = use_identity(context, settings, material, problem);
     }
     if (status == STATUS_OK && verify != SSL_VERIFY_NONE) {
         status = use_authorities(context, settings, material, problem);
@@ -416,10 +437,10 @@ static enum status build_from_pem(const struct tls_settings *settings, const str
         return refuse(problem, &settings->key, "must be set: a certificate requires its private key");
     }
     if (settings->accepts) {
-        contexts->accepting = make(settings, material, true, &contexts->expires_ms, problem);
+        contexts->accepting = make(settings, material, true, problem);
     }
     if (!settings->accepts || contexts->accepting != NULL) {
-        contexts->calling = make(settings, material, false, &contexts->expires_ms, problem);
+        contexts->calling = make(settings, material, false, problem);
     }
     if (contexts->calling == NULL) {
         tls_contexts_free(contexts);
@@ -427,6 +448,7 @@ static enum status build_from_pem(const struct tls_settings *settings, const str
     }
     own = SSL_CTX_get0_certificate(contexts->calling);
     if (own != NULL) {
+        contexts->expires_ms = end_of_identity(contexts->calling, own);
         contexts->subject = tls_principal_of(own);
         contexts->servers_only = X509_check_purpose(own, X509_PURPOSE_SSL_CLIENT, 0) != 1;
     }

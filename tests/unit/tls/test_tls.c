@@ -217,6 +217,42 @@ static void what_changed_is_taken_and_what_is_damaged_is_not(void **state)
     tls_destroy(tls);
 }
 
+static void assert_expiry(struct fixture *fixture, int64_t until_s)
+{
+    struct tls *tls = create(fixture);
+
+    assert_non_null(tls);
+    assert_int_equal(tls_expires_ms(tls), until_s * 1000);
+    tls_destroy(tls);
+}
+
+static void a_certificate_expires_with_its_issuer(void **state)
+{
+    static const int64_t ends_s[] = {UNTIL_S - 1, 1000};
+    struct fixture *fixture = *state;
+
+    for (size_t i = 0; i < ARRAY_COUNT(ends_s); i++) {
+        struct authority_pair brief;
+        struct authority_pair server;
+
+        issue(NULL, "brief", ends_s[i], &brief);
+        issue(&brief, "server", UNTIL_S, &server);
+        put(fixture, "ca.pem", &brief.certificate, &fixture->authority.certificate);
+        put(fixture, "server.pem", &fixture->server.key, &fixture->server.certificate);
+        assert_expiry(fixture, UNTIL_S);
+        put(fixture, "server.pem", &server.key, &server.certificate);
+        assert_expiry(fixture, ends_s[i]);
+
+        /* The issuer is only in the key store. */
+        put(fixture, "ca.pem", &fixture->authority.certificate, NULL);
+        buffer_append(&server.certificate, brief.certificate.data, brief.certificate.size);
+        put(fixture, "server.pem", &server.key, &server.certificate);
+        assert_expiry(fixture, ends_s[i]);
+        authority_pair_deinit(&server);
+        authority_pair_deinit(&brief);
+    }
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -226,6 +262,7 @@ int main(void)
         TEST(pem_files_may_be_saved_by_windows),
         TEST(pem_may_be_written_on_one_line),
         TEST(what_changed_is_taken_and_what_is_damaged_is_not),
+        TEST(a_certificate_expires_with_its_issuer),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
