@@ -108,10 +108,14 @@ struct single_store {
 static enum status single_list(struct store *base, struct store_call *call, const char *folder, const char *after,
                                store_visitor visit, void *context)
 {
+    const char *name = CONTAINER_OF(base, struct single_store, base)->name.text;
+
     (void)call;
     (void)folder;
     (void)after;
-    (void)visit(context, &(struct store_entry){.name = CONTAINER_OF(base, struct single_store, base)->name.text});
+    if (store_name_is_valid(string_of(name))) { /* as every store does */
+        (void)visit(context, &(struct store_entry){.name = name});
+    }
     return STATUS_OK;
 }
 
