@@ -356,8 +356,8 @@ static enum status recovery_repair(struct recovery *recovery, struct segment *se
         recovery->shortened = true;
         if (!segment_is_marked(&log->files, segment, extent.sound)) {
             log->cut_bytes += segment->size - extent.sound;
-            recovery_judge_cut(recovery, segment, extent.sound);
         }
+        recovery_judge_cut(recovery, segment, extent.sound);
         segment->size = extent.sound;
         status = segment_cut(&log->files, segment);
     }

@@ -199,7 +199,9 @@ static bool resume_rest(struct recovery *recovery, struct segment *segment)
     return true;
 }
 
-/* A damaged length also makes a batch reach beyond the end of the file, but intact batches follow it. */
+/* A damaged length also makes a batch reach beyond the end of the file, and a zeroed block looks like the end mark, but
+ * intact batches follow both. A recycled file may have a segment's worth of old batches after its mark, so a log that
+ * recycles is searched only if the checkpoint contradicts the mark. */
 static bool resume_is_torn(struct recovery *recovery, struct segment *segment, uint32_t size)
 {
     struct log_files *files = &recovery->log->files;
@@ -209,7 +211,8 @@ static bool resume_is_torn(struct recovery *recovery, struct segment *segment, u
                                     .position = segment->size,
                                     .next_offset = segment->end_offset};
 
-    if (segment_is_marked(files, segment, segment->size)) {
+    if (recovery->log->config.durability == DURABILITY_MEMORY &&
+        segment->end_offset >= recovery->options->recovery_point && segment_is_marked(files, segment, segment->size)) {
         return true;
     }
     const bool torn = segment_verify(files, &verify, 1) == STATUS_END && verify.next_offset == segment->end_offset;

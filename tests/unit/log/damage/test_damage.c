@@ -29,6 +29,43 @@ static void no_flipped_bit_outside_the_checksum_reaches_a_reader(void **state)
     }
 }
 
+static void a_zeroed_batch_is_not_taken_for_the_end_of_the_log(void **state)
+{
+    const int64_t base = RECORDS - (RECORDS % SEGMENT_RECORDS);
+    struct world *world = *state;
+
+    for (enum stop how = 0; how < STOP_COUNT; how++) {
+        for (int64_t offset = base; offset < RECORDS - 1; offset++) {
+            fill_and_stop(world, how);
+            const size_t size = world->sent[0].bytes.size;
+
+            memset(part_bytes(world, base, SEGMENT_LOG)->data + ((size_t)(offset - base) * size), 0, size);
+            start_as_leader(world, how);
+            expect_damage(world, offset, offset + 1);
+            repair(world);
+        }
+    }
+}
+
+static void zeros_above_the_checkpoint_do_not_hide_intact_batches(void **state)
+{
+    const int64_t base = RECORDS - (RECORDS % SEGMENT_RECORDS);
+    struct world *world = *state;
+
+    for (enum stop how = STOP_KILL; how < STOP_COUNT; how++) {
+        fill_and_stop(world, how);
+        memset(part_bytes(world, base, SEGMENT_LOG)->data, 0, world->sent[0].bytes.size);
+        world->recovery_point = 0;
+        world->config.durability = DURABILITY_FSYNC;
+        start_as_leader(world, how);
+        if (how == STOP_KILL) {
+            expect_damage(world, base, base + 1);
+        } else {
+            assert_true(partition_log_tail_is_doubtful(world->log));
+        }
+    }
+}
+
 static void a_flipped_offset_of_the_last_batch_does_not_move_the_log_end(void **state)
 {
     struct world *world = *state;
@@ -655,6 +692,8 @@ int main(void)
 {
     static const struct CMUnitTest tests[] = {
         TEST(no_flipped_bit_outside_the_checksum_reaches_a_reader),
+        TEST(a_zeroed_batch_is_not_taken_for_the_end_of_the_log),
+        TEST(zeros_above_the_checkpoint_do_not_hide_intact_batches),
         TEST(a_flipped_offset_of_the_last_batch_does_not_move_the_log_end),
         TEST(a_scrub_finds_a_flipped_record_and_a_restart_remembers_it),
         TEST(a_crash_does_not_turn_known_damage_into_a_torn_write),
