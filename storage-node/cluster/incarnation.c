@@ -24,6 +24,7 @@ enum status incarnation_begin(struct incarnation *incarnation, struct disk *disk
      * and the directories count as intact as soon as the process that found the loss has recovered them. */
     if (has_pending && directories_intact(directories, found.previous_epoch) && epoch <= found.previous_epoch) {
         incarnation->registration = found;
+        incarnation->inherited = true;
         return STATUS_OK;
     }
     if (!incarnation->pending ||
@@ -69,5 +70,11 @@ enum status incarnation_registered(struct incarnation *incarnation, int64_t brok
 
     write_epochs(incarnation, broker_epoch);
     incarnation->pending = false;
+    incarnation->inherited = false;
     return removes ? log_directory_registration_remove(incarnation->disk, directories_path(directories, 0)) : STATUS_OK;
+}
+
+enum status incarnation_abandon(struct incarnation *incarnation)
+{
+    return log_directory_registration_remove(incarnation->disk, directories_path(incarnation->directories, 0));
 }

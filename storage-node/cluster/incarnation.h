@@ -8,7 +8,8 @@
  * again, and the controllers treat it as a retry.
  *
  * Reusing an incarnation is safe because a process removes the file before its first heartbeat: an incarnation that is
- * taken over has never been unfenced. */
+ * taken over has never been unfenced. Only a copy of the directory from during a start brings the file back later. The
+ * controllers then report the directory as outdated, and the process must abandon the incarnation. */
 #ifndef CLUSTER_INCARNATION_H
 #define CLUSTER_INCARNATION_H
 
@@ -19,6 +20,7 @@ struct incarnation {
     struct pending_registration registration;
     /* For each log directory, the broker epoch found in it; once registered, the one that is durable. -1: unknown. */
     int64_t directory_epochs[DIRECTORIES_MAX];
+    bool inherited; /* the registration is a predecessor's, and has not completed yet */
     /* Private. */
     struct disk *disk;
     struct directories *directories;
@@ -34,5 +36,7 @@ MUST_USE enum status incarnation_begin(struct incarnation *incarnation, struct d
 /* Persists the broker epoch and removes the registration file. After a failure a successor could take over this
  * incarnation, so the node must not send a heartbeat. */
 MUST_USE enum status incarnation_registered(struct incarnation *incarnation, int64_t broker_epoch);
+/* Makes the next process register as a new one. This process must exit without calling incarnation_registered. */
+MUST_USE enum status incarnation_abandon(struct incarnation *incarnation);
 
 #endif

@@ -385,6 +385,15 @@ void node_note_outdated(void *context, struct uuid directory_id)
 {
     struct node *node = context;
 
+    /* The controllers take an inherited registration for a retry, and leave the outdated replicas eligible. */
+    if (node->incarnation.inherited) {
+        node->options.fatal(node->options.context,
+                            incarnation_abandon(&node->incarnation) == STATUS_OK
+                                ? "a log directory is an older copy with an unfinished registration, which is now "
+                                  "discarded: start the node again"
+                                : "cannot write to the first log directory: check its disk");
+        return;
+    }
     for (size_t i = 0; i < directories_count(node->service.directories); i++) {
         if (uuid_equal(directories_id(node->service.directories, i), directory_id)) {
             node->service.outdated_directories |= directory_bit((uint16_t)i);

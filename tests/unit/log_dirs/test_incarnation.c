@@ -102,11 +102,32 @@ static void a_full_disk_does_not_hide_a_power_cut(void **state)
     lose_power_and_be_killed(true);
 }
 
+static void an_abandoned_incarnation_is_not_inherited_again(void **state)
+{
+    struct fixture fixture = {0};
+
+    (void)state;
+    memory_disk_init(&fixture.disk, 1);
+    for (int start = 1; start <= 3; start++) {
+        open_directories(&fixture);
+        (void)begin(&fixture);
+        assert_int_equal(fixture.incarnation.inherited, start == 2);
+        assert_true(uuid_equal(fixture.incarnation.registration.incarnation_id, (struct uuid){{start == 3 ? 3 : 1}}));
+        if (fixture.incarnation.inherited) {
+            assert_int_equal(incarnation_abandon(&fixture.incarnation), STATUS_OK);
+        }
+        directories_say_alive(fixture.directories, 0);
+        crash(&fixture, MEMORY_CRASH_KILLS);
+    }
+    memory_disk_deinit(&fixture.disk);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_epoch_from_before_a_power_cut_is_never_sent),
         cmocka_unit_test(a_full_disk_does_not_hide_a_power_cut),
+        cmocka_unit_test(an_abandoned_incarnation_is_not_inherited_again),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
