@@ -94,6 +94,8 @@ static bool quorum_inbound_identify(struct quorum_inbound *inbound, int32_t send
         inbound->sender = sender;
         older = peer->inbound;
         peer->inbound = inbound;
+        peer->confirmed_index = 0;
+        peer->last_caught_up_ns = 0;
         peer->announces = false;
         peers_greet(quorum, false);
         link_retry_now(&peer->link);
@@ -150,8 +152,12 @@ static bool quorum_inbound_frame(struct quorum_inbound *inbound, struct bytes fr
                     T_UINT("committed", core->commit_index));
         guard_report_foreign(quorum, message.sender);
     }
-    if (core->leading && core_match_index(core, message.sender) == log_last(&core->log)) {
-        peer->last_caught_up_ns = env_now_ns(quorum->env);
+    if (core->leading && message.kind == EDGE_APPEND_RESULT && message.append_result.rejected == 0 &&
+        message.append_result.last_index >= core_match_index(core, message.sender)) {
+        peer->confirmed_index = core_match_index(core, message.sender);
+        if (peer->confirmed_index == log_last(&core->log)) {
+            peer->last_caught_up_ns = env_now_ns(quorum->env);
+        }
     }
     edge_message_deinit(&message);
     if (!quorum->failed) {

@@ -704,6 +704,7 @@ static struct quorum_voter_status quorum_member_status(const struct quorum *quor
     struct quorum_voter_status status = {.id = id, .match_index = core_match_index(&quorum->core, id)};
 
     if (peer != NULL) {
+        status.match_index = peer->confirmed_index < status.match_index ? peer->confirmed_index : status.match_index;
         status.last_contact_ns = peer->last_contact_ns;
         status.last_caught_up_ns = peer->last_caught_up_ns;
     } else if (id == quorum->options.id) {

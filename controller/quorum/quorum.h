@@ -267,7 +267,7 @@ struct quorum_voter_status {
     int32_t id;
     uint64_t match_index;       /* known to be on its disk; 0 if this node does not lead */
     uint64_t last_contact_ns;   /* env time of the last frame from it; 0: none */
-    uint64_t last_caught_up_ns; /* env time when it last had everything the leader had; 0: never */
+    uint64_t last_caught_up_ns; /* env time when it last had everything the leader had; 0: not since it connected */
 };
 
 struct quorum_status {

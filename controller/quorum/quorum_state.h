@@ -24,6 +24,9 @@ struct quorum_peer {
     struct quorum_inbound *inbound; /* the live one (Q11), or NULL */
     uint64_t last_contact_ns;
     uint64_t last_caught_up_ns;
+    /* The match index as of the last append that the peer accepted on its current connection. The library's own never
+     * decreases within a term, not even if the peer returns with an empty disk. */
+    uint64_t confirmed_index;
     uint64_t known_ns;         /* its silence counts from here at the earliest */
     uint64_t greeted_ns;       /* when its last hello came; 0: none on the present connection */
     bool applies;              /* it has greeted this controller since it was last unregistered */

@@ -370,6 +370,41 @@ static void a_voter_with_another_disk_catches_up(void **state)
     }
 }
 
+static void a_leader_does_not_credit_a_new_disk_with_the_old_log(void **state)
+{
+    struct world *world = calm_world(3);
+    const int leader = world_leader(world);
+    const int replaced = (leader + 1) % 3;
+    struct quorum_status before;
+    struct quorum_status status;
+    int heard_empty = 0;
+
+    (void)state;
+    world_crash(world, replaced, MEMORY_CRASH_LOSES);
+    world_replace_disk(world, replaced);
+    world_run(world, 100 * NS_PER_MS);
+    quorum_status_get(world->nodes[leader].quorum, &before);
+    assert_true(before.voters[replaced].match_index > 0);
+    assert_true(world_start(world, replaced));
+    for (int ms = 0; ms < 5000; ms++) {
+        world_run(world, NS_PER_MS);
+        quorum_status_get(world->nodes[leader].quorum, &status);
+        const struct quorum_voter_status *voter = &status.voters[replaced];
+
+        /* The voter is refilled only in the next term. */
+        if (status.term == before.term && voter->last_contact_ns > before.voters[replaced].last_contact_ns) {
+            assert_int_equal(voter->match_index, 0);
+            assert_int_equal(voter->last_caught_up_ns, 0);
+            heard_empty++;
+        }
+    }
+    assert_true(heard_empty > 0);
+    quorum_status_get(world->nodes[world_leader(world)].quorum, &status);
+    assert_true(status.voters[replaced].match_index >= before.voters[replaced].match_index);
+    assert_true(status.voters[replaced].last_caught_up_ns > 0);
+    end_world(world);
+}
+
 /* One voter was away, one has lost what the two others had: they know less than was acknowledged. */
 static void an_empty_disk_and_an_old_log_elect_nobody(void **state)
 {
@@ -938,6 +973,7 @@ int main(void)
         cmocka_unit_test(a_voter_that_missed_everything_gets_a_snapshot_in_many_chunks),
         cmocka_unit_test(a_voter_that_cannot_read_the_snapshot_stays_where_it_is),
         cmocka_unit_test(a_voter_with_another_disk_catches_up),
+        cmocka_unit_test(a_leader_does_not_credit_a_new_disk_with_the_old_log),
         cmocka_unit_test(an_empty_disk_and_an_old_log_elect_nobody),
         cmocka_unit_test(a_voter_that_missed_many_large_entries_gets_them_bit_by_bit),
         cmocka_unit_test(what_no_snapshot_covers_gets_one_at_a_certain_age),
