@@ -45,8 +45,8 @@ traced() { LD_DEBUG=libs LD_DEBUG_OUTPUT=$data/loaded "$@"; }
 # in_use PREFIX PACKAGE HEADER LIBRARY: no other copy of the header was compiled, and none of the library was loaded.
 in_use() {
     soname=$(objdump -p "$work/$1/lib/$4.so" | awk '$1 == "SONAME" { print $2 }')
-    found=$({ ninja -C "$work/out" -t deps; grep -h 'calling init' "$data"/loaded.*; } |
-        grep -oE "/.*/($3|$soname)\$" | sort -u | xargs -d '\n' realpath -s | uniq | xargs -d '\n')
+    found=$(cd "$work/out" && { ninja -t deps; grep -h 'calling init' "$data"/loaded.*; } |
+        grep -oE "(\.\.)?/.*/($3|$soname)\$" | sort -u | xargs -d '\n' realpath -s | uniq | xargs -d '\n')
     [ "$found" = "$work/$1/include/$3 $work/$1/lib/$soname" ] || { echo "FAIL: $2 is: $found"; exit 1; }
     echo "in use: $(basename "$work/$1/conda-meta/$2"-[0-9]*.json .json)"
 }
