@@ -5,6 +5,8 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 
+#include <stdio.h>
+
 /* An item with so many entries has spare room and is changed in place. A mirror link can have thousands, and copying
  * them all for each record would stop every server for seconds. */
 #define LARGE_CONFIG_COUNT 64
@@ -176,6 +178,14 @@ struct string image_config(const struct image *image, enum config_resource type,
     }
     at = entry_lower_bound(item, key);
     return at < item->count && string_equal(item->entries[at].name, key) ? item->entries[at].value : STRING_NULL;
+}
+
+bool image_broker_is_cordoned(const struct image *image, int32_t id)
+{
+    char name[16];
+
+    (void)snprintf(name, sizeof(name), "%d", id);
+    return image_config(image, CONFIG_BROKER, string_of(name), STRING("cordoned.log.dirs")).size > 0;
 }
 
 size_t image_config_count(const struct image *image, enum config_resource type, struct string resource)

@@ -208,6 +208,8 @@ struct config_image image_config_at(const struct image *image, enum config_resou
 /* Resources of a type that have any config set, ascending. */
 size_t image_config_resource_count(const struct image *image, enum config_resource type);
 struct string image_config_resource_at(const struct image *image, enum config_resource type, size_t index);
+/* Whether the node has cordoned.log.dirs set, as `millrace node drain` does, and so gets no new replicas. */
+bool image_broker_is_cordoned(const struct image *image, int32_t id);
 
 size_t image_feature_count(const struct image *image);
 struct feature_image image_feature_at(const struct image *image, size_t index);

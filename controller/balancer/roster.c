@@ -174,7 +174,7 @@ static enum roster_state state_of(const struct roster_node *node, const struct i
     if (!node->active) {
         return silent ? ROSTER_DEAD : ROSTER_DOWN;
     }
-    return image_config(image, CONFIG_BROKER, name, STRING("cordoned.log.dirs")).size > 0 ? ROSTER_DRAINED : ROSTER_UP;
+    return image_broker_is_cordoned(image, node->id) ? ROSTER_DRAINED : ROSTER_UP;
 }
 
 static void judge_node(const struct roster_node *node, uint64_t dead_at_ns, struct roster_verdict *verdict)

@@ -28,7 +28,6 @@ static struct node_row describe_node(struct request *request, const struct catal
     const struct image *image = catalog->dataset.image;
     const struct broker_image *node = image_broker_at(image, index);
     const struct node_pulse *pulse = pulse_node(request_pulse(request), node->id);
-    const struct string id = arena_format(request->arena, "%d", node->id);
     struct node_row row = {
         .id = node->id,
         .state = string_of(state_of(node, pulse)),
@@ -36,7 +35,7 @@ static struct node_row describe_node(struct request *request, const struct catal
                                             : STRING(""),
         .rack = node->rack,
         .down_since = UNKNOWN,
-        .drained = string_is(image_config(image, CONFIG_BROKER, id, STRING("cordoned.log.dirs")), "*"),
+        .drained = image_broker_is_cordoned(image, node->id),
         .replicas = image_holdings(image, node->id)->replicas,
         .leaders = image_holdings(image, node->id)->leading,
         .size = UNKNOWN,

@@ -6,8 +6,6 @@
 #include "common/base/ids.h"
 #include "controller/state/feature_table.h"
 
-#include <stdio.h>
-
 static struct placement_node *node_find(const struct placement *placement, int32_t id)
 {
     for (size_t i = 0; i < placement->node_count; i++) {
@@ -32,15 +30,6 @@ static uint32_t *count_directories(const struct broker_image *broker, const stru
         }
     }
     return counts;
-}
-
-static bool is_cordoned(const struct image *image, int32_t id)
-{
-    char name[16];
-    const int size = snprintf(name, sizeof(name), "%d", id);
-
-    return image_config(image, CONFIG_BROKER, (struct string){name, (size_t)size}, STRING("cordoned.log.dirs")).size >
-           0;
 }
 
 static bool is_alone(const struct broker_image *broker)
@@ -70,7 +59,7 @@ static void nodes_find(struct placement *placement, const struct image *image, s
             .log_dir_count = broker->log_dir_count,
             .log_dirs = broker->log_dirs,
             .log_dir_replicas = count_directories(broker, holdings, arena),
-            .cordoned = is_cordoned(image, broker->id),
+            .cordoned = image_broker_is_cordoned(image, broker->id),
             .alone = is_alone(broker),
         };
     }

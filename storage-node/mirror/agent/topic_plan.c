@@ -109,9 +109,7 @@ static int16_t replicas_of_new_mirror(const struct planner *planner)
     int nodes = 0;
 
     for (size_t i = 0; i < image_broker_count(input->image); i++) {
-        const struct string id = arena_format(planner->arena, "%d", image_broker_at(input->image, i)->id);
-
-        nodes += image_config(input->image, CONFIG_BROKER, id, STRING("cordoned.log.dirs")).size == 0;
+        nodes += !image_broker_is_cordoned(input->image, image_broker_at(input->image, i)->id);
     }
     if (input->link->replicas <= 0) {
         return (int16_t)int64_max(int64_min(planner->source_replicas, nodes),
