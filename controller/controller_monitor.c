@@ -3,6 +3,8 @@
 #include "controller/controller_monitor.h"
 
 #include "common/base/memory.h"
+#include "common/config/controller_config.h"
+#include "common/http/disk_metrics.h"
 #include "common/http/monitor.h"
 #include "common/http/snapshot_handoff.h"
 #include "common/rpc/server/quota/quota_ledger.h"
@@ -33,6 +35,7 @@ struct probe_state {
 
 struct controller_monitor {
     struct env *env;
+    const char *directory; /* of the metadata */
     struct rates rates;
     struct controller *controller;
     struct monitor *pages;
@@ -152,7 +155,10 @@ static void monitor_update_rates(struct controller_monitor *monitor)
 static void controller_metrics(void *context, struct exposition *out)
 {
     struct controller_monitor *monitor = context;
+    struct directory_metrics directory = {.path = monitor->directory};
 
+    directory.measured = disk_space(monitor->env->disk, directory.path, &directory.space) == STATUS_OK;
+    disk_metrics_write(&directory, 1, out);
     monitor_refresh(monitor);
     monitor_update_rates(monitor);
     monitor_write_staleness(&monitor->handoffs, out);
@@ -195,6 +201,7 @@ struct controller_monitor *controller_monitor_start(struct env *env, struct cont
     struct controller_monitor *monitor = memory_alloc_zero(1, sizeof(*monitor));
 
     monitor->env = env;
+    monitor->directory = controller_config_directory(config);
     monitor->controller = controller;
     monitor->handoff = (struct handoff){.env = env, .gather = monitor_gather};
     for (int i = 0; i < 2; i++) {

@@ -159,7 +159,7 @@ static const struct rule rules[] = {
      "{{ $labels.instance }} restarts repeatedly", "see its log for the cause of the exits"},
     {"MillraceDiskFull", "millrace_disk_usable_bytes / millrace_disk_size_bytes < 0.15", "5m", "warning",
      "{{ $labels.directory }} of {{ $labels.instance }} is nearly full",
-     "reduce retention, or reassign partitions to other nodes"},
+     "grow the disk; on a node, also reduce retention, or reassign partitions to other nodes"},
     {"MillraceDirectoryOffline", "kafka_log_logmanager_offlinelogdirectorycount > 0", "10s", "critical",
      "a log directory of {{ $labels.instance }} is offline", "replace the disk, then restart the node"},
     {"MillraceNoIntactReplica", "millrace_damaged_replicas{state=~\"no_source|lost\"} > 0", "1m", "critical",

@@ -8,6 +8,7 @@
 #include "controller/api/api.h"
 #include "controller/api/quorum_problems.h"
 #include "controller/balancer/balancer.h"
+#include "controller/quorum/disk_reserve.h"
 #include "controller/state/restore.h"
 #include "controller/store/keeper.h"
 
@@ -25,6 +26,21 @@ static void check_quorum(const struct machine *machine, struct problems *problem
     } else if (!status.caught_up) {
         problems_add(problems, PROBLEM_UNHEALTHY, "controller_behind",
                      "the controller has not caught up with the active one: do not stop another controller yet");
+    }
+}
+
+/* Only a notice, because a larger disk may need the rolling restart that an unhealthy verdict would stop. */
+static void check_disk_space(const struct machine *machine, struct problems *problems)
+{
+    const char *directory = machine->options.quorum.reserve_directory;
+    struct disk_space space;
+
+    if (directory != NULL && disk_space(machine->env->disk, directory, &space) == STATUS_OK &&
+        space.usable < DISK_RESERVE_SPACE_MIN) {
+        problems_add(problems, PROBLEM_NOTICE, "controller_disk_full",
+                     "%s has less than %d MiB of free disk space, and the controller exits when its log cannot grow: "
+                     "free some space, or grow the disk",
+                     directory, (int)(DISK_RESERVE_SPACE_MIN >> 20));
     }
 }
 
@@ -133,6 +149,7 @@ void api_find_problems(const struct machine *machine, struct problems *problems)
     }
     api_find_quorum_problems(machine, problems);
     check_quorum(machine, problems);
+    check_disk_space(machine, problems);
     check_listed_voters(machine, problems);
     check_restore(machine, problems);
     check_store(machine, problems);

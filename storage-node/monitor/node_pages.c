@@ -95,23 +95,10 @@ static void write_directories(const struct node_view *view, struct exposition *o
 {
     uint64_t failed = 0;
 
-    exposition_family(out, METRIC_GAUGE, "millrace_disk_usable_bytes", "Disk space available to the log directory.");
     for (size_t i = 0; i < view->directory_count; i++) {
-        const struct metric_label path = {"directory", string_of(view->directories[i].path)};
-
         failed += view->directories[i].failed ? 1 : 0;
-        if (view->directories[i].measured) {
-            exposition_count(out, &path, 1, view->directories[i].usable);
-        }
     }
-    exposition_family(out, METRIC_GAUGE, "millrace_disk_size_bytes", "Size of the log directory's file system.");
-    for (size_t i = 0; i < view->directory_count; i++) {
-        const struct metric_label path = {"directory", string_of(view->directories[i].path)};
-
-        if (view->directories[i].measured) {
-            exposition_count(out, &path, 1, view->directories[i].total);
-        }
-    }
+    disk_metrics_write(view->directories, view->directory_count, out);
     exposition_family(out, METRIC_UNTYPED, "kafka_log_logmanager_offlinelogdirectorycount",
                       "Log directories that are offline.");
     exposition_count(out, NULL, 0, failed);

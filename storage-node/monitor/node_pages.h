@@ -4,18 +4,10 @@
 #ifndef MONITOR_NODE_PAGES_H
 #define MONITOR_NODE_PAGES_H
 
+#include "common/http/disk_metrics.h"
 #include "common/metrics/exposition.h"
 #include "storage-node/lag/lag_table.h"
 #include "storage-node/monitor/shard_metrics.h"
-
-/* A log directory. */
-struct directory_metrics {
-    const char *path;
-    bool failed;
-    bool measured; /* `total` and `usable`, in bytes, are valid */
-    uint64_t total;
-    uint64_t usable;
-};
 
 /* The input for a page. All pointers are borrowed. */
 struct node_view {

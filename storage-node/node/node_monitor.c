@@ -213,15 +213,11 @@ static void measure_directories(const struct node_monitor *monitor, struct direc
 
     for (size_t i = 0; i < count; i++) {
         const char *path = directories_path(node->service.directories, i);
-        struct disk_space space;
 
         directories[i] = (struct directory_metrics){
             .path = path, .failed = (monitor->shards[0].last->node.failed >> i & 1) != 0};
-        if (!directories[i].failed && disk_space(node->env->disk, path, &space) == STATUS_OK) {
-            directories[i].measured = true;
-            directories[i].total = space.total;
-            directories[i].usable = space.usable;
-        }
+        directories[i].measured =
+            !directories[i].failed && disk_space(node->env->disk, path, &directories[i].space) == STATUS_OK;
     }
 }
 
