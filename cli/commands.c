@@ -808,8 +808,9 @@ const struct command command_table[] = {
     {"node undrain", "ID", 1, 1, "Allow replicas on a drained storage node again", NULL, NULL, NULL,
      node_undrain_command},
     {"node restart-check", "ID", 1, 1, "Show whether a storage node may stop now",
-     "It may not if a partition would lose its leader or fall below min.insync.replicas, or if no controller\n"
-     "is active. The exit code is 0 if it may stop, 3 if it may not, and 1 if the check failed.",
+     "It may not if a partition would lose its leader or fall below min.insync.replicas, if no controller\n"
+     "is active, or if the node has refused a certificate file that it needs to start again.\n"
+     "The exit code is 0 if it may stop, 3 if it may not, and 1 if the check failed.",
      restart_check_options, restart_check_examples, node_restart_check_command},
     {"node remove", "ID", 1, 1, "Unregister a storage node that is permanently stopped", NULL, node_remove_options,
      NULL, node_remove_command},

@@ -44,6 +44,29 @@ const struct describe_cluster_response *cluster_describe(struct server *server, 
     return server_query(server, API_DESCRIBE_CLUSTER, &request, reply);
 }
 
+const struct describe_cluster_response *cluster_describe_problems(struct server *server, uint32_t timeout_ms,
+                                                                  struct reply *reply)
+{
+    const struct describe_cluster_request request = {.endpoint_type = CLUSTER_NODES, .include_problems = true};
+    const struct kafka_call call = {.route = {.kind = KAFKA_TO_SERVER, .server = server->peer},
+                                    .key = API_DESCRIBE_CLUSTER,
+                                    .version_max = VERSION_ANY,
+                                    .request = &request,
+                                    .timeout_ms = timeout_ms};
+
+    return session_call(server->session, call, reply) == STATUS_OK ? reply_body(reply) : NULL;
+}
+
+struct string cluster_problem(const struct describe_cluster_response *response, const char *name)
+{
+    for (int32_t i = 0; response != NULL && i < response->problems_count; i++) {
+        if (string_is(response->problems[i].name, name)) {
+            return response->problems[i].message;
+        }
+    }
+    return STRING_NULL;
+}
+
 const struct describe_cluster_response_self *cluster_describe_self(struct server *server, int8_t endpoint_type,
                                                                    struct reply *reply)
 {

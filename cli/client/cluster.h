@@ -17,6 +17,12 @@ const struct describe_cluster_response *cluster_describe(struct server *server, 
 /* Likewise for what the server reports about itself. NULL also if it is not Millrace. */
 const struct describe_cluster_response_self *cluster_describe_self(struct server *server, int8_t endpoint_type,
                                                                    struct reply *reply);
+/* Likewise with the server's problems (common/rpc/problems.h), which need Describe on the cluster. A `timeout_ms` of 0
+ * is the command's. */
+const struct describe_cluster_response *cluster_describe_problems(struct server *server, uint32_t timeout_ms,
+                                                                  struct reply *reply);
+/* The message of the first problem with this name. Null if there is none, or `response` is NULL. */
+struct string cluster_problem(const struct describe_cluster_response *response, const char *name);
 /* The request that cluster_describe sends to an open server. */
 struct describe_cluster_request cluster_request(const struct server *server, int8_t endpoint_type);
 #define CLUSTER_NODES 1

@@ -1,9 +1,10 @@
-/* millrace node restart-check: whether a node may stop now (common/metadata/restart_rule.h). It uses Kafka's requests
+/* millrace node restart-check: whether a node may stop now (common/metadata/restart_rule.h). It needs Kafka's requests
  * only, so it also works while an earlier release is being upgraded. Whatever cannot be found out counts as unsafe. */
 #include "cli/client/cluster.h"
 #include "cli/client/configs.h"
 #include "cli/cluster/cluster_commands.h"
 #include "cli/cluster/node_command.h"
+#include "cli/text/text.h"
 #include "common/base/ids.h"
 #include "common/metadata/restart_rule.h"
 #include "common/wire/error.h"
@@ -15,6 +16,8 @@
 #define EXIT_UNSAFE 3
 /* For each step of connecting, which takes two round trips at most. */
 #define PROBE_MS 2000
+/* Every loop of a node takes part in the response, and one of them may hang. */
+#define PROBLEMS_MS 10000
 #define POLL_MS 500
 #define TABLE_ROWS_MAX 50
 
@@ -37,12 +40,24 @@ struct restart_check {
     int32_t *serving; /* the nodes that respond */
     int32_t serving_count;
     bool controlled; /* a controller is active */
+    struct string start_problem; /* why the node would not start again; null: it knows of nothing */
     struct blocker *blockers;
     struct blocker **last;
     int32_t blocker_count;
     int32_t ignored_count;
     bool unavoidable; /* one of the blockers is */
 };
+
+/* A node that does not respond may need the restart, so its silence forbids nothing. */
+static void find_start_problem(struct restart_check *check, struct server *node)
+{
+    struct reply reply = {.done = false};
+    const struct describe_cluster_response *body =
+        server_wait(node, PROBE_MS) ? cluster_describe_problems(node, PROBLEMS_MS, &reply) : NULL;
+
+    check->start_problem = arena_copy_string(&check->arena, cluster_problem(body, "certificate_refused"));
+    reply_deinit(&reply);
+}
 
 /* A node that has just died stays in the ISRs until it is fenced, so each node is asked whether it is alive. */
 static bool find_serving_nodes(struct restart_check *check, struct server *server)
@@ -61,7 +76,10 @@ static bool find_serving_nodes(struct restart_check *check, struct server *serve
         const struct describe_cluster_response_brokers *node = &cluster->brokers[i];
         struct server *peer = server_at_host(server->session, node->host, node->port);
 
-        known = known || node->broker_id == check->node_id;
+        if (node->broker_id == check->node_id) {
+            known = true;
+            find_start_problem(check, peer);
+        }
         if (node->broker_id == check->node_id || (!node->is_fenced && server_wait(peer, PROBE_MS))) {
             check->serving[check->serving_count++] = node->broker_id;
         }
@@ -221,6 +239,7 @@ static void print_json(const struct restart_check *check, bool safe)
     json_member_number(json, "node", check->node_id);
     json_member_bool(json, "safe", safe);
     json_member_bool(json, "controller_active", check->controlled);
+    json_member_string(json, "start_problem", check->start_problem);
     json_member_number(json, "ignored", check->ignored_count);
     json_name(json, "blockers");
     json_begin_array(json);
@@ -270,6 +289,9 @@ static void print_text(const struct restart_check *check, bool safe)
     buffer_append_format(text, "Node %d may %sstop now", check->node_id, safe ? "" : "not ");
     if (!check->controlled) {
         buffer_append_format(text, ": no active controller responds, so its partitions would get no new leader");
+    } else if (check->start_problem.data != NULL) {
+        buffer_append_format(text, ": ");
+        text_append_shown(text, check->start_problem);
     } else if (!safe) {
         buffer_append_format(text, ": %d partition%s it\n", check->blocker_count,
                              check->blocker_count == 1 ? " needs" : "s need");
@@ -296,7 +318,8 @@ static int check_once(struct cli *cli, int32_t node_id, bool *last)
     check.last = &check.blockers;
     if (server != NULL && sees_all_topics(server) && find_controller(&check, server) &&
         find_serving_nodes(&check, server) && (!check.controlled || check_topics(&check, server))) {
-        code = check.controlled && check.blocker_count == 0 ? EXIT_DONE : EXIT_UNSAFE;
+        code = check.controlled && check.blocker_count == 0 && check.start_problem.data == NULL ? EXIT_DONE
+                                                                                                : EXIT_UNSAFE;
         *last = *last || check.unavoidable;
         if (*last || code == EXIT_DONE) {
             (cli->json ? print_json : print_text)(&check, code == EXIT_DONE);

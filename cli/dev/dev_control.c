@@ -340,27 +340,22 @@ static const struct dev_member *find_unready(struct session *session, const stru
 static bool explain_restore(struct session *session, const struct dev_cluster *cluster,
                             const enum dev_presence *presence)
 {
-    struct describe_cluster_request request;
     bool told = false;
 
-    describe_cluster_request_init(&request);
-    request.include_problems = true;
     for (size_t i = 0; i < cluster->member_count && !told; i++) {
         if (presence[i] == DEV_DOWN || cluster->members[i].role != DEV_CONTROLLER) {
             continue;
         }
         struct server *server = server_at_host(session, STRING(DEV_HOST), cluster->members[i].port);
         struct reply reply = {.done = false};
-        const struct describe_cluster_response *body =
-            server_wait(server, 1000) ? server_query(server, API_DESCRIBE_CLUSTER, &request, &reply) : NULL;
+        const struct string message = cluster_problem(
+            server_wait(server, 1000) ? cluster_describe_problems(server, 0, &reply) : NULL, "restore_waits");
 
-        for (int32_t k = 0; body != NULL && k < body->problems_count && !told; k++) {
-            told = string_is(body->problems[k].name, "restore_waits");
-            if (told) {
-                cli_line("waiting: ", body->problems[k].message);
-                cli_note("to restart all nodes, interrupt this command and kill each: millrace dev kill node ID%s; "
-                         "then start each: millrace dev restart node ID%s", cluster->option, cluster->option);
-            }
+        told = message.data != NULL;
+        if (told) {
+            cli_line("waiting: ", message);
+            cli_note("to restart all nodes, interrupt this command and kill each: millrace dev kill node ID%s; "
+                     "then start each: millrace dev restart node ID%s", cluster->option, cluster->option);
         }
         reply_deinit(&reply);
     }

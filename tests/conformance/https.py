@@ -146,6 +146,9 @@ def a_refused_certificate_is_a_problem_until_it_is_mended(cluster):
         findings = json.loads(cluster.run('doctor', '--production', '-o', 'json').stdout)['findings']
         expect("the doctor's findings", ['error'] * len(expected),
                [each['severity'] for each in findings if 'previous certificate' in each['message']])
+        done = cluster.run('node', 'restart-check', str(NODE), '--ignore-unavoidable')
+        expect(f'the restart check with {done.stdout!r}', (3, True) if expected else (0, False),
+               (done.returncode, 'previous certificate' in done.stdout))
 
 
 def generate_says_what_to_set(cluster):
