@@ -362,10 +362,32 @@ static int16_t purge_deleted(struct server *server, const struct tier_tombstone 
     return error;
 }
 
+/* A purge is recorded at once, but its user must not believe that the records are gone while deletions wait. */
+static void warn_of_waiting_purge(struct server *server)
+{
+    static const char *const causes[] = {"deletion_paused", "store_deletion_delayed", "old_cluster_kept",
+                                         "store_not_owned", "store_unusable",         "store_differs"};
+    struct reply reply;
+    const struct describe_cluster_response *body = cluster_describe_problems(server, 0, &reply);
+
+    if (body == NULL || body->error_code != ERROR_NONE) {
+        cli_note("records stay in the store as long as their topic is listed: millrace topic ls --deleted");
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(causes); i++) {
+        const struct string message = cluster_problem(body, causes[i]);
+
+        if (message.data != NULL) {
+            cli_line("warning: records may stay in the store: ", message);
+        }
+    }
+    reply_deinit(&reply);
+}
+
 bool deleted_topics_purge(struct server *server, struct delete_topics_response_responses *rows, int32_t count)
 {
     struct reply reply;
     const struct describe_cluster_response *list = ask_deleted(server, &reply);
+    bool purged = false;
 
     for (int32_t i = 0; list != NULL && i < count; i++) {
         struct delete_topics_response_responses *row = &rows[i];
@@ -386,6 +408,10 @@ bool deleted_topics_purge(struct server *server, struct delete_topics_response_r
                 row->error_message = STRING_NULL;
             }
         }
+        purged |= row->error_code == ERROR_NONE;
+    }
+    if (purged) {
+        warn_of_waiting_purge(server);
     }
     reply_deinit(&reply);
     return list != NULL;

@@ -60,6 +60,14 @@ class Undelete(LoadedCluster):
         expect_in('a purged topic', 'cannot undelete', self.refusal('topic', 'undelete', 'events'))
         expect_in('an unknown name', 'does not exist', self.refusal('topic', 'delete', 'other', '--purge', '--yes'))
 
+    def a_purge_that_must_wait_says_so(self):
+        for paused in (True, False):
+            self.run('config', 'set', 'cluster', f'log.deletion.paused={str(paused).lower()}')
+            self.create(1)
+            done = self.attempt('topic', 'delete', 'events', '--purge', '--yes')
+            expect(f'the exit code and the warning in {done.stderr!r}', (0, paused),
+                   (done.returncode, 'may stay in the store' in done.stderr))
+
     def partitions_without_a_whole_copy_are_named(self):
         def manifests(partition):
             return glob.glob(f'{self.home}/.local/store/*/cluster/copy/{topic_id}/{partition}/manifest/*')
@@ -246,7 +254,7 @@ def run(suite):
     try:
         for step in (cluster.start, cluster.one_of_two_namesakes_is_chosen_by_its_id,
                      cluster.a_purge_erases_the_topic_and_then_its_deleted_namesakes,
-                     cluster.partitions_without_a_whole_copy_are_named,
+                     cluster.a_purge_that_must_wait_says_so, cluster.partitions_without_a_whole_copy_are_named,
                      cluster.a_deletion_warns_of_what_is_not_uploaded, cluster.a_deleted_topic_expires,
                      cluster.a_repair_lists_the_missing_records_and_gives_them_up,
                      cluster.a_repair_that_fails_leaves_no_consent_behind,
