@@ -22,6 +22,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 /* Fewer descriptors than this and a handful of nodes would use them up. */
 #define DESCRIPTORS_MIN 256
@@ -228,6 +229,22 @@ static int restore_from_store(struct env *env, const struct controller_options *
     return status == STATUS_OK ? code : complain(problem.text, EXIT_FAILURE);
 }
 
+/* A restore with sudo leaves files that the service cannot open. That is no reason to refuse it: the controller itself
+ * may run as root. */
+static int restore_offline(struct env *env, const struct controller_options *options, const struct arguments *arguments)
+{
+    const long long owner = file_system_owner(options->directory);
+    const int code = (arguments->from_store ? restore_from_store : restore)(env, options, arguments);
+
+    if (geteuid() == 0 && owner > 0 && (arguments->confirmed || !arguments->from_store)) {
+        fprintf(stderr,
+                "millrace-controller: warning: any files that this command has created belong to root; if the "
+                "controller runs as user %lld, run chown -R %lld on %s before you start it\n",
+                owner, owner, options->directory);
+    }
+    return code;
+}
+
 static void report_problem(void *context, const char *problem)
 {
     (void)context;
@@ -284,10 +301,8 @@ static int start(struct program *program, const struct arguments *arguments)
         code = complain(problem.text, EXIT_FAILURE);
     } else if (arguments->check) {
         code = check_config(program->config);
-    } else if (arguments->from_store) {
-        code = restore_from_store(runtime_loop_env(program->loop), &options, arguments);
-    } else if (arguments->recover || arguments->backup != NULL) {
-        code = restore(runtime_loop_env(program->loop), &options, arguments);
+    } else if (arguments->from_store || arguments->recover || arguments->backup != NULL) {
+        code = restore_offline(runtime_loop_env(program->loop), &options, arguments);
     } else {
         char from[32];
         struct trace *trace = start_log(program->config, from, sizeof(from));

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -76,4 +77,20 @@ uint64_t file_system_birth_ns(struct disk *disk, const char *path)
         return 0;
     }
     return ((uint64_t)facts.stx_btime.tv_sec * NS_PER_SECOND) + facts.stx_btime.tv_nsec;
+}
+
+int64_t file_system_owner(const char *path)
+{
+    char copy[DISK_PATH_MAX];
+    char *nearest = copy;
+    struct stat facts;
+
+    (void)snprintf(copy, sizeof(copy), "%s", path);
+    while (stat(nearest, &facts) != 0) {
+        if (errno != ENOENT || strcmp(nearest, ".") == 0) {
+            return -1;
+        }
+        nearest = dirname(nearest);
+    }
+    return facts.st_uid;
 }
