@@ -48,9 +48,9 @@ enum rule_id {
     FEW_NODES, DEFAULT_FACTOR, DEFAULT_FACTOR_HIGH, INTERNAL_FACTOR, TOPIC_FACTOR, TOPIC_OUT_OF_SYNC,
     DEFAULT_MIN_ISR, INTERNAL_MIN_ISR, TOPIC_MIN_ISR_LOW, TOPIC_MIN_ISR_HIGH,
     DEFAULT_DURABILITY, TOPIC_DURABILITY, DEFAULT_UNCLEAN, TOPIC_UNCLEAN,
-    NO_RACK, FEW_RACKS, TOPIC_PLACEMENT, SHARED_HOST,
-    ANONYMOUS, PRESUMES_MEMBERS, NO_AUTHORIZER, ALLOWS_EVERYONE, PUBLIC_ACL, PLAINTEXT, EXPIRES,
-    NO_STORE, METADATA_BACKUP, OFFSETS_BACKUP, TOPIC_UNCOVERED, TOPIC_COPIES,
+    NO_RACK, FEW_RACKS, DRAINED_RACK, TOPIC_PLACEMENT, SHARED_HOST,
+    ANONYMOUS, PRESUMES_MEMBERS, NO_AUTHORIZER, ALLOWS_EVERYONE, PUBLIC_ACL, PLAINTEXT, STORE_PLAINTEXT, EXPIRES,
+    NO_STORE, OTHER_STORE, METADATA_BACKUP, OFFSETS_BACKUP, TOPIC_UNCOVERED, TOPIC_COPIES,
     NO_HTTP, HTTP_LOOPBACK, NOT_SCRAPED,
     RULE_COUNT
 };
@@ -108,6 +108,8 @@ static const struct rule {
                        "millrace config set topic TOPIC unclean.leader.election.enable=false"},
     [NO_RACK] = {"racks", "no rack is set", "set broker.rack to the machine's rack or zone"},
     [FEW_RACKS] = {"racks", "in fewer than 3 racks", "run nodes in three racks or zones"},
+    [DRAINED_RACK] = {"racks", "drained, which leaves fewer than 3 racks for new topics",
+                      "add a node to that rack, or: millrace node undrain ID"},
     [TOPIC_PLACEMENT] = {"racks", "the loss of one rack leaves a partition too few replicas for writes",
                          "millrace move plan | millrace move apply -"},
     [SHARED_HOST] = {"hosts", "a node of another rack advertises the same host", "run each node on its own machine"},
@@ -123,9 +125,16 @@ static const struct rule {
                     "give the users their own ACLs, then: millrace acl rm '*' OPERATION RESOURCE"},
     [PLAINTEXT] = {"tls", "traffic is not encrypted",
                    "use SASL_SSL or SSL in listener.security.protocol.map; for HTTP set http.ssl.enable=true"},
+    [STORE_PLAINTEXT] = {"tls", "records and credentials go to the store unencrypted",
+                         "use https:// in remote.storage.s3.endpoint; for a proxy on the same machine, add --accept "
+                         "tls:store"},
     [EXPIRES] = {"certificate", "the certificate or its CA has less than 30 days left",
                  "replace its file; the server reloads it without a restart"},
     [NO_STORE] = {"backup", "there is no store for backups", "set remote.storage.url in every server's file"},
+    [OTHER_STORE] = {"backup", "the store has another address than on the active controller, so an election may send "
+                               "the backups elsewhere",
+                     "give all controllers the same remote.storage.url and remote.storage.s3.endpoint; if both "
+                     "addresses lead to one store, add --accept backup:store"},
     [METADATA_BACKUP] = {"backup", "no recent backup of the metadata is confirmed", backup_advice},
     [OFFSETS_BACKUP] = {"backup", "no recent backup is confirmed for some group offsets or queues", backup_advice},
     [TOPIC_UNCOVERED] = {"topic_backup", "new records are not backed up",
@@ -309,6 +318,20 @@ static int64_t copies_expected(const struct production_facts *facts, int32_t nod
     return count;
 }
 
+/* A copy of the store has its marker too, so a standby controller cannot notice that it uses one. Nodes do. */
+static bool store_differs_from_active(const struct production_facts *facts, const struct server_setup *setup)
+{
+    for (size_t i = 0; i < facts->server_count; i++) {
+        const struct server_setup *other = facts->servers[i].setup;
+
+        if (other != NULL && other->active && other->store_url.size > 0 && setup->store_url.size > 0) {
+            return !string_equal(setup->store_url, other->store_url) ||
+                   !string_equal(setup->store_endpoint, other->store_endpoint);
+        }
+    }
+    return false;
+}
+
 static void judge_backups(struct verdict *verdict, const struct production_server *server)
 {
     const struct server_setup *setup = server->setup;
@@ -317,6 +340,7 @@ static void judge_backups(struct verdict *verdict, const struct production_serve
         flag(verdict, NO_STORE, server->name, NULL);
     } else if (server->controller) {
         flag_if(verdict, setup->active && backup_is_late(&setup->state_backup, 1), METADATA_BACKUP, server->name, NULL);
+        flag_if(verdict, store_differs_from_active(verdict->facts, setup), OTHER_STORE, server->name, "store");
     } else if (backup_is_late(&setup->state_backup, copies_expected(verdict->facts, server->id, true))) {
         flag(verdict, OFFSETS_BACKUP, server->name, NULL);
     }
@@ -360,6 +384,8 @@ static void judge_setup(struct verdict *verdict, const struct production_server 
     if (server->serves_http && !setup->http.loopback) {
         judge_listener(verdict, server->name, &setup->http);
     }
+    flag_if(verdict, string_starts_with(setup->store_endpoint, STRING("http://")), STORE_PLAINTEXT, server->name,
+            "store");
     judge_backups(verdict, server);
 }
 
@@ -394,27 +420,47 @@ static void judge_controllers(struct verdict *verdict, size_t voters)
     }
 }
 
+static bool is_drained(const struct production_server *node)
+{
+    return node->setup != NULL && node->setup->cordoned;
+}
+
+/* Whether one of the first `count` servers is a node in `rack`. With `open`, drained nodes do not count. */
+static bool rack_has_node(const struct production_facts *facts, size_t count, struct string rack, bool open)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (string_equal(rack, facts->servers[i].rack) && !(open && is_drained(&facts->servers[i]))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void judge_nodes(struct verdict *verdict, size_t nodes)
 {
     const struct production_facts *facts = verdict->facts;
     size_t racks = 0;
+    size_t open_racks = 0;
 
     flag_if(verdict, nodes > 0 && nodes < REPLICAS_MIN, FEW_NODES, "nodes", NULL);
     for (size_t i = 0; i < facts->server_count; i++) {
         const struct production_server *node = &facts->servers[i];
-        bool first_of_rack = true;
 
         if (node->rack.size == 0) {
             flag_if(verdict, !node->controller, NO_RACK, node->name, NULL);
             continue;
         }
-        for (size_t k = 0; k < i; k++) {
-            first_of_rack &= !string_equal(node->rack, facts->servers[k].rack);
-        }
-        racks += first_of_rack;
+        racks += !rack_has_node(facts, i, node->rack, false);
+        open_racks += !is_drained(node) && !rack_has_node(facts, i, node->rack, true);
         flag_if(verdict, !string_equal(node->rack, rack_of_host(facts, node->host)), SHARED_HOST, node->name, NULL);
     }
     flag_if(verdict, racks > 0 && racks < REPLICAS_MIN, FEW_RACKS, "nodes", NULL);
+    for (size_t i = 0; open_racks < REPLICAS_MIN && i < facts->server_count; i++) {
+        const struct production_server *node = &facts->servers[i];
+
+        flag_if(verdict, node->rack.size > 0 && !rack_has_node(facts, facts->server_count, node->rack, true),
+                DRAINED_RACK, node->name, NULL);
+    }
 }
 
 /* Listings silently omit nodes without the client's listener and topics that the ACLs hide, so their lengths are
@@ -543,8 +589,9 @@ void production_judge(struct findings *findings, const struct production_facts *
 
 bool production_rejects_notice(struct string name)
 {
-    /* Both fill the disks until somebody acts. A guest also makes no backups, however recent its last one is. */
-    return string_is(name, "store_not_owned") || string_is(name, "deletion_paused");
+    /* With each, the disks fill or the backups stop until somebody acts, however recent the last backup is. */
+    return string_is(name, "store_not_owned") || string_is(name, "deletion_paused") ||
+           string_is(name, "store_unusable") || string_is(name, "controller_disk_full");
 }
 
 size_t production_unchecked(const struct findings *findings)

@@ -37,8 +37,8 @@ struct production_facts {
     struct production_topic *topics;
     size_t topic_count;
     int64_t now_ms; /* wall clock */
-    /* "CHECK" or "CHECK:PATTERN". The shell pattern is for the name of a topic, a listener or an ACL's operation. What
-     * they cover is SEVERITY_ACCEPTED instead of an error. They never cover what is unchecked. */
+    /* "CHECK" or "CHECK:PATTERN". The shell pattern is for the name of a topic, a listener or an ACL's operation, or
+     * for "store". What they cover is SEVERITY_ACCEPTED instead of an error. They never cover what is unchecked. */
     const char **exceptions;
     size_t exception_count;
     const struct describe_acls_response *public_acls; /* those that allow User:* from any host; NULL: unknown */

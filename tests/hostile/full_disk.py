@@ -270,6 +270,11 @@ def a_controller_whose_disk_is_full_ends_and_loses_nothing(suite):
         node, controller = cluster.nodes[0], cluster.controller_servers[0]
         topics.create(cluster, 'before')
         disk.fill()
+        findings = json.loads(subprocess.run(
+            [os.path.join(BIN, 'millrace'), 'doctor', '--production', '-o', 'json', '-b', cluster.bootstrap,
+             '--timeout', str(HANG_SECONDS)], check=False, capture_output=True, timeout=HANG_SECONDS).stdout)
+        expect("the doctor's findings about the disk", ['error'],
+               [each['severity'] for each in findings['findings'] if 'free disk space' in each['message']])
         made = create_until_it_ends(cluster, controller)
         print(f'    {len(made)} topics were made before it ended')
         expect('topics were acknowledged', True, len(made) > 0)

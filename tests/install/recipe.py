@@ -147,12 +147,14 @@ def missing_rights_are_no_pass() -> None:
 
 
 def leftovers_are_no_pass() -> None:
-    """Of turning ACLs on, and of a restore."""
+    """Of turning ACLs on, of a drain, and of a restore."""
     shell("millrace acl add '*' All cluster; millrace acl add '*' Delete 'topic:*' --deny\n"
-          "millrace config set cluster log.deletion.paused=true")
+          "millrace config set node 2 'cordoned.log.dirs=*'; millrace config set cluster log.deletion.paused=true")
+    wait_for("node 2 to learn of its cordon", lambda: doctor()["error"].get("racks") == "node 2;")
     errors = doctor()["error"]
     assert errors["acls"] == "All on cluster;" and "server_problem" in errors, errors
-    shell("millrace acl rm '*' All cluster --yes; millrace config unset cluster log.deletion.paused")
+    shell("millrace acl rm '*' All cluster --yes; millrace config unset cluster log.deletion.paused\n"
+          "millrace node undrain 2")
 
 
 def renew_certificates(machine: Machine) -> None:
@@ -162,6 +164,18 @@ def renew_certificates(machine: Machine) -> None:
     before = served()
     shell("cd cluster\n" + re.search(r"(?s)```sh\n(.*?)```", read(f"{ROOT}/docs/tls.md"))[1])
     wait_for("the new certificate", lambda: served() != before, 0.5)
+
+
+def a_restore_as_root_names_the_remedy() -> None:
+    """Also for a directory that does not exist yet. The first machine's services must be stopped."""
+    command = "/usr/local/bin/millrace-controller --config /etc/millrace/controller.properties"
+    for prefix, options, warns in (("setpriv --reuid=millrace --regid=millrace --clear-groups", "--recover", False),
+                                   ("", "--recover", True),
+                                   ("", "--recover --set metadata.log.dir=/var/lib/millrace/new/controller", True)):
+        shell(f"ssh root@m1.example {prefix} {command} {options} >output 2>&1 || true")
+        output = read(f"{HOME}/output")
+        assert ("is not a controller" if "new" in options else "metadata is unchanged") in output, output
+        assert ("chown -R" in output) == warns, output
 
 
 def wrong_machines_are_refused(setup: str) -> None:
@@ -181,7 +195,9 @@ def the_recipe_passes_and_survives_a_machine() -> None:
     for machine in machines:
         machine.boot()
     stores.HOST = GATEWAY
-    with stores.Minio(HOST.work) as store:
+    with stores.Minio(HOST.work, tls=True) as store:
+        for machine in machines:  # in place of a public CA
+            shell(f"ssh root@{machine.name} 'cat >>/etc/ssl/certs/ca-certificates.crt' <{store.home}/ca.pem")
         for name, value in (("ENDPOINT", store.endpoint), ("KEY", stores.ACCESS_KEY), ("SECRET", stores.SECRET_KEY)):
             setup, count = re.subn(f"(?m)^S3_{name}=.*", f"S3_{name}={value}", setup)
             assert count == 1, name
@@ -214,6 +230,7 @@ def the_recipe_passes_and_survives_a_machine() -> None:
             wait_until_ready(check)
             shell("ssh root@m1.example systemctl stop millrace-node millrace-controller\n"
                   "! ssh root@m1.example systemctl is-failed millrace-node millrace-controller")
+            a_restore_as_root_names_the_remedy()
 
 
 @contextlib.contextmanager
@@ -241,6 +258,19 @@ def a_local_cluster_fails() -> None:
         for words in (("--production", "--accept=everything"), ("--accept=tls",)):
             assert HOST.millrace("doctor", *words, check=False).returncode == 2
         assert HOST.millrace("generate", "prometheus").stderr.count("loopback only") == 6
+
+
+def a_store_without_https_or_with_two_addresses_fails() -> None:
+    """Whichever controller is active, another one differs from it."""
+    with stores.Minio(HOST.work) as store:
+        settings = (f"--set{role}={key}={value}" for key, value in store.settings.items()
+                    for role in ("", "-controller"))
+        with local_cluster("--nodes=1", *settings):
+            wait_for("a backup", lambda: "backup" in doctor()["ok"], 0.5)
+            assert doctor("--accept=tls:store")["accepted"]["tls"].startswith("node 1, controller 101")
+            shell("millrace dev down; sed -i '/^remote.storage.url/s/$/-old/' .local/controller-103.properties\n"
+                  "millrace dev up")
+            assert "controller" in doctor("--accept=backup:store")["accepted"]["backup"]
 
 
 def ipv6_targets_have_brackets() -> None:
@@ -282,4 +312,4 @@ def a_backup_that_is_only_configured_fails() -> None:
 
 
 run_tests(HOST, [a_local_cluster_fails, a_backup_that_is_only_configured_fails, ipv6_targets_have_brackets,
-                 the_recipe_passes_and_survives_a_machine])
+                 a_store_without_https_or_with_two_addresses_fails, the_recipe_passes_and_survives_a_machine])

@@ -14,12 +14,12 @@
 #define INTERVAL_MS 600000
 #define MANY_TOPICS 10000
 
-enum { N1, N2, N3, C1, C2, C3, SERVERS };
+enum { N1, N2, N3, C1, C2, C3, SERVERS, SPARE = SERVERS };
 enum { ORDERS, OFFSETS, TOPICS };
 
 /* Three machines with a node and a controller each. Node 1 leads both topics, and controller 1 is active. */
 static struct production_facts facts;
-static struct production_server servers[SERVERS];
+static struct production_server servers[SERVERS + 1];
 static struct server_setup setups[SERVERS];
 static struct setup_listener listeners[SERVERS];
 static struct production_topic topics[MANY_TOPICS];
@@ -44,6 +44,7 @@ static int reset(void **state)
             .listeners = &listeners[i], .listeners_count = 1, .http = listeners[i], .authorizer = true,
             .replication_factor = 3, .min_insync_replicas = 2, .fsync = true, .internal_factor = i < C1 ? 3 : -1,
             .internal_min_isr = i < C1 ? 2 : -1, .node_count = 3, .topic_count = TOPICS, .has_store = true,
+            .store_url = STRING("s3://bucket"), .store_endpoint = STRING("https://s3"),
             .active = i == C1, .state_backup = backup, .topic_backup = backup};
         setups[i].http.name = STRING("HTTP");
         servers[i] = (struct production_server){
@@ -156,6 +157,40 @@ static void the_real_placement_must_survive_a_rack(void **state)
         topics[ORDERS].min_isr = min_isr;
         expect(min_isr == 3 ? "" : "racks(topic orders)");
     }
+}
+
+static void a_drained_rack_does_not_count(void **state)
+{
+    (void)state;
+    setups[N2].cordoned = true;
+    expect("racks(node 2)");
+    /* A fourth node replaces the drained one only in its rack, or in a new one. */
+    for (const char *rack = "abd"; *rack != '\0'; rack++) {
+        servers[SPARE] = servers[N3];
+        servers[SPARE].id = 4;
+        servers[SPARE].host = STRING("d");
+        servers[SPARE].rack = (struct string){rack, 1};
+        facts.server_count++;
+        setups[N2].cordoned = true;
+        expect(*rack == 'a' ? "racks(node 2)" : "");
+    }
+}
+
+static void the_store_needs_https_and_one_address(void **state)
+{
+    (void)state;
+    setups[N2].store_endpoint = STRING("http://s3");
+    expect("tls(node 2)");
+    setups[N2].store_endpoint = STRING("http://localhost");
+    exception = "tls:store";
+    expect("+tls(node 2)");
+    setups[C2].store_url = setups[N1].store_url = STRING("s3://old");
+    setups[C3].store_endpoint = STRING("https://replica");
+    expect("backup(controller 2, controller 3)");
+    setups[C2].store_endpoint = STRING("");
+    setups[C1].state_backup.stored = 0;
+    exception = "backup:store";
+    expect("+backup(controller 2) backup(controller 1)");
 }
 
 static void every_listener_must_be_protected(void **state)
@@ -288,6 +323,8 @@ int main(void)
         cmocka_unit_test_setup(every_server_needs_safe_defaults, reset),
         cmocka_unit_test_setup(every_topic_needs_safe_replication, reset),
         cmocka_unit_test_setup(the_real_placement_must_survive_a_rack, reset),
+        cmocka_unit_test_setup(a_drained_rack_does_not_count, reset),
+        cmocka_unit_test_setup(the_store_needs_https_and_one_address, reset),
         cmocka_unit_test_setup(every_listener_must_be_protected, reset),
         cmocka_unit_test_setup(no_acl_may_open_everything_to_everybody, reset),
         cmocka_unit_test_setup(backups_must_exist_and_be_recent, reset),

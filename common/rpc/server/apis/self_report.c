@@ -9,6 +9,7 @@
 #include "common/config/members.h"
 #include "common/config/monitoring_config.h"
 #include "common/config/server_config.h"
+#include "common/config/store_config.h"
 #include "common/config/tls_config.h"
 #include "common/rpc/server/auth/authorizer.h"
 #include "common/security/keystore.h"
@@ -90,6 +91,17 @@ static void report_internal_topic(struct server_setup *setup, int64_t factor, in
     }
 }
 
+/* The settings' checks allow no credentials in either address. Both lose a final slash, so that they compare. */
+static void report_store(const struct config *config, struct arena *arena, struct server_setup *setup)
+{
+    const char *url = store_config_endpoint(config, "remote.storage.url", arena);
+    const char *endpoint = store_config_endpoint(config, "remote.storage.s3.endpoint", arena);
+
+    setup->has_store = url != NULL;
+    setup->store_url = string_of(url != NULL ? url : "");
+    setup->store_endpoint = string_of(endpoint != NULL ? endpoint : "");
+}
+
 static void report_setup(const struct self_facts *facts, struct arena *arena,
                          struct describe_cluster_response_self *self)
 {
@@ -112,7 +124,7 @@ static void report_setup(const struct self_facts *facts, struct arena *arena,
         .internal_min_isr = -1,
         .node_count = (int32_t)image_broker_count(facts->image),
         .topic_count = (int32_t)image_topic_count(facts->image),
-        .has_store = string_of(config_string(config, "remote.storage.url")).size > 0,
+        .cordoned = node && image_broker_is_cordoned(facts->image, self->id),
         .active = facts->active,
         .state_backup = facts->state_backup,
         .topic_backup = facts->topic_backup};
@@ -126,6 +138,7 @@ static void report_setup(const struct self_facts *facts, struct arena *arena,
                               config_int64(config, REPORTED_SHARE_MIN_ISR));
     }
     report_listeners(facts, arena, setup);
+    report_store(config, arena, setup);
     self->setup = setup;
     self->setup_count = 1;
 }
