@@ -60,7 +60,7 @@ static bool is_present(const struct quorum *quorum, int32_t id)
     const struct quorum_peer *peer = quorum_peer_of(quorum, id);
 
     return id == quorum->options.id ||
-           (peer != NULL && core_match_index(&quorum->core, id) >= quorum->core.members_index &&
+           (peer != NULL && quorum_match_index(quorum, id) >= quorum->core.members_index &&
             env_now_ns(quorum->env) - peer->last_contact_ns < quorum->options.election_timeout_ms * NS_PER_MS);
 }
 
@@ -118,7 +118,7 @@ static enum status judge_addition(const struct quorum *quorum, struct quorum_cha
     }
     /* It must have what was committed one check ago: a busy leader's last entry is never on another disk. */
     change->goal_index = quorum->core.commit_index;
-    if (!is_present(quorum, member->id) || core_match_index(&quorum->core, member->id) < goal_index) {
+    if (!is_present(quorum, member->id) || quorum_match_index(quorum, member->id) < goal_index) {
         return refuse(change, STATUS_BUSY, "The controller has not caught up with the leader.");
     }
     return STATUS_OK;
@@ -211,7 +211,7 @@ static int32_t choose_successor(const struct quorum *quorum, int32_t wanted)
         if (member->votes && member->id != quorum->options.id && is_present(quorum, member->id) &&
             (wanted == QUORUM_ID_UNKNOWN || wanted == member->id) &&
             (best == QUORUM_ID_UNKNOWN ||
-             core_match_index(&quorum->core, member->id) > core_match_index(&quorum->core, best))) {
+             quorum_match_index(quorum, member->id) > quorum_match_index(quorum, best))) {
             best = member->id;
         }
     }
@@ -240,7 +240,7 @@ static enum status advance_transfer(struct quorum *quorum, struct quorum_change 
     successor = choose_successor(quorum, change->id);
     /* The library refuses proposals for an election timeout if the successor lacks an entry, so this first waits for
      * a moment in which it has all. */
-    if (successor != QUORUM_ID_UNKNOWN && (core_match_index(core, successor) == log_last(&core->log) ||
+    if (successor != QUORUM_ID_UNKNOWN && (quorum_match_index(quorum, successor) == log_last(&core->log) ||
                                            now_ms - change->begun_ms >= quorum->options.election_timeout_ms)) {
         core_resign(core, now_ms, successor);
     }

@@ -152,10 +152,12 @@ static bool quorum_inbound_frame(struct quorum_inbound *inbound, struct bytes fr
                     T_UINT("committed", core->commit_index));
         guard_report_foreign(quorum, message.sender);
     }
+    const uint64_t match_index = core_match_index(core, message.sender);
+
     if (core->leading && message.kind == EDGE_APPEND_RESULT && message.append_result.rejected == 0 &&
-        message.append_result.last_index >= core_match_index(core, message.sender)) {
-        peer->confirmed_index = core_match_index(core, message.sender);
-        if (peer->confirmed_index == log_last(&core->log)) {
+        message.append_result.last_index >= match_index) {
+        peer->confirmed_index = match_index;
+        if (match_index == log_last(&core->log)) {
             peer->last_caught_up_ns = env_now_ns(quorum->env);
         }
     }

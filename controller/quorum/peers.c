@@ -28,6 +28,14 @@ struct quorum_peer *quorum_peer_of(const struct quorum *quorum, int32_t id)
     return NULL;
 }
 
+uint64_t quorum_match_index(const struct quorum *quorum, int32_t id)
+{
+    const struct quorum_peer *peer = quorum_peer_of(quorum, id);
+    const uint64_t index = core_match_index(&quorum->core, id);
+
+    return peer != NULL && peer->confirmed_index < index ? peer->confirmed_index : index;
+}
+
 const struct quorum_members *quorum_current_members(const struct quorum *quorum)
 {
     return &quorum->members;

@@ -701,10 +701,9 @@ void quorum_destroy(struct quorum *quorum)
 static struct quorum_voter_status quorum_member_status(const struct quorum *quorum, int32_t id)
 {
     const struct quorum_peer *peer = quorum_peer_of(quorum, id);
-    struct quorum_voter_status status = {.id = id, .match_index = core_match_index(&quorum->core, id)};
+    struct quorum_voter_status status = {.id = id, .match_index = quorum_match_index(quorum, id)};
 
     if (peer != NULL) {
-        status.match_index = peer->confirmed_index < status.match_index ? peer->confirmed_index : status.match_index;
         status.last_contact_ns = peer->last_contact_ns;
         status.last_caught_up_ns = peer->last_caught_up_ns;
     } else if (id == quorum->options.id) {

@@ -122,6 +122,8 @@ void quorum_met(void *context);
 
 /* peers.c */
 struct quorum_peer *quorum_peer_of(const struct quorum *quorum, int32_t id); /* NULL: there is none */
+/* Like core_match_index, but only as far as a peer has confirmed it on its current connection. */
+uint64_t quorum_match_index(const struct quorum *quorum, int32_t id);
 /* This controller as a voter, with its address and directory id. */
 struct quorum_member quorum_self(const struct quorum *quorum);
 /* Before effects are performed: gives each member a peer, and keeps the hellos and quorum->members up to date. */

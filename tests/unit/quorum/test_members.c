@@ -229,6 +229,25 @@ static void a_voter_that_has_just_died_is_not_counted(void **state)
     world_destroy(world);
 }
 
+/* The removal would leave the leader as the only voter with a log. */
+static void a_voter_with_a_new_disk_is_not_counted(void **state)
+{
+    struct world *world = world_create(3, 3, 3);
+    const int leader = world_leader(world);
+    const int replaced = (leader + 1) % 3;
+    const int intact = (leader + 2) % 3;
+
+    (void)state;
+    world_crash(world, replaced, MEMORY_CRASH_LOSES);
+    world_replace_disk(world, replaced);
+    assert_true(world_start(world, replaced));
+    /* The leader steps down, because the voter is refilled only in the next term. */
+    assert_int_equal(ask(world, QUORUM_REMOVE_VOTER, intact), STATUS_NOT_LEADER);
+    assert_true(votes_at(world, leader, intact));
+    assert_true(commits(world));
+    world_destroy(world);
+}
+
 /* Returns when the voters have responded, just before the leader checks the request again and makes the change. */
 static void request_until_due(struct world *world, int node, struct request *request, enum quorum_change_kind kind,
                               int id)
@@ -540,6 +559,7 @@ int main(void)
         cmocka_unit_test(one_voter_grows_to_five_and_all_of_the_first_ones_leave),
         cmocka_unit_test(no_change_leaves_the_quorum_without_a_running_majority),
         cmocka_unit_test(a_voter_that_has_just_died_is_not_counted),
+        cmocka_unit_test(a_voter_with_a_new_disk_is_not_counted),
         cmocka_unit_test(a_voter_that_has_not_heard_of_its_addition_votes),
         cmocka_unit_test(a_voter_hears_of_its_removal_only_when_that_is_committed),
         cmocka_unit_test(an_observer_with_a_new_disk_joins_again),
