@@ -199,26 +199,35 @@ static bool resume_rest(struct recovery *recovery, struct segment *segment)
     return true;
 }
 
-/* A damaged length also makes a batch reach beyond the end of the file, and a zeroed block looks like the end mark, but
- * intact batches follow both. A recycled file may have a segment's worth of old batches after its mark, so a log that
- * recycles is searched only if the checkpoint contradicts the mark. */
-static bool resume_is_torn(struct recovery *recovery, struct segment *segment, uint32_t size)
+/* The offset after the first intact batch from `position` on that begins at `offset` or later; `offset` if there is
+ * none. INT64_MAX if the file cannot be searched. */
+static int64_t resume_search(const struct log_files *files, const struct segment *segment, uint32_t size,
+                             uint32_t position, int64_t offset)
 {
-    struct log_files *files = &recovery->log->files;
     struct segment_verify verify = {.base_offset = segment->base_offset,
                                     .end_offset = SEGMENT_END_UNKNOWN,
                                     .size = size,
-                                    .position = segment->size,
-                                    .next_offset = segment->end_offset};
-
-    if (recovery->log->config.durability == DURABILITY_MEMORY &&
-        segment->end_offset >= recovery->options->recovery_point && segment_is_marked(files, segment, segment->size)) {
-        return true;
-    }
-    const bool torn = segment_verify(files, &verify, 1) == STATUS_END && verify.next_offset == segment->end_offset;
+                                    .position = position,
+                                    .next_offset = offset};
+    const enum status status = segment_verify(files, &verify, 1);
 
     segment_damage_clear(&verify.found);
-    return torn;
+    return status == STATUS_OK || status == STATUS_END ? verify.next_offset : INT64_MAX;
+}
+
+/* A damaged length also makes a batch reach beyond the end of the file, and a zeroed block looks like the end mark, but
+ * intact batches follow both. A recycled file may have a segment's worth of old batches after its mark, so the search
+ * ends at the first of them, unless the checkpoint contradicts the mark. */
+static bool resume_is_torn(struct recovery *recovery, struct segment *segment, uint32_t size)
+{
+    struct log_files *files = &recovery->log->files;
+
+    if (recovery->log->config.durability == DURABILITY_MEMORY &&
+        segment->end_offset >= recovery->options->recovery_point && segment_is_marked(files, segment, segment->size) &&
+        resume_search(files, segment, size, segment->size + 1, 0) <= segment->base_offset) {
+        return true;
+    }
+    return resume_search(files, segment, size, segment->size, segment->end_offset) == segment->end_offset;
 }
 
 enum status recovery_resume_active(struct recovery *recovery)

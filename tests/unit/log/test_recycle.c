@@ -2,6 +2,7 @@
 #include "tests/unit/log/world.h"
 
 #include "common/base/memory.h"
+#include "storage-node/log/log_damage.h"
 
 /* Five segments of four batches of class memory, timestamps 1000 to 1019; files go without delay. */
 static void fill_segments(struct world *world)
@@ -83,6 +84,41 @@ static void a_start_after_a_kill_finds_the_end_in_front_of_old_batches(void **st
     world_check_contents(world);
     world_fill(world, 10, 120);
     world_check_contents(world);
+}
+
+/* Zeroes the first of three batches and `extra` bytes of the second, and starts as after a kill. */
+static void expect_zeros_to_be_damage(bool recycled, size_t extra)
+{
+    struct log_damage damage;
+    void *state;
+
+    world_setup(&state);
+    struct world *world = state;
+
+    fill_segments(world);
+    if (recycled) {
+        delete_first(world);
+    }
+    world_fill(world, 3, 60);
+    world_close(world);
+    memset(memory_disk_contents(&world->memory, world_path("00000000000000000020.log"))->data, 0,
+           world->sent[20].bytes.size + extra);
+    world->kept = true;
+    world_open(world, false);
+    assert_int_equal(partition_log_end_offset(world->log), 23);
+    assert_true(partition_log_damage(world->log, &damage));
+    assert_int_equal(damage.from, 20);
+    assert_int_equal(damage.to, extra < sizeof(int64_t) ? 21 : 22);
+    world_teardown(&state);
+}
+
+static void zeros_before_new_batches_are_not_the_end_mark(void **state)
+{
+    (void)state;
+    for (size_t extra = 0; extra <= RECORD_BATCH_HEADER_SIZE; extra++) {
+        expect_zeros_to_be_damage(false, extra);
+        expect_zeros_to_be_damage(true, extra);
+    }
 }
 
 static void a_walk_over_everything_ends_in_front_of_old_batches_too(void **state)
@@ -372,6 +408,7 @@ int test_recycle(void)
         LOG_TEST(the_next_segment_is_written_over_an_expired_one),
         LOG_TEST(a_clean_stop_leaves_nothing_of_the_old_segment),
         LOG_TEST(a_start_after_a_kill_finds_the_end_in_front_of_old_batches),
+        cmocka_unit_test(zeros_before_new_batches_are_not_the_end_mark),
         LOG_TEST(a_walk_over_everything_ends_in_front_of_old_batches_too),
         LOG_TEST(old_batches_that_fit_are_not_taken_even_without_the_mark),
         LOG_TEST(a_segment_that_is_still_sent_is_not_written_over),
