@@ -381,6 +381,8 @@ void partition_tail_opened(struct partition *partition);
 void partition_tail_followed(struct partition *partition, int64_t leader_watermark);
 void partition_tail_note_role(struct partition *partition); /* in any state */
 void partition_tail_review(struct partition *partition);
+/* Whether the online log may have lost its end in a crash, and no other replica has settled that yet. */
+bool partition_tail_is_in_doubt(const struct partition *partition);
 /* Whether the leader serves no client yet, because a follower may have committed records that it lost in a crash. */
 static inline bool partition_awaits_tail(const struct partition *partition)
 {

@@ -101,7 +101,7 @@ static bool tail_await_followers(struct partition *partition)
     return wanted == TAIL_WAIT_NONE;
 }
 
-static bool tail_is_in_doubt(const struct partition *partition)
+bool partition_tail_is_in_doubt(const struct partition *partition)
 {
     return partition_log_tail_is_doubtful(partition->log) || (partition->tail.crashed && !partition->tail.cleared);
 }
@@ -123,13 +123,13 @@ void partition_tail_review(struct partition *partition)
         partition->tail.confirmed =
             partition_log_epoch_of(partition->log, partition->high_watermark - 1) == role->leader_epoch;
     }
-    if (tail_is_in_doubt(partition) && tail_is_settled(partition)) {
+    if (partition_tail_is_in_doubt(partition) && tail_is_settled(partition)) {
         partition->tail.cleared = true;
         if (partition_log_tail_is_doubtful(partition->log)) {
             partition_log_trust_tail(partition->log);
         }
     }
-    if (partition->followers != NULL && !tail_is_in_doubt(partition)) {
+    if (partition->followers != NULL && !partition_tail_is_in_doubt(partition)) {
         partition->followers->tail_wait = TAIL_WAIT_NONE;
     }
 }

@@ -246,11 +246,20 @@ bool partition_log_tail_is_doubtful(const struct partition_log *log)
     return log->tail_doubtful;
 }
 
+bool partition_log_doubt_tail(struct partition_log *log)
+{
+    char path[DISK_PATH_MAX];
+
+    log_file_path(&log->files, DOUBT_FILE_NAME, path);
+    log_mark_dirty(log, DIRTY_NAMES | DIRTY_SINCE_OPEN); /* the shutdown syncs the name, if the log has a segment */
+    return log->made.segment && path_probe(log->files.disk, path, FILE_WRITE | FILE_CREATE) == STATUS_OK;
+}
+
 void partition_log_trust_tail(struct partition_log *log)
 {
     log->tail_doubtful = false;
     (void)!log_file_remove(&log->files, DOUBT_FILE_NAME); /* otherwise the next start has the doubt again */
-    log_mark_dirty(log, DIRTY_NAMES);
+    log_mark_dirty(log, DIRTY_NAMES | DIRTY_SINCE_OPEN);
 }
 
 void recovery_note_batch(struct recovery *recovery, const struct segment *segment, const struct batch_place *place)

@@ -81,6 +81,11 @@ void replica_set_shutdown(struct replica_set *set)
 
     ASSERT(set->stopping);
     while ((partition = map_next(&set->partitions, &at)) != NULL) {
+        /* After a clean stop, the next start would lead without waiting for a replica that has the lost records. */
+        if (partition->state == PARTITION_ONLINE && partition_tail_is_in_doubt(partition) &&
+            !partition_log_doubt_tail(partition->log)) {
+            set->unclean |= directory_bit(partition->directory);
+        }
         unsettled += partition->state == PARTITION_ONLINE && partition_log_unsettled(partition->log) ? 1 : 0;
     }
     one_by_one = unsettled <= SYNC_ONE_BY_ONE_MAX;

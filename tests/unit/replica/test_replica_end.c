@@ -69,6 +69,45 @@ static void a_former_leaders_high_watermark_commits_no_later_record(void **state
     assert_int_not_equal(fixture->waits_status[0], STATUS_OK);
 }
 
+/* Stops cleanly, loses the page cache, and opens the partition as the leader of two replicas. */
+static struct partition *restart_as_leader(struct fixture *fixture, bool clean)
+{
+    const int32_t ids[] = {0, 2};
+    const struct replica_options options = {
+        .topic_id = topic_id(1),
+        .topic = STRING("events"),
+        .config = &fixture->config,
+        .log = &fixture->log,
+        .partition = 3,
+        .role = {.leader = true, .leader_epoch = 6, .replicas = ids, .replica_count = 2, .isr = ids, .isr_count = 2},
+        .path = "/data/events-3",
+        .exists = true,
+        .clean = clean};
+
+    stop_set(fixture);
+    memory_disk_crash(&fixture->disk, MEMORY_CRASH_LOSES);
+    start_set(fixture);
+    fixture->set.host.replica_lag_ns = 30 * NS_PER_SECOND;
+    replica_set_open(&fixture->set, &options);
+    world_run(&fixture->world);
+    assert_int_equal(partition_log_end_offset(partition_of(fixture, 1)->log), 2);
+    return partition_of(fixture, 1);
+}
+
+static void a_clean_restart_does_not_end_the_wait_after_a_crash(void **state)
+{
+    struct fixture *fixture = *state;
+    struct wait wait;
+
+    append(fixture, open_leader(fixture), &wait, 0, true, NULL);
+    world_run(&fixture->world);
+    assert_false(partition_awaits_tail(restart_as_leader(fixture, true)));
+    assert_true(partition_awaits_tail(restart_as_leader(fixture, false)));
+    assert_true(partition_awaits_tail(restart_as_leader(fixture, true)));
+    assert_true(partition_heard(partition_of(fixture, 1), &(struct follower_state){.id = 2, .durable_end = 2}));
+    assert_false(partition_awaits_tail(restart_as_leader(fixture, true)));
+}
+
 static void closing_in_the_turn_of_an_append_writes_what_was_appended(void **state)
 {
     struct fixture *fixture = *state;
@@ -831,6 +870,7 @@ int main(void)
     static const struct CMUnitTest tests[] = {
         TEST(closing_while_a_sync_is_in_flight_waits_for_it),
         TEST(a_former_leaders_high_watermark_commits_no_later_record),
+        TEST(a_clean_restart_does_not_end_the_wait_after_a_crash),
         TEST(closing_in_the_turn_of_an_append_writes_what_was_appended),
         TEST(closing_survives_a_write_error_in_its_turn),
         TEST(closing_survives_a_sync_error_in_flight),
