@@ -18,6 +18,11 @@ enum status incarnation_begin(struct incarnation *incarnation, struct disk *disk
                                         .pending = !directories_failed(directories, 0)};
     for (size_t i = 0; i < directories_count(directories); i++) {
         incarnation->directory_epochs[i] = log_directory_epoch_read(disk, directories_path(directories, i));
+        /* Without an epoch, a copy from before the first registration could never be found outdated. A directory that
+         * is added to intact ones gets none, because a successor would take the difference for a loss. */
+        if (epoch < 0 && directories_is_new(directories, i) && !directories_failed(directories, i)) {
+            (void)!log_directory_epoch_write(disk, directories_path(directories, i), 0);
+        }
     }
     /* If all directories have a newer epoch, the pending registration or a later one has completed, and it is
      * outdated. That does not hold for one that reports a loss: the epoch may then be left from before the power cut,

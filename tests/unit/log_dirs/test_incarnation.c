@@ -122,12 +122,31 @@ static void an_abandoned_incarnation_is_not_inherited_again(void **state)
     memory_disk_deinit(&fixture.disk);
 }
 
+/* The second start is also what a copy from during the first one looks like. */
+static void a_directory_that_never_registered_has_an_epoch_to_compare(void **state)
+{
+    struct fixture fixture = {0};
+
+    (void)state;
+    memory_disk_init(&fixture.disk, 1);
+    for (int start = 1; start <= 2; start++) {
+        open_directories(&fixture);
+        assert_int_equal(begin(&fixture), -1);
+        directories_say_alive(fixture.directories, 0);
+        crash(&fixture, MEMORY_CRASH_KILLS);
+    }
+    assert_true(fixture.incarnation.inherited);
+    assert_int_equal(fixture.incarnation.directory_epochs[0], 0);
+    memory_disk_deinit(&fixture.disk);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_epoch_from_before_a_power_cut_is_never_sent),
         cmocka_unit_test(a_full_disk_does_not_hide_a_power_cut),
         cmocka_unit_test(an_abandoned_incarnation_is_not_inherited_again),
+        cmocka_unit_test(a_directory_that_never_registered_has_an_epoch_to_compare),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
