@@ -582,6 +582,10 @@ static void link_took_heartbeat(struct controller_link *link, bool fenced, bool 
         link->fenced = fenced;
         link->handler->fenced(link->context, fenced);
     }
+    if (should_stop && !link->want_stop && link->handler->retired != NULL) {
+        link->handler->retired(link->context);
+        return;
+    }
     if (link->want_stop && should_stop && !link->may_stop) {
         link->may_stop = true;
         link->handler->may_stop(link->context);

@@ -95,6 +95,8 @@ struct controller_link_handler {
     void (*left)(void *context);
     /* Before `registered`: this log directory is an older copy. May be NULL. */
     void (*outdated)(void *context, struct uuid directory_id);
+    /* Another process has shut down under this incarnation, which can never serve again. May be NULL. */
+    void (*retired)(void *context);
 };
 
 struct controller_link *controller_link_create(const struct controller_link_options *options,

@@ -81,5 +81,9 @@ enum status incarnation_registered(struct incarnation *incarnation, int64_t brok
 
 enum status incarnation_abandon(struct incarnation *incarnation)
 {
-    return log_directory_registration_remove(incarnation->disk, directories_path(incarnation->directories, 0));
+    const char *path = directories_path(incarnation->directories, 0);
+
+    /* A completed registration has given the copy the current epoch, with which it would pass for the original. */
+    return incarnation->registered ? log_directory_epoch_write(incarnation->disk, path, 0)
+                                   : log_directory_registration_remove(incarnation->disk, path);
 }

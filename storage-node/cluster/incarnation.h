@@ -9,7 +9,8 @@
  *
  * Reusing an incarnation is safe because a process removes the file before its first heartbeat: an incarnation that is
  * taken over has never been unfenced. Only a copy of the directory from during a start brings the file back later. The
- * controllers then report the directory as outdated, and the process must abandon the incarnation. */
+ * controllers then report the directory as outdated, or the incarnation as shut down, and the process must abandon
+ * it. */
 #ifndef CLUSTER_INCARNATION_H
 #define CLUSTER_INCARNATION_H
 
@@ -36,7 +37,7 @@ MUST_USE enum status incarnation_begin(struct incarnation *incarnation, struct d
 /* Persists the broker epoch and removes the registration file. After a failure a successor could take over this
  * incarnation, so the node must not send a heartbeat. */
 MUST_USE enum status incarnation_registered(struct incarnation *incarnation, int64_t broker_epoch);
-/* Makes the next process register as a new one. This process must exit without calling incarnation_registered. */
+/* Makes the next process register as a new one, whose copied directory is outdated. This process must exit. */
 MUST_USE enum status incarnation_abandon(struct incarnation *incarnation);
 
 #endif

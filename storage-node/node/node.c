@@ -222,6 +222,7 @@ static const struct controller_link_handler NODE_LINK_HANDLER = {
     .registered = node_registered,
     .registering = node_registering,
     .outdated = node_note_outdated,
+    .retired = node_abandon_incarnation,
     .fenced = node_fenced,
     .may_stop = node_stop_shards,
     .refused = node_refused,

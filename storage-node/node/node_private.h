@@ -132,6 +132,7 @@ void shard_isr_proposed(void *context, struct partition *partition, const struct
 /* A replica has lost records, as in struct replica_set_options. */
 void shard_records_lost(void *context, struct partition *partition);
 void node_note_outdated(void *context, struct uuid directory_id); /* for the controller link; `context` is the node */
+void node_abandon_incarnation(void *context); /* likewise; it ends the process */
 /* ... is open, and may have another try where it lies. */
 void shard_tell_place(struct shard *shard, const struct partition *partition);
 /* Tells the controllers how long the log is if nobody leads it. */

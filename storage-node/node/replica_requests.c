@@ -381,17 +381,24 @@ void node_loss_told(void *context, struct uuid topic_id, int32_t partition, bool
     env_post(report->shard->env, &report->message);
 }
 
+void node_abandon_incarnation(void *context)
+{
+    struct node *node = context;
+
+    node->options.fatal(node->options.context,
+                        incarnation_abandon(&node->incarnation) == STATUS_OK
+                            ? "a log directory is an older copy with an unfinished registration, which is now "
+                              "discarded: start the node again"
+                            : "cannot write to the first log directory: check its disk");
+}
+
 void node_note_outdated(void *context, struct uuid directory_id)
 {
     struct node *node = context;
 
     /* The controllers take an inherited registration for a retry, and leave the outdated replicas eligible. */
     if (node->incarnation.inherited) {
-        node->options.fatal(node->options.context,
-                            incarnation_abandon(&node->incarnation) == STATUS_OK
-                                ? "a log directory is an older copy with an unfinished registration, which is now "
-                                  "discarded: start the node again"
-                                : "cannot write to the first log directory: check its disk");
+        node_abandon_incarnation(node);
         return;
     }
     for (size_t i = 0; i < directories_count(node->service.directories); i++) {

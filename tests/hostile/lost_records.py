@@ -2,6 +2,7 @@
 nothing of that, and gets everything back from those who have it."""
 import glob
 import os
+import pathlib
 import shutil
 import time
 
@@ -11,7 +12,7 @@ from cluster import wait_until
 from load import Load
 from processes import Cluster
 from replicas import digest, in_sync
-from suite import HANG_SECONDS, Failure
+from suite import HANG_SECONDS, Failure, expect
 
 # By partition: what is done to the replica of a node that is down.
 DELETED, ANONYMOUS, CUT, WHOLE = range(4)
@@ -69,5 +70,40 @@ def who_lost_records_does_not_lead(suite):
         cluster.stop()
 
 
+def a_copy_with_the_registration_of_a_stopped_node_is_outdated(suite):
+    """The copy has no epoch, so only the shutdown of its incarnation shows that it is outdated."""
+    cluster = Cluster(suite, 'copied-registration', nodes=3)
+    first, *others = cluster.nodes
+    registration = pathlib.Path(first.directory, '.millrace_registration')
+    try:
+        first.start()
+        wait_until('a pending registration', HANG_SECONDS, lambda: registration.exists() and registration.read_bytes())
+        pending = registration.read_bytes()
+        for server in cluster.controller_servers + others:
+            server.start()
+        cluster.wait_ready()
+        load = Load(cluster, 'lost', HARMS, {'min.insync.replicas': '1'}, replicas=3).start()
+        load.progress()
+        load.stop()
+        wait_until('all in sync', HANG_SECONDS, lambda: in_sync(cluster, 'lost'))
+        for node in [*others, first]:
+            node.stop()
+        registration.write_bytes(pending)
+        for name in ('.millrace_epoch', '.kafka_cleanshutdown'):
+            os.unlink(os.path.join(first.directory, name))
+        first.start()
+        expect('the exit code and the advice', (1, True), (first.code(), bool(first.says('start the node again'))))
+        for node in cluster.nodes:
+            node.start()
+        cluster.wait_ready()
+        wait_until('the copy to be found outdated', HANG_SECONDS, lambda: first.says('log_directory_outdated'))
+        wait_until('all in sync again', HANG_SECONDS, lambda: in_sync(cluster, 'lost'))
+        load.check()
+    finally:
+        cluster.stop()
+
+
 def run(suite):
+    suite.test('a copy with the registration of a stopped node is outdated',
+               a_copy_with_the_registration_of_a_stopped_node_is_outdated, suite)
     suite.test('who has lost records does not lead', who_lost_records_does_not_lead, suite)
