@@ -234,6 +234,8 @@ static void sample_finished(struct env_job *job)
     }
     if (sample->kind == SAMPLE_LEADERS) {
         reports->listed_used = reports->disk_used;
+        /* A log that is still being opened is not listed, so the next heartbeat finds the sizes outdated. */
+        reports->listed_leading = (int32_t)(reports->loads.size / LOAD_SIZE);
     }
     reports->sampling = false;
     memory_free(sample);
@@ -323,7 +325,6 @@ void node_follow_balancer(void *context, const struct broker_heartbeat_response 
         reports->sent = 0;
         reports->listed_ns = now_ns;
         reports->listed_replicas = holdings->replicas;
-        reports->listed_leading = holdings->leading;
         sample_start(node, SAMPLE_LEADERS);
     } else if (reports->copying || reports->moving.size > 0 || move_mark_count(node->image) > 0) {
         sample_start(node, SAMPLE_MOVES);
