@@ -549,6 +549,24 @@ static void fetch_state_repair(struct fetch_state *follow, const struct fetch_re
     fetch_state_truncate_now(follow);
 }
 
+static void fetch_state_take_records(struct fetch_state *follow,
+                                     const struct fetch_response_responses_partitions *result)
+{
+    struct partition *partition = follow->partition;
+    const int64_t end = partition_log_end_offset(partition->log);
+    struct throttle *throttle = fetch_state_throttle(follow);
+
+    if (throttle != NULL) {
+        throttle_take(throttle, result->records.size, env_now_ns(follow->fetchers->options.env));
+    }
+    follow->fetched = result->records.size;
+    follow->appended_in = follow->fetcher->generation;
+    fetch_state_append(follow, bytes_of(result->records.data, result->records.size), result->first_batch_epoch);
+    follow->backfilling =
+        partition->state == PARTITION_ONLINE &&
+        partition_log_note_copied(partition->log, end, result->records.size, result->high_watermark);
+}
+
 void fetch_state_on_response(struct fetch_state *follow, const struct fetch_response_responses_partitions *result)
 {
     struct partition *partition = follow->partition;
@@ -588,19 +606,14 @@ void fetch_state_on_response(struct fetch_state *follow, const struct fetch_resp
         fetch_state_recopy(follow, result->purged_end);
         return;
     }
+    /* Not before the leader sends records: it may have the same loss, which a copy of its log would no longer show. */
+    if (result->records.size > 0 && partition_lost_compacted_marker(partition)) {
+        follow->fetcher->must_restart = true; /* a response that repeats these records must not begin the empty log */
+        fetch_state_truncate(follow, partition_log_start_offset(partition->log), true);
+        return;
+    }
     if (result->records.size > 0) {
-        const int64_t end = partition_log_end_offset(partition->log);
-        struct throttle *throttle = fetch_state_throttle(follow);
-
-        if (throttle != NULL) {
-            throttle_take(throttle, result->records.size, env_now_ns(follow->fetchers->options.env));
-        }
-        follow->fetched = result->records.size;
-        follow->appended_in = follow->fetcher->generation;
-        fetch_state_append(follow, bytes_of(result->records.data, result->records.size), result->first_batch_epoch);
-        follow->backfilling =
-            partition->state == PARTITION_ONLINE &&
-            partition_log_note_copied(partition->log, end, result->records.size, result->high_watermark);
+        fetch_state_take_records(follow, result);
     }
     /* A response without records only updates the high watermark, and the partition's fetch stays pending at the
      * leader. If the leader's log start offset has advanced, the partition is requested again anyway: DeleteRecords

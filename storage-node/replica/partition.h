@@ -316,6 +316,9 @@ bool partition_write_markers(struct partition *partition, struct transaction_mar
 
 /* Whether a reversed partition is online and still has records that its source never got. The leader cuts them. */
 bool partition_has_doomed_tail(const struct partition *partition);
+/* Whether a reversal has discarded the marker of a transaction that compaction has already passed. The new source
+ * aborts that transaction, but here its records may have replaced earlier ones. The partition must be online. */
+bool partition_lost_compacted_marker(const struct partition *partition);
 /* The offset below which an online partition has only copied records. At least the log start offset. */
 int64_t partition_copied_end(const struct partition *partition);
 /* What every leader of a promoted mirror does before it accepts a write: it aborts the transactions that were open in

@@ -93,6 +93,7 @@ bool copy_read_log(const struct copy *copy, struct copy_log *log)
                              .blank = partition_log_is_blank(partition->log),
                              .unstable = partition_log_first_unstable(partition->log, partition->high_watermark) >= 0,
                              .doomed_tail = partition_has_doomed_tail(partition),
+                             .lost_marker = partition_lost_compacted_marker(partition),
                              .compact = partition->topic->log.compact,
                              .delete_retention_ms = partition->topic->log.delete_retention_ms,
                              .batch_bytes_max = copy->copier->batch_bytes_max};

@@ -231,7 +231,7 @@ static struct copy_plan plan_reversal(struct copy_rules *rules, const struct cop
         copy_rules_stop(rules, MIRROR_STOP_UNCONFIRMED_CUT, log->end, "");
         return plan_of(COPY_WAIT, -1);
     }
-    if (log->doomed_tail && log->compacted_end > stored->cut_offset && !risk_is_accepted(rules)) {
+    if ((log->doomed_tail ? log->compacted_end > stored->cut_offset : log->lost_marker) && !risk_is_accepted(rules)) {
         copy_rules_stop(rules, MIRROR_STOP_COMPACTED, stored->cut_offset,
                         "records that the reversal discards may have replaced earlier ones in this cluster");
         return plan_of(COPY_WAIT, -1);
@@ -817,9 +817,10 @@ bool copy_rules_next_batch(struct copy_rules *rules, struct copy_log *log, struc
 
 bool copy_rules_wants_lone_fetch(const struct copy_rules *rules, const struct copy_log *log, uint64_t slack_ns)
 {
-    /* A session does not report an empty partition again that has left it and come back between two fetches. */
+    /* A session does not report an empty partition again that has left it and come back between two fetches. Nor
+     * does it respond at the start of a source that has deleted all its records, to which the log has yet to skip. */
     return slack_ns > rules->fetching.active_ns + COPY_STALL_NS && slack_ns > rules->fetching.deferred_ns &&
-           (!is_compared(rules, log) || rules->source.end.offset > fetch_offset(rules, log));
+           (!is_compared(rules, log) || rules->source.end.offset > log->end);
 }
 
 int32_t copy_rules_response_limit(int32_t limit, int32_t most, size_t bytes, uint64_t took_ns, bool throttled)

@@ -53,6 +53,7 @@ struct copy_log {
     bool blank;         /* no record and no open transaction */
     bool unstable;      /* a transaction is open, or its marker is not committed */
     bool doomed_tail;   /* partition_has_doomed_tail */
+    bool lost_marker;   /* partition_lost_compacted_marker */
     bool has_remote;    /* records below `start` are in tiered storage */
     bool compact;
     int64_t delete_retention_ms;

@@ -861,6 +861,40 @@ static void a_tail_that_compaction_has_used_is_cut_only_by_force(void **state)
     assert_int_equal(plan(scene).action, COPY_TRUNCATE);
 }
 
+static void a_cut_that_reopens_a_compacted_transaction_stops(void **state)
+{
+    struct scene *scene = *state;
+
+    copy_ten(scene);
+    scene->log.lost_marker = true;
+    scene->config.cut_epoch = 500;
+    scene->config.partition.cut_offset = 10;
+    scene->config.partition.cut_end = 11;
+    elect(scene);
+    assert_stops(scene, MIRROR_STOP_COMPACTED, 10);
+    force_resume(scene);
+    assert_int_equal(plan(scene).action, COPY_FETCH);
+}
+
+/* The source has deleted all its records while it was sending the last response. */
+static void a_verified_log_skips_to_the_start_of_an_empty_source(void **state)
+{
+    struct scene *scene = *state;
+
+    copy_ten(scene);
+    add_batch(scene, 10, 12, 4, 1);
+    scene->response.log_start = 20;
+    assert_true(respond(scene, 20));
+    pass_ms(scene, 3000);
+    assert_true(copy_rules_wants_lone_fetch(&scene->rules, &scene->log, scene->time.now_ns));
+    scene->response.alone = true;
+    scene->response.log_start = 20;
+    assert_true(respond(scene, 20));
+    assert_int_equal(store(scene), MIRROR_NOTE);
+    assert_int_equal(plan(scene).action, COPY_RESTART);
+    assert_int_equal(plan(scene).offset, 20);
+}
+
 static void a_copy_that_cannot_be_verified_goes_on_only_by_force(void **state)
 {
     struct scene *scene = *state;
@@ -933,6 +967,8 @@ int main(void)
         TEST(a_last_batch_that_is_only_in_the_store_is_verified),
         TEST(a_reversal_never_cuts_uploaded_records),
         TEST(a_tail_that_compaction_has_used_is_cut_only_by_force),
+        TEST(a_cut_that_reopens_a_compacted_transaction_stops),
+        TEST(a_verified_log_skips_to_the_start_of_an_empty_source),
         TEST(a_copy_that_cannot_be_verified_goes_on_only_by_force),
         TEST(a_reversal_also_takes_back_the_offsets_of_an_empty_log),
     };

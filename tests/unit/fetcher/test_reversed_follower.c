@@ -1,0 +1,66 @@
+/* A follower of a compacted topic whose mirror is reversed, against a scripted leader. */
+#include "tests/unit/fetcher/scripted_leader.h"
+
+#include "common/base/memory.h"
+#include "storage-node/log/log_state.h"
+
+#define TRANSACTION_OFFSET 3
+#define CUT_OFFSET 5
+
+static void respond_with(struct buffer *records)
+{
+    tell(&(struct told){.high_watermark = CUT_OFFSET, .records = buffer_bytes(records)});
+    while (take()) {
+    }
+    buffer_clear(records);
+}
+
+/* The reversal has left a transaction without its marker. Returns the fetch offset after the leader's next batch. */
+static int64_t offset_after_reversal(int64_t compacted_end)
+{
+    const struct space open = batch_make(&(struct batch_recipe){.records = 2, .producer_id = 7, .transactional = true});
+    struct partition_role role = role_under(LEADER_ID, EPOCH);
+    struct buffer records = {0};
+
+    add_batch(&records, 0, EPOCH - 1, TRANSACTION_OFFSET);
+    batch_assign(open, TRANSACTION_OFFSET, EPOCH - 1);
+    buffer_append(&records, open.data, open.size);
+    memory_free(open.data);
+    respond_with(&records);
+    role.mirror =
+        (struct mirror_role){.active = true, .cut_epoch = EPOCH, .cut_offset = CUT_OFFSET, .cut_end = CUT_OFFSET + 1};
+    partition_set_role(follower(), &role);
+    follower()->log->compacted.state.compacted_end = compacted_end;
+    respond_with(&records); /* a leader that has stopped sends nothing */
+    assert_int_equal(partition_log_end_offset(follower()->log), CUT_OFFSET);
+    add_batch(&records, CUT_OFFSET, EPOCH, 1);
+    respond_with(&records);
+    buffer_deinit(&records);
+    return named()->fetch_offset;
+}
+
+static void a_log_that_has_compacted_the_transaction_is_copied_again(void **state)
+{
+    (void)state;
+    assert_int_equal(offset_after_reversal(CUT_OFFSET), 0);
+    assert_int_equal(leader.request->session_id, 0);
+    assert_false(partition_lost_compacted_marker(follower()));
+}
+
+static void a_log_that_is_compacted_up_to_the_transaction_is_kept(void **state)
+{
+    (void)state;
+    assert_int_equal(offset_after_reversal(TRANSACTION_OFFSET), CUT_OFFSET + 1);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_log_that_has_compacted_the_transaction_is_copied_again, setup_follower,
+                                        teardown_follower),
+        cmocka_unit_test_setup_teardown(a_log_that_is_compacted_up_to_the_transaction_is_kept, setup_follower,
+                                        teardown_follower),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
