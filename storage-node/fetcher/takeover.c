@@ -15,8 +15,9 @@ static bool in_progress(const struct fetch_state *follow)
 }
 
 /* Earlier controllers would refuse the election, while this replica held up the high watermark. A mirror truncates on
- * purpose and copies a lost tail again, and its promotion fixes where the copied records end. */
-static bool is_possible(const struct fetch_state *follow, int64_t cut)
+ * purpose and copies a lost tail again. Its promotion fixes where the copied records end, unless the leader has
+ * `restarted`, and may have lost some that nothing would copy again. */
+static bool is_possible(const struct fetch_state *follow, int64_t cut, bool restarted)
 {
     const struct partition *partition = follow->partition;
     const struct image *image = follow->fetchers->image;
@@ -24,7 +25,7 @@ static bool is_possible(const struct fetch_state *follow, int64_t cut)
     return image != NULL && image_feature(image, STRING(FEATURE_INTEGRITY)) > 0 &&
            partition->set->options.take_over != NULL && cut < partition_log_end_offset(partition->log) &&
            !partition_log_head_is_doubtful(partition->log) && !partition->role.mirror.active &&
-           partition_log_latest_epoch(partition->log) >= partition->role.mirror.first_own_epoch &&
+           (restarted || partition_log_latest_epoch(partition->log) >= partition->role.mirror.first_own_epoch) &&
            !remote_log_contradicts(partition->role.remote, partition->log);
 }
 
@@ -70,7 +71,8 @@ bool takeover_keeps_tail(struct fetch_state *follow, const struct fetch_response
         return true;
     }
     /* Records that the leader has committed beyond `cut` outrank those of this log. */
-    if (required < 0 || result->high_watermark > cut || !is_possible(follow, cut)) {
+    if (required < 0 || result->high_watermark > cut ||
+        !is_possible(follow, cut, result->diverging_epoch.unconfirmed)) {
         return false;
     }
     const bool committed = cut < partition->high_watermark;

@@ -133,8 +133,11 @@ void tell(const struct told *told)
     partition.aborted_transactions_count = -1;
     partition.diverging_epoch.epoch = told->diverging_end > 0 ? told->diverging_epoch : -1;
     partition.diverging_epoch.end_offset = told->diverging_end > 0 ? told->diverging_end : -1;
+    partition.diverging_epoch.unconfirmed = told->restarted;
     if (told->damaged) {
         partition.source_verdict = SOURCE_DAMAGED;
+    }
+    if (told->damaged || told->offers_takeover) {
         partition.diverging_epoch.required_offset = told->diverging_end;
     }
     partition.records = (struct records){.data = told->records.data, .size = told->records.size};

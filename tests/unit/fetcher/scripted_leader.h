@@ -41,6 +41,8 @@ struct told {
     int32_t first_batch_epoch;
     bool joining;
     bool damaged; /* with diverging_end, which a replica then needs to join the ISR */
+    bool offers_takeover; /* likewise */
+    bool restarted;
 };
 
 extern struct leader leader;

@@ -1,7 +1,8 @@
-/* A follower of a compacted topic whose mirror is reversed, against a scripted leader. */
+/* A follower of a topic whose mirror is reversed or promoted, against a scripted leader. */
 #include "tests/unit/fetcher/scripted_leader.h"
 
 #include "common/base/memory.h"
+#include "common/metadata/features.h"
 #include "storage-node/log/log_state.h"
 
 #define TRANSACTION_OFFSET 3
@@ -53,12 +54,60 @@ static void a_log_that_is_compacted_up_to_the_transaction_is_kept(void **state)
     assert_int_equal(offset_after_reversal(TRANSACTION_OFFSET), CUT_OFFSET + 1);
 }
 
+static void take_over(void *context, struct partition *partition)
+{
+    (void)context;
+    (void)partition;
+    fail_msg("the follower must join the ISR first");
+}
+
+/* The follower has five copied records, and the leader three. Returns the follower's log end offset afterwards. */
+static int64_t end_after_promotion(bool leader_has_restarted)
+{
+    struct feature_level_record *feature = record_list_add(&leader.maker.records, METADATA_FEATURE_LEVEL_RECORD);
+    struct partition_role role = role_under(OTHER_ID, EPOCH + 1);
+    struct buffer records = {0};
+
+    feature->name = STRING(FEATURE_INTEGRITY);
+    feature->feature_level = 1;
+    maker_apply(&leader.maker);
+    replica_fetchers_set_image(leader.fetchers, leader.maker.image);
+    leader.fixture->set.options.take_over = take_over;
+    add_batch(&records, 0, EPOCH, 3);
+    add_batch(&records, 3, EPOCH, 2);
+    respond_with(&records);
+    buffer_deinit(&records);
+    follow_under(OTHER_ID, EPOCH + 1);
+    role.mirror.first_own_epoch = EPOCH + 1;
+    partition_set_role(follower(), &role);
+    greet();
+    tell(&(struct told){
+        .diverging_epoch = EPOCH, .diverging_end = 3, .offers_takeover = true, .restarted = leader_has_restarted});
+    return partition_log_end_offset(follower()->log);
+}
+
+static void copied_records_that_a_restarted_leader_lacks_are_kept(void **state)
+{
+    (void)state;
+    assert_int_equal(end_after_promotion(true), 5);
+}
+
+static void copied_records_beyond_the_promotion_are_truncated(void **state)
+{
+    (void)state;
+    assert_int_equal(end_after_promotion(false), 3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_log_that_has_compacted_the_transaction_is_copied_again, setup_follower,
                                         teardown_follower),
         cmocka_unit_test_setup_teardown(a_log_that_is_compacted_up_to_the_transaction_is_kept, setup_follower,
+                                        teardown_follower),
+        cmocka_unit_test_setup_teardown(copied_records_that_a_restarted_leader_lacks_are_kept, setup_follower,
+                                        teardown_follower),
+        cmocka_unit_test_setup_teardown(copied_records_beyond_the_promotion_are_truncated, setup_follower,
                                         teardown_follower),
     };
 
