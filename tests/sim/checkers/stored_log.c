@@ -97,6 +97,23 @@ static bool walk_batch(const struct walk *walk, struct bytes batch)
     return whole;
 }
 
+/* A leader reaches the batches after a damaged one through its index, so it can commit and serve them. */
+static void walk_damaged_range(const struct walk *walk, struct bytes rest, int64_t base)
+{
+    while (rest.size > 0) {
+        struct bytes after = rest;
+        struct batch_header header;
+        struct bytes batch;
+
+        if (batch_next(&after, &batch) == STATUS_OK && batch_header_read(batch, &header) == STATUS_OK &&
+            header.base_offset >= base && batch_crc_matches(batch) && walk_batch(walk, batch)) {
+            rest = after;
+        } else {
+            rest = bytes_of(rest.data + 1, rest.size - 1);
+        }
+    }
+}
+
 static void walk_segment(const struct walk *walk, const struct sim_inode *segment, int64_t base)
 {
     const size_t size = (size_t)segment->cached.size;
@@ -106,6 +123,10 @@ static void walk_segment(const struct walk *walk, const struct sim_inode *segmen
     struct bytes batch;
     int64_t next = base;
 
+    if (walk->damaged && walk->to > 0) {
+        walk_damaged_range(walk, rest, base);
+        rest.size = 0;
+    }
     while (stored_batch_next(&rest, &batch, next, walk->replica->log->log_start)) {
         next = batch_header_read(batch, &header) == STATUS_OK ? batch_last_offset(&header) + 1 : next;
         if (!walk_batch(walk, batch) && !walk->damaged) {
