@@ -34,6 +34,7 @@ struct history_log {
     struct uuid topic_id;
     int32_t partition;
     struct history_bounds bounds;
+    int32_t end_epoch; /* of the record before bounds.end; -1: unknown */
     int32_t own_epoch; /* of the last cut-over to this topic; 0: there was none */
     int32_t newest_epoch;
     int64_t newest_inherited; /* by the leader of that epoch */
@@ -263,6 +264,14 @@ static int64_t inherited_end(const struct partition *leader)
     return end >= 0 ? end : partition_log_end_offset(leader->log);
 }
 
+/* After an unclean election, the leader's uncommitted tail may be as long as the committed records that it lacks. */
+static bool lacks_committed(const struct history_log *log, const struct partition *leader)
+{
+    const int32_t epoch = log->bounds.end > 0 ? partition_log_epoch_of(leader->log, log->bounds.end - 1) : -1;
+
+    return inherited_end(leader) < log->bounds.end || (epoch >= 0 && log->end_epoch >= 0 && epoch != log->end_epoch);
+}
+
 static void history_visit(struct history *history, const struct scene *site, unsigned node, const struct image *image,
                           const struct partition *leader)
 {
@@ -275,7 +284,7 @@ static void history_visit(struct history *history, const struct scene *site, uns
 
     if (reading->incarnation != incarnation || reading->leader_epoch != leader->role.leader_epoch) {
         *reading = (struct reading){.incarnation = incarnation, .leader_epoch = leader->role.leader_epoch, .end = -1};
-        log->bounds.truncated |= inherited_end(leader) < log->bounds.end;
+        log->bounds.truncated |= lacks_committed(log, leader);
     }
     if (leader->role.leader_epoch > log->newest_epoch) {
         log->newest_epoch = leader->role.leader_epoch;
@@ -311,6 +320,7 @@ static void history_visit(struct history *history, const struct scene *site, uns
     }
     if (reading->end > log->bounds.end && leader->role.leader_epoch >= log->own_epoch) {
         log->bounds.end = reading->end;
+        log->end_epoch = partition_log_epoch_of(leader->log, reading->end - 1);
     }
 }
 
