@@ -115,7 +115,8 @@ static void copy_check_owner(struct copy *copy)
                                   : rpc_user_authorize(server, &owner, API_PRODUCE, &need));
 }
 
-/* A role arrives before the image that has it, so the image may not know the mirror yet. */
+/* A role arrives before the image that has it, so the image may not know the mirror or an added partition yet.
+ * Without its stored start offset, an added partition would skip the records from before the topic's from_ms. */
 static void copy_configure(struct copy *copy)
 {
     struct mirror_copier *copier = copy->copier;
@@ -125,7 +126,7 @@ static void copy_configure(struct copy *copy)
 
     copy->image_offset = image_offset(copier->image);
     if (!mirror_topic_find(copier->image, name, &topic) || !uuid_equal(topic.id, partition->topic->id) ||
-        !mirror_is_read_only(topic.state)) {
+        !mirror_is_read_only(topic.state) || partition->index >= topic.partition_count) {
         copy->rules.config.state = MIRROR_NONE;
         return;
     }
