@@ -38,6 +38,19 @@ bool agent_follows_topic(const struct image *image, const struct mirror_topic *m
            mirror_stopped_count(image, mirror, &stopped) == 0;
 }
 
+/* A list of all topics omits a denied topic just like a deleted one. The leaders ask by name, and stop the mirror of a
+ * deleted topic, which must not keep the comparison of the other topics partial for ever. */
+void agent_report_undescribed(const struct image *image, const struct mirror_topic *mirror, struct findings *findings)
+{
+    struct mirror_partition stopped;
+
+    if (mirror_is_read_only(mirror->state) && mirror_stopped_count(image, mirror, &stopped) == 0) {
+        findings_add(findings, FINDING_TRANSIENT, "topic_unknown", mirror->name,
+                     "the source does not describe it, so it cannot be compared; unless it was deleted, allow the "
+                     "link's user to Describe it");
+    }
+}
+
 const char *agent_topic_refusal(const struct image *image, const struct metadata_response_topics *source)
 {
     if (!topic_name_valid(source->name)) {

@@ -20,6 +20,9 @@ bool agent_follows_topic(const struct image *image, const struct mirror_topic *m
                          const struct metadata_response_topics *source);
 /* Why no mirror of the source topic can be created, as a static clause; NULL: it can. */
 const char *agent_topic_refusal(const struct image *image, const struct metadata_response_topics *source);
+/* For a mirror that the source's metadata does not describe. Unless it is promoted or stopped, adds a finding that
+ * makes the comparison partial. */
+void agent_report_undescribed(const struct image *image, const struct mirror_topic *mirror, struct findings *findings);
 
 struct copied_settings {
     struct mirror_change_configs *items; /* in their canonical form */

@@ -106,6 +106,31 @@ static int compare_leftovers(const void *a, const void *b)
     return string_compare(((const struct leftover *)a)->source->name, ((const struct leftover *)b)->source->name);
 }
 
+static bool task_selects(const struct mirror_task *task, struct string name)
+{
+    return task == NULL || task->topics_count <= 0 ||
+           mirror_patterns_find(task->topics, task->topics_count, name) != NULL;
+}
+
+static void report_undescribed_mirrors(struct round *round)
+{
+    bool *described = round_alloc(round, round->topic_count, sizeof(*described));
+
+    for (int32_t i = 0; i < round->metadata->topics_count; i++) {
+        const struct metadata_response_topics *source = &round->metadata->topics[i];
+        const struct mirror_topic *mirror = round_topic(round, source->name);
+
+        if (mirror != NULL && source->error_code == ERROR_NONE && source->partitions_count > 0) {
+            described[mirror - round->topics] = true;
+        }
+    }
+    for (size_t i = 0; i < round->topic_count; i++) {
+        if (!described[i] && task_selects(round->task, round->topics[i].name)) {
+            agent_report_undescribed(round->image, &round->topics[i], &round->findings);
+        }
+    }
+}
+
 static void select_leftovers(struct round *round)
 {
     const struct mirror_task *task = round->task;
@@ -122,8 +147,7 @@ static void select_leftovers(struct round *round)
         struct leftover topic = {.source = &round->metadata->topics[i]};
         const struct string name = topic.source->name;
 
-        if (task != NULL && task->topics_count > 0 &&
-            mirror_patterns_find(task->topics, task->topics_count, name) == NULL) {
+        if (!task_selects(task, name)) {
             continue;
         }
         if (mirror_topic_find(round->image, name, &topic.mirror) && string_equal(topic.mirror.link, link.name)
@@ -133,6 +157,9 @@ static void select_leftovers(struct round *round)
         }
     }
     qsort(round->leftovers, round->leftover_count, sizeof(*round->leftovers), compare_leftovers);
+    if (task == NULL || task->as_stored) {
+        report_undescribed_mirrors(round);
+    }
 }
 
 static int compare_with_mirror(const void *name, const void *topic)

@@ -106,6 +106,26 @@ static void a_topic_that_may_be_recreated_is_not_followed(void **state)
     assert_true(agent_follows_topic(maker->image, &mirror, &source));
 }
 
+static void a_mirror_that_the_source_hides_makes_the_comparison_partial(void **state)
+{
+    struct fixture *fixture = *state;
+    struct image_maker *maker = &fixture->maker;
+    const struct mirror_topic promoted = {.name = STRING("moved"), .partition_count = 1, .state = MIRROR_PROMOTED};
+    const struct mirror_topic deleted = {.name = STRING("gone"), .partition_count = 1, .state = MIRROR_COPYING};
+    const struct mirror_topic hidden = {.name = STRING("orders"), .partition_count = 1, .state = MIRROR_COPYING};
+    struct mirror_partition stopped;
+
+    mirror_partition_init(&stopped);
+    stopped.stop = MIRROR_STOP_DELETED;
+    mirror_partition_store(&maker->records, maker->image, deleted.name, &stopped);
+    maker_apply(maker);
+    agent_report_undescribed(maker->image, &promoted, &fixture->findings);
+    agent_report_undescribed(maker->image, &deleted, &fixture->findings);
+    assert_int_equal(fixture->findings.count, 0);
+    agent_report_undescribed(maker->image, &hidden, &fixture->findings);
+    assert_true(findings_are_partial(&fixture->findings));
+}
+
 static void an_offset_is_capped_at_the_end_of_the_copy(void **state)
 {
     const struct group_offset source = {.offset = 100, .epoch = 7, .metadata = STRING("note")};
@@ -248,6 +268,7 @@ int main(void)
         TEST(effective_settings_are_copied_and_the_others_are_named),
         TEST(without_the_right_to_read_settings_a_mirror_keeps_all_records),
         TEST(a_topic_that_may_be_recreated_is_not_followed),
+        TEST(a_mirror_that_the_source_hides_makes_the_comparison_partial),
         TEST(an_offset_is_capped_at_the_end_of_the_copy),
         TEST(topics_of_one_promotion_complete_together),
         TEST(a_reversal_knows_which_old_records_may_never_have_been_copied),
