@@ -413,7 +413,10 @@ bool mirror_decide_note(struct mirror_decision *step)
     } else if (step->topic.state == MIRROR_PROMOTED) {
         (void)mirror_own_offset_update(&partition, noted->own_offset, noted->own_exact);
     } else {
-        advance(&partition.start_offset, noted->start_offset);
+        /* A leader with older metadata must not raise the start of an added partition, which is copied whole. */
+        if (partition.start_offset < 0) {
+            advance(&partition.start_offset, noted->start_offset);
+        }
         advance(&partition.synced_ms, noted->synced_ms);
         advance(&partition.synced_end, noted->synced_end);
         advance(&partition.lost_records, noted->lost_records);

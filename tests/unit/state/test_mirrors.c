@@ -222,6 +222,11 @@ static void a_start_time_spares_later_topics_and_partitions(void **state)
     change = change_of(fixture, MIRROR_GROW, "before");
     change.partition_count = 3;
     assert_int_equal(send_change(fixture, change), ERROR_NONE);
+    change = change_of(fixture, MIRROR_NOTE, "before");
+    change.partition.index = 2;
+    change.partition.start_offset = 7;
+    change.leader_epoch = partition_of(fixture, "before", 2).leader_epoch;
+    assert_int_equal(send_change(fixture, change), ERROR_NONE);
     assert_false(mirror_partition_find(fixture->image, existing.name, 0, &partition));
     for (int32_t i = 1; i < 3; i++) {
         assert_true(mirror_partition_find(fixture->image, existing.name, i, &partition));
