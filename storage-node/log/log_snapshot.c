@@ -110,7 +110,10 @@ void partition_log_save_end(struct partition_log *log, struct buffer *out)
     const struct segment *segment = log_active(log);
     const struct index_file *offsets = &segment->offsets.file;
     const struct index_file *times = &segment->times.file;
-    const bool known = offsets->stored != INDEX_COUNT_UNKNOWN && times->stored != INDEX_COUNT_UNKNOWN;
+    /* A disk that has lost a truncation and the following writes can have other batches in a file of the same size. The
+     * next start must therefore read the last batch's epoch. */
+    const bool known =
+        !log->cut.since_open && offsets->stored != INDEX_COUNT_UNKNOWN && times->stored != INDEX_COUNT_UNKNOWN;
     /* As the stop will leave it, which writes what waits for the indexes. */
     const struct segment_rest last = {.base_offset = known ? segment->base_offset : OFFSET_NONE,
                                       .max_timestamp = segment->max_timestamp,

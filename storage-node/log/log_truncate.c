@@ -152,6 +152,7 @@ static enum status log_find_cut(struct partition_log *log, int64_t offset, struc
 /* Puts all ends at `offset` and forgets what lay behind it. */
 static enum status log_set_end(struct partition_log *log, int64_t offset)
 {
+    log->cut.since_open = true;
     log->log_end = offset;
     log->written_end = offset;
     log_sync_cut(log, offset);

@@ -367,6 +367,30 @@ static void a_log_at_rest_is_taken_as_the_stop_left_it(void **state)
 }
 
 /* Files that are not as the stop left them are looked into. */
+/* The disk returns the segment as it was before a truncation, which has the size of what was written afterwards. */
+static void a_truncated_tail_that_returns_keeps_its_epoch(void **state)
+{
+    struct world *world = *state;
+    struct buffer before = {0};
+
+    world_open(world, false);
+    world->leader_epoch = 1;
+    world_fill(world, 3, 50);
+    struct buffer *file = memory_disk_contents(&world->memory, world_path("00000000000000000000.log"));
+
+    buffer_append(&before, file->data, file->size);
+    assert_int_equal(partition_log_truncate(world->log, 2), STATUS_OK);
+    world->leader_epoch = 2;
+    world_fill(world, 1, 50);
+    world_stop(world);
+    file = memory_disk_contents(&world->memory, world_path("00000000000000000000.log"));
+    assert_int_equal(file->size, before.size);
+    memcpy(file->data, before.data, before.size);
+    buffer_deinit(&before);
+    world_open(world, true);
+    assert_int_equal(partition_log_epoch_of(world->log, 2), 1);
+}
+
 static void a_file_of_another_size_is_looked_into(void **state)
 {
     static const char *const names[] = {"00000000000000000000.index", "00000000000000000000.timeindex"};
@@ -459,6 +483,7 @@ int test_journal(void)
         cmocka_unit_test_setup_teardown(an_entry_says_what_batches_say, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(epochs_come_from_the_entry, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(a_log_at_rest_is_taken_as_the_stop_left_it, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(a_truncated_tail_that_returns_keeps_its_epoch, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(a_file_of_another_size_is_looked_into, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(epochs_that_do_not_fit_are_found_in_the_batches, world_setup, world_teardown),
     };
