@@ -54,13 +54,14 @@ static bool is_shrunk(const char *name)
 }
 
 /* With a few bytes or items per request or segment a distant node falls behind for ever, and results that expire within
- * a round trip reach no client. */
+ * a round trip reach no client. On a slow disk, a scrub in tiny steps takes longer than the run. */
 static bool needs_fast_fetches(const char *name)
 {
     static const char *const names[] = {
         "metadata.fetch_bytes", "metadata.block_bytes", "metadata.snapshot_piece_bytes", "reports.isr",
         "log.checked_headers",  "log.read_headers",     "fetch.idle_results_ms",         "index.bytes",
-        "fetcher.unsynced_responses", "mirror.response_bytes", "share.node_runs", "tier.cache_files"};
+        "fetcher.unsynced_responses", "mirror.response_bytes", "share.node_runs", "tier.cache_files",
+        "scrub.step_bytes"};
 
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
         if (strcmp(names[i], name) == 0) {

@@ -45,8 +45,6 @@ static const char *partition_lack(const struct pair *pair, const char *name, int
     const struct cluster *cluster = pair->sites[pair_mirror(pair)].cluster;
     const struct partition *source = pair_leader(pair, pair->source, name, index);
     const struct partition *mirror = pair_leader(pair, pair_mirror(pair), name, index);
-    /* Records that an unclean election has lost get a higher epoch when a reversal copies them back. */
-    const uint64_t mask = pair->leg > 0 && strcmp(name, UNCLEAN_TOPIC) == 0 ? UINT32_MAX : UINT64_MAX;
     struct log_view wanted = {.count = 0};
     const char *lack = NULL;
     int64_t start;
@@ -54,6 +52,13 @@ static const char *partition_lack(const struct pair *pair, const char *name, int
     if (source == NULL || mirror == NULL) {
         return "M15: a partition has a leader at both sites";
     }
+    /* Records that an unclean election has lost, or a takeover has saved, get a higher epoch when a reversal copies
+     * them back. */
+    const bool raised = (pair->leg > 0 && strcmp(name, UNCLEAN_TOPIC) == 0) ||
+                        history_bounds(pair->history, mirror->topic->id, index).raised ||
+                        history_bounds(pair->history, source->topic->id, index).raised;
+    const uint64_t mask = raised ? UINT32_MAX : UINT64_MAX;
+
     start = partition_start_offset(mirror);
     /* A restore pauses the deletion of records. */
     if (mirror->high_watermark != source->high_watermark ||

@@ -16,7 +16,7 @@
 #include <inttypes.h>
 
 #define LOGS_MAX 128
-#define DIGESTS_MAX (1U << 17)
+#define DIGESTS_MAX (1U << 18)
 
 WORKLOAD_SITUATIONS("mirror", "met: mirroring, transactions", "met: mirroring, compaction",
                     "met: mirroring, retention", "met: mirroring, moves", "mirror: source's start overtakes the copy",
@@ -154,12 +154,24 @@ static bool source_has_evicted(const struct visit *visit, int64_t offset)
            offset < partition_log_start_offset(source->log);
 }
 
+/* A takeover can extend the copied records of a promoted topic after a reversal has cut the other log (decision 73).
+ * They are then copied back in the epoch of the cut, and are also known by this header. */
+static struct batch_header raised_to(struct batch_header header, int32_t epoch)
+{
+    header.partition_leader_epoch = -epoch; /* apart from the records that were written in that epoch */
+    return header;
+}
+
 static void visit_copied(const struct visit *visit, const struct batch_header *header, const struct record *record)
 {
     struct sim_world *world = visit->history->pair->world;
     const struct batch_header identity = visit_identity(visit, *header);
+    const struct batch_header raised = raised_to(*header, header->partition_leader_epoch);
 
-    if (!history_has(visit->history, visit->mirror.source_id, visit->leader->index, &identity, record)) {
+    if (header->partition_leader_epoch == visit->mirror.cut_epoch &&
+        history_has(visit->history, visit->mirror.source_id, visit->leader->index, &raised, record)) {
+        visit->log->bounds.raised = true;
+    } else if (!history_has(visit->history, visit->mirror.source_id, visit->leader->index, &identity, record)) {
         visit_fail(visit, "M1: the mirror has committed a record that the source has not", record->offset);
     } else if (header->partition_leader_epoch > visit->leader->role.leader_epoch) {
         visit_fail(visit, "M4: the mirror's leader epoch is below that of a copied batch", record->offset);
@@ -180,10 +192,15 @@ static void visit_records(const struct visit *visit, const struct batch_header *
                           struct record_iterator *records, bool copied)
 {
     const struct batch_header identity = visit_identity(visit, *header);
+    const int32_t own_epoch = visit->leader->role.mirror.first_own_epoch;
+    const struct batch_header raised = raised_to(*header, own_epoch);
     struct history_log *log = visit->log;
     struct record record;
 
     while (record_next(records, &record) == STATUS_OK) {
+        if (header->partition_leader_epoch < own_epoch) {
+            (void)history_add(visit->history, record_digest(log->topic_id, log->partition, &raised, &record));
+        }
         if (!history_add(visit->history, record_digest(log->topic_id, log->partition, &identity, &record))) {
             continue;
         }

@@ -17,6 +17,7 @@ struct history_bounds {
     int64_t end;        /* the high watermark; since the last cut-over to this topic, if there was one */
     int64_t copied_end; /* after the last batch that was copied from the other site */
     bool truncated;     /* a leader has lacked records that an earlier one had committed */
+    bool raised;        /* a reversal has copied records back in a higher epoch than they have at the source */
 };
 
 /* Becomes the world's observer. */

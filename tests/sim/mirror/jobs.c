@@ -136,12 +136,15 @@ static void worker_acquire(struct job_worker *worker, const struct share_fetch_r
     struct batch_header header;
     struct record record;
     struct bytes batch;
+    size_t intact = 0;
 
     for (int32_t i = 0; i < partition->acquired_records_count && i < JOBS_RANGES_MAX; i++) {
         worker->held[worker->held_count++] = (struct job_range){.first = partition->acquired_records[i].first_offset,
                                                                 .last = partition->acquired_records[i].last_offset};
     }
-    while (batch_next(&rest, &batch) == STATUS_OK && batch_header_read(batch, &header) == STATUS_OK) {
+    while (batch_next(&rest, &batch) == STATUS_OK && batch_header_read(batch, &header) == STATUS_OK &&
+           batch_crc_matches(batch)) {
+        intact += batch.size;
         record_iterator_init(&iterator, &header,
                              bytes_of(batch.data + RECORD_BATCH_HEADER_SIZE, batch.size - RECORD_BATCH_HEADER_SIZE));
         while (!header.control && record_next(&iterator, &record) == STATUS_OK) {
@@ -149,6 +152,10 @@ static void worker_acquire(struct job_worker *worker, const struct share_fetch_r
                 worker_take(worker, &record);
             }
         }
+    }
+    /* Damage can strike between the node's check and its send. The locks then expire, and the jobs come again. */
+    if (intact < partition->records.size) {
+        worker->held_count = 0;
     }
 }
 
