@@ -92,6 +92,30 @@ static void who_has_lost_records_waits_until_others_lead(void **state)
     assert_int_equal(partition_log_end_offset(partition->log), 2);
 }
 
+/* A coordinator learns by its watch that it has to leave. Otherwise it serves stale state when the node leads again. */
+static void a_watch_is_woken_when_a_loss_ends_the_leadership(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct partition_role role = role_of(false, 9, true);
+    static struct watch waiting; /* outlives a failed assertion */
+
+    write_log(fixture);
+    struct partition *partition = open_known(fixture, 2, 3);
+
+    watch(fixture, partition, &waiting, INT64_MAX);
+    memory_disk_contents(&fixture->disk, "/data/events-3/00000000000000000000.log")->size = 0;
+    assert_true(replica_set_cut(&fixture->set, partition, &(struct replica_cut){.renew = true}));
+    world_run(&fixture->world);
+    assert_non_null(partition->opening.gap);
+    assert_false(waiting.woken);
+    partition_set_role(partition, &role);
+    const bool woken = waiting.woken;
+
+    replica_set_loss_told(&fixture->set, partition, true);
+    world_run(&fixture->world);
+    assert_true(woken);
+}
+
 /* What the metadata told of an earlier loss is no answer to this one. */
 static void a_role_alone_is_no_answer(void **state)
 {
@@ -297,6 +321,7 @@ int main(void)
         TEST(a_role_alone_is_no_answer),
         TEST(who_is_the_last_one_goes_on),
         TEST(an_only_copy_does_not_assign_its_lost_offsets_again),
+        TEST(a_watch_is_woken_when_a_loss_ends_the_leadership),
         TEST(an_only_replica_asks_nobody),
         TEST(who_begins_beside_a_directory_of_nobody_has_lost_records),
         TEST(what_a_power_cut_has_left_of_nobody_is_no_loss),
