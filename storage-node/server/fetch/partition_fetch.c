@@ -8,6 +8,7 @@
 #include "storage-node/log/earlier_producers.h"
 #include "storage-node/log/segment/backfill.h"
 #include "storage-node/replica/followers.h"
+#include "storage-node/replica/remote_log.h"
 #include "wire/fetch.h"
 
 #include <stdlib.h>
@@ -113,7 +114,13 @@ static bool read_tail_is_unverifiable(const struct partition_fetch *read)
 {
     const struct fetch_position *position = read->position;
     const struct partition_log *log = read->partition->log;
+    const struct remote_log *remote = partition_remote(read->partition);
 
+    /* A needless restart would discard an in-sync follower's producer state, which the store lacks for a mirror. */
+    if (remote != NULL && remote->pointer.end_offset == position->offset &&
+        remote->pointer.last_epoch == position->last_fetched_epoch) {
+        return false;
+    }
     return read->isolation == READ_REPLICA && partition_is_tiered(read->partition) &&
            position->offset == partition_log_start_offset(log) && position->log_start < position->offset &&
            position->last_fetched_epoch < partition_log_epoch_of(log, position->offset);

@@ -199,6 +199,26 @@ static void a_tail_below_the_local_start_of_a_tiered_log_diverges(void **state)
     assert_true(exchange(fixture, 0) > 0);
 }
 
+static void a_tail_whose_epoch_the_store_confirms_does_not_diverge(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition = events(fixture, 0);
+
+    store(fixture, 0);
+    store(fixture, 0);
+    lead(fixture, 0, 1, 1);
+    store(fixture, 0);
+    assert_int_equal(partition_log_delete_before(partition->log, 2, partition->high_watermark), STATUS_OK);
+    partition->role.remote = remote_log_copy(
+        &(struct remote_log){.pointer = {.end_offset = 2, .last_epoch = 0}, .manifest = {"manifest"}, .enabled = true});
+    struct fetch_request_topics_partitions *row = name(fixture, 0, 2);
+
+    row->current_leader_epoch = 1;
+    row->last_fetched_epoch = 0;
+    row->log_start_offset = 0;
+    assert_true(exchange(fixture, 0) > 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -211,6 +231,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_report_for_an_earlier_leader_epoch_commits_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(a_report_for_a_diverged_position_commits_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(a_request_for_the_producers_commits_nothing, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_tail_whose_epoch_the_store_confirms_does_not_diverge, setup, teardown),
         cmocka_unit_test_setup_teardown(a_tail_below_the_local_start_of_a_tiered_log_diverges, setup, teardown),
     };
 
