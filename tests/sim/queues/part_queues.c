@@ -33,6 +33,8 @@
 #define SEEK_RECORDS 12
 #define SEEK_DELAY_MOST_MS 3000
 #define SLOW_RECORDS_MAX 4
+/* The longest time between new records for a paced group that still makes progress. */
+#define PACED_GAP_NS (5 * NS_PER_SECOND)
 #define FILL_GAP_MOST_NS (8 * NS_PER_SECOND)
 #define FULL_NS (3 * NS_PER_SECOND)
 /* Fewer records than the smallest window admits. */
@@ -221,12 +223,37 @@ static bool reset_has_ended(void *context)
     return !queue->groups[QUEUE_GROUPS - 1].resetting;
 }
 
+/* When a paced group last received a record for the first time; 0: none has. */
+static uint64_t paced_progress_ns(const struct queue *queue)
+{
+    uint64_t latest_ns = 0;
+
+    for (int i = 0; i < QUEUE_GROUPS; i++) {
+        for (int number = 0; queue->groups[i].paced && number < queue->record_count; number++) {
+            const uint64_t received_ns = queue->groups[i].fates[number].first_received_ns;
+
+            latest_ns = received_ns > latest_ns ? received_ns : latest_ns;
+        }
+    }
+    return latest_ns;
+}
+
+/* A distant member of a paced group gets one record per fetch (docs/decisions/0046-paced-delivery.md, "Costs"). So the
+ * bound is extended while such a group keeps receiving new records, but not with near links and fast disks. */
+static bool pacing_delays_drain(const struct queue *queue)
+{
+    struct sim_world *world = queue->scene->world;
+    const uint64_t gap_ns = sim_bound_ns(world, PACED_GAP_NS);
+
+    return gap_ns > PACED_GAP_NS && sim_now_ns(world) < paced_progress_ns(queue) + gap_ns;
+}
+
 static bool queue_drains(struct scene *scene, struct queues_part *part)
 {
     const uint64_t end_ns = sim_now_ns(scene->world) + sim_bound_ns(scene->world, SCENE_PATIENCE_NS);
 
     while (!queue_audit(&part->queue, false) && sim_failure(scene->world) == NULL) {
-        if (sim_now_ns(scene->world) >= end_ns) {
+        if (sim_now_ns(scene->world) >= end_ns && !pacing_delays_drain(&part->queue)) {
             (void)queue_audit(&part->queue, true);
             sim_fail(scene->world, "the queue does not drain");
         }
