@@ -1,6 +1,8 @@
 /* Saves and loads the producer state. It is saved in OFFSET.snapshot at every roll. In between and at a clean stop it
  * goes, with the epochs, into the journal of the log directory, which costs no file of its own. Recovery and truncation
- * load the newest usable copy and replay the batches after it, so a copy only saves time. */
+ * load the newest usable copy and replay the batches after it, so a copy only saves time.
+ *
+ * A stale log saves nothing: its producer state includes batches and markers that a worker has failed to write. */
 #include "storage-node/log/log_state.h"
 
 #include "common/base/assert.h"
@@ -47,7 +49,7 @@ enum status log_write_snapshot(struct partition_log *log, int64_t offset)
     struct buffer contents;
     enum status status;
 
-    if (offset == 0 || log_snapshot_may_wait(log) || partition_log_forgot_producers(log)) {
+    if (offset == 0 || log->offload.stale || log_snapshot_may_wait(log) || partition_log_forgot_producers(log)) {
         return STATUS_OK;
     }
     buffer_init(&contents);
@@ -94,7 +96,7 @@ void partition_log_save_producers(struct partition_log *log, bool again, struct 
     static const struct segment_rest grows = {.base_offset = OFFSET_NONE};
     const bool saved = log->saved.journal_offset > log->saved.snapshot_offset; /* OFFSET_NONE is below all */
 
-    if (log->queue.count == 0 && log->offload.writer == NULL &&
+    if (log->queue.count == 0 && log->offload.writer == NULL && !log->offload.stale &&
         (partition_log_unsaved(log) || (again && saved && log->failure == STATUS_OK))) {
         log_save(log, &grows, out);
     }
@@ -102,7 +104,7 @@ void partition_log_save_producers(struct partition_log *log, bool again, struct 
 
 bool partition_log_ends_unsaved(const struct partition_log *log)
 {
-    return partition_log_unsettled(log) && log->queue.count == 0;
+    return partition_log_unsettled(log) && log->queue.count == 0 && !log->offload.stale;
 }
 
 void partition_log_save_end(struct partition_log *log, struct buffer *out)

@@ -2,6 +2,7 @@
 #include "tests/unit/log/world.h"
 
 #include "common/base/memory.h"
+#include "storage-node/log/log_state.h"
 #include "storage-node/log/segment/segment.h"
 
 static struct disk_pace pace;
@@ -363,6 +364,116 @@ static void a_full_disk_costs_what_was_not_written_and_a_new_start(void **state)
     world_check_contents(world);
 }
 
+static void fail_worker_write(struct world *world)
+{
+    assert_int_equal(partition_log_flush(world->log), STATUS_OK);
+    world->faults.fail_with = STATUS_NO_SPACE;
+    world->faults.fail_at = world->faults.calls + 1;
+    world_work(world);
+    world->faults.fail_at = 0;
+    assert_true(partition_log_stale(world->log));
+}
+
+/* Leaves a stale log that ends at 2. Its transaction began at 1, and a worker has failed to write the abort marker. */
+static void lose_abort_marker(struct world *world, bool journaled)
+{
+    struct batch_recipe made = recipe_of_producer(9, 0, 0, 1);
+    struct append_result result;
+    struct buffer entries;
+
+    open_busy(world, 1 << 20);
+    made.transactional = true;
+    made.value_size = 100000; /* enough for a journal entry */
+    assert_int_equal(world_append(world, &made, &result), APPEND_OK);
+    assert_int_equal(partition_log_flush(world->log), STATUS_OK);
+    world_work(world);
+    assert_true(partition_log_unsaved(world->log));
+    if (journaled) {
+        buffer_init(&entries);
+        partition_log_save_producers(world->log, false, &entries);
+        buffer_deinit(&entries);
+    }
+    assert_int_equal(world_append_batch(world, batch_of_marker(9, 1, false), &result), APPEND_OK);
+    fail_worker_write(world);
+    world_forget_from(world, 2);
+}
+
+static void roll_and_reopen(struct world *world)
+{
+    assert_int_equal(log_roll(world->log, 2), STATUS_OK);
+    world_work(world);
+    world->kept = true;
+    world_close(world);
+    world_open(world, false);
+    assert_int_equal(partition_log_end_offset(world->log), 2);
+}
+
+static void a_roll_after_a_lost_marker_keeps_the_transaction_open(void **state)
+{
+    struct world *world = *state;
+
+    lose_abort_marker(world, false);
+    roll_and_reopen(world);
+    assert_int_equal(partition_log_first_unstable(world->log, 2), 1);
+}
+
+static void a_roll_removes_the_index_entry_of_a_lost_marker(void **state)
+{
+    struct world *world = *state;
+
+    lose_abort_marker(world, false);
+    roll_and_reopen(world);
+    assert_int_equal(world->log->segments[0]->aborted.count, 0);
+}
+
+static void a_roll_removes_the_bytes_of_a_failed_write(void **state)
+{
+    struct world *world = *state;
+    uint64_t size;
+
+    open_busy(world, 1 << 20);
+    append_one(world);
+    append_one(world);
+    fail_worker_write(world); /* leaves the first of the two batches in the file */
+    assert_int_equal(log_roll(world->log, 1), STATUS_OK);
+    world_work(world);
+    assert_int_equal(disk_file_size(&world->faults.disk, world_path("00000000000000000000.log"), &size), STATUS_OK);
+    assert_int_equal(size, world->log->segments[0]->size);
+}
+
+static void check_no_journal_entry(struct world *world, bool again)
+{
+    struct buffer entries;
+
+    lose_abort_marker(world, again);
+    buffer_init(&entries);
+    partition_log_save_producers(world->log, again, &entries);
+    assert_int_equal(entries.size, 0);
+    buffer_deinit(&entries);
+}
+
+static void a_stale_log_adds_no_journal_entry(void **state)
+{
+    check_no_journal_entry(*state, false);
+}
+
+static void a_stale_log_renews_no_journal_entry(void **state)
+{
+    check_no_journal_entry(*state, true);
+}
+
+static void a_stale_log_stops_without_a_journal_entry(void **state)
+{
+    struct world *world = *state;
+
+    lose_abort_marker(world, false);
+    assert_false(partition_log_ends_unsaved(world->log));
+    world_stop(world);
+    world_open(world, true);
+    assert_int_equal(partition_log_first_unstable(world->log, 2), 1);
+    world_check_contents(world);
+}
+
 static void a_failed_write_takes_the_log_offline(void **state)
 {
     struct world *world = *state;
@@ -412,6 +523,12 @@ int test_writer(void)
         WRITER(a_log_that_comes_to_rest_writes_nothing_on_the_loop),
         WRITER(entries_that_a_worker_could_not_write_go_with_the_next_batches),
         WRITER(a_full_disk_costs_what_was_not_written_and_a_new_start),
+        WRITER(a_roll_after_a_lost_marker_keeps_the_transaction_open),
+        WRITER(a_roll_removes_the_index_entry_of_a_lost_marker),
+        WRITER(a_roll_removes_the_bytes_of_a_failed_write),
+        WRITER(a_stale_log_adds_no_journal_entry),
+        WRITER(a_stale_log_renews_no_journal_entry),
+        WRITER(a_stale_log_stops_without_a_journal_entry),
         WRITER(a_failed_write_takes_the_log_offline),
         WRITER(a_log_may_be_closed_while_a_worker_writes),
     };
