@@ -13,6 +13,7 @@
 #include "tests/sim/situations.h"
 #include "tests/sim/thresholds.h"
 #include "tests/sim/world/layout.h"
+#include "tests/sim/world/world.h"
 #include "wire/create_topics.h"
 #include "wire/elect_leaders.h"
 #include "wire/produce.h"
@@ -237,10 +238,13 @@ static bool reset_connections(struct steady *part)
     const struct cluster *cluster = part->scene->cluster;
     const unsigned index = (unsigned)caller_draw(&part->admin, 0, NODES - 1);
 
+    /* A follower that is descheduled for 15 ms while it reconnects may leave the ISR (decision 74). */
+    part->scene->world->punctual = true;
     sim_reset_connections(cluster_node(cluster, index), cluster_node(cluster, (index + 1) % NODES));
     if (!run_for_half_the_lag_limit(part)) {
         return false;
     }
+    part->scene->world->punctual = false;
     for (unsigned i = 0; i < cluster_controller_count(cluster); i++) {
         sim_reset_connections(cluster_node(cluster, index), cluster_controller(cluster, i));
     }

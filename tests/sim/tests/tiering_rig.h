@@ -136,6 +136,7 @@ static inline void wait_ns(uint64_t duration_ns)
 static inline int tear_down(void **state)
 {
     (void)state;
+    wait_ns(NS_PER_SECOND); /* a node that the test has just started does not run yet, and would miss its stop */
     for (unsigned i = 0; i < NODES; i++) {
         if (cluster_node_running(site.cluster, i) != NULL) {
             cluster_stop(site.cluster, cluster_node(site.cluster, i));

@@ -288,7 +288,7 @@ void loop_run(struct sim_loop *loop, void (*run)(void *context), void *context)
         return;
     }
     takes_ns = sim_between(world, TURN_LEAST_NS, TURN_MOST_NS) + world->cost_ns;
-    if (sim_chance(world, HICCUP_PER_MILLION)) {
+    if (sim_chance(world, HICCUP_PER_MILLION) && !world->punctual) {
         takes_ns += sim_between(world, 0, HICCUP_MOST_NS);
     }
     loop->busy_until_ns = world->now_ns + takes_ns;

@@ -35,6 +35,7 @@ struct sim_scene {
 struct sim_world {
     struct sim_options options;
     uint64_t now_ns;
+    bool punctual; /* no turn of a loop takes milliseconds by chance */
     struct prng prng;
     struct heap events;
     struct sim_process *processes[SIM_PROCESSES_MAX];
