@@ -108,22 +108,26 @@ static int64_t read_start(const struct partition_fetch *read)
                                            : partition_start_offset(read->partition);
 }
 
+/* Whether the store ends where the follower's log does, in the same epoch. Restarting that log would needlessly
+ * discard its producer state, which the store lacks for a mirror. */
+static bool store_confirms_tail(const struct partition_fetch *read)
+{
+    const struct remote_log *remote = partition_remote(read->partition);
+
+    return remote != NULL && remote->pointer.end_offset == read->position->offset &&
+           remote->pointer.last_epoch == read->position->last_fetched_epoch;
+}
+
 /* Whether a follower's last records lie just below the local start, in an epoch that the local log no longer knows.
  * They may never have been committed, and their offsets are still valid in a tiered partition. */
 static bool read_tail_is_unverifiable(const struct partition_fetch *read)
 {
     const struct fetch_position *position = read->position;
     const struct partition_log *log = read->partition->log;
-    const struct remote_log *remote = partition_remote(read->partition);
 
-    /* A needless restart would discard an in-sync follower's producer state, which the store lacks for a mirror. */
-    if (remote != NULL && remote->pointer.end_offset == position->offset &&
-        remote->pointer.last_epoch == position->last_fetched_epoch) {
-        return false;
-    }
     return read->isolation == READ_REPLICA && partition_is_tiered(read->partition) &&
            position->offset == partition_log_start_offset(log) && position->log_start < position->offset &&
-           position->last_fetched_epoch < partition_log_epoch_of(log, position->offset);
+           position->last_fetched_epoch < partition_log_epoch_of(log, position->offset) && !store_confirms_tail(read);
 }
 
 /* Whether damage borders on the epoch that was found instead of the follower's, which this log may then have had. */
