@@ -15,9 +15,9 @@ static bool in_progress(const struct fetch_state *follow)
 }
 
 /* Earlier controllers would refuse the election, while this replica held up the high watermark. A mirror truncates on
- * purpose and copies a lost tail again. Its promotion fixes where the copied records end, unless the leader has
- * `restarted`, and may have lost some that nothing would copy again. */
-static bool is_possible(const struct fetch_state *follow, int64_t cut, bool restarted)
+ * purpose and copies a lost tail again. After its promotion nothing does, so copied records are taken over while the
+ * leader is `unconfirmed` (partition_is_confirmed), as it usually is until it commits a record of its own. */
+static bool is_possible(const struct fetch_state *follow, int64_t cut, bool unconfirmed)
 {
     const struct partition *partition = follow->partition;
     const struct image *image = follow->fetchers->image;
@@ -25,7 +25,7 @@ static bool is_possible(const struct fetch_state *follow, int64_t cut, bool rest
     return image != NULL && image_feature(image, STRING(FEATURE_INTEGRITY)) > 0 &&
            partition->set->options.take_over != NULL && cut < partition_log_end_offset(partition->log) &&
            !partition_log_head_is_doubtful(partition->log) && !partition->role.mirror.active &&
-           (restarted || partition_log_latest_epoch(partition->log) >= partition->role.mirror.first_own_epoch) &&
+           (unconfirmed || partition_log_latest_epoch(partition->log) >= partition->role.mirror.first_own_epoch) &&
            !remote_log_contradicts(partition->role.remote, partition->log);
 }
 

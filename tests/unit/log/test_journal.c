@@ -366,7 +366,6 @@ static void a_log_at_rest_is_taken_as_the_stop_left_it(void **state)
     }
 }
 
-/* Files that are not as the stop left them are looked into. */
 /* The disk returns the segment as it was before a truncation, which has the size of what was written afterwards. */
 static void a_truncated_tail_that_returns_keeps_its_epoch(void **state)
 {
@@ -391,6 +390,7 @@ static void a_truncated_tail_that_returns_keeps_its_epoch(void **state)
     assert_int_equal(partition_log_epoch_of(world->log, 2), 1);
 }
 
+/* Files that are not as the stop left them are looked into. */
 static void a_file_of_another_size_is_looked_into(void **state)
 {
     static const char *const names[] = {"00000000000000000000.index", "00000000000000000000.timeindex"};
