@@ -185,7 +185,7 @@ static void console_look(void *context, struct loop_view *view)
     view->image = quorum.has_caught_up ? image_ref(controller_image(monitor->controller)) : NULL;
     view->active = quorum.leader_id;
     view->epoch = (int64_t)quorum.term;
-    view->stored = quorum.last_index;
+    view->stored = quorum_commands_end(controller_machine(monitor->controller)->quorum);
     view->applied = quorum.applied_index;
 }
 

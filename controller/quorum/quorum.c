@@ -724,6 +724,22 @@ struct bytes quorum_command_at(const struct quorum *quorum, uint64_t index, uint
     return log_entry_bytes(entry);
 }
 
+uint64_t quorum_commands_end(const struct quorum *quorum)
+{
+    enum { ENTRIES_EXAMINED = 64 };
+    const struct core *core = &quorum->core;
+    uint64_t index = log_last(&core->log);
+
+    for (int i = 0; i < ENTRIES_EXAMINED && index > core->applied_index; i++, index--) {
+        const struct log_entry *entry = log_get(&core->log, index);
+
+        if (entry == NULL || entry->kind != LOG_BARRIER) {
+            break;
+        }
+    }
+    return index;
+}
+
 void quorum_status_get(const struct quorum *quorum, struct quorum_status *status)
 {
     const struct core *core = &quorum->core;

@@ -298,6 +298,9 @@ void quorum_status_get(const struct quorum *quorum, struct quorum_status *status
 /* The command at `index` of this controller's log, committed or not, and its term. Null if the entry is no command or
  * is not in memory. Borrowed for the turn. */
 struct bytes quorum_command_at(const struct quorum *quorum, uint64_t index, uint64_t *term);
+/* The index up to which this controller must apply its log to reflect every command in it, committed or not. Barriers
+ * at the end of the log do not count, unless there are many. Takes constant time. */
+uint64_t quorum_commands_end(const struct quorum *quorum);
 
 /* Controllers that an operator must know about. Each id is QUORUM_ID_UNKNOWN if there is no such controller. */
 struct quorum_trouble {

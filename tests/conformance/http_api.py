@@ -84,7 +84,7 @@ def topics_are_listed_and_changed(world):
         api.must('POST', '/topics', {'name': f'list-{controller}', 'partitions': controller % 10})
         expect('the new topic', controller % 10, api.get(f'/topics/list-{controller}')['topic']['partitions'])
     api = world.api
-    wait_until('all three', HANG_SECONDS, lambda: api.get('/topics', search='list-', limit=1)['total'] == 3)
+    expect('all three', 3, api.get('/topics', search='list-', limit=1)['total'])
     expect('a page', ['list-102'], api.column('/topics', 'name', search='LIST-', sort='partitions', order='desc',
                                               offset=1, limit=1))
     api.refuses(409, 'TOPIC_ALREADY_EXISTS', 'POST', '/topics', {'name': 'list-101'})
@@ -100,6 +100,16 @@ def topics_are_listed_and_changed(world):
             api.get(p, sort='source')['items'][0][key] for key in ('name', 'value', 'source')))
     api.must('DELETE', '/topics/list-101')
     api.refuses(404, 'UNKNOWN_TOPIC_OR_PARTITION', 'GET', '/topics/list-101')
+
+
+def every_controller_shows_a_change_of_the_command(world):
+    """A standby learns of a commit only with the next heartbeat."""
+    for number, controller in enumerate([*world.members('controller')] * 4):
+        api, name = world.api_of(controller), f'at-once-{number}'
+        world.run('topic', 'create', name, '-p', '1')
+        expect('the new topic', 1, api.get(f'/topics/{name}')['topic']['partitions'])
+        world.run('topic', 'delete', name, '--yes')
+        api.refuses(404, 'UNKNOWN_TOPIC_OR_PARTITION', 'GET', f'/topics/{name}')
 
 
 def odd_bytes_survive(world):
@@ -430,7 +440,8 @@ def run(suite):
     suite.test('schemas come from a registry', http_api_records.schemas_come_from_a_registry, World)
     world = World('--set', NO_PROBES, *http_api_mirrors.SETTINGS)
     try:
-        for test in (files_are_served, manual_examples_run, topics_are_listed_and_changed, odd_bytes_survive,
+        for test in (files_are_served, manual_examples_run, topics_are_listed_and_changed,
+                     every_controller_shows_a_change_of_the_command, odd_bytes_survive,
                      messages_are_paged_searched_and_tailed, groups_show_lag_and_are_reset,
                      a_reset_of_a_queue_says_what_it_drops, newer_kinds_of_group_show_their_members,
                      transactions_are_listed, changes_say_what_they_delete, a_working_node_is_online_everywhere,

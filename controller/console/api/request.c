@@ -20,8 +20,8 @@ void request_init(struct request *request, struct api_service *service, struct l
                   const struct http_request *http, struct http_response *answer)
 {
     *request = (struct request){.service = service, .http = http, .answer = answer, .link = link};
+    request->loop = sampler_look_settled(service->sampler);
     request->begun_ms = clock_now_ms();
-    request->loop = sampler_look(service->sampler);
     request->scratch = dataset_create(sizeof(*request->scratch), NULL);
     request->scratch->image = request->loop.image;
     request->arena = &request->scratch->arena;

@@ -7,6 +7,8 @@
 #include "controller/console/sample/clock.h"
 
 #define LOOK_TIMEOUT_NS (100 * NS_PER_MS)
+#define SETTLE_MS 1000
+#define SETTLE_PAUSE_MS 5
 #define PULSE_MS 1000
 /* The pause after a survey grows with its cost, so that the nodes' share of it is the same in a cluster of any size. */
 #define SURVEY_PAUSE_MS 2000
@@ -68,6 +70,7 @@ struct loop_view sampler_look(struct sampler *sampler)
     const bool pending = handoff_is_pending(&sampler->handoff);
 
     take_view(sampler);
+    sampler->view.outdated = true;
     if (!pending && !atomic_load(&sampler->options.links->stopping)) {
         handoffs_request(&sampler->handoffs, LOOK_TIMEOUT_NS);
         take_view(sampler);
@@ -81,6 +84,26 @@ struct loop_view sampler_look(struct sampler *sampler)
 static bool is_stopping(const struct sampler *sampler)
 {
     return atomic_load(&sampler->options.links->stopping);
+}
+
+struct loop_view sampler_look_settled(struct sampler *sampler)
+{
+    const int64_t until_ms = clock_now_ms() + SETTLE_MS;
+    const int32_t own_id = config_int32(sampler->options.config, "node.id");
+    uint64_t goal = 0;
+
+    for (;;) {
+        const struct loop_view view = sampler_look(sampler);
+        const bool standby = view.image != NULL && view.active >= 0 && view.active != own_id;
+
+        goal = goal == 0 && !view.outdated ? view.stored : goal;
+        if ((!view.outdated && (!standby || view.applied >= goal)) || clock_now_ms() >= until_ms ||
+            is_stopping(sampler)) {
+            return view;
+        }
+        image_unref(view.image);
+        clock_sleep_ms(SETTLE_PAUSE_MS);
+    }
 }
 
 /* With the lock held: waits for a change. False if the time has come or the sampler is stopping. */

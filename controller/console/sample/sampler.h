@@ -16,8 +16,9 @@ struct loop_view {
     struct image *image; /* a reference; NULL until the controller has caught up for the first time */
     int32_t active;      /* the active controller; negative if there is none */
     int64_t epoch;
-    uint64_t stored; /* the last index of the quorum's log here, and the last one that the image has */
-    uint64_t applied;
+    uint64_t stored;  /* quorum_commands_end */
+    uint64_t applied; /* the last index of the quorum's log that the image reflects */
+    bool outdated;    /* the loop was too busy to give a current view */
 };
 
 struct sampler_options {
@@ -39,6 +40,9 @@ void sampler_destroy(struct sampler *sampler);
 
 /* The loop's current view, or its previous one if it is too busy. The caller releases the image. */
 struct loop_view sampler_look(struct sampler *sampler);
+/* The same, but on a standby with every change that it has received, of whose commit it learns only with the next
+ * heartbeat. Waits for that, and for a busy loop, for a second at most. */
+struct loop_view sampler_look_settled(struct sampler *sampler);
 /* Starts or prolongs the pulses, and with `surveys` those too. After a rest, waits briefly for the first. */
 void sampler_wake(struct sampler *sampler, bool surveys);
 /* Shortens the pause before the next survey, after a change that only a survey shows, and waits for it if it comes
