@@ -48,6 +48,7 @@ static const struct field TOPIC_FIELDS[] = {
     {"own.epoch", FIELD_INT32, offsetof(struct mirror_topic, own_epoch)},
     {"planned", FIELD_BOOL, offsetof(struct mirror_topic, planned)},
     {"cut.epoch", FIELD_INT32, offsetof(struct mirror_topic, cut_epoch)},
+    {"past.cut.epoch", FIELD_INT32, offsetof(struct mirror_topic, past_cut_epoch)},
     {.key = NULL},
 };
 

@@ -150,6 +150,7 @@ static struct mirror_role reconcile_mirror(const struct reconciler *reconciler, 
     const struct image *image = reconciler->options.after;
     const struct mirror_topic *topic = &reconciler->mirror;
     struct mirror_role role = {.active = mirror_is_read_only(topic->state)};
+    const int32_t cut_epoch = role.active ? topic->cut_epoch : topic->past_cut_epoch;
     struct mirror_partition stored;
 
     if (topic->state == MIRROR_PROMOTED) {
@@ -161,9 +162,8 @@ static struct mirror_role reconcile_mirror(const struct reconciler *reconciler, 
             tier_undeleted_copy_end(image, (struct topic_partition){topic_image_id(reconciler->topic), partition});
         role.producer_ids_end = mirror_low_producer_ids_end(image);
     }
-    if (role.active && topic->cut_epoch > 0 && mirror_partition_find(image, topic->name, partition, &stored) &&
-        stored.cut_offset >= 0) {
-        role.cut_epoch = topic->cut_epoch;
+    if (cut_epoch > 0 && mirror_partition_find(image, topic->name, partition, &stored) && stored.cut_offset >= 0) {
+        role.cut_epoch = cut_epoch;
         role.cut_offset = stored.cut_offset;
         role.cut_end = stored.cut_end;
     }

@@ -203,7 +203,7 @@ static void fetch_state_diverged(struct fetch_state *follow, const struct fetch_
         return;
     }
     /* The tail that a reversal discards may have replaced earlier records here, which the leader still has. */
-    const bool recopy = partition_has_doomed_tail(follow->partition) && partition_log_compacted_end(log) > cut;
+    const bool recopy = partition_tail_is_discarded(follow->partition, cut) && partition_log_compacted_end(log) > cut;
 
     fetch_state_truncate(follow, recopy ? partition_log_start_offset(log) : cut, recopy);
 }

@@ -59,9 +59,12 @@ bool takeover_keeps_tail(struct fetch_state *follow, const struct fetch_response
     const uint64_t since_ns = continues ? follow->takeover.since_ns : now_ns;
 
     follow->takeover.active = false;
+    if (partition_tail_is_discarded(partition, cut)) {
+        return false;
+    }
     /* This may be the only intact copy. A damaged leader resigns by itself once the ISR has another member. */
     if (result->source_verdict == SOURCE_DAMAGED && cut < partition->high_watermark &&
-        !partition_has_doomed_tail(partition) && !partition_log_head_is_doubtful(partition->log)) {
+        !partition_log_head_is_doubtful(partition->log)) {
         const int64_t matched = int64_min(partition->high_watermark, result->diverging_epoch.end_offset);
 
         follow->takeover = (struct takeover){.since_ns = since_ns,

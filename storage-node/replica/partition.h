@@ -316,6 +316,9 @@ bool partition_write_markers(struct partition *partition, struct transaction_mar
 
 /* Whether a reversed partition is online and still has records that its source never got. The leader cuts them. */
 bool partition_has_doomed_tail(const struct partition *partition);
+/* Whether a follower whose log differs from its leader's from `diverging_offset` on has such records. It may have been
+ * absent until after the next promotion. */
+bool partition_tail_is_discarded(const struct partition *partition, int64_t diverging_offset);
 /* Whether a reversal has discarded the marker of a transaction that compaction has already passed. The new source
  * aborts that transaction, but here its records may have replaced earlier ones. The partition must be online. */
 bool partition_lost_compacted_marker(const struct partition *partition);

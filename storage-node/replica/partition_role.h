@@ -17,7 +17,7 @@ struct mirror_role {
     int32_t first_own_epoch;  /* after promotion: the batches of lower epochs were copied; otherwise 0 */
     int64_t undeleted_end;    /* or the end of an undeleted whole copy, which may be a mirror's; otherwise 0 */
     int64_t producer_ids_end; /* with either: copied producers with lower ids may collide with this cluster's */
-    int32_t cut_epoch;        /* after a reversal: the source's first own epoch; otherwise 0 */
+    int32_t cut_epoch;        /* after a reversal, also once promoted: the source's first own epoch; otherwise 0 */
     int64_t cut_offset;       /* ... and the offset at which that begins there */
     int64_t cut_end;          /* ... and the end of the records here that are discarded */
 };

@@ -392,6 +392,33 @@ def a_chain_fails_over_and_returns(stack):
     third.await_copy(first, 'orders')
 
 
+def an_absent_replica_brings_back_no_discarded_records(stack):
+    first, second = Site(stack).up('--nodes', '3'), Site(stack).up()
+
+    def in_sync():
+        return len(first.result('topic describe orders')['topics'][0]['partitions'][0]['isr'])
+
+    first.run('topic create orders -p 1 -r 3')
+    first.fill('orders', 0, 10)
+    second.link('old', first.port)
+    second.run('mirror add old orders')
+    second.await_copy(first, 'orders')
+    second.run('mirror failover old --yes')
+    first.fill('orders', 10, 3)
+    first.run('dev down')
+    first.run('dev up')
+    await_equal('the ISR after the outage', 3, in_sync)
+    first.run('dev kill node 3')
+    await_equal('the ISR without the node', 2, in_sync)
+    first.link('back', second.port)
+    expect('discarded', 3, first.result('mirror reverse back --yes')['discarded_records'])
+    first.run('mirror promote back')
+    first.run('dev restart node 3')
+    await_equal('the ISR with the node', 3, in_sync)
+    first.fill('orders', 100, 1)  # committed only when the logs agree
+    expect('the records', second.records('orders'), first.records('orders')[:-1])
+
+
 def a_stopped_partition_says_what_to_do(stack):
     source, target = linked_pair(stack, 'orders')
     stranger = Site(stack).up()
@@ -762,7 +789,7 @@ def a_link_has_the_rights_of_its_owner(stack):
 
 
 TESTS = (the_manual_works_and_faults_are_named, bad_input_changes_nothing, life_of_a_link,
-         differences_fail_until_they_are_accepted,
+         differences_fail_until_they_are_accepted, an_absent_replica_brings_back_no_discarded_records,
          mistakes_are_named_before_the_cut_over, a_queue_follows_until_its_first_member,
          a_promotion_that_times_out_changes_nothing, a_chain_fails_over_and_returns,
          deletions_follow_and_rights_stay_with_the_link, a_reversal_brings_back_no_right_or_group_in_silence,

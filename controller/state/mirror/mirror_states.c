@@ -208,6 +208,7 @@ static bool make_writable(struct mirror_decision *step, bool planned)
     }
     step->topic.own_epoch = highest + MIRROR_PROMOTION_EPOCH_JUMP;
     step->topic.planned = planned;
+    step->topic.past_cut_epoch = step->topic.cut_epoch;
     step->topic.cut_epoch = -1;
     mirror_enter_state(&step->decision, &step->topic, MIRROR_PROMOTED);
     set_all_epochs(step, step->topic.own_epoch);

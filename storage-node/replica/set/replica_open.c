@@ -519,7 +519,8 @@ static int64_t replica_known_end(const struct replica_options *options)
     if (options->role.replica_count > 1 && options->uncommitted) {
         return 0; /* nothing of it was committed: a new leader may have had it cut since */
     }
-    if (mirror->cut_epoch > 0 && options->known_end > mirror->cut_offset && options->known_end <= mirror->cut_end) {
+    if (mirror->active && mirror->cut_epoch > 0 && options->known_end > mirror->cut_offset &&
+        options->known_end <= mirror->cut_end) {
         return mirror->cut_offset; /* the checkpoint may be from before the cut of a reversal */
     }
     return options->known_end;

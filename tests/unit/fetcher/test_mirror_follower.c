@@ -61,8 +61,15 @@ static void take_over(void *context, struct partition *partition)
     fail_msg("the follower must join the ISR first");
 }
 
+struct history {
+    bool restarted;    /* the leader */
+    int32_t cut_epoch; /* of an earlier reversal, or 0 */
+    int64_t cut;
+    int64_t compacted; /* the follower's compacted end */
+};
+
 /* The follower has five copied records, and the leader three. Returns the follower's log end offset afterwards. */
-static int64_t end_after_promotion(bool leader_has_restarted)
+static int64_t end_after_promotion(struct history history)
 {
     struct feature_level_record *feature = record_list_add(&leader.maker.records, METADATA_FEATURE_LEVEL_RECORD);
     struct partition_role role = role_under(OTHER_ID, EPOCH + 1);
@@ -79,23 +86,50 @@ static int64_t end_after_promotion(bool leader_has_restarted)
     buffer_deinit(&records);
     follow_under(OTHER_ID, EPOCH + 1);
     role.mirror.first_own_epoch = EPOCH + 1;
+    role.mirror.cut_epoch = history.cut_epoch;
+    role.mirror.cut_offset = history.cut;
+    follower()->log->compacted.state.compacted_end = history.compacted;
     partition_set_role(follower(), &role);
     greet();
     tell(&(struct told){
-        .diverging_epoch = EPOCH, .diverging_end = 3, .offers_takeover = true, .restarted = leader_has_restarted});
+        .diverging_epoch = EPOCH, .diverging_end = 3, .offers_takeover = true, .restarted = history.restarted});
     return partition_log_end_offset(follower()->log);
 }
 
 static void copied_records_that_a_restarted_leader_lacks_are_kept(void **state)
 {
     (void)state;
-    assert_int_equal(end_after_promotion(true), 5);
+    assert_int_equal(end_after_promotion((struct history){.restarted = true}), 5);
 }
 
 static void copied_records_beyond_the_promotion_are_truncated(void **state)
 {
     (void)state;
-    assert_int_equal(end_after_promotion(false), 3);
+    assert_int_equal(end_after_promotion((struct history){.restarted = false}), 3);
+}
+
+static void records_that_a_reversal_has_discarded_are_truncated(void **state)
+{
+    (void)state;
+    assert_int_equal(end_after_promotion((struct history){.restarted = true, .cut_epoch = EPOCH + 1, .cut = 3}), 3);
+}
+
+static void a_log_that_discarded_records_have_compacted_is_copied_again(void **state)
+{
+    (void)state;
+    assert_int_equal(end_after_promotion((struct history){.cut_epoch = EPOCH + 1, .cut = 3, .compacted = 5}), 0);
+}
+
+static void records_that_were_copied_after_a_reversal_are_kept(void **state)
+{
+    (void)state;
+    assert_int_equal(end_after_promotion((struct history){.restarted = true, .cut_epoch = EPOCH, .cut = 3}), 5);
+}
+
+static void records_that_a_failover_has_saved_from_the_cut_are_kept(void **state)
+{
+    (void)state;
+    assert_int_equal(end_after_promotion((struct history){.restarted = true, .cut_epoch = EPOCH + 1, .cut = 0}), 5);
 }
 
 int main(void)
@@ -108,6 +142,14 @@ int main(void)
         cmocka_unit_test_setup_teardown(copied_records_that_a_restarted_leader_lacks_are_kept, setup_follower,
                                         teardown_follower),
         cmocka_unit_test_setup_teardown(copied_records_beyond_the_promotion_are_truncated, setup_follower,
+                                        teardown_follower),
+        cmocka_unit_test_setup_teardown(records_that_a_reversal_has_discarded_are_truncated, setup_follower,
+                                        teardown_follower),
+        cmocka_unit_test_setup_teardown(a_log_that_discarded_records_have_compacted_is_copied_again, setup_follower,
+                                        teardown_follower),
+        cmocka_unit_test_setup_teardown(records_that_were_copied_after_a_reversal_are_kept, setup_follower,
+                                        teardown_follower),
+        cmocka_unit_test_setup_teardown(records_that_a_failover_has_saved_from_the_cut_are_kept, setup_follower,
                                         teardown_follower),
     };
 

@@ -591,6 +591,8 @@ static void a_reversal_needs_consent_for_what_it_discards(void **state)
     change.operation = MIRROR_FAILOVER;
     assert_int_equal(send_change(fixture, change), ERROR_NONE);
     assert_int_equal(stored(fixture, "a").cut_epoch, -1);
+    assert_int_equal(stored(fixture, "a").past_cut_epoch, 300000);
+    assert_int_equal(stored_partition(fixture).cut_end, 20);
     change.operation = MIRROR_REVERSE;
     assert_int_equal(send_change(fixture, change), ERROR_POLICY_VIOLATION);
 }
