@@ -567,6 +567,13 @@ static void fetch_state_take_records(struct fetch_state *follow,
         partition_log_note_copied(partition->log, end, result->records.size, result->high_watermark);
 }
 
+/* An in-sync replica can be elected while it copies its log again. A mirror then gets the rest from its source, but a
+ * promoted topic would lose it. A replica that lacks committed records is neither in sync nor eligible. */
+static bool may_copy_again(const struct partition *partition, int64_t leader_watermark)
+{
+    return partition->role.mirror.active || partition_log_end_offset(partition->log) < leader_watermark;
+}
+
 void fetch_state_on_response(struct fetch_state *follow, const struct fetch_response_responses_partitions *result)
 {
     struct partition *partition = follow->partition;
@@ -607,7 +614,8 @@ void fetch_state_on_response(struct fetch_state *follow, const struct fetch_resp
         return;
     }
     /* Not before the leader sends records: it may have the same loss, which a copy of its log would no longer show. */
-    if (result->records.size > 0 && partition_lost_compacted_marker(partition)) {
+    if (result->records.size > 0 && partition_lost_compacted_marker(partition) &&
+        may_copy_again(partition, result->high_watermark)) {
         follow->fetcher->must_restart = true; /* a response that repeats these records must not begin the empty log */
         fetch_state_truncate(follow, partition_log_start_offset(partition->log), true);
         return;

@@ -8,16 +8,16 @@
 #define TRANSACTION_OFFSET 3
 #define CUT_OFFSET 5
 
-static void respond_with(struct buffer *records)
+static void respond_with(struct buffer *records, int64_t high_watermark)
 {
-    tell(&(struct told){.high_watermark = CUT_OFFSET, .records = buffer_bytes(records)});
+    tell(&(struct told){.high_watermark = high_watermark, .records = buffer_bytes(records)});
     while (take()) {
     }
     buffer_clear(records);
 }
 
 /* The reversal has left a transaction without its marker. Returns the fetch offset after the leader's next batch. */
-static int64_t offset_after_reversal(int64_t compacted_end)
+static int64_t offset_after_reversal(int64_t compacted_end, bool active, int64_t high_watermark)
 {
     const struct space open = batch_make(&(struct batch_recipe){.records = 2, .producer_id = 7, .transactional = true});
     struct partition_role role = role_under(LEADER_ID, EPOCH);
@@ -27,15 +27,15 @@ static int64_t offset_after_reversal(int64_t compacted_end)
     batch_assign(open, TRANSACTION_OFFSET, EPOCH - 1);
     buffer_append(&records, open.data, open.size);
     memory_free(open.data);
-    respond_with(&records);
-    role.mirror =
-        (struct mirror_role){.active = true, .cut_epoch = EPOCH, .cut_offset = CUT_OFFSET, .cut_end = CUT_OFFSET + 1};
+    respond_with(&records, CUT_OFFSET);
+    role.mirror = (struct mirror_role){
+        .active = active, .cut_epoch = EPOCH, .cut_offset = CUT_OFFSET, .cut_end = CUT_OFFSET + 1};
     partition_set_role(follower(), &role);
     follower()->log->compacted.state.compacted_end = compacted_end;
-    respond_with(&records); /* a leader that has stopped sends nothing */
+    respond_with(&records, CUT_OFFSET); /* a leader that has stopped sends nothing */
     assert_int_equal(partition_log_end_offset(follower()->log), CUT_OFFSET);
     add_batch(&records, CUT_OFFSET, EPOCH, 1);
-    respond_with(&records);
+    respond_with(&records, high_watermark);
     buffer_deinit(&records);
     return named()->fetch_offset;
 }
@@ -43,7 +43,7 @@ static int64_t offset_after_reversal(int64_t compacted_end)
 static void a_log_that_has_compacted_the_transaction_is_copied_again(void **state)
 {
     (void)state;
-    assert_int_equal(offset_after_reversal(CUT_OFFSET), 0);
+    assert_int_equal(offset_after_reversal(CUT_OFFSET, true, CUT_OFFSET), 0);
     assert_int_equal(leader.request->session_id, 0);
     assert_false(partition_lost_compacted_marker(follower()));
 }
@@ -51,7 +51,19 @@ static void a_log_that_has_compacted_the_transaction_is_copied_again(void **stat
 static void a_log_that_is_compacted_up_to_the_transaction_is_kept(void **state)
 {
     (void)state;
-    assert_int_equal(offset_after_reversal(TRANSACTION_OFFSET), CUT_OFFSET + 1);
+    assert_int_equal(offset_after_reversal(TRANSACTION_OFFSET, true, CUT_OFFSET), CUT_OFFSET + 1);
+}
+
+static void an_in_sync_log_is_kept_after_the_promotion(void **state)
+{
+    (void)state;
+    assert_int_equal(offset_after_reversal(CUT_OFFSET, false, CUT_OFFSET), CUT_OFFSET + 1);
+}
+
+static void a_lagging_log_is_copied_again_after_the_promotion(void **state)
+{
+    (void)state;
+    assert_int_equal(offset_after_reversal(CUT_OFFSET, false, CUT_OFFSET + 1), 0);
 }
 
 static void take_over(void *context, struct partition *partition)
@@ -82,7 +94,7 @@ static int64_t end_after_promotion(struct history history)
     leader.fixture->set.options.take_over = take_over;
     add_batch(&records, 0, EPOCH, 3);
     add_batch(&records, 3, EPOCH, 2);
-    respond_with(&records);
+    respond_with(&records, CUT_OFFSET);
     buffer_deinit(&records);
     follow_under(OTHER_ID, EPOCH + 1);
     role.mirror.first_own_epoch = EPOCH + 1;
@@ -150,6 +162,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(records_that_were_copied_after_a_reversal_are_kept, setup_follower,
                                         teardown_follower),
         cmocka_unit_test_setup_teardown(records_that_a_failover_has_saved_from_the_cut_are_kept, setup_follower,
+                                        teardown_follower),
+        cmocka_unit_test_setup_teardown(an_in_sync_log_is_kept_after_the_promotion, setup_follower,
+                                        teardown_follower),
+        cmocka_unit_test_setup_teardown(a_lagging_log_is_copied_again_after_the_promotion, setup_follower,
                                         teardown_follower),
     };
 
