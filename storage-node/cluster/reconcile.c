@@ -162,8 +162,10 @@ static struct mirror_role reconcile_mirror(const struct reconciler *reconciler, 
             tier_undeleted_copy_end(image, (struct topic_partition){topic_image_id(reconciler->topic), partition});
         role.producer_ids_end = mirror_low_producer_ids_end(image);
     }
-    if (cut_epoch > 0 && mirror_partition_find(image, topic->name, partition, &stored) && stored.cut_offset >= 0) {
-        role.cut_epoch = cut_epoch;
+    /* A promotion by an earlier release has kept the cut's offsets, but not its epoch. */
+    if ((cut_epoch > 0 || topic->state == MIRROR_PROMOTED) &&
+        mirror_partition_find(image, topic->name, partition, &stored) && stored.cut_offset >= 0) {
+        role.cut_epoch = cut_epoch > 0 ? cut_epoch : 0;
         role.cut_offset = stored.cut_offset;
         role.cut_end = stored.cut_end;
     }

@@ -73,6 +73,9 @@ bool takeover_keeps_tail(struct fetch_state *follow, const struct fetch_response
                                              .active = true};
         return true;
     }
+    if (partition_tail_may_be_discarded(partition, cut, result->log_start_offset)) {
+        return false;
+    }
     /* Records that the leader has committed beyond `cut` outrank those of this log. */
     if (required < 0 || result->high_watermark > cut ||
         !is_possible(follow, cut, result->diverging_epoch.unconfirmed)) {

@@ -77,6 +77,8 @@ struct history {
     bool restarted;    /* the leader */
     int32_t cut_epoch; /* of an earlier reversal, or 0 */
     int64_t cut;
+    int64_t cut_end;
+    int64_t leader_start;
     int64_t compacted; /* the follower's compacted end */
 };
 
@@ -100,11 +102,15 @@ static int64_t end_after_promotion(struct history history)
     role.mirror.first_own_epoch = EPOCH + 1;
     role.mirror.cut_epoch = history.cut_epoch;
     role.mirror.cut_offset = history.cut;
+    role.mirror.cut_end = history.cut_end;
     follower()->log->compacted.state.compacted_end = history.compacted;
     partition_set_role(follower(), &role);
     greet();
-    tell(&(struct told){
-        .diverging_epoch = EPOCH, .diverging_end = 3, .offers_takeover = true, .restarted = history.restarted});
+    tell(&(struct told){.log_start = history.leader_start,
+                        .diverging_epoch = EPOCH,
+                        .diverging_end = 3,
+                        .offers_takeover = true,
+                        .restarted = history.restarted});
     return partition_log_end_offset(follower()->log);
 }
 
@@ -144,6 +150,20 @@ static void records_that_a_failover_has_saved_from_the_cut_are_kept(void **state
     assert_int_equal(end_after_promotion((struct history){.restarted = true, .cut_epoch = EPOCH + 1, .cut = 0}), 5);
 }
 
+static void discarded_records_are_truncated_for_an_empty_leader(void **state)
+{
+    const struct history history = {.restarted = true, .cut_epoch = EPOCH + 1, .cut = 1, .leader_start = 3};
+
+    (void)state;
+    assert_int_equal(end_after_promotion(history), 3);
+}
+
+static void discarded_records_are_truncated_without_a_cut_epoch(void **state)
+{
+    (void)state;
+    assert_int_equal(end_after_promotion((struct history){.restarted = true, .cut = 3, .cut_end = 5}), 3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -166,6 +186,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(an_in_sync_log_is_kept_after_the_promotion, setup_follower,
                                         teardown_follower),
         cmocka_unit_test_setup_teardown(a_lagging_log_is_copied_again_after_the_promotion, setup_follower,
+                                        teardown_follower),
+        cmocka_unit_test_setup_teardown(discarded_records_are_truncated_for_an_empty_leader, setup_follower,
+                                        teardown_follower),
+        cmocka_unit_test_setup_teardown(discarded_records_are_truncated_without_a_cut_epoch, setup_follower,
                                         teardown_follower),
     };
 
