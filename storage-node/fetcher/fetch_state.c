@@ -164,6 +164,19 @@ static bool fetch_state_doubts_rejection(struct fetch_state *follow, int64_t off
     return true;
 }
 
+/* Whether a replica that matches its leader up to `matched` may empty its log. An in-sync or eligible one can be
+ * elected meanwhile. A mirror then gets the rest from its source, but a promoted topic would lose it. A replica that
+ * lacks committed records is neither, whatever its metadata says. */
+static bool may_copy_again(const struct partition *partition, int64_t matched, int64_t leader_watermark)
+{
+    const struct partition_role *role = &partition->role;
+    /* A log that has not diverged may have joined the ISR since the last metadata. */
+    const bool diverged = matched < partition_log_end_offset(partition->log);
+
+    return role->mirror.active || matched < leader_watermark ||
+           (diverged && !role->has_eligible && !ids_have(role->isr, role->isr_count, partition->host->node_id));
+}
+
 /* Handles a diverging epoch (KIP-595): `epoch` ends at `end_offset` in the leader's log. The two logs can agree only up
  * to the smaller of their end offsets for that epoch, so this one is truncated there. */
 static void fetch_state_diverged(struct fetch_state *follow, const struct fetch_response_responses_partitions *result)
@@ -203,7 +216,8 @@ static void fetch_state_diverged(struct fetch_state *follow, const struct fetch_
         return;
     }
     /* The tail that a reversal discards may have replaced earlier records here, which the leader still has. */
-    const bool recopy = partition_tail_is_discarded(follow->partition, cut) && partition_log_compacted_end(log) > cut;
+    const bool recopy = partition_tail_is_discarded(follow->partition, cut) && partition_log_compacted_end(log) > cut &&
+                        may_copy_again(follow->partition, cut, result->high_watermark);
 
     fetch_state_truncate(follow, recopy ? partition_log_start_offset(log) : cut, recopy);
 }
@@ -567,13 +581,6 @@ static void fetch_state_take_records(struct fetch_state *follow,
         partition_log_note_copied(partition->log, end, result->records.size, result->high_watermark);
 }
 
-/* An in-sync replica can be elected while it copies its log again. A mirror then gets the rest from its source, but a
- * promoted topic would lose it. A replica that lacks committed records is neither in sync nor eligible. */
-static bool may_copy_again(const struct partition *partition, int64_t leader_watermark)
-{
-    return partition->role.mirror.active || partition_log_end_offset(partition->log) < leader_watermark;
-}
-
 void fetch_state_on_response(struct fetch_state *follow, const struct fetch_response_responses_partitions *result)
 {
     struct partition *partition = follow->partition;
@@ -615,7 +622,7 @@ void fetch_state_on_response(struct fetch_state *follow, const struct fetch_resp
     }
     /* Not before the leader sends records: it may have the same loss, which a copy of its log would no longer show. */
     if (result->records.size > 0 && partition_lost_compacted_marker(partition) &&
-        may_copy_again(partition, result->high_watermark)) {
+        may_copy_again(partition, partition_log_end_offset(partition->log), result->high_watermark)) {
         follow->fetcher->must_restart = true; /* a response that repeats these records must not begin the empty log */
         fetch_state_truncate(follow, partition_log_start_offset(partition->log), true);
         return;

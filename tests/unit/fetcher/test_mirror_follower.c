@@ -75,6 +75,8 @@ static void take_over(void *context, struct partition *partition)
 
 struct history {
     bool restarted;    /* the leader */
+    bool in_sync;      /* the follower */
+    bool eligible;     /* likewise */
     int32_t cut_epoch; /* of an earlier reversal, or 0 */
     int64_t cut;
     int64_t cut_end;
@@ -103,6 +105,9 @@ static int64_t end_after_promotion(struct history history)
     role.mirror.cut_epoch = history.cut_epoch;
     role.mirror.cut_offset = history.cut;
     role.mirror.cut_end = history.cut_end;
+    role.isr = (const int32_t[]){OTHER_ID, follower()->host->node_id};
+    role.isr_count = history.in_sync ? 2 : 1;
+    role.has_eligible = history.eligible;
     follower()->log->compacted.state.compacted_end = history.compacted;
     partition_set_role(follower(), &role);
     greet();
@@ -164,6 +169,22 @@ static void discarded_records_are_truncated_without_a_cut_epoch(void **state)
     assert_int_equal(end_after_promotion((struct history){.restarted = true, .cut = 3, .cut_end = 5}), 3);
 }
 
+static void an_in_sync_log_is_only_truncated(void **state)
+{
+    const struct history history = {.in_sync = true, .cut_epoch = EPOCH + 1, .cut = 3, .compacted = 5};
+
+    (void)state;
+    assert_int_equal(end_after_promotion(history), 3);
+}
+
+static void an_eligible_log_is_only_truncated(void **state)
+{
+    const struct history history = {.eligible = true, .cut_epoch = EPOCH + 1, .cut = 3, .compacted = 5};
+
+    (void)state;
+    assert_int_equal(end_after_promotion(history), 3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -191,6 +212,8 @@ int main(void)
                                         teardown_follower),
         cmocka_unit_test_setup_teardown(discarded_records_are_truncated_without_a_cut_epoch, setup_follower,
                                         teardown_follower),
+        cmocka_unit_test_setup_teardown(an_in_sync_log_is_only_truncated, setup_follower, teardown_follower),
+        cmocka_unit_test_setup_teardown(an_eligible_log_is_only_truncated, setup_follower, teardown_follower),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
