@@ -316,11 +316,11 @@ bool partition_write_markers(struct partition *partition, struct transaction_mar
 
 /* Whether a reversed partition is online and still has records that its source never got. The leader cuts them. */
 bool partition_has_doomed_tail(const struct partition *partition);
-/* Whether a follower whose log differs from its leader's from `diverging_offset` on has such records. It may have been
- * absent until after the next promotion. */
+/* Whether a follower whose log differs from its leader's from `diverging_offset` on has records that a reversal has
+ * discarded. The follower may have been absent until after the next promotion. */
 bool partition_tail_is_discarded(const struct partition *partition, int64_t diverging_offset);
-/* Whether it may have them, although the proof is gone: the leader has deleted the records at the cut, or an earlier
- * release has promoted the topic without storing the cut's epoch. */
+/* Whether a follower may hold a discarded tail that partition_tail_is_discarded cannot recognize: the leader has
+ * deleted the records at the cut, or an earlier release has promoted the topic without storing the cut's epoch. */
 bool partition_tail_may_be_discarded(const struct partition *partition, int64_t diverging_offset, int64_t leader_start);
 /* Whether a reversal has discarded the marker of a transaction that compaction has already passed. The new source
  * aborts that transaction, but here its records may have replaced earlier ones. The partition must be online. */

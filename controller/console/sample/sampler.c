@@ -70,7 +70,7 @@ struct loop_view sampler_look(struct sampler *sampler)
     const bool pending = handoff_is_pending(&sampler->handoff);
 
     take_view(sampler);
-    sampler->view.outdated = true;
+    sampler->view.outdated = true; /* until take_view replaces the view with one that is requested below */
     if (!pending && !atomic_load(&sampler->options.links->stopping)) {
         handoffs_request(&sampler->handoffs, LOOK_TIMEOUT_NS);
         take_view(sampler);

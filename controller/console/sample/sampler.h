@@ -40,8 +40,8 @@ void sampler_destroy(struct sampler *sampler);
 
 /* The loop's current view, or its previous one if it is too busy. The caller releases the image. */
 struct loop_view sampler_look(struct sampler *sampler);
-/* The same, but on a standby with every change that it has received, of whose commit it learns only with the next
- * heartbeat. Waits for that, and for a busy loop, for a second at most. */
+/* Like sampler_look, but waits up to a second for a busy loop, and for a standby to apply the changes that it has
+ * received. A standby learns of their commit only with the next heartbeat. */
 struct loop_view sampler_look_settled(struct sampler *sampler);
 /* Starts or prolongs the pulses, and with `surveys` those too. After a rest, waits briefly for the first. */
 void sampler_wake(struct sampler *sampler, bool surveys);
