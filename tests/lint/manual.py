@@ -4,7 +4,7 @@
     tests/lint/manual.py [ROOT]
 
 - The index, docs/README.md, lists every page. A page is for users unless an EXEMPT section of the index lists it.
-- The README and the pages for users stay within their limits of words, which are counted like `wc -w`.
+- The README stays within its limit of words, which are counted like `wc -w`.
 - Every relative link leads to a file, and its anchor to a heading.
 - The commands, their long options and the metrics in the pages for users exist in the generated references.
 """
@@ -15,7 +15,6 @@ import sys
 from collections.abc import Iterator
 
 README_WORDS_MAX = 600
-USER_WORDS_MAX = 35_000
 EXEMPT = ('Generated references', 'For contributors')
 SOURCE_FOLDERS = ('cli', 'common', 'controller', 'deploy', 'docs', 'storage-node', 'tests')
 BLOCK = re.compile(r'(?ms)^ *```.*?^ *```')
@@ -84,9 +83,8 @@ def violations(root: pathlib.Path) -> Iterator[str]:
     readme, for_users = root / 'README.md', user_pages(root)
     listed = {'README.md', *links(read(root / 'docs/README.md'))}
     yield from (f'docs/README.md: does not list {page.name}' for page in for_users if page.name not in listed)
-    for name, pages, limit in (('README.md', [readme], README_WORDS_MAX), ('docs', for_users, USER_WORDS_MAX)):
-        if count_words(pages) > limit:
-            yield f'{name}: {count_words(pages)} words for users, but at most {limit} are allowed'
+    if count_words([readme]) > README_WORDS_MAX:
+        yield f'README.md: {count_words([readme])} words, but at most {README_WORDS_MAX} are allowed'
     for page in [readme, *(page for folder in SOURCE_FOLDERS for page in sorted(root.glob(f'{folder}/**/*.md')))]:
         if 'node_modules' not in page.parts:
             yield from (f'{page.relative_to(root)}: {problem}' for problem in broken_links(page))

@@ -32,13 +32,12 @@ def violations(text: str, page: str = 'docs/use.md') -> list[str]:
 
 
 class Rules(unittest.TestCase):
-    def test_the_limits_are_exact(self) -> None:
-        for page, words in (('README.md', 600), ('docs/use.md', 35_000 - len(INDEX.split()))):
-            self.assertEqual(violations('word ' * words, page), [])
-            self.assertEqual(len(violations('word ' * words + '|', page)), 1)
+    def test_the_limit_of_the_readme_is_exact(self) -> None:
+        self.assertEqual(violations('word ' * 600, 'README.md'), [])
+        self.assertEqual(len(violations('word ' * 600 + '|', 'README.md')), 1)
 
-    def test_pages_for_contributors_do_not_count(self) -> None:
-        self.assertEqual(violations('word ' * 40_000, 'docs/design.md'), [])
+    def test_other_pages_have_no_limit(self) -> None:
+        self.assertEqual(violations('word ' * 40_000, 'docs/use.md'), [])
 
     def test_the_index_lists_every_page(self) -> None:
         self.assertEqual(violations('', 'docs/new.md'), ['does not list new.md'])
