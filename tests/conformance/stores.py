@@ -112,6 +112,7 @@ class S3Server(Store):
         self.path = server_program(self.program)
         super().__init__(parent)
         self.port = free_port()
+        self.access_key, self.secret_key = ACCESS_KEY, SECRET_KEY
         self.process = None
         self.tls = self.make_certificates() if tls else None
         self.connection = (http.client.HTTPSConnection(HOST, self.port, timeout=HANG_SECONDS, context=self.tls) if tls
@@ -191,10 +192,10 @@ class S3Server(Store):
         canonical = '\n'.join([method, path, query, *(f'{name}:{value}' for name, value in signed.items()), '',
                                ';'.join(signed), signed['x-amz-content-sha256']])
         text = '\n'.join(['AWS4-HMAC-SHA256', now, '/'.join(scope), hashlib.sha256(canonical.encode()).hexdigest()])
-        key = f'AWS4{SECRET_KEY}'.encode()
+        key = f'AWS4{self.secret_key}'.encode()
         for part in (*scope, text):
             key = hmac.digest(key, part.encode(), 'sha256')
-        authorization = (f'AWS4-HMAC-SHA256 Credential={ACCESS_KEY}/{"/".join(scope)}, '
+        authorization = (f'AWS4-HMAC-SHA256 Credential={self.access_key}/{"/".join(scope)}, '
                          f'SignedHeaders={";".join(signed)}, Signature={key.hex()}')
         if time.monotonic() > self.used + IDLE_SECONDS:
             self.connection.close()
@@ -245,7 +246,7 @@ class Minio(S3Server):
     def launch(self):
         return (['server', self.data, '--address', f'{HOST}:{self.port}', '--console-address',
                  f'{HOST}:{self.console_port}', '--certs-dir', self.home, '--quiet'],
-                {'MINIO_ROOT_USER': ACCESS_KEY, 'MINIO_ROOT_PASSWORD': SECRET_KEY, 'MINIO_UPDATE': 'off',
+                {'MINIO_ROOT_USER': self.access_key, 'MINIO_ROOT_PASSWORD': self.secret_key, 'MINIO_UPDATE': 'off',
                  'MINIO_BROWSER': 'off', 'MINIO_CALLHOME_ENABLE': 'off'})
 
     def write_credentials(self, access_key=ACCESS_KEY, secret_key=SECRET_KEY, token=None):

@@ -28,18 +28,18 @@ ACL = ('acl', 'add', 'alice', 'producer', 'topic:orders')
 WAL_FILES = {'.millrace_wal', '.millrace_replay'}
 
 
-def previous_program():
-    if os.environ.get('MILLRACE_PREVIOUS'):
-        return os.environ['MILLRACE_PREVIOUS']
-    source = os.path.join(BUILD, 'release-' + RELEASE)
+def build_release(commit, *cmake_options):
+    """Builds the three programs of this commit, and returns the path of its `millrace`."""
+    source = os.path.join(BUILD, 'release-' + commit)
     build = os.path.join(source, 'build')
     if not os.path.exists(os.path.join(build, 'build.ninja')):
-        archive = subprocess.run(['git', '-C', ROOT, 'archive', RELEASE], capture_output=True, check=False)
+        archive = subprocess.run(['git', '-C', ROOT, 'archive', commit], capture_output=True, check=False)
         if archive.returncode != 0:
-            raise Skip(f'this checkout does not have the commit {RELEASE}')
+            raise Skip(f'this checkout does not have the commit {commit}')
         os.makedirs(source, exist_ok=True)
         subprocess.run(['tar', '-x', '-C', source], input=archive.stdout, check=True)
-        command(['cmake', '-G', 'Ninja', '-S', source, '-B', build, '-DCMAKE_BUILD_TYPE=None'], BUILD_SECONDS)
+        command(['cmake', '-G', 'Ninja', '-S', source, '-B', build, '-DCMAKE_BUILD_TYPE=None', *cmake_options],
+                BUILD_SECONDS)
     command(['nice', 'ninja', '-C', build, '-j2', 'millrace', 'millrace-controller', 'millrace-node'], BUILD_SECONDS)
     return os.path.join(build, 'bin', 'millrace')
 
@@ -139,7 +139,7 @@ class Upgrade(LoadedCluster):
         self.expect_no_wal()
 
     def start(self):
-        self.previous = previous_program()
+        self.previous = os.environ.get('MILLRACE_PREVIOUS') or build_release(RELEASE)
         self.up(self.previous, '--secure')
         self.run('user', 'create', 'alice', program=self.previous, input='secret\n')
         self.begin_load()

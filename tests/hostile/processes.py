@@ -26,6 +26,7 @@ class Server:
         self.log = os.path.join(directory, name + '.log')
         self.settings = dict(settings)
         self.environment = environment or {}
+        self.launcher = []  # a command that prepares the process, and then executes its remaining arguments
         self.descriptors = None
         self.process = None
 
@@ -36,8 +37,8 @@ class Server:
         with open(path, 'w', encoding='utf-8') as file:
             file.writelines(f'{key}={value}\n' for key, value in self.settings.items())
         with open(self.log, 'ab') as log:
-            self.process = subprocess.Popen([self.program, '--config', path], stdin=subprocess.DEVNULL, stdout=log,
-                                            stderr=log, env={**os.environ, **self.environment},
+            self.process = subprocess.Popen([*self.launcher, self.program, '--config', path], stdin=subprocess.DEVNULL,
+                                            stdout=log, stderr=log, env={**os.environ, **self.environment},
                                             preexec_fn=self.limit if self.descriptors else None)
 
     def limit(self):
