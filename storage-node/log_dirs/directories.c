@@ -370,6 +370,7 @@ static enum status directory_open(struct directories *directories, uint16_t inde
         status = directory_check_identity(directories, directory, &meta, options->cluster_id, problem);
     } else if (status == STATUS_NOT_FOUND) {
         directory->new = true;
+        directory_reset_if_emptied(directories->disk, directory->path);
         status = STATUS_OK;
     } else if (status == STATUS_CORRUPT) {
         directories_say(problem, "%s/meta.properties cannot be used: it is damaged and has no copy; to use the "

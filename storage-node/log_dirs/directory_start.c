@@ -1,11 +1,14 @@
 /* See directory_start.h. */
 #include "storage-node/log_dirs/directory_start.h"
 
+#include "common/base/buffer.h"
 #include "common/trace/trace.h"
+#include "storage-node/log/directory/checkpoint.h"
 #include "storage-node/log/directory/log_directory.h"
 #include "storage-node/log/directory/partition_metadata.h"
 #include "storage-node/log/directory/space_reserve.h"
 #include "storage-node/log/recovery/wal_replay.h"
+#include "storage-node/log/segment/segment_name.h"
 
 #include <stdio.h>
 
@@ -18,6 +21,44 @@ enum status directory_lock(struct disk *disk, const char *directory, struct file
         status = log_directory_lock(disk, directory, lock);
     } while (status == STATUS_NO_SPACE && space_reserve_release(disk, directory));
     return status;
+}
+
+struct remains {
+    struct buffer names; /* of the hidden files, each with its zero byte */
+    bool has_partition;
+};
+
+static void remains_add(void *context, const char *name, enum disk_kind kind)
+{
+    struct remains *remains = context;
+    struct log_directory_entry entry;
+
+    log_directory_entry_parse(name, &entry);
+    remains->has_partition |= kind != DISK_FILE && entry.item == LOG_DIRECTORY_PARTITION;
+    /* That checkpoint names topic ids, so it binds no new cluster, and tells the same one which offsets were used. */
+    if (kind == DISK_FILE && strcmp(name, CHECKPOINT_OWNERS) != 0 &&
+        (strstr(name, ".millrace_") == name || strstr(name, ".kafka_") == name)) {
+        buffer_append(&remains->names, name, strlen(name) + 1);
+    }
+}
+
+void directory_reset_if_emptied(struct disk *disk, const char *directory)
+{
+    struct remains remains = {0};
+    char path[DISK_PATH_MAX];
+
+    if (disk_list(disk, directory, remains_add, &remains) == STATUS_OK && !remains.has_partition &&
+        remains.names.size > 0) {
+        const char *names = (const char *)remains.names.data;
+
+        for (size_t at = 0; at < remains.names.size; at += strlen(names + at) + 1) {
+            if (path_join(directory, names + at, path) == STATUS_OK) {
+                (void)!path_remove(disk, path);
+            }
+        }
+        (void)!disk_sync_directory(disk, directory); /* before a new meta.properties vouches for them */
+    }
+    buffer_deinit(&remains.names);
 }
 
 bool directory_wal_was_ignored(struct disk *disk, const char *directory, int64_t clean_epoch)

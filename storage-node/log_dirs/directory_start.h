@@ -7,6 +7,9 @@
 
 /* log_directory_lock, which on a full disk uses the directory's space reserve. */
 MUST_USE enum status directory_lock(struct disk *disk, const char *directory, struct file **lock);
+/* For a locked directory without meta.properties. If it has no partition either, removes the node's hidden files, which
+ * a shell's wildcard does not match. They would tie a new node to the former cluster. Failures are ignored. */
+void directory_reset_if_emptied(struct disk *disk, const char *directory);
 /* Whether a clean shutdown in this broker epoch was that of an earlier release, which could not join the cluster and
  * has left a write-ahead log without a replay. The directory then counts as neither clean nor kept. */
 bool directory_wal_was_ignored(struct disk *disk, const char *directory, int64_t clean_epoch);

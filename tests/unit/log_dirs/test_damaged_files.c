@@ -82,9 +82,16 @@ static void an_emptied_directory_is_a_new_one(void **state)
     const struct uuid id = directories_id(fixture->directories, 0);
 
     close_all(fixture);
+    write_file(fixture, "/a/.millrace_history", "1\n");
+    write_file(fixture, "/a/.kafka_cleanshutdown", "{}");
+    write_file(fixture, "/a/.keep", "the operator's");
+    write_file(fixture, "/a/.millrace_journal-0", "named like a partition");
     assert_int_equal(disk_remove(&fixture->disk.disk, META), STATUS_OK);
     must_open(fixture);
     assert_false(uuid_equal(directories_id(fixture->directories, 0), id));
+    assert_null(memory_disk_contents(&fixture->disk, "/a/.millrace_history"));
+    assert_null(memory_disk_contents(&fixture->disk, "/a/.kafka_cleanshutdown"));
+    assert_non_null(memory_disk_contents(&fixture->disk, "/a/.keep"));
 }
 
 static void without_a_copy_the_message_names_the_repair(void **state)
