@@ -201,6 +201,51 @@ bool quorum_stored_cluster(struct env *env, const char *directory, int32_t id, s
     return found;
 }
 
+/* Whether the log ended at or before `index` when this segment began. */
+static bool segment_begins_by(const struct wal *wal, uint64_t number, uint32_t identity, uint64_t index)
+{
+    struct buffer data = {0};
+    struct wal_record record;
+    const bool begins = read_segment(wal, number, WAL_ALIGNMENT, &data) == STATUS_OK &&
+                        wal_record_decode(buffer_bytes(&data), identity, number, &record) == STATUS_OK &&
+                        record.kind == WAL_SEGMENT && record.index <= index;
+
+    buffer_deinit(&data);
+    return begins;
+}
+
+bool quorum_remove_covered(const struct quorum *quorum)
+{
+    const uint32_t identity = wal_identity(quorum->core.options.identity);
+    struct wal wal = {.options = {.env = quorum->env, .directory = quorum->options.directory}};
+    struct disk *disk = quorum->env->disk;
+    struct snapshot *snapshot = NULL;
+    char path[DISK_PATH_MAX];
+    uint64_t older_index;
+    size_t covered = 0;
+    int damaged;
+    enum status status = snapshot_load(disk, wal.options.directory, identity, quorum->options.snapshot_bytes_max,
+                                       &snapshot, &older_index, &damaged);
+
+    status = status == STATUS_OK ? wal_list(&wal) : status;
+    for (size_t i = 1; status == STATUS_OK && snapshot != NULL && i < wal.segment_count; i++) {
+        covered = segment_begins_by(&wal, wal.segments[i].number, identity, snapshot->about.index) ? i : covered;
+    }
+    /* A killed process may have left the snapshot's name and the first remaining segment in the page cache only. */
+    if (covered > 0) {
+        wal_segment_path(&wal, wal.segments[covered].number, path);
+        status = disk_sync_file(disk, path);
+        status = status == STATUS_OK ? disk_sync_parent(disk, path) : status;
+    }
+    for (size_t i = 0; i < covered && status == STATUS_OK; i++) {
+        wal_segment_path(&wal, wal.segments[i].number, path);
+        status = disk_remove(disk, path);
+    }
+    snapshot_unref(snapshot);
+    memory_free(wal.segments);
+    return covered > 0 && status == STATUS_OK;
+}
+
 /* An entry counts if it continues the log by Raft's rule, so damage to a record that the snapshot covers, or to one
  * that is no entry, loses nothing. */
 static void take_record(const struct wal_record *record, struct log *log)

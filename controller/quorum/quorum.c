@@ -485,6 +485,9 @@ static enum status quorum_load(struct quorum *quorum, struct wal_load *load)
     bool discard;
     enum status status = wal_open(&quorum->wal, &wal_options, load, quorum->error);
 
+    if (status == STATUS_CORRUPT && quorum_remove_covered(quorum)) {
+        status = wal_open(&quorum->wal, &wal_options, load, quorum->error);
+    }
     if (status != STATUS_OK) {
         return status;
     }

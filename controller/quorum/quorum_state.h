@@ -170,6 +170,9 @@ void guard_tend(struct quorum *quorum);
 
 /* damage.c. These block on the disk. */
 const char *refill_damaged_path(const struct quorum *quorum, char path[DISK_PATH_MAX]);
+/* For a log that does not open: removes the segments that the snapshot covers, and returns whether there were any. A
+ * directory that was copied in two passes may have an incomplete one, which the controller deleted in between. */
+bool quorum_remove_covered(const struct quorum *quorum);
 /* Sets quorum->refilling. */
 MUST_USE enum status refill_detect(struct quorum *quorum);
 /* Takes the result of quorum_open and returns one of the same meaning: begins a refill if that can repair the failure,

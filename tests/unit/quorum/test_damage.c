@@ -238,6 +238,9 @@ static void a_damaged_sole_voter_needs_recovery_which_keeps_what_is_intact(void 
     const struct files files = find_files(node, DIRECTORY "/wal-");
 
     damage_file(node, files.paths[0], ZEROED); /* a snapshot covers these entries */
+    for (size_t i = 1; i < files.count; i++) {
+        memory_disk_contents(&node->disk, files.paths[i])->data[0] ^= 1; /* so the log can begin nowhere else */
+    }
     assert_false(world_start(world, 0));
     assert_non_null(strstr(node->fatal_text, "--recover"));
     assert_int_equal(find_files(node, DIRECTORY "/wal-").count, files.count);
@@ -374,6 +377,27 @@ static void a_quorum_survives_damage_to_any_file_among_other_faults(void **state
     }
 }
 
+static void a_leftover_of_a_deleted_segment_is_no_damage(void **state)
+{
+    struct world *world = start_world(1, 1);
+    struct world_node *node = &world->nodes[0];
+    const struct files files = find_files(node, DIRECTORY "/wal-");
+    uint8_t *data;
+    size_t size;
+
+    (void)state;
+    assert_int_equal(disk_read_file(&node->disk.disk, files.paths[0], INT32_MAX, &data, &size), STATUS_OK);
+    while (find_files(node, files.paths[0]).count > 0) {
+        commit(world, 20);
+    }
+    cut_power(world);
+    assert_int_equal(disk_replace_file(&node->disk.disk, files.paths[0], bytes_of(data, size)), STATUS_OK);
+    memory_free(data);
+    assert_true(world_start(world, 0));
+    expect_repair(world, node);
+    end_world(world);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -384,6 +408,7 @@ int main(void)
         cmocka_unit_test(an_older_directory_does_not_outvote_a_voter_that_starts_with_it),
         cmocka_unit_test(an_older_directory_cannot_cut_committed_entries_of_a_restarted_voter),
         cmocka_unit_test(a_quorum_survives_damage_to_any_file_among_other_faults),
+        cmocka_unit_test(a_leftover_of_a_deleted_segment_is_no_damage),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
