@@ -14,6 +14,7 @@ millrace_library(partition_log
         wal/wal_checkpointer.c wal/wal_file.c wal/wal_witness.c wal/wal_writer.c
         directory/space_reserve.c
         log_damage.c log_read_check.c log_start_mark.c recovery/recovery_damage.c segment/device_reader.c
+        recovery/recovery_copies.c
         log_lost_markers.c segment/segment_damage.c segment/segment_sizes.c segment/segment_verify.c
         log_lost_files.c segment/first_mark.c
         earlier_producers.c log_due.c due/due_run.c due/due_scan.c

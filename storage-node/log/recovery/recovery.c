@@ -60,9 +60,7 @@ static void recovery_name(void *context, const char *name, enum disk_kind kind)
     } else if (first_mark_parse(name, &first)) {
         buffer_append(&recovery->marks, &first, sizeof(first));
     } else if (start_mark_parse(name, &offset)) {
-        int64_t *mark = &recovery->log->integrity.start_mark;
-
-        *mark = offset > *mark ? offset : *mark;
+        offset_list_add(&recovery->starts, offset);
     } else if (!segment_name_parse(name, &offset, &part)) {
         if (segment_name_parse_deleted(name, &offset)) {
             offset_list_add(&recovery->hidden, offset);
@@ -347,6 +345,7 @@ static enum status recovery_repair(struct recovery *recovery, struct segment *se
     enum status status = recovery_remove_empty_stray(recovery, segment);
 
     status = status == STATUS_OK ? recovery_examine(recovery, segment, check_from, &extent) : status;
+    status = status == STATUS_OK ? recovery_remove_merged(recovery, segment, extent.sound) : status;
     *cut = false;
     if (status != STATUS_OK) {
         return status;
@@ -597,6 +596,7 @@ static enum status recovery_producers(struct recovery *recovery)
     enum status status = STATUS_OK;
 
     recovery_doubt_restored(recovery);
+    recovery_doubt_purged(recovery);
     if (recovery->first_walked < log->segment_count) {
         snapshot_max = log->segments[recovery->first_walked]->base_offset;
     }
@@ -685,6 +685,9 @@ static enum status recovery_find(struct recovery *recovery)
     offset_list_sort(&recovery->damaged);
     offset_list_sort(&recovery->hidden);
     if (status == STATUS_OK) {
+        status = recovery_remove_expired(recovery);
+    }
+    if (status == STATUS_OK) {
         status = recovery_check_head(recovery);
     }
     if (status == STATUS_OK) {
@@ -754,6 +757,23 @@ static enum status recovery_run(struct recovery *recovery)
     return status == STATUS_OK && (recovery->cutting || recovery->options->successor) ? log_end_cut(log) : status;
 }
 
+/* What holds for every log that an open hands out, whatever its files were like. */
+static void recovery_assert_invariants(const struct partition_log *log)
+{
+    ASSERT(log->segment_count > 0 && log->segments[0]->base_offset <= log->log_start);
+    ASSERT(log->log_start <= log->log_end && log->log_end == log_active(log)->end_offset);
+    ASSERT(log->written_end == log->log_end && log->sync.durable_end <= log->log_end);
+    ASSERT(log->integrity.start_mark <= log_active(log)->base_offset);
+    ASSERT(log->queue.count == 0 && log->deleted.count == 0 && log->producers.undo_count == 0);
+    for (size_t i = 0; i < log->segment_count; i++) {
+        const struct segment *segment = log->segments[i];
+
+        ASSERT(segment->base_offset <= segment->end_offset && !segment->damage.suspect);
+        ASSERT(i == 0 || log->segments[i - 1]->end_offset <= segment->base_offset);
+        ASSERT(segment->damage.count == 0 || log->integrity.met_damage);
+    }
+}
+
 static enum status recovery_open(struct disk *disk, const struct partition_log_options *options,
                                  struct recovery_suspects *suspects, struct partition_log **result)
 {
@@ -775,6 +795,7 @@ static enum status recovery_open(struct disk *disk, const struct partition_log_o
     offset_list_free(&recovery.aborted);
     offset_list_free(&recovery.damaged);
     offset_list_free(&recovery.hidden);
+    offset_list_free(&recovery.starts);
     buffer_deinit(&recovery.leftovers);
     buffer_deinit(&recovery.permits);
     buffer_deinit(&recovery.marks);
@@ -783,6 +804,7 @@ static enum status recovery_open(struct disk *disk, const struct partition_log_o
         log_free(log);
         return status;
     }
+    recovery_assert_invariants(log);
     *result = log;
     return STATUS_OK;
 }

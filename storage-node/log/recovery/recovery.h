@@ -25,6 +25,7 @@ struct recovery {
     struct offset_list aborted; /* base offsets of .txnindex and .txncheck files */
     struct offset_list damaged; /* ... of .damaged files */
     struct offset_list hidden;  /* ... of .log files that were renamed for deletion */
+    struct offset_list starts;  /* the offsets of the start marks */
     int64_t unflipped_end;      /* see recovery_note_batch; 0: the last batch is not in doubt */
     struct buffer leftovers; /* names to be removed, each with its zero byte */
     struct buffer permits;   /* array of struct wal_permit */
@@ -81,6 +82,16 @@ MUST_USE enum status recovery_check_first_marks(struct recovery *recovery);
 MUST_USE enum status recovery_remove_empty_stray(struct recovery *recovery, const struct segment *segment);
 /* The last check, after which the files that describe damage and check others are brought up to date. */
 void recovery_record_damage(struct recovery *recovery);
+
+/* recovery_copies.c. Takes the highest start mark, and removes the others and the deleted segments below it. */
+MUST_USE enum status recovery_remove_expired(struct recovery *recovery);
+/* Call for a segment whose walk has ended at the position `sound`. If compaction has merged the following segments into
+ * it, removes those and ends this attempt with BUSY. */
+MUST_USE enum status recovery_remove_merged(struct recovery *recovery, const struct segment *segment, uint32_t sound);
+/* Marks a transaction index for a rebuild if its first marker is purged. It would hide its producer's later records. */
+void recovery_doubt_purged(struct recovery *recovery);
+/* Whether the range is the unwritten space between a segment and entries of a write-ahead log that was copied later. */
+bool recovery_is_replay_hole(struct recovery *recovery, struct segment *segment, const struct damaged_range *range);
 
 /* recovery_identity.c: EXISTS if the directory is another topic's, or has records that nobody can say the topic of. */
 MUST_USE enum status recovery_check_identity(struct recovery *recovery);

@@ -60,6 +60,12 @@ enum status recovery_check_head(struct recovery *recovery)
         (log->config.durability != DURABILITY_FSYNC && recovery_may_lack_head(recovery, first, start))) {
         return log_move_start_mark(log, first);
     }
+    /* A transaction that is open in an earlier snapshot may have lost its marker, and would never end. */
+    for (size_t i = 0; i < recovery->snapshots.count; i++) {
+        if (recovery->snapshots.offsets[i] < first) {
+            (void)!segment_remove_part(&log->files, recovery->snapshots.offsets[i], SEGMENT_SNAPSHOT, "");
+        }
+    }
     /* An empty segment keeps the log start offset in place, and is then found to end too early. */
     recovery->lost_head_end = first;
     return recovery_add_empty(recovery, expected);
@@ -171,6 +177,12 @@ static int32_t recovery_epoch_before(struct partition_log *log, size_t index)
     return last < cached ? last : cached;
 }
 
+static void recovery_note_loss(struct partition_log *log)
+{
+    log->may_lack = true;
+    (void)!log_file_write(&log->files, LOST_FILE_NAME, "");
+}
+
 enum status recovery_verify(struct recovery *recovery, struct segment *segment, int64_t whole_end, uint32_t *torn)
 {
     struct partition_log *log = recovery->log;
@@ -196,6 +208,10 @@ enum status recovery_verify(struct recovery *recovery, struct segment *segment, 
              (range.kind == DAMAGE_CORRUPT && recovery->options->clean && point > range.from))) {
             range.to = point > range.from ? point : range.from + 1;
             log->tail_doubtful |= !recovery->options->clean; /* the range may hold more offsets than that */
+        }
+        if (range.from < whole_end && recovery_is_replay_hole(recovery, segment, &range)) {
+            recovery_note_loss(log);
+            whole_end = range.from;
         }
         if ((range.from >= whole_end && range.kind != DAMAGE_UNREADABLE && range.to != recovery->suspects->log_end) ||
             (last && range.to == range.from)) {
@@ -347,16 +363,18 @@ enum status recovery_check_first_marks(struct recovery *recovery)
     for (size_t i = 0; i < recovery->marks.size / sizeof(*marks) && status == STATUS_OK; i++) {
         const struct first_mark *mark = &marks[i];
         struct segment *segment = log->segments[log_segment_at(log, mark->base_offset)];
+        const bool violated = first_mark_is_violated(&log->files, mark->base_offset, mark->crc);
 
-        /* A build that does not know the marks leaves them behind when it compacts. */
+        /* A copy in two passes keeps the marks that a compaction has removed, even one that did not finish. */
         if (segment->base_offset != mark->base_offset || (segment->size == 0 && segment == log_active(log)) ||
-            segment->first_crc != FIRST_CRC_NONE || mark->base_offset < log->compacted.state.compacted_end) {
+            segment->first_crc != FIRST_CRC_NONE || mark->base_offset < log->compacted.state.compacted_end ||
+            (violated && log->config.compact && segment != log_active(log))) {
             status = first_mark_remove(&log->files, mark->base_offset, mark->crc);
             removed = true;
             continue;
         }
         segment->first_crc = mark->crc;
-        if (first_mark_is_violated(&log->files, mark->base_offset, mark->crc)) {
+        if (violated) {
             segment_damage_outdate(&segment->damage, segment->base_offset, segment->end_offset, segment->size);
         }
     }
@@ -391,8 +409,7 @@ void recovery_record_damage(struct recovery *recovery)
         recovery_check_sizes(recovery);
     }
     if (!recovery->options->clean && recovery_end_is_damaged(recovery)) {
-        log->may_lack = true;
-        (void)!log_file_write(&log->files, LOST_FILE_NAME, "");
+        recovery_note_loss(log);
     }
     for (size_t i = 0; i < log->segment_count; i++) {
         struct segment *segment = log->segments[i];

@@ -57,11 +57,23 @@ static int sizes_compare(const void *key, const void *entry)
     return (wanted > load_i64(entry)) - (wanted < load_i64(entry));
 }
 
-bool segment_sizes_exceeded(const struct buffer *sizes, int64_t base_offset, int64_t end_offset, uint32_t size)
+static const uint8_t *sizes_find(const struct buffer *sizes, int64_t base_offset, int64_t end_offset)
 {
     const size_t count = sizes->size / SIZES_ENTRY_SIZE;
     const uint8_t *entry =
         count > 0 ? bsearch(&base_offset, sizes->data, count, SIZES_ENTRY_SIZE, sizes_compare) : NULL;
 
-    return entry != NULL && load_i64(entry + 8) == end_offset && size > load_u32(entry + 16);
+    return entry != NULL && load_i64(entry + 8) == end_offset ? entry : NULL;
+}
+
+bool segment_sizes_lists(const struct buffer *sizes, int64_t base_offset, int64_t end_offset)
+{
+    return sizes_find(sizes, base_offset, end_offset) != NULL;
+}
+
+bool segment_sizes_exceeded(const struct buffer *sizes, int64_t base_offset, int64_t end_offset, uint32_t size)
+{
+    const uint8_t *entry = sizes_find(sizes, base_offset, end_offset);
+
+    return entry != NULL && size > load_u32(entry + 16);
 }

@@ -15,6 +15,8 @@ void segment_sizes_add(struct buffer *sizes, int64_t base_offset, int64_t end_of
 void segment_sizes_write(const struct log_files *files, struct buffer *sizes);
 /* Blocks. Fills an empty buffer; it stays empty if the file is missing or damaged. */
 void segment_sizes_read(const struct log_files *files, struct buffer *sizes);
+/* Whether a segment with these offsets has an entry. */
+bool segment_sizes_lists(const struct buffer *sizes, int64_t base_offset, int64_t end_offset);
 /* Whether the segment with these offsets is larger than its entry says. */
 bool segment_sizes_exceeded(const struct buffer *sizes, int64_t base_offset, int64_t end_offset, uint32_t size);
 

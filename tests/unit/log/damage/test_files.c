@@ -280,6 +280,119 @@ static void descending_epochs_of_two_batches_are_no_damage_wherever_segments_end
     }
 }
 
+/* --- copies of a running node --- */
+
+#define COPIED_MAX 64
+
+struct first_pass {
+    struct world *world;
+    char names[COPIED_MAX][SEGMENT_NAME_ROOM];
+    struct space contents[COPIED_MAX];
+    size_t count;
+};
+
+static void copy_file(void *context, const char *name, enum disk_kind kind)
+{
+    struct first_pass *pass = context;
+    struct space *contents = &pass->contents[pass->count];
+
+    assert_true(kind == DISK_FILE && pass->count < COPIED_MAX);
+    memcpy(pass->names[pass->count++], name, strlen(name) + 1);
+    assert_int_equal(
+        disk_read_file(&pass->world->memory.disk, world_path(name), INT32_MAX, &contents->data, &contents->size),
+        STATUS_OK);
+}
+
+static struct first_pass copy_files(struct world *world)
+{
+    struct first_pass pass = {.world = world};
+
+    assert_int_equal(disk_list(&world->memory.disk, WORLD_DIRECTORY, copy_file, &pass), STATUS_OK);
+    return pass;
+}
+
+/* Restarts with the files that have been removed since the first pass, none of which may have an effect. */
+static void restart_with_leftovers(const struct first_pass *pass, enum stop how)
+{
+    struct world *world = pass->world;
+    const size_t segments = world->log->segment_count;
+    const int64_t start = world->log->log_start;
+    const int64_t end = world->log->log_end;
+
+    stop(world, how);
+    for (size_t i = 0; i < pass->count; i++) {
+        if (memory_disk_contents(&world->memory, world_path(pass->names[i])) == NULL) {
+            write_file(world, world_path(pass->names[i]), bytes_of(pass->contents[i].data, pass->contents[i].size));
+        }
+        memory_free(pass->contents[i].data);
+    }
+    assert_true(world_count_files(world, ".log") > segments);
+    world->log_start = how == STOP_CLEAN ? start : 0;
+    world->recovery_point = how == STOP_CLEAN ? end : 0;
+    start_as_leader(world, how);
+    scrub(world, 1);
+    assert_false(partition_log_damage(world->log, NULL) || partition_log_needs_reindex(world->log));
+    assert_int_equal(world_count_files(world, ".log"), segments);
+    assert_int_equal(world->log->log_start, start);
+    assert_int_equal(world->log->log_end, end);
+}
+
+static void leftovers_of_retention_are_removed(void **state)
+{
+    struct world *world = *state;
+
+    for (enum stop how = STOP_CLEAN; how < STOP_COUNT; how++) {
+        fill_and_stop(world, STOP_NONE);
+        const struct first_pass pass = copy_files(world);
+
+        world_fill(world, RECORDS, 100);
+        assert_int_equal(partition_log_delete_before(world->log, 24, 24), STATUS_OK);
+        world_work(world);
+        restart_with_leftovers(&pass, how);
+        world_check_contents(world);
+    }
+}
+
+static void leftovers_of_compaction_are_removed(void **state)
+{
+    struct world *world = *state;
+    struct compaction_slot slot = {.ended = expect_compacted, .map_size = 1 << 16};
+    struct batch_recipe aborted = recipe_of_producer(7, 0, 0, 1);
+    struct append_result result;
+
+    aborted.transactional = true;
+    for (enum stop how = STOP_CLEAN; how < STOP_COUNT; how++) {
+        begin(world);
+        assert_int_equal(world_append(world, &aborted, NULL), APPEND_OK);
+        assert_int_equal(partition_log_flush(world->log), STATUS_OK);
+        assert_int_equal(world_append_batch(world, batch_of_marker(7, 0, false), &result), APPEND_OK);
+        world_fill(world, RECORDS, 100);
+        const struct first_pass pass = copy_files(world);
+
+        world->config.compact = true;
+        partition_log_configure(world->log, &world->config);
+        for (int round = 0; round < 4; round++) {
+            world_fill(world, SEGMENT_RECORDS, 100);
+            stop(world, STOP_NONE);
+            partition_log_compact(world->log, world->wall_ms, world->log->log_end, &slot);
+            world_work(world);
+        }
+        assert_true(partition_log_purged_end(world->log) > 0);
+        restart_with_leftovers(&pass, how);
+    }
+}
+
+static void a_flipped_offset_that_reaches_a_later_segment_removes_nothing(void **state)
+{
+    struct world *world = *state;
+
+    fill_and_stop(world, STOP_CLEAN);
+    flip(world, 3, 58); /* the first segment now ends at 8 */
+    world->config.compact = true;
+    start_as_leader(world, STOP_CLEAN);
+    expect_damage(world, 3, 4);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
 
 int main(void)
@@ -297,6 +410,9 @@ int main(void)
         TEST(compaction_drops_damage_below_the_log_start),
         TEST(a_copied_batch_after_a_one_bit_gap_is_no_damage),
         TEST(descending_epochs_of_two_batches_are_no_damage_wherever_segments_end),
+        TEST(leftovers_of_retention_are_removed),
+        TEST(leftovers_of_compaction_are_removed),
+        TEST(a_flipped_offset_that_reaches_a_later_segment_removes_nothing),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
