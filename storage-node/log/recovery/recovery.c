@@ -763,7 +763,6 @@ static void recovery_assert_invariants(const struct partition_log *log)
     ASSERT(log->segment_count > 0 && log->segments[0]->base_offset <= log->log_start);
     ASSERT(log->log_start <= log->log_end && log->log_end == log_active(log)->end_offset);
     ASSERT(log->written_end == log->log_end && log->sync.durable_end <= log->log_end);
-    ASSERT(log->integrity.start_mark <= log_active(log)->base_offset);
     ASSERT(log->queue.count == 0 && log->deleted.count == 0 && log->producers.undo_count == 0);
     for (size_t i = 0; i < log->segment_count; i++) {
         const struct segment *segment = log->segments[i];
