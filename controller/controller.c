@@ -351,9 +351,7 @@ enum status controller_create(struct env *env, const struct controller_options *
     }
     recover_removals(controller->machine);
     controller->machine->balancer = balancer_create(controller->machine);
-    controller->machine->keeper =
-        store_keeper_create(controller->machine, options->store, identity.cluster_id,
-                            (struct birthmark){env->disk, controller->options.directory, options->birth_ns});
+    controller->machine->keeper = store_keeper_create(controller->machine, options->store, identity.cluster_id);
     make_server(controller);
     controller->creating = NULL;
     *out = controller;

@@ -2,7 +2,6 @@
  * main.c and by the simulator.
  *
  *     DIR/.lock             held while the process runs
- *     DIR/.birthmark        with a store: controller/store/birthmark.h
  *     DIR/meta.properties   version=1, cluster.id, node.id, directory.id: written at the first start
  *     DIR/quorum/           log and snapshots of the quorum
  *
@@ -66,8 +65,6 @@ struct controller_options {
     uint8_t secret[SASL_SECRET_SIZE]; /* random bytes that nobody else knows: what logins are proved with */
     download_function download; /* for key sets at HTTP URLs; NULL: none may be configured */
     struct store *store;        /* of tiered storage (common/env/store.h), borrowed; NULL: none is configured */
-    /* When a file was created; 0: unknown. Required with a store. */
-    uint64_t (*birth_ns)(struct disk *disk, const char *path);
     /* The controller cannot go on: its process must end at once, without answering anything more. `what` is a
      * sentence. */
     void (*fatal)(void *context, const char *what, enum status why);

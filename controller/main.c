@@ -124,7 +124,6 @@ static int serve(struct program *program, struct controller_options *options, st
 
     runtime_fill_random(options->secret, sizeof(options->secret));
     options->download = runtime_download;
-    options->birth_ns = file_system_birth_ns;
     options->fatal = on_fatal;
     if (descriptors < DESCRIPTORS_MIN) {
         return complain("the open file limit is below 256: raise it (ulimit -n, LimitNOFILE)", EXIT_FAILURE);

@@ -74,13 +74,7 @@ void problems_add_restore(struct problems *problems, const struct image *image)
     if (image_deletion_is_paused(image)) {
         problems_add(problems, PROBLEM_NOTICE, "deletion_paused", RESTORE_PAUSE_NOTICE);
     }
-    if (ownership.rebooted) {
-        problems_add(problems, PROBLEM_NOTICE, "store_deletion_delayed",
-                     "after a reboot of all controllers, older objects stay in the store and purges wait, %s; if this "
-                     "cluster is the original: millrace store claim --force",
-                     ownership.contested ? "because a second cluster with the same id has run"
-                                         : "for log.remote.undelete.ms, in case it runs on cloned volumes");
-    } else if (ownership.grace_ms != 0) {
+    if (ownership.grace_ms != 0) {
         problems_add(problems, PROBLEM_NOTICE, "old_cluster_kept",
                      "%s; to delete what only that cluster needs: millrace store claim --force",
                      ownership.contested ? "the store's former owner has run since the claim, so its objects are kept "

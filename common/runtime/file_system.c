@@ -68,17 +68,6 @@ enum status file_system_of_path(struct disk *disk, const char *path, struct file
     return STATUS_OK;
 }
 
-uint64_t file_system_birth_ns(struct disk *disk, const char *path)
-{
-    struct statx facts = {0};
-
-    (void)disk;
-    if (statx(AT_FDCWD, path, 0, STATX_BTIME, &facts) != 0 || (facts.stx_mask & STATX_BTIME) == 0) {
-        return 0;
-    }
-    return ((uint64_t)facts.stx_btime.tv_sec * NS_PER_SECOND) + facts.stx_btime.tv_nsec;
-}
-
 int64_t file_system_owner(const char *path)
 {
     char copy[DISK_PATH_MAX];

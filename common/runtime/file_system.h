@@ -10,8 +10,6 @@
 struct file_system file_system_classify(uint32_t type, const char *release);
 /* The runtime's disk_file_system. */
 MUST_USE enum status file_system_of_path(struct disk *disk, const char *path, struct file_system *file_system);
-/* When the file was created, in nanoseconds of the wall clock; 0: the file system does not tell. */
-uint64_t file_system_birth_ns(struct disk *disk, const char *path);
 /* The user id that owns `path`, or else the nearest directory above it that exists; -1: unknown. */
 int64_t file_system_owner(const char *path);
 

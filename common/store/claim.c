@@ -12,7 +12,6 @@
 #define CONTEST_CONTENTS "A former owner of this folder has run after a takeover.\n"
 #define LONG_NAME_SIZE (STORE_NAME_MAX + 32)
 #define NOTE_CONTENTS "A note between two Millrace servers.\n"
-#define NOTE_DISPUTE "dispute"
 #define NOTE_PING "ping"
 #define NOTE_PONG "pong"
 /* Answered with one claim. More would delay the next claim. */
@@ -66,13 +65,11 @@ enum status store_claim_contest(struct store *store, struct store_call *call, co
 {
     char name[LONG_NAME_SIZE];
 
-    if (found->newest.number / CLAIM_SERIES > own.number / CLAIM_SERIES) {
-        return found->contested ? STATUS_OK
-                                : store_put_bytes(store, call, contest_name(folder, found->newest, name),
-                                                  bytes_of(CONTEST_CONTENTS, strlen(CONTEST_CONTENTS)));
+    if (found->contested || found->newest.number / CLAIM_SERIES <= own.number / CLAIM_SERIES) {
+        return STATUS_OK;
     }
-    return found->newest.number > own.number ? note_put(store, call, folder, found->newest, NOTE_DISPUTE, own.number)
-                                             : STATUS_OK;
+    return store_put_bytes(store, call, contest_name(folder, found->newest, name),
+                           bytes_of(CONTEST_CONTENTS, strlen(CONTEST_CONTENTS)));
 }
 
 /* Whether `note`, the part of a name after the dot, is of this kind. */
@@ -91,7 +88,6 @@ static void listing_add_note(struct claim_listing *listing, const char *note)
 {
     int64_t token;
 
-    listing->found.disputed |= note_is(note, NOTE_DISPUTE, &token);
     listing->answered |= note_is(note, NOTE_PONG, &token) && token == listing->token;
     if (note_is(note, NOTE_PING, &token)) {
         listing->pings[listing->ping_count++ % PINGS_MAX] = token;

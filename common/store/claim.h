@@ -21,7 +21,6 @@ struct store_claims {
     bool foreign;   /* so is another one with the same or a higher number */
     bool previous;  /* so is the one before the caller's */
     bool contested; /* the series of the newest claim is */
-    bool disputed;  /* a guest whose own claims are of that series has left a note */
 };
 
 /* False unless `text` is the last component of a claim's name. */
@@ -46,7 +45,7 @@ MUST_USE enum status store_claim_ping(struct store *store, struct store_call *ca
  * May be repeated. */
 MUST_USE enum status store_claim_put(struct store *store, struct store_call *call, const struct store_name *folder,
                                      struct store_claim own, struct store_claims *found);
-/* For a guest whose last claim was `own`: tells the cluster that has made a later one, if any, that this one runs. */
+/* For a guest whose last claim was `own`: tells the cluster that has taken over since, if any, that this one runs. */
 MUST_USE enum status store_claim_contest(struct store *store, struct store_call *call, const struct store_name *folder,
                                          struct store_claim own, const struct store_claims *found);
 

@@ -1,6 +1,6 @@
 /* Whether the cluster owns its folder in the store, as the metadata records it (docs/decisions/0075-one-owner.md).
  *
- *     OWNER --a foreign claim, a copy or a move--> GUEST --millrace store claim--> TAKING --> OWNER
+ *     OWNER --a foreign claim, or new addresses--> GUEST --millrace store claim--> TAKING --> OWNER
  *     RESTORED --> GUEST, or OWNER if no cluster has used the folder
  *
  * controller/store/owner.h makes these steps. */
@@ -39,11 +39,10 @@ struct tier_ownership {
     int8_t request;      /* the enum tier_operation that the active controller is carrying out; 0: none */
     bool refused;        /* the last request was */
     int64_t backup_base; /* added to the offset in a backup's name, so that it follows those of the former owner */
-    /* The wall-clock time at which a grace period began; 0: none lasts. In that period a leader deletes only what it
-     * has written in its present epoch, so the former owner can claim the folder back. */
+    /* The wall-clock time at which the grace period of a takeover began; 0: none lasts. In that period a leader
+     * deletes only what it has written in its present epoch, so the former owner can claim the folder back. */
     int64_t grace_ms;
     bool contested; /* the former owner has run in that period, which now ends only by TIER_FORCE_CLAIM */
-    bool rebooted;  /* no takeover began the period, but a start that may have been that of a clone */
     int64_t takeover_ms;    /* the wall-clock time of the last takeover; 0: there was none */
     uint32_t store_address; /* store_address_hash on the controller that has made `claim`; 0: unknown */
 };

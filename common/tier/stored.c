@@ -130,7 +130,9 @@ struct tier_ownership tier_ownership_of(const struct image *image)
     ownership.backup_base = take_number(&value);
     ownership.grace_ms = take_number(&value);
     ownership.contested = take_number(&value) != 0;
-    ownership.rebooted = take_number(&value) != 0;
+    if (take_number(&value) != 0 && !ownership.contested) {
+        ownership.grace_ms = 0; /* release 0.5.0 also began a period after a reboot, and marked it here */
+    }
     ownership.store_address = (uint32_t)take_number(&value);
     ownership.takeover_ms = take_number(&value);
     return ownership;
@@ -360,12 +362,12 @@ void tier_ownership_store(struct record_list *records, const struct image *image
     put(records, image, cluster_resource(), KEY_OWNERSHIP,
         arena_format(records->arena,
                      "%s %d %" PRId64 " %" PRId64 " %" PRId64 " %" PRId32 " %d %d %d %" PRId64 " %" PRId64
-                     " %d %d %" PRIu32 " %" PRId64,
+                     " %d 0 %" PRIu32 " %" PRId64,
                      uuid_is_zero(ownership->guest_folder) ? NO_WORD : uuid_format(ownership->guest_folder, folder),
                      (int)ownership->role, ownership->claim.number, ownership->claim.nonce,
                      ownership->confirmed_offset, ownership->generation, ownership->accepts_loss, ownership->request,
                      ownership->refused, ownership->backup_base, ownership->grace_ms, ownership->contested,
-                     ownership->rebooted, ownership->store_address, ownership->takeover_ms));
+                     ownership->store_address, ownership->takeover_ms));
 }
 
 void tier_owner_addresses_store(struct record_list *records, const struct image *image, struct string addresses)

@@ -13,7 +13,7 @@
 void tier_store_id_store(struct record_list *records, const struct image *image, struct uuid id);
 void tier_ownership_store(struct record_list *records, const struct image *image,
                           const struct tier_ownership *ownership);
-/* The controllers' addresses at the last claim, each between two spaces. Null: none are recorded. */
+/* The controllers' last known addresses, each between two spaces. Null: none are recorded. */
 struct string tier_owner_addresses(const struct image *image);
 void tier_owner_addresses_store(struct record_list *records, const struct image *image, struct string addresses);
 

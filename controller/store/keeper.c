@@ -466,8 +466,7 @@ static void keeper_tick(void *context)
     }
 }
 
-struct store_keeper *store_keeper_create(struct machine *machine, struct store *store, struct uuid cluster_id,
-                                         struct birthmark birthmark)
+struct store_keeper *store_keeper_create(struct machine *machine, struct store *store, struct uuid cluster_id)
 {
     if (store == NULL) {
         return NULL;
@@ -479,7 +478,7 @@ struct store_keeper *store_keeper_create(struct machine *machine, struct store *
     keeper->cluster_id = cluster_id;
     keeper->interval_ns = (uint64_t)config_int32(machine->options.config, "remote.backup.interval.ms") * NS_PER_MS;
     keeper->saved_ns = keeper_now(keeper);
-    keeper->owner = store_owner_create(machine, store, cluster_id, keeper->interval_ns, birthmark);
+    keeper->owner = store_owner_create(machine, store, cluster_id, keeper->interval_ns);
     env_timer_init(&keeper->timer, keeper_tick, keeper);
     keeper_rest(keeper, STATUS_OK);
     return keeper;

@@ -6,7 +6,6 @@
 #define CONTROLLER_STORE_KEEPER_H
 
 #include "common/base/uuid.h"
-#include "controller/store/birthmark.h"
 
 struct machine;
 struct store;
@@ -23,8 +22,7 @@ struct store_keeper_status {
 };
 
 /* Borrows the machine and the store. NULL if `store` is NULL. */
-struct store_keeper *store_keeper_create(struct machine *machine, struct store *store, struct uuid cluster_id,
-                                         struct birthmark birthmark);
+struct store_keeper *store_keeper_create(struct machine *machine, struct store *store, struct uuid cluster_id);
 /* Call when the active controller has changed, before it decides anything. */
 void store_keeper_activate(struct store_keeper *keeper);
 /* After machine_close. Calls `done` when nothing is in flight, possibly inside this call; never for NULL. */

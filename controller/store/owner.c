@@ -28,11 +28,8 @@ struct store_owner {
     uint64_t silence_ns; /* without a claim for so long, a cluster counts as stopped */
     uint64_t created_ns;
     struct env_timer timer;
+    struct env_timer address_timer;
     uint32_t failures; /* in a row */
-
-    struct birthmark birthmark;
-    enum birthmark_verdict origin; /* of its directory, and so perhaps of the whole cluster */
-    int64_t copied_claim;          /* the number of the claim with which it has caught up; -1: it has not */
 
     struct store_task task;
     struct owner_check check;
@@ -120,25 +117,50 @@ static bool owner_has_moved(const struct store_owner *owner)
     return known;
 }
 
-/* A copied controller makes no claim in a used folder, and a remounted one only with a grace period. So after a new
- * claim either that period has begun, or only this controller has been moved. */
-static void owner_review_copy(struct store_owner *owner, const struct tier_ownership *ownership)
+static struct string owner_addresses(const struct store_owner *owner, struct arena *arena)
 {
-    struct quorum_status status = {0};
+    const struct quorum_members *members = machine_members(owner->machine);
+    struct string addresses = STRING("");
+    char text[ADDRESS_SIZE];
 
-    if (owner->origin != BIRTHMARK_ORIGINAL && owner->machine->quorum != NULL) {
-        quorum_status_get(owner->machine->quorum, &status);
+    for (int i = 0; i < members->count; i++) {
+        struct quorum_member member = members->list[i];
+
+        (void)quorum_locate(owner->machine->quorum, &member);
+        addresses = arena_format(arena, "%s%s", addresses.data, member_address(&member, text).data);
     }
-    if (!status.has_caught_up) {
-        return;
+    return addresses;
+}
+
+static void addresses_committed(struct machine_write *write, enum status status)
+{
+    (void)status; /* the next tick compares again */
+    memory_free(write);
+}
+
+/* Records each move while another controller still has its recorded address, so a quorum that never stops stays the
+ * owner. The next claim would be too late: it waits after a controller's start, and while the store is down. */
+static void owner_follow_addresses(void *context)
+{
+    struct store_owner *owner = context;
+    struct machine *machine = owner->machine;
+    const struct string recorded = tier_owner_addresses(machine_newest(machine));
+    struct record_list records;
+    struct decision decision;
+    struct arena arena;
+
+    env_timer_start(machine->env, &owner->address_timer, OWNER_TICK_NS);
+    arena_init(&arena, SIZE_MAX / 2);
+    if (machine_is_active(machine) && recorded.data != NULL && !owner_has_moved(owner) &&
+        !string_equal(recorded, owner_addresses(owner, &arena))) {
+        struct machine_write *write = memory_alloc_zero(1, sizeof(*write));
+
+        write->done = addresses_committed;
+        machine_begin(machine, &arena, &records, &decision);
+        tier_owner_addresses_store(&records, decision.image, owner_addresses(owner, &arena));
+        machine_propose(machine, &decision, write);
     }
-    if (owner->copied_claim < 0) {
-        owner->copied_claim = ownership->claim.number;
-    }
-    if (ownership->role == TIER_GUEST || ownership->claim.number > owner->copied_claim) {
-        owner->origin = BIRTHMARK_ORIGINAL;
-        birthmark_renew(&owner->birthmark);
-    }
+    arena_deinit(&arena);
 }
 
 bool store_grace_has_passed(const struct decision *decision, int64_t since_ms)
@@ -164,28 +186,15 @@ static bool nodes_await_confirmation(const struct image *image, const struct tie
 static void step_claim(struct owner_step *step)
 {
     struct store_owner *owner = step->owner;
-    const struct quorum_members *members = machine_members(owner->machine);
-    struct string addresses = STRING("");
-    char text[ADDRESS_SIZE];
+    const struct string addresses = owner_addresses(owner, step->decision.arena);
 
-    /* A reboot must need no operator, but it looks just like a clone whose original is stopped. */
-    if (owner->origin == BIRTHMARK_REMOUNTED && step->next.role == TIER_OWNER && step->next.claim.number > 0) {
-        step->next.rebooted |= step->next.grace_ms == 0;
-        step->next.grace_ms = step->decision.now_ms;
-    }
     step->next.store_address = store_address_hash(owner->store);
     step->next.claim.number++;
     step->next.claim.nonce = (int64_t)(env_random(owner->machine->env) >> 1);
     owner->term.drawn = step->next.claim;
     owner->term.drawn_offset = image_offset(owner->machine->image);
     owner->term.due_ns = 0;
-    for (int i = 0; i < members->count; i++) {
-        struct quorum_member member = members->list[i];
-
-        (void)quorum_locate(owner->machine->quorum, &member);
-        addresses = arena_format(step->decision.arena, "%s%s", addresses.data, member_address(&member, text).data);
-    }
-    /* Without renewals the addresses would become outdated. */
+    /* Controllers of a release without claims would not keep the addresses up to date. */
     tier_owner_addresses_store(step->decision.records, step->decision.image,
                                tier_has_claims(step->decision.image) ? addresses : STRING_NULL);
 }
@@ -194,7 +203,6 @@ static void end_grace(struct tier_ownership *ownership)
 {
     ownership->grace_ms = 0;
     ownership->contested = false;
-    ownership->rebooted = false;
 }
 
 static void step_refuse(struct owner_step *step)
@@ -217,7 +225,7 @@ static void step_become_guest(struct owner_step *step)
     struct store_owner *owner = step->owner;
     struct tier_ownership *next = &step->next;
     const char *why = next->role == TIER_RESTORED ? "the metadata was restored"
-                      : owner->check.suspect      ? "the controllers were copied, or all have new addresses"
+                      : owner->check.suspect      ? "the controllers all have new addresses"
                                                   : "another cluster has made a claim or a backup";
 
     if (uuid_is_zero(next->guest_folder)) {
@@ -315,12 +323,10 @@ static void step_as_guest(struct owner_step *step)
 
 static void step_review_grace(struct owner_step *step)
 {
-    const struct store_claims *claims = &step->owner->check.claims;
     struct tier_ownership *next = &step->next;
 
     ASSERT(next->role == TIER_OWNER);
-    /* A series stays contested for good, so that says nothing about a later reboot. */
-    next->contested |= next->grace_ms != 0 && (claims->disputed || (claims->contested && !next->rebooted));
+    next->contested |= next->grace_ms != 0 && step->owner->check.claims.contested;
     if (next->request == TIER_FORCE_CLAIM ||
         (next->grace_ms != 0 && !next->contested && store_grace_has_passed(&step->decision, next->grace_ms))) {
         end_grace(next);
@@ -486,7 +492,7 @@ static void owner_start_check(struct store_owner *owner, const struct tier_owner
     struct owner_term *term = &owner->term;
     const bool fresh = ownership->claim.number > 0 && claims_equal(ownership->claim, term->drawn);
     const bool moved = !fresh && ownership->role != TIER_GUEST && tier_has_claims(owner->machine->image) &&
-                       (owner->origin == BIRTHMARK_COPIED || owner_has_moved(owner));
+                       owner_has_moved(owner);
 
     term->check_ns = owner_now(owner);
     owner->check = (struct owner_check){
@@ -515,7 +521,6 @@ static void owner_tick(void *context)
                          (now_ns >= term->trusted_ns && nodes_await_confirmation(image, &ownership));
 
     owner_check_deinit(&owner->check);
-    owner_review_copy(owner, &ownership);
     if (current && renews && (now_ns >= term->due_ns || nodes_await_confirmation(image, &ownership))) {
         owner_decide(owner, step_claim);
     } else if (current && (now_ns >= term->due_ns || awaited)) {
@@ -528,7 +533,7 @@ static void owner_tick(void *context)
 /* --- life cycle --- */
 
 struct store_owner *store_owner_create(struct machine *machine, struct store *store, struct uuid cluster_id,
-                                       uint64_t backup_interval_ns, struct birthmark birthmark)
+                                       uint64_t backup_interval_ns)
 {
     struct store_owner *owner = memory_alloc_zero(1, sizeof(*owner));
 
@@ -538,9 +543,8 @@ struct store_owner *store_owner_create(struct machine *machine, struct store *st
     owner->period_ns = backup_interval_ns / 2 < OWNER_PERIOD_MAX_NS ? backup_interval_ns / 2 : OWNER_PERIOD_MAX_NS;
     owner->silence_ns = OWNER_SILENCE_NS(owner->period_ns);
     owner->created_ns = owner_now(owner);
-    owner->birthmark = birthmark;
-    owner->origin = birthmark_check(&birthmark);
-    owner->copied_claim = -1;
+    env_timer_init(&owner->address_timer, owner_follow_addresses, owner);
+    env_timer_start(machine->env, &owner->address_timer, OWNER_TICK_NS);
     env_timer_init(&owner->timer, owner_tick, owner);
     store_owner_activate(owner);
     owner_rest(owner, OWNER_TICK_NS);
@@ -571,6 +575,7 @@ void store_owner_stop(struct store_owner *owner, void (*done)(void *context), vo
     owner->stopped = done;
     owner->stopped_context = context;
     env_timer_stop(owner->machine->env, &owner->timer);
+    env_timer_stop(owner->machine->env, &owner->address_timer);
     store_task_cancel(&owner->task);
     if (!owner->task.running && !owner->writing) {
         done(context);
@@ -580,6 +585,7 @@ void store_owner_stop(struct store_owner *owner, void (*done)(void *context), vo
 void store_owner_destroy(struct store_owner *owner)
 {
     env_timer_stop(owner->machine->env, &owner->timer);
+    env_timer_stop(owner->machine->env, &owner->address_timer);
     owner_check_deinit(&owner->check);
     memory_free(owner);
 }

@@ -5,7 +5,6 @@
 #define CONTROLLER_STORE_OWNER_H
 
 #include "common/base/uuid.h"
-#include "controller/store/birthmark.h"
 
 #define OWNER_PERIOD_MAX_NS (10 * NS_PER_SECOND)
 /* A cluster that runs makes a claim within this time. */
@@ -18,7 +17,7 @@ struct store_owner;
 
 /* Borrows the machine and the store. Claims are renewed every 10 s, or twice per backup interval if that is sooner. */
 struct store_owner *store_owner_create(struct machine *machine, struct store *store, struct uuid cluster_id,
-                                       uint64_t backup_interval_ns, struct birthmark birthmark);
+                                       uint64_t backup_interval_ns);
 /* These two are as in keeper.h. */
 void store_owner_activate(struct store_owner *owner);
 void store_owner_stop(struct store_owner *owner, void (*done)(void *context), void *context);

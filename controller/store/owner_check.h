@@ -17,7 +17,7 @@ struct owner_check {
     struct uuid cluster_id;
     struct image *image; /* committed; owned */
     struct tier_ownership ownership;
-    bool suspect;    /* the cluster is restored, copied or moved: it stores no claim, and looks for backups too */
+    bool suspect;    /* the cluster is restored or moved: it stores no claim, and looks for backups too */
     bool fresh;      /* this process has drawn the claim; another is stored only if no rival is found first */
     bool takes_over; /* list the whole folder */
     bool proven;     /* an earlier check of this term has confirmed the owner */

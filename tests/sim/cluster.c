@@ -12,7 +12,6 @@
 #include "controller/quorum/quorum.h"
 #include "storage-node/node/node.h"
 #include "tests/sim/thresholds.h"
-#include "tests/sim/world/file_system.h"
 #include "tests/sim/world/process.h"
 #include "tests/sim/world/store.h"
 #include "tests/sim/world/world.h"
@@ -34,6 +33,7 @@ struct member {
     bool restores;       /* cluster_restore_at_start */
     struct bytes backup;
     bool from_store;     /* cluster_restore_from_store */
+    char new_host[32];   /* cluster_move_controller; empty: it has not moved */
 };
 
 /* To a loop: stop. */
@@ -84,6 +84,16 @@ static void settings_add_voters(struct settings *settings, const struct member *
     const unsigned count = options->first_voters > 0 ? options->first_voters : options->controllers;
     char voters[SETTING_SIZE / 2] = "";
 
+    if (member->new_host[0] != '\0') {
+        for (unsigned i = 0; i < options->controllers; i++) {
+            const size_t used = strlen(voters);
+
+            snprintf(voters + used, sizeof(voters) - used, "%s%s:%d", i > 0 ? "," : "",
+                     process_host(member->cluster->controllers[i].process), CLUSTER_CONTROLLER_PORT);
+        }
+        settings_add(settings, "controller.quorum.bootstrap.servers", voters);
+        return;
+    }
     if (member->controls && member->number > count) {
         snprintf(voters, sizeof(voters), "controller-%s1:%d", options->mark, CLUSTER_CONTROLLER_PORT);
         settings_add(settings, "controller.quorum.bootstrap.servers", voters);
@@ -207,6 +217,14 @@ void cluster_restore_from_store(struct cluster *cluster, const char *id)
     cluster->controllers[0].from_store = true;
 }
 
+void cluster_move_controller(struct cluster *cluster, unsigned index)
+{
+    struct member *member = &cluster->controllers[index];
+
+    snprintf(member->new_host, sizeof(member->new_host), "moved-%s%u", cluster->options.mark, member->number);
+    member->process->alias = member->new_host;
+}
+
 void cluster_set_damage(struct cluster *cluster, const struct damage *damage)
 {
     cluster->damage = damage;
@@ -239,7 +257,6 @@ static enum status start_controller(struct member_run *run)
         /* Small files: they roll often, and are read fast. */
         options.segment_bytes = SEGMENT_BYTES;
         options.store = member_store(run->member);
-        options.birth_ns = sim_birth_ns;
         options.fatal = controller_failed;
         options.context = run;
         status = run->member->restores ? restore_controller(run, &options, &problem) : STATUS_OK;

@@ -65,6 +65,8 @@ void cluster_restore_at_start(struct cluster *cluster, unsigned index, struct by
 /* The next start of the first controller first restores the cluster from its store, which has no faults meanwhile. From
  * now on all servers have the cluster id `id`, which is static. */
 void cluster_restore_from_store(struct cluster *cluster, const char *id);
+/* Gives a controller that does not run another host name, and bootstrap servers in place of the list of voters. */
+void cluster_move_controller(struct cluster *cluster, unsigned index);
 
 /* What checkers know of the uploaded records (tier/archive.h); NULL without tiered storage. */
 void cluster_set_archive(struct cluster *cluster, const struct archive *archive);

@@ -9,7 +9,6 @@
 #include "tests/sim/thresholds.h"
 #include "tests/sim/tier/twin.h"
 #include "tests/sim/world/disk.h"
-#include "tests/sim/world/file_system.h"
 #include "tests/sim/world/names.h"
 #include "tests/sim/world/process.h"
 #include "wire/add_raft_voter.h"
@@ -190,10 +189,11 @@ static void a_clone_that_starts_at_once_leaves_the_live_cluster_alone(void **sta
     expect_harmless(TWIN_CLONED);
 }
 
-static void expect_guest_of_stopped_original(enum twin_kind kind)
+static void a_copy_elsewhere_is_a_guest_while_the_original_is_stopped(void **state)
 {
+    (void)state;
     kill_all();
-    make_twin(kind);
+    make_twin(TWIN_MOVED);
     set_store_down(true); /* a restart before the first check must not forget the evidence */
     cluster_start(twin.cluster);
     wait_ns(SETTLE_NS);
@@ -207,31 +207,6 @@ static void expect_guest_of_stopped_original(enum twin_kind kind)
     expect_starts(0, 16);
 }
 
-static void a_copy_elsewhere_is_a_guest_while_the_original_is_stopped(void **state)
-{
-    (void)state;
-    expect_guest_of_stopped_original(TWIN_MOVED);
-}
-
-static void a_copy_with_the_same_addresses_is_a_guest_too(void **state)
-{
-    (void)state;
-    expect_guest_of_stopped_original(TWIN_COPIED);
-}
-
-static void copied_files_need_only_one_claim(void **state)
-{
-    (void)state;
-    kill_all();
-    disk_file_system_of(cluster_controller(site.cluster, 0)->disk)->copies++;
-    start_all();
-    assert_true(cluster_is_guest(site.cluster));
-    assert_true(request(TIER_CLAIM));
-    kill_all();
-    start_all();
-    assert_int_equal(ownership_of(site.cluster).role, TIER_OWNER);
-}
-
 static void expect_claim_back(int64_t end)
 {
     kill_cluster(twin.cluster);
@@ -243,29 +218,23 @@ static void expect_claim_back(int64_t end)
     expect_restorable();
 }
 
-static void the_original_gets_all_back_from_a_clone_that_passed_for_it(void **state)
+static void a_copy_at_the_addresses_of_a_stopped_owner_is_the_owner(void **state)
 {
     (void)state;
-    configure(CONFIG_BROKER, "log.remote.undelete.ms", "120000");
-    send_records(2);
     kill_all();
     make_twin(TWIN_CLONED);
     sim_store_protect(site.store, NULL);
     cluster_start(twin.cluster);
-    operator_allows_deletion(site.world, twin.cluster);
-    wait_ns(2 * EXPOSED_NS);
+    wait_ns(EXPOSED_NS);
     assert_int_equal(ownership_of(twin.cluster).role, TIER_OWNER);
-    assert_false(cluster_is_contested(twin.cluster));
+    assert_int_equal(ownership_of(twin.cluster).grace_ms, 0);
     start_all();
-    wait_ns(3 * EXPOSED_NS);
-    assert_true(cluster_is_contested(twin.cluster));
-    expect_claim_back(14);
+    expect_claim_back(12);
 }
 
-static void a_reboot_only_delays_deletions_and_a_restart_does_not(void **state)
+static void a_reboot_does_not_delay_deletions(void **state)
 {
     (void)state;
-    configure(CONFIG_BROKER, "log.remote.undelete.ms", "120000");
     sim_process_crash(server(site.cluster, NODES), SIM_POWER_CUT);
     kill_all();
     start_all();
@@ -273,12 +242,7 @@ static void a_reboot_only_delays_deletions_and_a_restart_does_not(void **state)
     expect_starts(0, 16);
     delete_before(12);
     wait_ns(EXPOSED_NS);
-    assert_int_equal(objects("data"), 4);
-    wait_ns(3 * EXPOSED_NS);
     assert_int_equal(objects("data"), 1);
-    kill_all();
-    start_all();
-    assert_int_equal(ownership_of(site.cluster).grace_ms, 0);
 }
 
 static void an_owner_that_is_deposed_while_it_hangs_loses_nothing(void **state)
@@ -863,11 +827,16 @@ static void without_claims_a_newer_backup_exposes_a_copy(void **state)
     (void)expect_records(0, 16);
 }
 
-static void change_to_second_controller(void)
+static void add_voter(int32_t id)
 {
     ask(&site.rig, to_any_node(), API_ADD_RAFT_VOTER, 1,
-        &(struct add_raft_voter_request){.timeout_ms = PATIENCE_MS, .voter_id = 2, .ack_when_committed = true},
+        &(struct add_raft_voter_request){.timeout_ms = PATIENCE_MS, .voter_id = id, .ack_when_committed = true},
         add_raft_voter_error);
+}
+
+static void change_to_second_controller(void)
+{
+    add_voter(2);
     ask(&site.rig, to_any_node(), API_REMOVE_RAFT_VOTER, 0, &(struct remove_raft_voter_request){.voter_id = 1},
         remove_raft_voter_error);
     wait_ns(SETTLE_NS);
@@ -875,16 +844,28 @@ static void change_to_second_controller(void)
     wait_ns(2 * EXPOSED_NS);
 }
 
-static void copying_one_controller_of_a_running_quorum_keeps_the_owner(void **state)
+static void moving_the_controllers_one_at_a_time_keeps_the_owner(void **state)
 {
     (void)state;
-    set_up_site(2);
-    sim_process_crash(cluster_controller(site.cluster, 1), SIM_KILL);
-    disk_file_system_of(cluster_controller(site.cluster, 1)->disk)->copies++;
-    sim_process_start(cluster_controller(site.cluster, 1));
+    set_up_site(3);
+    configure(CONFIG_TOPIC, "remote.storage.enable", "true");
     wait_ns(SETTLE_NS);
-    change_to_second_controller();
+    add_voter(2);
+    add_voter(3);
+    wait_ns(SETTLE_NS);
+    set_store_down(true); /* so no claim records the addresses */
+    wait_ns(SETTLE_NS);
+    for (unsigned i = 0; i < 3; i++) {
+        sim_process_crash(cluster_controller(site.cluster, i), SIM_KILL);
+        cluster_move_controller(site.cluster, i);
+        sim_process_start(cluster_controller(site.cluster, i));
+        wait_ns(FAILOVER_NS);
+    }
+    set_store_down(false);
+    wait_ns(2 * EXPOSED_NS);
     assert_int_equal(ownership_of(site.cluster).role, TIER_OWNER);
+    offload(4);
+    expect_restorable();
 }
 
 static void replacing_the_controller_during_an_outage_keeps_the_owner(void **state)
@@ -924,10 +905,8 @@ int main(void)
         TEST(a_drill_with_a_backup_leaves_the_live_cluster_alone),
         TEST(a_clone_that_starts_at_once_leaves_the_live_cluster_alone),
         TEST(a_copy_elsewhere_is_a_guest_while_the_original_is_stopped),
-        TEST(a_copy_with_the_same_addresses_is_a_guest_too),
-        TEST(copied_files_need_only_one_claim),
-        TEST(the_original_gets_all_back_from_a_clone_that_passed_for_it),
-        TEST(a_reboot_only_delays_deletions_and_a_restart_does_not),
+        TEST(a_copy_at_the_addresses_of_a_stopped_owner_is_the_owner),
+        TEST(a_reboot_does_not_delay_deletions),
         TEST(an_owner_that_is_deposed_while_it_hangs_loses_nothing),
         TEST(a_forced_claim_makes_the_running_owner_a_guest),
         TEST(a_refused_claim_does_not_take_effect_later),
@@ -961,7 +940,7 @@ int main(void)
         cmocka_unit_test_teardown(a_new_bucket_gets_the_whole_copies_at_once, tear_down_both),
         cmocka_unit_test_teardown(without_claims_a_newer_backup_exposes_a_copy, tear_down_both),
         cmocka_unit_test_teardown(replacing_the_controller_during_an_outage_keeps_the_owner, tear_down_both),
-        cmocka_unit_test_teardown(copying_one_controller_of_a_running_quorum_keeps_the_owner, tear_down_both),
+        cmocka_unit_test_teardown(moving_the_controllers_one_at_a_time_keeps_the_owner, tear_down_both),
         cmocka_unit_test_teardown(a_copy_of_a_changed_quorum_is_a_guest_too, tear_down_both),
     };
 

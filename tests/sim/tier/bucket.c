@@ -5,7 +5,6 @@
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/situations.h"
 #include "tests/sim/thresholds.h"
-#include "tests/sim/tier/twin.h"
 #include "tests/sim/world/process.h"
 #include "tests/sim/world/store.h"
 
@@ -295,10 +294,6 @@ bool bucket_settles(struct bucket *bucket)
     while (sim_failure(world) == NULL && !settling_is_over(&settling, soon_ms)) {
         if (sim_now_ns(world) >= end_ns) {
             sim_fail(world, "%s: not within %d s", settling.lack, (int)(SCENE_PATIENCE_NS / NS_PER_SECOND));
-        }
-        /* The operator ends the day for which a power cut of the controllers delays deletions (D25). */
-        if (ownership_of(bucket->scene->cluster).rebooted) {
-            (void)operator_requests(world, bucket->scene->cluster, TIER_FORCE_CLAIM);
         }
         sim_run_for(world, SETTLE_POLL_NS);
     }

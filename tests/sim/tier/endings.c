@@ -27,8 +27,8 @@ WORKLOAD_SITUATIONS("tier", "tier: undeleted with its offsets", "tier: undelete 
                     "tier: restored from the store", "tier: compacted topic restored from a whole copy",
                     "tier: read after a restore of the metadata", "tier: undeleted from a whole copy",
                     "tier: retry after an undelete", "tier: retry after a restore", "tier: retry on a lossy topic",
-                    "tier: twin from a backup", "tier: twin moved", "tier: twin cloned", "tier: twin copied",
-                    "tier: folder claimed back", "tier: manifests repaired", "tier: clone passes for a reboot");
+                    "tier: twin from a backup", "tier: twin moved", "tier: twin cloned",
+                    "tier: folder claimed back", "tier: manifests repaired");
 
 static void process_restart(struct sim_process *process)
 {
@@ -398,28 +398,33 @@ static void controllers_kill(const struct cluster *cluster)
     }
 }
 
+static bool claim_is_newer_than_twin(void *context)
+{
+    const struct tier_part *part = context;
+
+    /* The twin's disks may have the next claim uncommitted, and a claim is stored before its successor is committed. */
+    return ownership_of(part->bucket.scene->cluster).claim.number > part->twin.claim + 2;
+}
+
 /* The twin starts, and claims the folder, while the live controllers are stopped. The archive checks each deletion. */
 static bool twin_claims_by_mistake(struct scene *scene, struct tier_part *part)
 {
     struct sim_world *world = scene->world;
     struct cluster *twin = part->twin.cluster;
-    const bool cloned = part->twin.kind == TWIN_CLONED;
 
     clients_stop(scene, part);
-    controllers_kill(scene->cluster);
-    if (cloned) {
-        sim_store_protect(part->bucket.store, NULL); /* it passes for the original, unless that has claimed since */
+    /* Without a newer claim, a copy at the addresses of a stopped owner is the owner. */
+    if (part->twin.kind == TWIN_CLONED && !scene_wait(scene, claim_is_newer_than_twin, part, "the claim is renewed")) {
+        return false;
     }
+    controllers_kill(scene->cluster);
     cluster_start(twin);
     operator_allows_deletion(world, twin);
-    if (!cloned && !scene_wait(scene, cluster_is_guest, twin, "T2: the twin becomes a guest")) {
+    if (!scene_wait(scene, cluster_is_guest, twin, "T2: the twin becomes a guest")) {
         return false;
     }
     sim_store_protect(part->bucket.store, NULL);
-    sim_run_for(world, cloned ? 2 * RESUMED_NS : 0);
-    if (cloned && !cluster_is_guest(twin)) {
-        sim_reached(world, "tier: clone passes for a reboot");
-    } else if (!operator_requests(world, twin, TIER_CLAIM)) {
+    if (!operator_requests(world, twin, TIER_CLAIM)) {
         sim_fail(world, "T3: the folder of a silent cluster cannot be claimed");
     }
     sim_run_for(world, 2 * RESUMED_NS);
@@ -442,8 +447,7 @@ static bool twin_claims_by_mistake(struct scene *scene, struct tier_part *part)
 
 bool ending_twin(struct scene *scene, struct tier_part *part)
 {
-    static const char *const KINDS[] = {"tier: twin from a backup", "tier: twin moved", "tier: twin cloned",
-                                        "tier: twin copied"};
+    static const char *const KINDS[] = {"tier: twin from a backup", "tier: twin moved", "tier: twin cloned"};
     struct sim_world *world = scene->world;
     struct prng *prng = sim_prng(world);
     struct twin *twin = &part->twin;

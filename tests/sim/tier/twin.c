@@ -8,7 +8,6 @@
 #include "controller/state/tier/tier_table.h"
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/world/disk.h"
-#include "tests/sim/world/file_system.h"
 #include "tests/sim/world/names.h"
 #include "tests/sim/world/process.h"
 #include "tests/sim/world/store.h"
@@ -21,9 +20,6 @@ static void twin_add(const struct twin *twin, struct sim_process *copy, const st
     copy->alias = twin->kind != TWIN_MOVED ? original->name : NULL;
     if (twin->kind == TWIN_RESTORED) {
         return;
-    }
-    if (twin->kind == TWIN_COPIED) {
-        disk_file_system_of(copy->disk)->copies++;
     }
     LIST_EACH(link, &disk_root(original->disk)->cached_names)
     {
@@ -39,6 +35,7 @@ void twin_create(struct twin *twin, struct sim_world *world, const struct cluste
     shape.mark = "t";
     shape.controllers = kind == TWIN_RESTORED ? 1 : shape.controllers;
     *twin = (struct twin){.cluster = cluster_create(world, &shape), .kind = kind};
+    twin->claim = ownership_of(live).claim.number;
     for (unsigned i = 0; i < shape.controllers; i++) {
         twin_add(twin, cluster_controller(twin->cluster, i), cluster_controller(live, i));
     }

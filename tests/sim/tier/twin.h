@@ -14,7 +14,6 @@ enum twin_kind {
     TWIN_RESTORED, /* from a backup of the metadata, with empty nodes */
     TWIN_MOVED,    /* from copies of all disks, with other addresses */
     TWIN_CLONED,   /* likewise with the same addresses, so that its start looks like a restart */
-    TWIN_COPIED,   /* likewise, but file by file */
     TWIN_KIND_COUNT
 };
 
@@ -22,6 +21,7 @@ enum twin_kind {
 struct twin {
     struct cluster *cluster;
     enum twin_kind kind;
+    int64_t claim; /* the number of the live cluster's claim when the twin was made */
     struct buffer backup;
 };
 

@@ -74,10 +74,3 @@ void file_system_describe(const struct sim_file_system *file_system, struct file
     *found = file_system->ignores_syncfs ? (struct file_system){.name = "fuse", .sync_below = SYNC_BELOW_UNKNOWN}
                                          : (struct file_system){.name = "ext4", .sync_below = SYNC_BELOW_WORKS};
 }
-
-uint64_t sim_birth_ns(struct disk *disk, const char *path)
-{
-    struct sim_disk *simulated = (void *)disk; /* its first member */
-
-    return names_resolve(disk_root(simulated), path) != NULL ? disk_file_system_of(simulated)->copies + 1 : 0;
-}

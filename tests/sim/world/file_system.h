@@ -12,7 +12,6 @@ struct sim_file_system {
      * file. OK: none does. */
     enum status frame_failure;
     bool cut_due; /* a frame has failed, and the power is about to */
-    uint64_t copies; /* how often all files were copied, which gives them new birth times */
 };
 
 /* Makes all files and names below `inode` durable. `pending` has the disk's changes of names. Returns the bytes. */
@@ -26,7 +25,5 @@ void file_system_fail_writeback(struct sim_inode *directory, struct sim_inode *f
  * then slow, and the power fails at about the time when it takes effect. */
 MUST_USE enum status file_system_fail_frame(struct sim_process *process, enum status failure);
 void file_system_describe(const struct sim_file_system *file_system, struct file_system *found);
-/* For struct controller_options. */
-uint64_t sim_birth_ns(struct disk *disk, const char *path);
 
 #endif

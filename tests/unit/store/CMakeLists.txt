@@ -2,4 +2,3 @@ millrace_test(test_store_formats SOURCES test_formats.c ../../fuzz/loop.c LINK t
 millrace_test(test_store_folder SOURCES test_folder.c LINK runtime_store store)
 target_link_options(test_store_folder PRIVATE LINKER:--wrap=fsync,--wrap=renameat)
 millrace_test(test_store_s3 SOURCES s3_mock.c test_s3.c LINK runtime_store store)
-millrace_test(test_store_birthmark SOURCES test_birthmark.c LINK controller_store runtime)
