@@ -32,7 +32,7 @@ struct compaction_result {
 /* The compaction slot that the logs of one loop share, so that one is compacted at a time. Must outlive every
  * compaction. */
 struct compaction_slot {
-    size_t map_size;  /* bytes for the key map */
+    size_t map_size;  /* the most bytes for the key map */
     int64_t pause_ms; /* between two compactions of a log; a failure has its own back-off */
     bool taken;
     /* Throttles: called on the loop after a slice that read and wrote `moved` bytes. Returns 0 if the next slice may

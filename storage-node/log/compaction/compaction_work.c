@@ -122,9 +122,10 @@ static enum status job_begin(struct compaction_job *job)
 {
     if (job->rules.keys == NULL) {
         const size_t map_size = THRESHOLD("compaction.key_map_bytes", (size_t)job->place->map_size, 500, 2000);
+        const int64_t end = job->sources[job->source_count - 1].end_offset;
 
         job->files.cache = file_cache_create(job->files.disk, OPEN_MAX);
-        job->rules.keys = key_map_create(map_size, job->rules.compacted_end);
+        job->rules.keys = key_map_create(map_size, job->rules.compacted_end, end);
         job->rules.keys_end = job->rules.compacted_end;
         job->rules.producers = job->producers;
         qsort(job->producers, job->rules.producer_count, sizeof(*job->producers), producer_window_compare);

@@ -18,9 +18,11 @@ struct key_map {
     struct key_slot table[];
 };
 
-struct key_map *key_map_create(size_t size, int64_t base_offset)
+struct key_map *key_map_create(size_t size, int64_t base_offset, int64_t end_offset)
 {
-    const size_t slots = size / sizeof(struct key_slot) > 2 ? size / sizeof(struct key_slot) : 2;
+    const size_t allowed = size / sizeof(struct key_slot) > 2 ? size / sizeof(struct key_slot) : 2;
+    const uint64_t needed = end_offset > base_offset ? 2 * (uint64_t)(end_offset - base_offset) : 2;
+    const size_t slots = needed < allowed ? (size_t)needed : allowed;
     struct key_map *map = memory_alloc_zero(1, sizeof(*map) + slots * sizeof(map->table[0]));
 
     map->base_offset = base_offset;

@@ -8,9 +8,9 @@
 
 struct key_map;
 
-/* Creates a map of `size` bytes, with capacity for at least one key. Its offsets must be at least `base_offset`, and
- * less than 2^32 - 1 above it. */
-struct key_map *key_map_create(size_t size, int64_t base_offset);
+/* Creates a map with capacity for a key at each offset before `end_offset`, as far as `size` bytes allow, and for at
+ * least one. Its offsets must be at least `base_offset`, and less than 2^32 - 1 above it. */
+struct key_map *key_map_create(size_t size, int64_t base_offset, int64_t end_offset);
 void key_map_destroy(struct key_map *map); /* NULL is allowed */
 /* Whether `keys` more keys fit, and `offset` is within the map's range. */
 bool key_map_has_capacity(const struct key_map *map, size_t keys, int64_t offset);

@@ -327,6 +327,7 @@ static void only_the_newest_record_of_each_key_stays(void **state)
 
     model_init(&model, 1);
     outcome_init(&outcome);
+    outcome.place.map_size = SIZE_MAX / 4; /* cannot be allocated: a small log must get a small map */
     open_compacted(world);
     for (int i = 0; i < 60; i++) {
         send_keys(world, &model, 1 + i % 7, COMPRESSION_NONE);
