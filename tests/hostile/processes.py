@@ -30,12 +30,17 @@ class Server:
         self.descriptors = None
         self.process = None
 
-    def start(self):
-        if not os.access(self.program, os.X_OK):
-            raise Failure(f'{self.program} is not there: cmake --preset release and ninja -C build/release')
+    def write_settings(self):
+        """Returns the path of the file."""
         path = self.directory + '.properties'
         with open(path, 'w', encoding='utf-8') as file:
             file.writelines(f'{key}={value}\n' for key, value in self.settings.items())
+        return path
+
+    def start(self):
+        if not os.access(self.program, os.X_OK):
+            raise Failure(f'{self.program} is not there: cmake --preset release and ninja -C build/release')
+        path = self.write_settings()
         with open(self.log, 'ab') as log:
             self.process = subprocess.Popen([*self.launcher, self.program, '--config', path], stdin=subprocess.DEVNULL,
                                             stdout=log, stderr=log, env={**os.environ, **self.environment},

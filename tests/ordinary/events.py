@@ -1,0 +1,275 @@
+"""The events. Each takes the team, uses only the manual's commands, and ends with all servers started and the
+applications on the primary. `Team.verify` runs after each."""
+import contextlib
+import os
+import secrets
+import shutil
+
+from cluster import await_equal, wait_until
+from ledger import GROUP, ONE_IN_SYNC, PARTITIONS, PLAIN, QUEUE, TIERED, TOPICS, TRANSACTIONAL
+from machines import cut_power, kill, stop
+from mirror_pair import Side
+from ports import free_port
+from processes import BIN
+from sites import Site
+from suite import HANG_SECONDS, Skip, command
+from workload import create_queue
+
+
+def roll(team, site, servers, take_down):
+    """Takes one server after the other down, and starts it again once the applications have worked without it."""
+    for server in servers:
+        take_down(server)
+        team.workload.progress()
+        server.start()
+        site.await_healthy()
+
+
+def upgrade(team):
+    """Both sites roll from the previous release to this one, and raise their feature levels."""
+    for site in team.shuffled(team.sites):
+        site.install(BIN)
+        roll(team, site, team.shuffled(site.controller_servers) + team.shuffled(site.nodes), stop)
+        site.run('upgrade')
+        team.verify()
+
+
+def restarts(team):
+    """Each server is restarted."""
+    roll(team, team.primary, team.shuffled(team.primary.servers), stop)
+
+
+def kills(team):
+    """Each server is killed, and then all at once."""
+    roll(team, team.primary, team.shuffled(team.primary.servers), kill)
+    for server in team.shuffled(team.primary.servers):
+        kill(server)
+    for server in team.shuffled(team.primary.servers):
+        server.start()
+
+
+def reboots(team):
+    """Each machine reboots, one of them after losing its power, and so does one of the standby."""
+    crashing, *others = team.shuffled(team.primary.machines)
+    for machine in team.shuffled([crashing, *others, team.chance.choice(team.standby.machines)]):
+        if machine is crashing:
+            cut_power([machine])
+        else:
+            machine.shut_down()
+        team.workload.progress()
+        machine.boot()
+        team.primary.await_healthy()
+
+
+def boot_two_first(team, topics):
+    late, *others = team.shuffled(team.primary.machines)
+    for machine in others:
+        machine.boot()
+    team.workload.progress(topics)
+    return late
+
+
+def shutdown(team):
+    """All machines are shut down in one order, and boot in another."""
+    for machine in team.shuffled(team.primary.machines):
+        machine.shut_down()
+    # With min.insync.replicas=1, the last node to stop has committed records alone, and the others must wait for it.
+    boot_two_first(team, [topic for topic in TOPICS if topic != ONE_IN_SYNC]).boot()
+
+
+def power_failure(team):
+    """All machines lose their power, and one stays dead until the others have served everything."""
+    cut_power(team.primary.machines)
+    dead = boot_two_first(team, TOPICS)
+    team.workload.compare(team.primary)
+    dead.boot()
+
+
+def directory_key(server):
+    return 'log.dirs' if 'log.dirs' in server.settings else 'metadata.log.dir'
+
+
+def new_disk(team):
+    """A machine dies, and returns with an empty disk."""
+    machine = team.chance.choice(team.primary.machines)
+    for server in machine.servers:
+        kill(server)
+        shutil.rmtree(server.settings[directory_key(server)])
+    team.workload.progress()
+    machine.boot()
+    team.primary.await_healthy()
+    team.primary.run('leader', 'prefer')  # so that the comparison reads from the new disk
+
+
+def move_directory(server):
+    stop(server)
+    old = server.settings[directory_key(server)]
+    new = server.settings[directory_key(server)] = f'{old}-moved'
+    command(['cp', '-a', str(old), new], HANG_SECONDS)
+    command(['sync', '--file-system', new], HANG_SECONDS)
+    shutil.rmtree(old)
+
+
+def moved_directories(team):
+    """Each server's directory is copied to another path: one at a time, and then with the whole site stopped."""
+    roll(team, team.primary, team.shuffled(team.primary.servers), move_directory)
+    for server in reversed(team.primary.servers):
+        move_directory(server)
+    team.primary.boot()
+
+
+def new_addresses(team):
+    """Each server gets another address."""
+    def change_address(server):
+        stop(server)
+        server.port = free_port()
+        old, server.address = server.address, f'127.0.0.1:{server.port}'
+        for key in ('listeners', 'advertised.listeners'):
+            server.settings[key] = server.settings[key].replace(old, server.address)
+        team.primary.bootstrap_from_addresses()
+        team.write_links()
+
+    roll(team, team.primary, team.shuffled(team.primary.servers), change_address)
+    team.workload.progress()
+    team.workload.stop()  # to give the applications the new bootstrap servers
+    team.workload.start(team.primary)
+
+
+def full_disk(team):
+    """Another program fills a machine's disk. Its node is restarted to hand over, and later the space is freed."""
+    machine = team.chance.choice(team.primary.machines)
+    if not machine.disk:
+        raise Skip(machine.why_no_disk)
+
+    def fill_and_see_alarm():
+        """Also takes the space that the node has freed since the last call."""
+        for size in (1 << 26, 1 << 20, 1 << 12):
+            with contextlib.suppress(OSError):
+                while True:
+                    os.posix_fallocate(filler.fileno(), filler.seek(0, os.SEEK_END), size)
+        return len(machine.node.says('records_refused')) > refusals and team.primary.attempt('status').returncode
+
+    refusals = len(machine.node.says('records_refused'))
+    with open(machine.path / 'filler', 'wb') as filler:
+        wait_until('refused writes and a failing status', HANG_SECONDS, fill_and_see_alarm)
+    machine.node.stop()
+    machine.node.start()
+    team.workload.progress()
+    os.unlink(filler.name)
+
+
+def trims(team):
+    """The older half of three topics is deleted while a node is down."""
+    ledger = team.workload.ledger
+    starts = {}
+    for topic in (PLAIN, TIERED, TRANSACTIONAL):
+        for number in range(PARTITIONS):
+            old = [record.offset for record in ledger.records[topic, number] if record.stamp < team.verified]
+            starts[topic, number] = old[len(old) // 2]
+
+    def trim_without(node):
+        stop(node)
+        for (topic, number), offset in starts.items():
+            team.primary.run('topic', 'trim', topic, '-p', number, '--before', offset, '--yes')
+
+    def standby_starts():
+        return {(topic['name'], partition['partition']): partition['start_offset']
+                for topic in team.standby.json('topic', 'describe', PLAIN, TIERED, TRANSACTIONAL, '--offsets')['topics']
+                for partition in topic['partitions']}
+
+    roll(team, team.primary, [team.chance.choice(team.primary.nodes)], trim_without)
+    team.primary.run('leader', 'prefer')  # so that the comparison reads from the node that has missed the trims
+    await_equal('the start offsets of the standby', starts, standby_starts)
+    team.workload.keep(lambda name, record: record.offset >= starts.get(name, 0))
+    ledger.starts |= starts
+
+
+def store_key(team):
+    """The store's key is replaced, and then the servers' credentials file. No server restarts."""
+    store = team.store
+    with store.stopped():
+        store.access_key, store.secret_key = secrets.token_hex(8), secrets.token_hex(16)
+    team.workload.progress()
+    store.write_credentials(store.access_key, store.secret_key)
+    for site in team.sites:
+        site.run_until_done('doctor')
+
+
+def follow(site, source):
+    """Makes a former source the mirror of its promoted copy."""
+    site.run('mirror', 'reverse', source.name, '--yes')
+    site.run('mirror', 'add', source.name, '*')
+    site.run_until_done('group', 'delete', QUEUE, '--yes')  # refused until a killed worker's session has expired
+
+
+def failover(team):
+    """The primary is lost with its applications, and the standby takes over. Then everything moves back."""
+    primary, standby, workload = team.primary, team.standby, team.workload
+    cut_power(primary.machines)
+    workload.kill()
+    # This is the only real loss of the year: records and group offsets that may not have been copied yet.
+    workload.keep(lambda _, record: record.stamp <= team.verified)
+    workload.ledger.committed.clear()
+    standby.run('mirror', 'failover', primary.name, '--yes')
+    create_queue(standby)
+    workload.start(standby)
+    workload.compare(standby)
+
+    primary.boot()
+    primary.await_healthy()
+    follow(primary, standby)
+    primary.run_until_done('mirror', 'status')
+    workload.stop()
+    primary.run('mirror', 'promote', standby.name, '--yes')
+    workload.start(primary)
+    follow(standby, primary)
+
+
+def new_topics(team):
+    """Backups become the default. Then a topic, a queue and an automatically created topic get a record each."""
+    for site in team.sites:
+        site.run('config', 'set', 'cluster', 'log.remote.backup.enable=true')
+    topic, queue, automatic = names = [f'later-{len(team.later_topics) + number}' for number in range(3)]
+    team.primary.run('topic', 'create', topic)
+    team.primary.run('queue', 'create', queue)
+    Side(team.primary.bootstrap).ask('Metadata', 12, topics=[{'name': automatic}], allow_auto_topic_creation=True)
+    for name in names:
+        team.primary.run_until_done('topic', 'describe', name)
+        team.primary.run('produce', name, input=name)
+    team.later_topics += names
+
+
+def restore_from_store(site, source):
+    first, *others = site.controller_servers
+    command([first.program, '--config', first.write_settings(), '--restore-from-store', source.id, '--yes'],
+            HANG_SECONDS)
+    site.bootstrap_from_addresses()
+    for server in (first, *site.nodes):
+        server.start()
+    site.run_until_done('status')
+    for server in others:
+        server.start()
+        site.run('quorum', 'add', server.settings['node.id'])
+    site.await_healthy()
+
+
+def restore(team):
+    """A drill beside the running primary: a new site is restored from the store, and has every topic and record."""
+    primary, workload = team.primary, team.workload
+    workload.stop()
+    primary.run('store', 'backup')
+    drill = Site(team.suite, 'drill', team.store)
+    restore_from_store(drill, primary)
+    team.compare(drill)
+    await_equal('the restored group offsets', [workload.ledger.committed[number] for number in range(PARTITIONS)],
+                lambda: Side(drill.bootstrap).committed(GROUP, PLAIN))
+    workload.start(primary)
+
+
+IN_ANY_ORDER = [restarts, kills, reboots, shutdown, power_failure, new_disk, moved_directories, new_addresses,
+                full_disk, trims, new_topics, store_key, failover]
+BY_NAME = {event.__name__: event for event in (upgrade, *IN_ANY_ORDER, restore)}
+
+
+def year(chance):
+    return [upgrade, *chance.sample(IN_ANY_ORDER, len(IN_ANY_ORDER)), restore]

@@ -1,0 +1,111 @@
+"""Chooses the events and runs them: see run.sh."""
+import argparse
+import contextlib
+import os
+import random
+import shutil
+import signal
+import sys
+import tempfile
+
+import events
+import soak
+import suite as conformance
+from hostile import memory_directory
+from machines import can_change_boot_id
+from processes import BIN
+from suite import ROOT, Skip
+from team import Team
+from upgrade import build_release
+
+PREVIOUS_RELEASE = '95db52a'  # 0.5.0
+
+
+class Suite(conformance.Suite):
+    """Logs and configuration files are in `directory`, which stays after a failure. Data is in `memory`."""
+
+    def __init__(self, cleanup):
+        super().__init__(full=False)
+        self.part = 'ordinary'
+        self.cleanup = cleanup
+        self.clusters = []
+        os.makedirs(os.path.join(ROOT, 'build'), exist_ok=True)
+        self.directory = tempfile.mkdtemp(prefix='ordinary-', dir=os.path.join(ROOT, 'build'))
+        self.memory = memory_directory() or tempfile.mkdtemp(dir=self.directory)
+        cleanup.callback(shutil.rmtree, self.memory, ignore_errors=True)
+        self.programs = BIN  # with which the sites begin
+        self.team = None
+
+    def find_previous_release(self):
+        self.programs = os.environ.get('ORDINARY_PREVIOUS') or os.path.dirname(
+            build_release(PREVIOUS_RELEASE, '-DMILLRACE_QUICK_BUILD=ON', '-DMILLRACE_TESTS=OFF'))
+
+    def set_up(self, chance):
+        self.team = Team(self, chance, self.programs)
+        self.team.start()
+        self.team.verify()
+
+    def name_limits(self):
+        def skip(reason):
+            raise Skip(reason)
+
+        if reason := self.team.primary.machines[0].why_no_disk:
+            self.test('power cuts drop unsynced data', skip, reason)
+        if not can_change_boot_id():
+            self.test('reboots change the boot id', skip, 'no mount namespace can be created')
+
+    def run_event(self, event):
+        if self.failed:
+            raise Skip('an earlier step has failed')
+        self.team.primary.run('leader', 'prefer')  # so that the event hits a leader, whichever node it chooses
+        event(self.team)
+        self.team.verify()
+
+    def run_all(self, names, soak_minutes):
+        seed = int(os.environ.get('ORDINARY_SEED', random.randrange(1 << 32)))
+        print(f'seed {seed}', flush=True)
+        chance = random.Random(seed)
+        chosen = [events.BY_NAME[name] for name in names] if names or soak_minutes else events.year(chance)
+        if events.upgrade in chosen and not self.test('the previous release', self.find_previous_release):
+            chosen.remove(events.upgrade)
+        if not self.test('set-up', self.set_up, chance):
+            return
+        self.name_limits()
+        for event in chosen:
+            self.test(event.__name__, self.run_event, event)
+        if soak_minutes:
+            self.test('memory levels off', soak.memory_levels_off, self.team, soak_minutes)
+        if self.failed:
+            self.failures.append(f'ORDINARY_SEED={seed}')
+
+
+def main():
+    parser = argparse.ArgumentParser('run.sh')
+    parser.add_argument('events', nargs='*')
+    parser.add_argument('--list', action='store_true')
+    parser.add_argument('--soak', type=int)
+    arguments = parser.parse_args()
+    if arguments.list:
+        print(*(f'{name:20}{event.__doc__.splitlines()[0]}' for name, event in events.BY_NAME.items()), sep='\n')
+        return 0
+    if unknown := set(arguments.events) - set(events.BY_NAME):
+        parser.error(f'there is no event {min(unknown)}; see --list')
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    with contextlib.ExitStack() as cleanup:
+        suite = Suite(cleanup)
+        try:
+            suite.run_all(arguments.events, arguments.soak)
+        except KeyboardInterrupt:
+            print('stopped from outside')
+            suite.failed += 1
+    suite.repeat_failures()
+    if suite.failed:
+        print(f'the logs are in {suite.directory}')
+    else:
+        shutil.rmtree(suite.directory)
+    print(f'{suite.passed} passed, {suite.failed} failed, {suite.skipped} skipped')
+    return 1 if suite.failed or not suite.passed else 0
+
+
+if __name__ == '__main__':
+    sys.exit(main())

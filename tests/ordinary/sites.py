@@ -1,0 +1,100 @@
+"""A site: a cluster of three machines, and the `millrace` command as its operator uses it."""
+import json
+import os
+import pathlib
+import subprocess
+import time
+
+from cluster import NO_PERIODIC_ELECTION
+from machines import Machine
+from processes import BIN, Cluster
+from stores import clean_environment
+from suite import HANG_SECONDS, Failure, command
+
+# Periodic work happens within seconds instead of minutes or days. Replication and failover keep their defaults.
+SHARED_SETTINGS = {'default.replication.factor': 3, 'min.insync.replicas': 2, 'remote.backup.interval.ms': 20_000,
+                   'remote.backup.topic.interval.ms': 20_000}
+NODE_SETTINGS = {'num.loops': 2, 'log.roll.ms': 20_000, 'log.wal.file.bytes': 4 << 20,
+                 'offsets.topic.num.partitions': 3, 'transaction.state.log.num.partitions': 2,
+                 'share.coordinator.state.topic.num.partitions': 2, 'remote.upload.interval.ms': 10_000,
+                 'remote.local.keep.ms': 0, 'remote.log.manager.task.interval.ms': 1000,
+                 'remote.delete.delay.ms': 10_000, 'remote.cache.bytes': 8 << 20, 'mirror.topics.interval.ms': 2000,
+                 'mirror.groups.interval.ms': 1000, 'group.share.min.record.lock.duration.ms': 1000,
+                 **{f'group.{kind}{key}': value for kind in ('consumer.', 'consumer.min.', 'share.', 'share.min.')
+                    for key, value in (('heartbeat.interval.ms', 1000), ('session.timeout.ms', 10_000))}}
+CONTROLLER_SETTINGS = dict([NO_PERIODIC_ELECTION.split('=')])
+PERMANENT_NOTICES = ('members_not_verified',)  # the listeners are plaintext
+COMMAND_SECONDS = HANG_SECONDS - 10
+POLL_SECONDS = 0.3
+
+
+class Site(Cluster):
+    """Nothing runs until `boot`. The ExitStack `suite.cleanup` removes the machines."""
+
+    def __init__(self, suite, name, store, programs=BIN):
+        self.name, self.id = name, name.ljust(22, 'A')
+        self.links = pathlib.Path(suite.directory, name, 'links')
+        shared = SHARED_SETTINGS | store.settings | {'cluster.id': self.id}
+        super().__init__(suite, name, 3, 3, shared | NODE_SETTINGS | {'mirror.links.dir': self.links},
+                         shared | CONTROLLER_SETTINGS)
+        self.links.mkdir()
+        self.machines = []
+        for number, servers in enumerate(zip(self.controller_servers, self.nodes, strict=True), 1):
+            self.machines.append(Machine(suite.memory, f'{name}-{number}', *servers))
+            suite.cleanup.callback(self.machines[-1].remove)
+        self.install(programs)
+
+    def install(self, programs):
+        self.millrace = os.path.join(programs, 'millrace')
+        for machine in self.machines:
+            machine.install(programs)
+
+    def boot(self):
+        for machine in self.machines:
+            machine.boot()
+
+    def link_to(self, source):
+        new = self.links / 'new'
+        new.write_text(f'bootstrap.servers={source.bootstrap}\n')
+        new.replace(self.links / f'{source.name}.properties')
+
+    def bootstrap_from_addresses(self):
+        """Replaces the static voters in all files, as the manual says after any change of the controllers."""
+        for server in self.servers:
+            server.settings.pop('controller.quorum.voters', None)
+            server.settings['controller.quorum.bootstrap.servers'] = self.controllers
+
+    def command_line(self, words, seconds):
+        return [self.millrace, *map(str, words), '--bootstrap', self.bootstrap, '--timeout', str(seconds)]
+
+    def run(self, *words, **options):
+        return command(self.command_line(words, COMMAND_SECONDS), HANG_SECONDS, env=clean_environment(), **options)
+
+    def json(self, *words):
+        return json.loads(self.run(*words, '-o', 'json'))
+
+    def attempt(self, *words):
+        return subprocess.run(self.command_line(words, 10), capture_output=True, text=True, check=False,
+                              timeout=HANG_SECONDS, env=clean_environment())
+
+    def run_until_done(self, *words, accepts=lambda output: True):
+        """Repeats a command until it exits with 0 and `accepts` its output."""
+        deadline = time.monotonic() + HANG_SECONDS
+        while (done := self.attempt(*words)).returncode != 0 or not accepts(done.stdout):
+            for server in self.servers:
+                if server.process and not server.runs():
+                    raise Failure('\n'.join([f'{server.name} of {self.name} has ended:', *server.lines()[-8:]]))
+            if time.monotonic() > deadline:
+                raise Failure(f'{self.name} after {HANG_SECONDS} s: {" ".join(words)}\n{done.stdout}{done.stderr}')
+            time.sleep(POLL_SECONDS)
+
+    def await_healthy(self, **options):
+        self.run_until_done('status', '--controllers', self.controllers, '-o', 'json', **options)
+
+    def await_quiet(self):
+        """Healthy, and without a notice."""
+        self.await_healthy(accepts=lambda output: all(
+            problem['name'] in PERMANENT_NOTICES for problem in json.loads(output)['problems']))
+
+    def topics(self):
+        return {topic['name'] for topic in self.json('topic', 'ls')['topics'] if not topic['internal']}

@@ -1,0 +1,60 @@
+"""All that a team runs: a primary site, a standby that mirrors it, one store for both, and the applications."""
+import itertools
+import time
+
+from cluster import await_equal
+from ledger import TIERED, TOPICS
+from sites import Site
+from stores import Minio
+from workload import Workload, create_topics
+
+
+class Team:
+    def __init__(self, suite, chance, programs):
+        self.suite, self.chance = suite, chance
+        self.workload = Workload(suite.directory)
+        self.store = Minio(suite.memory)
+        self.primary, self.standby = self.sites = [Site(suite, name, self.store, programs)
+                                                   for name in ('primary', 'standby')]
+        self.later_topics = []  # outside the ledger: each has one record, which is its name
+        self.verified = 0  # both sites and the consumers are known to have the records with stamps up to this one
+
+    def start(self):
+        self.suite.cleanup.enter_context(self.store)
+        self.suite.cleanup.callback(self.workload.kill)
+        self.write_links()
+        for site in self.sites:
+            site.boot()
+        for site in self.sites:
+            site.await_healthy()
+            # The controllers refuse this config until they have marked the store.
+            site.run_until_done('topic', 'create', TIERED, '--config=remote.storage.enable=true', '--dry-run')
+        create_topics(self.primary)
+        self.standby.run('mirror', 'add', 'primary', '*')
+        self.workload.start(self.primary)
+        await_equal('the topics of the standby', self.primary.topics(), self.standby.topics)
+        for site, topic in itertools.product(self.sites, set(TOPICS) - {TIERED}):
+            site.run('topic', 'set', topic, 'remote.backup.enable=true')
+
+    def write_links(self):
+        self.standby.link_to(self.primary)
+        self.primary.link_to(self.standby)
+
+    def shuffled(self, items):
+        return self.chance.sample(items, len(items))
+
+    def compare(self, site):
+        await_equal(f'topics that {site.name} lacks', set(), lambda: self.primary.topics() - site.topics())
+        self.workload.compare(site)
+        for name in self.later_topics:
+            site.run_until_done('consume', name, '--exit', accepts=f'{name}\n'.__eq__)
+
+    def verify(self):
+        """What must hold after every event, without any command that changes something."""
+        now = time.monotonic_ns()
+        self.workload.progress()
+        for site in self.sites:
+            site.await_quiet()
+            self.compare(site)
+        self.standby.run_until_done('mirror', 'status')
+        self.verified = now
