@@ -298,7 +298,7 @@ static const struct example restart_check_examples[] = {
     {"node restart-check 2 --wait --timeout 10m", "in a rolling restart: wait until node 2 may stop"},
     NO_EXAMPLE,
 };
-static const struct option quorum_remove_options[] = {
+static const struct option yes_only_options[] = {
     YES_OPTION,
     NO_OPTION,
 };
@@ -787,7 +787,7 @@ const struct command command_table[] = {
      "First start it with an empty directory, cluster.id and controller.quorum.bootstrap.servers.", NULL, NULL,
      quorum_add_command},
     {"quorum remove", "ID", 1, 1, "Remove a voter; it observes the quorum until it is stopped",
-     "The active controller first hands its leadership to another voter.", quorum_remove_options, NULL,
+     "The active controller first hands its leadership to another voter.", yes_only_options, NULL,
      quorum_remove_command},
     {"quorum unregister", "ID", 1, 1, "Forget a removed controller that is stopped",
      "Without this command, it is forgotten after a minute. A controller that still runs is refused.", NULL, NULL,
@@ -816,6 +816,9 @@ const struct command command_table[] = {
      NULL, node_remove_command},
     {"leader prefer", "[TOPIC...]", 0, ARGUMENTS_ANY, "Elect the preferred leaders of partitions", NULL, NULL,
      leader_prefer_examples, leader_prefer_command},
+    {"leader elect", "[TOPIC...]", 0, ARGUMENTS_ANY, "Elect leaders for offline partitions, accepting a loss",
+     "This is an unclean election: the longest available log leads, and records that it lacks are lost.",
+     yes_only_options, NULL, leader_elect_command},
     {"move plan", "[TOPIC...]", 0, ARGUMENTS_ANY, "Print a partition reassignment plan",
      "The plan has the JSON format of kafka-reassign-partitions.sh. This command changes nothing.",
      reassignment_plan_options, reassignment_plan_examples, move_plan_command},

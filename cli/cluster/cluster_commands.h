@@ -20,6 +20,7 @@ int node_drain_command(struct cli *cli);
 int node_undrain_command(struct cli *cli);
 int node_remove_command(struct cli *cli);
 int node_restart_check_command(struct cli *cli);
+int leader_elect_command(struct cli *cli);
 int leader_prefer_command(struct cli *cli);
 int move_plan_command(struct cli *cli);
 int move_apply_command(struct cli *cli);

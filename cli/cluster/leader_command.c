@@ -1,10 +1,15 @@
-/* millrace leader prefer: partitions go back to their preferred leaders, the first of their replicas. */
+/* millrace leader prefer: partitions go back to their preferred leaders, the first of their replicas.
+ * millrace leader elect: partitions without a leader get one by an unclean election. */
 #include "cli/client/cluster.h"
+#include "cli/client/confirm.h"
 #include "cli/cluster/cluster_commands.h"
 #include "common/wire/error.h"
 #include "wire/elect_leaders.h"
 
 #include <inttypes.h>
+
+/* The values of ElectionType in the request. */
+enum election_kind { ELECT_PREFERRED = 0, ELECT_UNCLEAN = 1 };
 
 struct outcome {
     int64_t elected;
@@ -27,7 +32,8 @@ static void count_result(const struct server *server, struct string topic,
     }
 }
 
-static int print_outcome(struct cli *cli, const struct server *server, const struct elect_leaders_response *body)
+static int print_outcome(struct cli *cli, const struct server *server, enum election_kind kind,
+                         const struct elect_leaders_response *body)
 {
     struct outcome outcome = {0};
 
@@ -47,8 +53,8 @@ static int print_outcome(struct cli *cli, const struct server *server, const str
         json_member_number(json, "failed", outcome.failed);
         cli_json_end(cli);
     } else {
-        cli_note("elected the preferred leader for %" PRId64 " partition%s%s", outcome.elected,
-                 outcome.elected == 1 ? "" : "s",
+        cli_note("elected %s leader for %" PRId64 " partition%s%s", kind == ELECT_PREFERRED ? "the preferred" : "a",
+                 outcome.elected, outcome.elected == 1 ? "" : "s",
                  outcome.elected == 0 && outcome.failed == 0 ? ": no election was needed" : "");
     }
     return outcome.failed == 0 ? EXIT_DONE : EXIT_FAILED;
@@ -72,7 +78,7 @@ static struct elect_leaders_request_topic_partitions *name_topics(const struct m
     return named;
 }
 
-int leader_prefer_command(struct cli *cli)
+static int request_elections(struct cli *cli, enum election_kind kind)
 {
     struct server *server = cli_admin(cli);
     struct server *metadata = server != NULL ? session_metadata(cli->session) : NULL;
@@ -87,6 +93,7 @@ int leader_prefer_command(struct cli *cli)
     }
     arena_init(&arena, SIZE_MAX / 2);
     elect_leaders_request_init(&request);
+    request.election_type = (int8_t)kind;
     request.timeout_ms = (int32_t)cli->timeout_ms;
     request.topic_partitions_count = -1;
     if (cli->arguments.value_count > 0) {
@@ -100,10 +107,24 @@ int leader_prefer_command(struct cli *cli)
         request.topic_partitions_count = topics->topics_count;
     }
     if (server_call_or_complain(server, "elect leaders", API_ELECT_LEADERS, &request, &reply) != NULL) {
-        code = print_outcome(cli, server, reply_body(&reply));
+        code = print_outcome(cli, server, kind, reply_body(&reply));
     }
     reply_deinit(&reply);
     arena_deinit(&arena);
     reply_deinit(&topics_reply);
     return code;
+}
+
+int leader_prefer_command(struct cli *cli)
+{
+    return request_elections(cli, ELECT_PREFERRED);
+}
+
+int leader_elect_command(struct cli *cli)
+{
+    if (!confirm(cli, "elect leaders that may lack committed records for the offline partitions of %s topics",
+                 cli->arguments.value_count > 0 ? "these" : "all")) {
+        return EXIT_FAILED;
+    }
+    return request_elections(cli, ELECT_UNCLEAN);
 }

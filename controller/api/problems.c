@@ -3,6 +3,7 @@
 #include "common/metadata/restore.h"
 #include "common/tier/ownership.h"
 #include "common/metadata/restored_partitions.h"
+#include "common/rpc/offline_partitions.h"
 #include "common/security/keystore.h"
 #include "common/tier/tier.h"
 #include "controller/api/api.h"
@@ -152,6 +153,9 @@ void api_find_problems(const struct machine *machine, struct problems *problems)
     check_disk_space(machine, problems);
     check_listed_voters(machine, problems);
     check_restore(machine, problems);
+    if (machine->active) {
+        problems_add_offline_partitions(problems, machine->image);
+    }
     check_store(machine, problems);
     if (machine->balancer != NULL) {
         balancer_find_problems(machine->balancer, problems);

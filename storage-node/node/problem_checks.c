@@ -2,6 +2,7 @@
  * state on the first loop and must be cheap: it runs for every `status`. */
 #include "common/config/cluster/internal_topics.h"
 #include "common/metadata/restore.h"
+#include "common/rpc/offline_partitions.h"
 #include "common/rpc/problems.h"
 #include "common/rpc/server/apis/self_report.h"
 #include "common/security/keystore.h"
@@ -138,6 +139,7 @@ void node_find_problems(struct service *service, struct problems *problems)
         problems_add(problems, PROBLEM_UNHEALTHY, "restore_waits",
                      "a restore has not finished: status with --controllers shows what it waits for");
     }
+    problems_add_offline_partitions(problems, node->image);
     problems_add_restore(problems, node->image);
     if (node->load.rack_notice[0] != '\0') {
         problems_add(problems, PROBLEM_NOTICE, "replicas_share_rack", "%s", node->load.rack_notice);

@@ -9,6 +9,7 @@
 #include "common/tier/tier.h"
 #include "common/wire/error.h"
 #include "storage-node/scrub/damage_report.h"
+#include "storage-node/server/admin/waiting_leaders.h"
 #include "storage-node/server/shard/describe.h"
 #include "storage-node/server/shard/service.h"
 #include "storage-node/tier/report.h"
@@ -61,6 +62,22 @@ static void add_unreadable(struct rpc_request *request)
 
     request->handler_state = next;
     rpc_request_run_on(request, next->env, done ? add_node_state : add_unreadable);
+}
+
+/* Like add_connections, and then the other problems. */
+static void add_waiting(struct rpc_request *request)
+{
+    struct shard *shard = request->handler_state;
+    struct shard *next = shard_at(shard, (shard->index + 1) % shard->count);
+    struct problems problems = {.arena = &request->arena, .response = request->response};
+
+    waiting_leaders_report(&shard->replicas, &problems);
+    request->handler_state = next;
+    if (next->index > 0) {
+        rpc_request_run_on(request, next->env, add_waiting);
+        return;
+    }
+    rpc_request_run_on(request, next->env, uuid_is_zero(tier_store_id(shard->image)) ? add_node_state : add_unreadable);
 }
 
 /* Like add_connections. */
@@ -188,10 +205,8 @@ void handle_describe_cluster(struct rpc_request *request)
         if (body->include_log) {
             rpc_request_hold_back(request);
         }
-        const bool tiered = body->include_problems && !uuid_is_zero(tier_store_id(shard->image));
-
         request->handler_state = shard_at(shard, 0);
-        rpc_request_run_on(request, shard_at(shard, 0)->env, tiered ? add_unreadable : add_node_state);
+        rpc_request_run_on(request, shard_at(shard, 0)->env, body->include_problems ? add_waiting : add_node_state);
         return;
     }
     rpc_request_complete(request);
