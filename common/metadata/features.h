@@ -23,8 +23,11 @@
 /* The counter of producer ids jumps by multiples of this. A node discards a block that is so far below the counter. */
 #define PRODUCER_ID_JUMP_UNIT (INT64_C(1) << 32)
 
-/* Level 1: the files and records by which servers detect damage (docs/damage.md). Kafka has no such feature. */
+/* Level 1: the files and records by which servers detect damage (docs/damage.md). Kafka has no such feature.
+ * Level 2: a replica stays an eligible leader until the partition's leader releases it. */
 #define FEATURE_INTEGRITY "millrace.integrity.version"
+#define INTEGRITY_VERSION_WITH_RELEASE 2
+#define INTEGRITY_VERSION_MAX 2
 /* Level 1: the owner of the cluster's folder in the store, and what else release 0.4.0 cannot read of the store. */
 #define FEATURE_STORE "millrace.store.version"
 

@@ -28,7 +28,7 @@ static const struct feature_support supported[] = {
     {FEATURE_STREAMS_GROUPS, 0, 1},
     {FEATURE_TRANSACTIONS, 0, 2},
     {FEATURE_DYNAMIC_QUORUM, 0, 1},
-    {FEATURE_INTEGRITY, 0, 1},
+    {FEATURE_INTEGRITY, 0, INTEGRITY_VERSION_MAX},
     {FEATURE_STORE, 0, 1},
 };
 

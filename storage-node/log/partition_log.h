@@ -243,7 +243,7 @@ void partition_log_trust_head(struct partition_log *log);
 bool partition_log_may_lack_records(const struct partition_log *log);
 void partition_log_accept_loss(struct partition_log *log);
 /* Whether a recovery has cut intact batches after a bad or missing one. A torn write can leave that, but so can damage
- * to committed records. Also true after partition_log_doubt_tail and a restart. It stays true, across restarts, until
+ * to committed records. Also true after partition_log_doubt_tail. It stays true, across restarts, until
  * partition_log_trust_tail. */
 bool partition_log_tail_is_doubtful(const struct partition_log *log);
 /* Before partition_log_shutdown: makes the tail doubtful for the next open. Blocks. Returns whether that succeeded. */

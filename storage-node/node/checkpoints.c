@@ -2,6 +2,7 @@
  * partitions, a worker writes the files. */
 #include "common/base/buffer.h"
 #include "common/base/ids.h"
+#include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/env/disk.h"
 #include "common/trace/trace.h"
@@ -12,6 +13,8 @@
 
 /* Roughly in microseconds. */
 #define CHECKPOINT_LINE_COST 2
+/* Until the first checkpoint after a power failure, a kill counts as another one: recovery and waits are repeated. */
+#define CHECKPOINT_AFTER_RECOVERY_MS 10000
 
 struct checkpoint_lines {
     struct checkpoint_draft recovery;
@@ -103,6 +106,11 @@ static uint32_t checkpoint_add_partition(struct replica_walk *base, struct parti
     const int64_t high_watermark = checkpoint_high_watermark(partition);
 
     lines->unsettled = lines->unsettled || partition->state != PARTITION_ONLINE;
+    /* Once the directory is settled, a start after a kill no longer sees that there was a power failure. Only the
+     * doubt of a waiting leader lasts long enough to be worth a file. */
+    if (!lines->unsettled && partition_tail_is_in_doubt(partition)) {
+        lines->unsettled = !partition_tail_is_awaited(partition) || !partition_log_doubt_tail(partition->log);
+    }
     if (partition->log == NULL) {
         /* One that waits for its name has nothing to say, and the topic that has it may have. */
         if (partition->recovery_point > 0 || partition->log_start_offset > 0 || partition->lacks) {
@@ -316,8 +324,14 @@ bool node_checkpointed(struct node *node, uint64_t age_ns)
 
 void node_checkpoint_init(struct node *node)
 {
+    const struct directories *directories = node->service.directories;
+    int64_t delay_ms = config_int64(node->options.config, "log.flush.offset.checkpoint.interval.ms");
+
+    for (size_t i = 0; i < directories_count(directories) && directories_previous_epoch(directories) < 0; i++) {
+        if (!directories_may_be_clean(directories, i)) {
+            delay_ms = int64_min(delay_ms, CHECKPOINT_AFTER_RECOVERY_MS);
+        }
+    }
     env_timer_init(&node->checkpoint_timer, node_checkpoint_due, node);
-    env_timer_start(node->env, &node->checkpoint_timer,
-                    (uint64_t)config_int64(node->options.config,
-                                           "log.flush.offset.checkpoint.interval.ms") * NS_PER_MS);
+    env_timer_start(node->env, &node->checkpoint_timer, (uint64_t)delay_ms * NS_PER_MS);
 }

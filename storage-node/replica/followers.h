@@ -7,9 +7,9 @@
  *   F1 The high watermark never passes the durable end of a member of the maximal ISR (KIP-497): the committed ISR
  *      plus every proposed member, because the controller may have committed a proposal whose response is in flight.
  *   F2 The high watermark does not advance while the ISR is smaller than min.insync.replicas (KIP-966), or while a
- *      replica outside the ISR is an eligible leader. The second condition covers a raised minimum: the leader can
- *      learn of the smaller ISR before it learns of the new minimum, and would commit records that the eligible
- *      replica lacks.
+ *      replica outside the ISR is an eligible leader. The controllers keep a replica eligible when they remove it
+ *      from the ISR, because this leader may have failed at the same moment. If the ISR is large enough, any accepted
+ *      proposal releases the eligible replicas, so the leader makes one as soon as it has something to commit.
  *   F3 A follower is proposed for the ISR only if it has every record below the high watermark and below the start
  *      of the leader's epoch.
  *
@@ -49,7 +49,7 @@ struct follower {
     bool suspect;         /* with `silent`: the controller misses its node too */
 };
 
-/* What a leader waits for after a crash. Meanwhile the ISR counts as too small. */
+/* What a leader waits for while its log is in doubt. Meanwhile the ISR counts as too small. */
 enum tail_wait {
     TAIL_WAIT_NONE,
     TAIL_WAIT_FETCHES, /* a fetch of a complete follower, or of all; none joins the ISR and becomes electable */
@@ -62,13 +62,14 @@ struct followers {
     int32_t accepted_epoch;  /* the partition epoch that the controller gave to the last proposal that it committed */
     int64_t epoch_start;  /* the leader's log end offset when leader_epoch began */
     uint64_t epoch_ns;    /* when it began on this node */
+    uint64_t isr_ns;      /* when partition_epoch began on this node */
     bool asking;          /* a proposal is in flight */
     bool uncertain;       /* an earlier proposal may have been committed; only another response can settle that */
     bool apart;           /* a proposal was rejected, perhaps because of one follower: they now join one at a time */
     /* The next proposal is made even if the ISR is unchanged. It adds no follower, because the controller would reject
      * it for a fenced one, unless the previous proposal was such a one too: the ISR must be able to grow. */
     bool repeat;
-    bool was_bare;        /* the previous proposal added no follower because of `repeat` */
+    bool was_bare;        /* the previous proposal added no follower because of `repeat` or F2 */
     bool has_eligible;    /* see struct partition_role */
     uint16_t turn;        /* with `apart`: index in `list` at which the search for the next candidate starts */
     uint64_t retry_ns;    /* no proposal is made before this time */
@@ -113,6 +114,10 @@ struct leader_state {
 /* A follower is lost when its connection has been closed for this long, and for as long as it needs to reconnect. Its
  * node has most likely died, and the controllers take longer to detect that. */
 #define FOLLOWER_GONE_NS UINT64_C(15000000)
+
+/* A leader with nothing to commit releases the eligible replicas after this time. Until then, nodes that stop one after
+ * the other all stay eligible. Afterwards, the next write does not depend on the controllers. */
+#define FOLLOWERS_RELEASE_NS UINT64_C(10000000000)
 
 /* What a follower reports in a fetch request. */
 struct follower_state {
@@ -167,7 +172,7 @@ bool followers_starts_after(const struct followers *followers, int32_t id, int64
 /* The new high watermark; never below the current one. */
 int64_t followers_committed(const struct followers *followers, const struct leader_state *leader);
 /* Whether the ISR is too small for a write with acks=all. The minimum is `min_isr`, capped at the number of replicas
- * without those that a reassignment is adding. Also true while there are eligible leaders outside the ISR (F2). */
+ * without those that a reassignment is adding. Also true if the controllers have not released the eligible replicas. */
 bool followers_under_min(const struct followers *followers, int32_t min_isr);
 
 /* Returns true if a new ISR should be proposed: one without the followers that have lagged for longer than `lag_max_ns`
@@ -183,6 +188,8 @@ void followers_proposal_failed(struct followers *followers, enum isr_result answ
 int32_t followers_next_accepted_epoch(const struct followers *followers);
 /* Whether followers_propose_isr should be called again soon, even if no fetch arrives. */
 bool followers_need_check(const struct followers *followers, int64_t leader_end);
+/* Whether only the eligible replicas keep the leader from committing (F2). A proposal then becomes due with time. */
+bool followers_may_release(const struct followers *followers, int32_t min_isr);
 /* Whether the high watermark waits for `id`, which has run two laps without a backlog. `followers` may be NULL. */
 bool followers_is_joining(struct followers *followers, int32_t id, uint64_t now_ns);
 /* Whether `id` is a replica with a fetch session. */

@@ -53,6 +53,17 @@ enum partition_state {
     PARTITION_CLOSING  /* deleted or moved; goes away when its last sync is back */
 };
 
+/* What a replica knows about the end of its log. A leader in one of the three states of doubt serves no client. */
+enum tail_state {
+    TAIL_UNOPENED,
+    TAIL_RECOVERED, /* about to be opened for the first time after a power failure */
+    TAIL_DOUBTED,   /* in doubt: it is electable, but may have lost committed records without a trace */
+    TAIL_AWAITED,   /* in doubt, and it has logged that it waits for its followers */
+    TAIL_CAUGHT_UP, /* in doubt until it joins the ISR: it has reached a leader's high watermark from outside */
+    TAIL_TRUSTED,   /* it leads without a wait, but a follower with a longer log still takes over */
+    TAIL_CONFIRMED  /* see partition_is_confirmed */
+};
+
 enum wait_event {
     WAIT_WRITTEN,   /* the log is written up to `offset` (acks=1) */
     WAIT_DURABLE,   /* this replica has kept it up to `offset` */
@@ -181,13 +192,8 @@ struct partition {
         uint64_t resigned_ns;      /* since when another one leads that it led before; 0: it did not */
     } handover;
     struct partition_tail { /* partition_tail.c */
-        int64_t opened_end; /* with `opened`: the log end offset when this process first opened the log */
-        bool opened;
-        bool crashed;   /* the log was recovered after a crash, so it may have lost its tail without a trace */
-        bool cleared;   /* such a loss is ruled out, or could no longer truncate another replica */
-        bool reported;  /* a wait for the other replicas was logged */
-        bool caught_up; /* it has reached a leader's high watermark since */
-        bool confirmed; /* see partition_is_confirmed */
+        int64_t opened_end; /* the log end offset when this process first opened the log */
+        enum tail_state state;
     } tail;
     struct partition_purge {    /* replica_purge.c */
         int64_t replicated_end; /* compacted topics: every assigned replica has all below */
@@ -383,15 +389,20 @@ static inline int64_t partition_replicated_end(const struct partition *partition
 {
     return partition->purge.replicated_end;
 }
-/* Call before partition_tail_opened if the log was recovered after a crash. */
+/* Call before partition_tail_opened if the log was recovered after a power failure. */
 void partition_tail_recovered(struct partition *partition);
 /* For partition.c, on an online partition: its log is open; its leader has responded; anything else has changed. */
 void partition_tail_opened(struct partition *partition);
 void partition_tail_followed(struct partition *partition, int64_t leader_watermark);
 void partition_tail_note_role(struct partition *partition); /* in any state */
 void partition_tail_review(struct partition *partition);
-/* Whether the online log may have lost its end in a crash, and no other replica has settled that yet. */
+/* Whether the online log may have lost its end, and no other replica has settled that yet. */
 bool partition_tail_is_in_doubt(const struct partition *partition);
+/* Whether that doubt has kept it from serving as the leader for more than a moment. */
+static inline bool partition_tail_is_awaited(const struct partition *partition)
+{
+    return partition->tail.state == TAIL_AWAITED;
+}
 /* Whether the leader serves no client yet, because a follower may have committed records that it lost in a crash. */
 static inline bool partition_awaits_tail(const struct partition *partition)
 {
@@ -406,7 +417,7 @@ static inline int64_t partition_opened_end(const struct partition *partition)
  * lack a committed tail. */
 static inline bool partition_is_confirmed(const struct partition *partition)
 {
-    return partition->tail.confirmed;
+    return partition->tail.state == TAIL_CONFIRMED;
 }
 /* Counts bytes that were read for a consumer. */
 static inline void partition_count_consumed(struct partition *partition, size_t size, uint64_t now_ns)

@@ -140,13 +140,18 @@ static int32_t minimum_of(const struct partition_rules *rules, const struct part
     return rules->min_isr < settled ? rules->min_isr : settled;
 }
 
-/* While the ISR is below its minimum, replicas that leave it become eligible and eligible ones stay so: nothing has
- * been committed without them. */
+/* Whether the leader commits nothing without the replicas that have left the ISR. */
+static bool keeps_eligible(const struct partition_rules *rules, const struct partition_next *next)
+{
+    return rules->eligible && (rules->until_released || next->isr_count < minimum_of(rules, next));
+}
+
+/* While nothing is committed without them, replicas that leave the ISR become eligible and eligible ones stay so. */
 static void choose_elr(const struct partition_image *partition, const struct partition_rules *rules,
                        struct partition_next *next)
 {
     next->elr_count = 0;
-    if (!rules->eligible || next->isr_count >= minimum_of(rules, next)) {
+    if (!keeps_eligible(rules, next)) {
         return;
     }
     for (int16_t i = 0; i < next->replica_count; i++) {
@@ -168,11 +173,13 @@ static bool can_lead(const struct partition_rules *rules, const struct partition
            partition_next_active(next, rules, id);
 }
 
-/* If no replica is known to have all committed records, the last leader is the best guess. -1: not applicable. */
+/* If no replica is known to have all committed records, the last leader is the best guess. With a minimum of 1, a
+ * topic accepts the losses of its last leader, so that one does not wait for absent replicas. -1: not applicable. */
 static int32_t last_known_leader(const struct partition_image *partition, const struct partition_rules *rules,
                                  const struct partition_next *next)
 {
-    return rules->eligible && next->isr_count == 0 && next->elr_count == 0 && partition->last_known_elr_count == 1 &&
+    return rules->eligible && next->isr_count == 0 && (next->elr_count == 0 || rules->min_isr <= 1) &&
+                   partition->last_known_elr_count == 1 &&
                    partition_next_active(next, rules, partition->last_known_elr[0])
                ? partition->last_known_elr[0]
                : -1;
@@ -213,7 +220,7 @@ static void admit_leader(const struct partition_rules *rules, struct partition_n
     next->isr[0] = next->leader;
     next->isr_count = 1;
     next->elr_count =
-        next->unclean || minimum_of(rules, next) <= 1 ? 0 : ids_without(next->elr, next->elr_count, next->leader);
+        next->unclean || !keeps_eligible(rules, next) ? 0 : ids_without(next->elr, next->elr_count, next->leader);
 }
 
 /* While the partition has no leader, last_known_elr holds its last leader, or all replicas after

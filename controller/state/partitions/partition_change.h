@@ -7,6 +7,10 @@
  * member stays in the ISR although it does not lead. Only an unclean election chooses any other replica, which then
  * forms the ISR alone.
  *
+ * Unlike in Kafka, a replica that the controllers remove from a larger ISR is eligible too, until the leader makes a
+ * proposal. The leader commits nothing before that, so nodes that fail together all stay eligible, in whatever order
+ * they are fenced.
+ *
  * During a reassignment (KIP-455) the partition has both its old and its new replicas. The old ones are removed once
  * those that are being added are in sync.
  *
@@ -29,6 +33,9 @@ struct partition_rules {
     int32_t lost;    /* a node whose replica may have lost records and leaves the ISR and the ELR; -1: none */
     int32_t min_isr; /* min.insync.replicas */
     bool eligible;   /* eligible leader replicas are enabled */
+    /* Replicas stay eligible at any size of the ISR. False for the leader's own proposal, which releases them, and
+     * while nodes may run a release whose leaders would never ask for that. */
+    bool until_released;
     enum partition_election election;
     int32_t longest; /* for an unclean election, the node with the longest log; -1: not known */
 };

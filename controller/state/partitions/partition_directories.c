@@ -118,6 +118,7 @@ static enum kafka_error resign_one(const struct decision *decision, int32_t brok
         at++;
     }
     rules.election = ELECTION_ANY;
+    rules.until_released = false; /* or the last ISR member would resign to those that have resigned before */
     /* The search for a successor starts after this replica. From the start of the list, two replicas that cannot open
      * their logs would elect each other and never a third. */
     for (int16_t step = 1; step < partition.replica_count; step++) {

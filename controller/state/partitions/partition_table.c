@@ -108,6 +108,7 @@ static void alter_one(const struct alteration *alteration, const struct topic_im
     }
     next.isr_count = (int16_t)proposal.count;
     memcpy(next.isr, proposal.ids, (size_t)proposal.count * sizeof(next.isr[0]));
+    rules.until_released = false;
     partition_change(&partition, &rules, &next);
     /* A leader proposes the current ISR to settle a proposal that got no response. That one may still arrive, and add
      * a replica for which the leader no longer waits. The new partition epoch invalidates it. */

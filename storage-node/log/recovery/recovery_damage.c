@@ -266,6 +266,7 @@ bool partition_log_doubt_tail(struct partition_log *log)
 {
     char path[DISK_PATH_MAX];
 
+    log->tail_doubtful = true;
     log_file_path(&log->files, DOUBT_FILE_NAME, path);
     log_mark_dirty(log, DIRTY_NAMES | DIRTY_SINCE_OPEN); /* the shutdown syncs the name, if the log has a segment */
     return log->made.segment && path_probe(log->files.disk, path, FILE_WRITE | FILE_CREATE) == STATUS_OK;

@@ -43,7 +43,7 @@ struct replica_job {
     int tries;
     int64_t known_end; /* of an open: the log once had all below */
     bool ownerless;    /* the directory that has its name does not say whose it is */
-    bool crashed;      /* the log exists, and was not shut down cleanly */
+    bool crashed;      /* the log exists, and has been through a power failure */
     bool unpowered;    /* a power failure has taken what was not synced */
     bool syncs;        /* the durability class is fsync */
     bool excused;      /* the class allows the loss that `known_end` stands for, so it is not damage */
@@ -540,7 +540,7 @@ static struct replica_job *replica_job_create(struct replica_set *set, struct pa
     job->topic = memory_copy_text(options->topic.data, options->topic.size);
     job->options = replica_log_options(set, options);
     job->known_end = options->fresh ? 0 : replica_known_end(options);
-    job->crashed = options->exists && !options->clean;
+    job->crashed = options->exists && !options->clean && !options->kept;
     job->unpowered = !options->clean && !options->kept;
     job->syncs = options->log->durability == DURABILITY_FSYNC;
     if (job->unpowered && job->syncs && options->unsynced) {

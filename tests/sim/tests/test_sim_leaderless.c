@@ -200,6 +200,7 @@ static void allowing_unclean_elections_gives_a_waiting_partition_a_leader(void *
 
     (void)state;
     kill_node(rig, 1);
+    sim_run_for(rig->scene.world, 2 * FOLLOWERS_RELEASE_NS);
     kill_node(rig, 0);
     start_node(rig, 1);
     assert_int_equal(the_row(rig).leader, -1);

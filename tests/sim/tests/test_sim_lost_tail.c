@@ -1,11 +1,14 @@
-/* The last leader of a partition returns first, without the tail of its log. */
+/* The replicas of a partition return after an outage: the last leader without the tail of its log, or not all. */
 #include "common/batch/record_batch.h"
+#include "common/rpc/offline_partitions.h"
 #include "storage-node/log/recovery/wal_replay.h"
 #include "storage-node/replica/set/replica_repair.h"
+#include "storage-node/server/admin/waiting_leaders.h"
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/scenarios/stage.h"
 #include "tests/sim/tests/test_world.h"
 #include "tests/sim/world/process.h"
+#include "wire/describe_cluster.h"
 
 #include <stdio.h>
 
@@ -17,7 +20,7 @@
 #define BATCHES 4
 #define TOPIC "orders"
 
-/* The order in which they leave is the reverse, so with min.insync.replicas=2 the outsider is not eligible. */
+/* The order in which they leave is the reverse, and the leader has time to release only the outsider. */
 enum role { LEADER, ELIGIBLE, OUTSIDER };
 enum ending { STOP, KILL, POWER_CUT };
 
@@ -59,7 +62,7 @@ static void copy_entry(void *context, const char *name, enum disk_kind kind)
     assert_int_equal(path_join(copy->to, name, to), STATUS_OK);
     if (kind == DISK_DIRECTORY) {
         copy_tree((struct copy){copy->disk, from, to});
-    } else if (strstr(name, "reserve") == NULL) {
+    } else if (strstr(name, "reserve") == NULL && strstr(name, "_life") == NULL) { /* it returns with a reboot */
         assert_int_equal(disk_read_file(copy->disk, from, FILE_SIZE_MAX, &data, &size), STATUS_OK);
         assert_int_equal(disk_replace_file(copy->disk, to, bytes_of(data, size)), STATUS_OK);
         memory_free(data);
@@ -122,18 +125,23 @@ static void start(const struct rig *rig, enum role role)
     stage_run_for(rig->stage, SETTLE_NS);
 }
 
+static void end_process(const struct rig *rig, struct sim_process *process, enum ending ending)
+{
+    if (ending == STOP) {
+        cluster_stop(rig->cluster, process);
+    } else {
+        sim_process_crash(process, ending == KILL ? SIM_KILL : SIM_POWER_CUT);
+    }
+}
+
 static void end_all(const struct rig *rig, enum ending ending)
 {
     for (int role = rig->replicas - 1; role >= 0; role--) {
         if (rig->nodes[role]->state == PROCESS_DOWN) {
             continue;
         }
-        if (ending == STOP) {
-            cluster_stop(rig->cluster, rig->nodes[role]);
-        } else {
-            sim_process_crash(rig->nodes[role], ending == KILL ? SIM_KILL : SIM_POWER_CUT);
-        }
-        stage_run_for(rig->stage, SETTLE_NS);
+        end_process(rig, rig->nodes[role], ending);
+        stage_run_for(rig->stage, role == OUTSIDER ? SESSION_NS + FOLLOWERS_RELEASE_NS : SETTLE_NS);
     }
     stage_run_for(rig->stage, SESSION_NS);
 }
@@ -170,10 +178,10 @@ static void rig_destroy(struct rig *rig)
     memory_free(rig);
 }
 
-static void restart_leader(const struct rig *rig)
+static void restart_leader(const struct rig *rig, enum ending ending)
 {
-    sim_process_crash(rig->nodes[LEADER], SIM_KILL);
-    stage_run_for(rig->stage, SETTLE_NS);
+    end_process(rig, rig->nodes[LEADER], ending);
+    stage_run_for(rig->stage, ending == POWER_CUT ? SESSION_NS : SETTLE_NS);
     start(rig, LEADER);
 }
 
@@ -285,7 +293,7 @@ static void any_follower_with_the_records_takes_over(void **state)
             const enum role first = i % 2 == 0 ? ELIGIBLE : OUTSIDER;
 
             start(rig, first);
-            if (i / 2 == 0 || (i / 2 == 1 && first == OUTSIDER)) {
+            if (i / 2 < 2 && first == OUTSIDER) {
                 assert_true(partition_awaits_tail(first_replica(rig))); /* the absent replica may have more */
                 outwait(rig);
             }
@@ -305,7 +313,7 @@ static void a_crashed_leader_names_no_end_before_a_follower_has_fetched(void **s
     start(rig, LEADER);
     assert_true(partition_end_is_known(first_replica(rig)));
     for (int alone = 1; alone >= 0; alone--) {
-        restart_leader(rig);
+        restart_leader(rig, POWER_CUT);
         assert_int_equal(first_replica(rig)->high_watermark, rig->end);
         assert_false(partition_end_is_known(first_replica(rig)));
         if (alone) {
@@ -348,7 +356,7 @@ static void uncommitted_writes_yield_to_a_longer_log(void **state)
         produce(rig, 1);
         stage_run_for(rig->stage, TIMEOUT_NS);
         if (restarts > 0) {
-            restart_leader(rig);
+            restart_leader(rig, KILL);
         }
         start(rig, OUTSIDER);
         start(rig, ELIGIBLE);
@@ -371,7 +379,7 @@ static void following_a_short_leader_confirms_nothing(void **state)
     start(rig, LEADER);
     start(rig, OUTSIDER);
     outwait(rig);
-    restart_leader(rig);
+    restart_leader(rig, KILL);
     assert_ptr_equal(stage_leader(rig->stage, TOPIC, 0), rig->nodes[OUTSIDER]);
     start(rig, ELIGIBLE);
     expect_whole(rig);
@@ -443,7 +451,7 @@ static void a_crashed_leader_waits_for_the_others(void **state)
         assert_false(accepts_a_write(rig));
         assert_false(deletes_all_records(rig));
         assert_false(partition_end_is_known(first_replica(rig)));
-        restart_leader(rig);
+        restart_leader(rig, KILL);
         assert_false(accepts_a_write(rig));
         start(rig, OUTSIDER);
         start(rig, ELIGIBLE);
@@ -561,7 +569,7 @@ static struct rig *return_with_other_records(void)
 
     outwait(rig);
     produce(rig, 1);
-    restart_leader(rig);
+    restart_leader(rig, KILL);
     start(rig, OUTSIDER);
     assert_int_equal(the_row(rig).isr_count, 1);
     return rig;
@@ -650,6 +658,162 @@ static void a_node_without_its_write_ahead_log_does_not_lead(void **state)
     expect_whole(rig);
 }
 
+static void survive_outage(const char *minimum, enum ending ending, int dead, uint64_t gap_ns, bool controller_too)
+{
+    struct rig *rig = rig_create(NODES, minimum);
+    struct sim_process *controller = cluster_controller(rig->cluster, 0);
+
+    if (controller_too) {
+        end_process(rig, controller, ending);
+    }
+    for (int role = 0; role < NODES; role++) {
+        end_process(rig, rig->nodes[role], ending);
+        stage_run_for(rig->stage, gap_ns);
+    }
+    stage_run_for(rig->stage, TIMEOUT_NS);
+    if (controller_too) {
+        sim_process_start(controller);
+    }
+    start(rig, (enum role)((dead + 1) % NODES));
+    start(rig, (enum role)((dead + 2) % NODES));
+    stage_run_for(rig->stage, SETTLE_NS);
+    assert_int_equal(the_row(rig).isr_count, 2);
+    assert_int_equal(peek_high_watermark(rig->cluster, rig->topic_id, 0), rig->end);
+    produce(rig, -1);
+    start(rig, (enum role)dead);
+    expect_whole(rig);
+}
+
+static void any_two_nodes_serve_however_all_went_down(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 2 * NODES; i++) {
+        for (enum ending ending = STOP; ending <= POWER_CUT; ending++) {
+            survive_outage(MINIMUMS[i / NODES], ending, i % NODES, 0, true);
+            survive_outage(MINIMUMS[i / NODES], ending, i % NODES, 0, false);
+            survive_outage(MINIMUMS[i / NODES], ending, i % NODES, SETTLE_NS, false);
+        }
+    }
+}
+
+static void a_leader_releases_a_replica_before_it_commits_or_after_a_while(void **state)
+{
+    (void)state;
+    for (int writes = 0; writes <= 1; writes++) {
+        struct rig *rig = rig_create(NODES, MINIMUMS[1]);
+
+        end_process(rig, rig->nodes[OUTSIDER], STOP);
+        stage_run_for(rig->stage, SETTLE_NS);
+        assert_int_equal(the_row(rig).elr_count, 1);
+        if (writes) {
+            produce(rig, -1);
+        } else {
+            stage_run_for(rig->stage, FOLLOWERS_RELEASE_NS);
+        }
+        assert_int_equal(the_row(rig).elr_count, 0);
+        rig_destroy(rig);
+    }
+}
+
+/* The one problem that `status` reports about the partition has `text` and the id of the node with that role. */
+static void expect_problem(const struct rig *rig, enum role role, const char *text)
+{
+    struct describe_cluster_response response = {0};
+    struct arena arena;
+    struct problems problems = {.arena = &arena, .response = &response};
+
+    arena_init(&arena, SIZE_MAX / 2);
+    problems_add_offline_partitions(&problems, peek_image(rig->cluster));
+    if (first_replica(rig) != NULL) {
+        waiting_leaders_report(first_replica(rig)->set, &problems);
+    }
+    assert_int_equal(response.problems_count, 1);
+    const char *message = arena_format(&arena, "%.*s", STRING_ARGS(response.problems[0].message)).data;
+
+    assert_non_null(strstr(message, text));
+    assert_non_null(strstr(message, arena_format(&arena, "node %d", the_row(rig).replicas[role]).data));
+    arena_deinit(&arena);
+}
+
+static void only_a_power_failure_causes_a_wait_and_only_one(void **state)
+{
+    (void)state;
+    for (enum ending ending = STOP; ending <= KILL; ending++) {
+        struct rig *rig = rig_create(NODES, MINIMUMS[1]);
+
+        end_all(rig, KILL);
+        start(rig, LEADER);
+        assert_false(partition_awaits_tail(first_replica(rig)));
+        restart_leader(rig, POWER_CUT);
+        stage_run_for(rig->stage, SESSION_NS); /* beyond the first checkpoint */
+        restart_leader(rig, ending);
+        expect_problem(rig, ELIGIBLE, TOPIC "-0 waits for another replica");
+        outwait(rig);
+        restart_leader(rig, ending);
+        assert_false(partition_awaits_tail(first_replica(rig)));
+        restart_leader(rig, POWER_CUT);
+        outwait(rig);
+        restart_leader(rig, ending);
+        assert_false(partition_awaits_tail(first_replica(rig)));
+        rig_destroy(rig);
+    }
+}
+
+static struct rig *commit_alone(void)
+{
+    struct rig *rig = rig_create(NODES, MINIMUMS[0]);
+
+    end_process(rig, rig->nodes[OUTSIDER], STOP);
+    end_process(rig, rig->nodes[ELIGIBLE], STOP);
+    stage_run_for(rig->stage, SETTLE_NS);
+    produce(rig, -1);
+    return rig;
+}
+
+static void a_leader_that_has_committed_alone_waits_for_no_absent_replica(void **state)
+{
+    struct rig *rig = commit_alone();
+
+    (void)state;
+    end_all(rig, POWER_CUT);
+    start(rig, LEADER);
+    assert_true(accepts_a_write(rig));
+    rig_destroy(rig);
+}
+
+static void return_with_new_disk(const struct rig *rig)
+{
+    assert_int_equal(disk_rename(sim_disk(rig->nodes[LEADER]), "/data/a", "/data/old-a"), STATUS_OK);
+    assert_int_equal(disk_rename(sim_disk(rig->nodes[LEADER]), "/data/b", "/data/old-b"), STATUS_OK);
+    start(rig, LEADER);
+}
+
+static void a_new_disk_in_the_last_node_to_stop_is_refilled(void **state)
+{
+    struct rig *rig = rig_create(NODES, MINIMUMS[0]);
+
+    (void)state;
+    end_all(rig, STOP);
+    return_with_new_disk(rig);
+    start(rig, OUTSIDER);
+    start(rig, ELIGIBLE);
+    expect_whole(rig);
+}
+
+static void an_offline_partition_is_explained(void **state)
+{
+    struct rig *rig = commit_alone();
+
+    (void)state;
+    end_all(rig, STOP);
+    expect_problem(rig, LEADER, "is down: start it, or if no replica can return");
+    start(rig, OUTSIDER);
+    expect_problem(rig, LEADER, "millrace leader elect");
+    return_with_new_disk(rig);
+    expect_problem(rig, LEADER, "restart it with the original disk, or accept");
+    rig_destroy(rig);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -671,6 +835,12 @@ int main(void)
         cmocka_unit_test(records_that_the_leader_has_committed_since_are_kept),
         cmocka_unit_test(a_follower_does_not_wait_to_replace_committed_records),
         cmocka_unit_test(a_node_without_its_write_ahead_log_does_not_lead),
+        cmocka_unit_test(any_two_nodes_serve_however_all_went_down),
+        cmocka_unit_test(a_leader_releases_a_replica_before_it_commits_or_after_a_while),
+        cmocka_unit_test(only_a_power_failure_causes_a_wait_and_only_one),
+        cmocka_unit_test(a_leader_that_has_committed_alone_waits_for_no_absent_replica),
+        cmocka_unit_test(a_new_disk_in_the_last_node_to_stop_is_refilled),
+        cmocka_unit_test(an_offline_partition_is_explained),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

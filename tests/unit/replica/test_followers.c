@@ -161,6 +161,7 @@ static void test_an_eligible_replica_stops_commits_despite_a_stale_reassignment(
     take_role(state, 2, 2, REPLICAS, 0, 0);
     assert_false(followers_under_min(state->followers, 3));
     state->role.has_eligible = true;
+    state->followers->accepted_epoch = 3;
     take_role(state, 3, 2, REPLICAS, 0, 0);
     assert_true(followers_under_min(state->followers, 3));
 }

@@ -58,6 +58,8 @@ struct broker_registration_request registration_of(struct fixture *fixture, int3
 struct broker_heartbeat_response heartbeat(struct fixture *fixture, int32_t id, bool want_fence, bool want_shut_down);
 /* Registers and unfences nodes 1 to `count`. */
 void start_nodes(struct fixture *fixture, int32_t count);
+/* The leader of partition 0 proposes its present ISR, as it does before it commits without an eligible replica. */
+void release_eligible(struct fixture *fixture, const char *topic);
 
 /* A request for one topic, to be changed before it is sent. */
 struct create_topics_request topic_request(struct fixture *fixture, const char *name, int32_t partitions);

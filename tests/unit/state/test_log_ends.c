@@ -127,6 +127,7 @@ static void leave_without_leader(struct fixture *fixture)
     heartbeat(fixture, 1, true, false);
     heartbeat(fixture, 2, true, false);
     assert_int_equal(partition_of(fixture, "a", 0).leader, 3);
+    release_eligible(fixture, "a");
     heartbeat(fixture, 3, true, false);
     heartbeat(fixture, 1, false, false);
     heartbeat(fixture, 2, false, false);

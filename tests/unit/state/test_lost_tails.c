@@ -90,6 +90,7 @@ static void a_takeover_is_a_clean_election_in_the_named_epoch(void **state)
     const int32_t member = partition_of(fixture, "a", 0).replicas[2];
 
     (void)heartbeat(fixture, outsider, true, false);
+    release_eligible(fixture, "a");
     (void)heartbeat(fixture, outsider, false, false);
     assert_int_equal(take_over(fixture, outsider, 0), ERROR_ELIGIBLE_LEADERS_NOT_AVAILABLE);
     assert_int_equal(take_over(fixture, member, 1), ERROR_FENCED_LEADER_EPOCH);

@@ -1,6 +1,10 @@
 /* The fixture, and all tests of the controller's state. */
 #include "tests/unit/state/fixture.h"
 
+#include "common/base/ids.h"
+#include "controller/state/partitions/partition_table.h"
+#include "wire/alter_partition.h"
+
 #include "common/base/memory.h"
 #include "common/batch/record_batch.h"
 #include "common/config/controller_config.h"
@@ -164,6 +168,30 @@ void start_nodes(struct fixture *fixture, int32_t count)
         register_node(fixture, id, 0);
         assert_false(heartbeat(fixture, id, false, false).is_fenced);
     }
+}
+
+void release_eligible(struct fixture *fixture, const char *topic)
+{
+    const struct partition_image row = partition_of(fixture, topic, 0);
+    const struct decision *decision = decide(fixture);
+    struct alter_partition_request_topics_partitions partition = {
+        .leader_epoch = row.leader_epoch,
+        .partition_epoch = row.partition_epoch,
+        .new_isr = ids_copy(decision->arena, row.isr, row.isr_count),
+        .new_isr_count = row.isr_count};
+    struct alter_partition_request_topics wanted = {
+        .topic_id = topic_image_id(image_topic_by_name(fixture->image, string_of(topic))),
+        .partitions = &partition,
+        .partitions_count = 1};
+    const struct alter_partition_request request = {.broker_id = row.leader,
+                                                    .broker_epoch = image_broker(fixture->image, row.leader)->epoch,
+                                                    .topics = &wanted,
+                                                    .topics_count = 1};
+    struct alter_partition_response response;
+
+    partition_table_alter(decision, &request, &response);
+    assert_int_equal(response.topics[0].partitions[0].error_code, ERROR_NONE);
+    commit(fixture);
 }
 
 struct create_topics_request topic_request(struct fixture *fixture, const char *name, int32_t partitions)

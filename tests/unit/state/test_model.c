@@ -240,7 +240,7 @@ static void check_partition(const struct image *image, const struct partition_im
     assert_int_equal(partition->leader >= 0, able > 0);
     assert_true(active == partition->isr_count || (!eligible && partition->isr_count == 1));
     assert_true(eligible || partition->elr_count == 0);
-    assert_true(partition->elr_count == 0 || partition->isr_count < 2);
+    assert_true(partition->elr_count + partition->isr_count <= partition->replica_count);
     if (partition->leader >= 0) {
         assert_true(node_active(image, partition->leader));
         assert_true(ids_have(partition->isr, partition->isr_count, partition->leader));

@@ -109,6 +109,7 @@ static void who_leaves_a_growing_partition_is_not_eligible(void **state)
     assert_int_equal(move(fixture, replicas, 3, true), ERROR_NONE);
     assert_int_equal(sync(fixture, isr, 2), ERROR_NONE);
     heartbeat(fixture, 2, true, false);
+    release_eligible(fixture, "a");
     assert_int_equal(partition_of(fixture, "a", 0).isr_count, 1);
     assert_int_equal(partition_of(fixture, "a", 0).elr_count, 0);
     heartbeat(fixture, 2, false, false);

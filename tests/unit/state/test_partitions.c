@@ -375,6 +375,7 @@ static void an_unclean_election_is_for_partitions_without_a_leader(void **state)
     must_create_replicated(fixture, "a", 1, 2);
     assert_int_equal(elect(fixture, 1, 0), ERROR_ELECTION_NOT_NEEDED);
     heartbeat(fixture, 1, true, false);
+    release_eligible(fixture, "a");
     heartbeat(fixture, 1, false, false);
     heartbeat(fixture, 2, true, false);
     assert_int_equal(partition_of(fixture, "a", 0).leader, -1);
@@ -532,6 +533,7 @@ static void who_has_lost_records_does_not_lead_as_the_last_one(void **state)
     start_nodes(fixture, 2);
     must_create_replicated(fixture, "a", 1, 2);
     heartbeat(fixture, 2, true, false);
+    release_eligible(fixture, "a");
     assert_int_equal(partition_of(fixture, "a", 0).leader, 1);
     assert_int_equal(place(fixture, "a", DIRECTORY_LOST), ERROR_NONE);
     assert_int_equal(partition_of(fixture, "a", 0).leader, -1);
