@@ -189,8 +189,12 @@ static void elect(const struct decision *decision, const struct election_node *n
     if (outdated || (next.replica_count > 1 && replica_is_gone(decision, node, &next))) {
         rules.lost = node->id; /* of whatever class the topic is; a sole replica begins anew, nobody has more */
     }
-    if (!partition_next_active(&next, &rules, node->id)) {
-        next.isr_count = ids_without(next.isr, next.isr_count, node->id);
+    /* All unavailable members leave together. One that remained alone would keep the eligible replicas from leading,
+     * and node_is_due would not find it. */
+    for (int16_t i = 0; i < next.replica_count; i++) {
+        if ((rules.active >> i & 1) == 0 && (rules.eligible || next.replicas[i] == node->id)) {
+            next.isr_count = ids_without(next.isr, next.isr_count, next.replicas[i]);
+        }
     }
     if (decision->log_ends != NULL && logs_can_be_compared(decision->image, partition) &&
         log_ends_are_complete(decision->log_ends, topic_image_id(topic), index, partition, rules.active)) {

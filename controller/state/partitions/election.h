@@ -43,7 +43,7 @@ bool election_for_node(const struct decision *decision, const struct election_no
 /* False if election_continue would find nothing. Takes time in proportion to the nodes. */
 bool election_is_due(const struct image *image);
 /* Adds the records for the walk's next partitions that lack a leader, or count on a replica that the image shows as
- * unavailable. A partition with several such replicas needs a walk for each. */
+ * unavailable. Without eligible leader replicas, a partition needs a walk for each such replica. */
 void election_continue(const struct decision *decision, struct partition_walk *walk);
 
 #endif
