@@ -178,7 +178,7 @@ foreach(folder
     endif()
 endforeach()
 if(MILLRACE_TESTS)
-    foreach(folder tests/unit tests/sim tests/lint)
+    foreach(folder tests/unit tests/sim tests/search tests/lint)
         if(EXISTS ${CMAKE_SOURCE_DIR}/${folder}/CMakeLists.txt)
             add_subdirectory(${folder})
         endif()

@@ -1,0 +1,40 @@
+/* Applies the product's own rules to the model: each function fills the product's structs, calls a rule file, and
+ * stores the result. Sets of replicas are bit masks. */
+#ifndef SEARCH_PRODUCT_H
+#define SEARCH_PRODUCT_H
+
+#include "tests/search/model.h"
+
+struct change {
+    unsigned isr;        /* as the cause of the change wants it */
+    unsigned candidates; /* that may lead */
+    bool proposed;       /* by the leader */
+};
+
+/* Where the logs of a follower and its leader part. */
+struct divergence {
+    int epoch; /* the leader's last one that is not above the follower's */
+    int end;   /* of that epoch in the leader's log */
+    int cut;   /* the follower's log would be truncated to this offset */
+    bool same_epoch;
+};
+
+/* partition_change.c. Returns whether a new leader epoch begins. */
+bool product_change(struct model *model, struct change change);
+
+/* followers.c. The ISR that the leader proposes, or 0. `idle`: the present one has lasted for a long time. */
+unsigned product_propose(struct model *model, bool idle);
+/* Whether the leader accepts writes with acks=all. */
+bool product_accepts_writes(struct model *model);
+
+/* partition_tail.c. A new process opens the log. */
+void product_open(struct model *model, int id, bool power_failed);
+/* The follower has got records or a high watermark. */
+void product_followed(struct model *model, int id);
+/* The replica reacts to the present metadata, and a leader advances its high watermark. */
+void product_advance(struct model *model, int id);
+
+/* takeover.c. Whether the follower keeps its log. */
+bool product_keeps_tail(struct model *model, int id, struct divergence divergence);
+
+#endif
