@@ -23,6 +23,7 @@ PART(unsynced_tail)
 PART(silence)
 PART(damage)
 PART(steady)
+PART(outage)
 
 /* Logs and their clients. */
 PART(bulk)

@@ -2,7 +2,7 @@
  * recovers a log that retention or DeleteRecords has moved far beyond what its checkpoints say. It must not discard
  * that log while it may still be elected (copies.h).
  *
- * A node that registers again leaves the ISR, and stays eligible only if the ISR falls below its minimum. So the
+ * A node that registers again leaves the ISR, and stays eligible for long only below the minimum ISR size. So the
  * minimum is two, and all followers of a partition lose power together, once they have trimmed their logs. */
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/scene.h"
