@@ -1,4 +1,4 @@
-"""The team's applications, on confluent-kafka. Both commands print one JSON array per line, for workload.py.
+"""The team's applications, on confluent-kafka. Both commands print JSON, for workload.py.
 
     applications.py run BOOTSTRAP          works until standard input ends, and prints calls of Ledger's methods
     applications.py read BOOTSTRAP ENDS    prints the committed records of [[TOPIC, PARTITION, MINIMUM END], ...]
@@ -15,10 +15,11 @@ import traceback
 import confluent_kafka as kafka
 from ledger import COMPACTED, GROUP, ONE_IN_SYNC, PARTITIONS, PLAIN, QUEUE, TIERED, TRANSACTIONAL
 
-GAP_SECONDS = 0.25
+GAP_SECONDS = 0.5
 KEYS = 5  # in each partition of the compacted topic
 CLIENT = {'bootstrap.servers': sys.argv[2], 'log_level': 4, 'reconnect.backoff.max.ms': 500}
-CONSUMER = CLIENT | {'group.id': GROUP, 'enable.auto.commit': False, 'check.crcs': True}
+CONSUMER = CLIENT | {'group.id': GROUP, 'enable.auto.commit': False, 'auto.offset.reset': 'earliest',
+                     'check.crcs': True}
 stopping = threading.Event()
 
 
@@ -114,11 +115,11 @@ def consume():
             if not one.error:
                 report(method, one.partition, one.offset)
 
-    consumer = kafka.Consumer(CONSUMER | {'group.protocol': 'consumer', 'auto.offset.reset': 'earliest'})
+    consumer = kafka.Consumer(CONSUMER | {'group.protocol': 'consumer'})
     consumer.subscribe([PLAIN])
-    for _ in rounds():
+    while not stopping.is_set():
         try:
-            if records := consumer.consume(1000, 0):
+            if records := consumer.consume(1000, GAP_SECONDS / 2):
                 handle(records)
                 report_offsets('compare_offset', consumer.committed(consumer.assignment(), 5))
                 report_offsets('commit', consumer.commit(asynchronous=False))
@@ -151,19 +152,19 @@ def run():
 def read(ends):
     """A partition is complete when the consumer reaches its end, at or after the minimum."""
     waiting = {(topic, partition): end for topic, partition, end in json.loads(ends)}
-    consumer = kafka.Consumer(CONSUMER | {'enable.partition.eof': True, 'fetch.wait.max.ms': 50,
-                                          'auto.offset.reset': 'earliest'})
+    consumer = kafka.Consumer(CONSUMER | {'enable.partition.eof': True, 'fetch.wait.max.ms': 50})
     consumer.assign([kafka.TopicPartition(*name, kafka.OFFSET_BEGINNING) for name in waiting])
+    found = []
     while waiting:
-        record = consumer.poll(10)
-        if record is None:
-            print('waiting for', waiting, file=sys.stderr)
-        elif not record.error():
-            print(json.dumps(describe(record)))
-        elif record.error().code() != kafka.KafkaError._PARTITION_EOF:
-            print(record.error(), file=sys.stderr)
-        elif record.offset() >= waiting.get((record.topic(), record.partition()), 0):
-            waiting.pop((record.topic(), record.partition()), None)
+        print('waiting for', waiting, file=sys.stderr)  # shown after a timeout
+        for record in consumer.consume(10_000, 0.1):
+            if not record.error():
+                found.append(describe(record))
+            elif record.error().code() != kafka.KafkaError._PARTITION_EOF:
+                print(record.error(), file=sys.stderr)
+            elif record.offset() >= waiting.get((record.topic(), record.partition()), 0):
+                waiting.pop((record.topic(), record.partition()), None)
+    print(json.dumps(found))
     consumer.close()
 
 

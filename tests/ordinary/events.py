@@ -98,7 +98,7 @@ def new_disk(team):
     team.workload.progress()
     machine.boot()
     team.primary.await_healthy()
-    team.primary.run('leader', 'prefer')  # so that the comparison reads from the new disk
+    team.primary.prefer_leaders()  # so that the comparison reads from the new disk
 
 
 def move_directory(server):
@@ -178,7 +178,7 @@ def trims(team):
                 for partition in topic['partitions']}
 
     roll(team, team.primary, [team.chance.choice(team.primary.nodes)], trim_without)
-    team.primary.run('leader', 'prefer')  # so that the comparison reads from the node that has missed the trims
+    team.primary.prefer_leaders()  # so that the comparison reads from the node that has missed the trims
     await_equal('the start offsets of the standby', starts, standby_starts)
     team.workload.keep(lambda name, record: record.offset >= starts.get(name, 0))
     ledger.starts |= starts
@@ -193,6 +193,7 @@ def store_key(team):
     store.write_credentials(store.access_key, store.secret_key)
     for site in team.sites:
         site.run_until_done('doctor')
+        site.run('store', 'backup')
 
 
 def follow(site, source):

@@ -57,14 +57,11 @@ class Suite(conformance.Suite):
     def run_event(self, event):
         if self.failed:
             raise Skip('an earlier step has failed')
-        self.team.primary.run('leader', 'prefer')  # so that the event hits a leader, whichever node it chooses
+        self.team.primary.prefer_leaders()  # so that the event hits a leader, whichever node it chooses
         event(self.team)
         self.team.verify()
 
-    def run_all(self, names, soak_minutes):
-        seed = int(os.environ.get('ORDINARY_SEED', random.randrange(1 << 32)))
-        print(f'seed {seed}', flush=True)
-        chance = random.Random(seed)
+    def run_all(self, chance, names, soak_minutes):
         chosen = [events.BY_NAME[name] for name in names] if names or soak_minutes else events.year(chance)
         if events.upgrade in chosen and not self.test('the previous release', self.find_previous_release):
             chosen.remove(events.upgrade)
@@ -75,8 +72,11 @@ class Suite(conformance.Suite):
             self.test(event.__name__, self.run_event, event)
         if soak_minutes:
             self.test('memory levels off', soak.memory_levels_off, self.team, soak_minutes)
-        if self.failed:
-            self.failures.append(f'ORDINARY_SEED={seed}')
+
+    def print_last_warnings(self):
+        lines = sorted(f'{line[:250]} site={site.name}' for site in self.clusters for server in site.servers
+                       if server.process for line in server.lines() if ' level=info ' not in line)
+        print(*lines[-10:], sep='\n')
 
 
 def main():
@@ -91,16 +91,20 @@ def main():
     if unknown := set(arguments.events) - set(events.BY_NAME):
         parser.error(f'there is no event {min(unknown)}; see --list')
     signal.signal(signal.SIGTERM, signal.default_int_handler)
+    seed = int(os.environ.get('ORDINARY_SEED', random.randrange(1 << 32)))
+    print(f'seed {seed}', flush=True)
     with contextlib.ExitStack() as cleanup:
         suite = Suite(cleanup)
         try:
-            suite.run_all(arguments.events, arguments.soak)
+            suite.run_all(random.Random(seed), arguments.events, arguments.soak)
         except KeyboardInterrupt:
             print('stopped from outside')
             suite.failed += 1
+        if suite.failed:
+            suite.print_last_warnings()
     suite.repeat_failures()
     if suite.failed:
-        print(f'the logs are in {suite.directory}')
+        print(f'seed {seed}; the logs are in {suite.directory}')
     else:
         shutil.rmtree(suite.directory)
     print(f'{suite.passed} passed, {suite.failed} failed, {suite.skipped} skipped')

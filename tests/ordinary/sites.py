@@ -7,6 +7,7 @@ import time
 
 from cluster import NO_PERIODIC_ELECTION
 from machines import Machine
+from ports import free_port
 from processes import BIN, Cluster
 from stores import clean_environment
 from suite import HANG_SECONDS, Failure, command
@@ -22,7 +23,7 @@ NODE_SETTINGS = {'num.loops': 2, 'log.roll.ms': 20_000, 'log.wal.file.bytes': 4 
                  'mirror.groups.interval.ms': 1000, 'group.share.min.record.lock.duration.ms': 1000,
                  **{f'group.{kind}{key}': value for kind in ('consumer.', 'consumer.min.', 'share.', 'share.min.')
                     for key, value in (('heartbeat.interval.ms', 1000), ('session.timeout.ms', 10_000))}}
-CONTROLLER_SETTINGS = dict([NO_PERIODIC_ELECTION.split('=')])
+CONTROLLER_SETTINGS = dict([NO_PERIODIC_ELECTION.split('=')]) | {'metadata.log.max.snapshot.interval.ms': 30_000}
 PERMANENT_NOTICES = ('members_not_verified',)  # the listeners are plaintext
 COMMAND_SECONDS = HANG_SECONDS - 10
 POLL_SECONDS = 0.3
@@ -38,6 +39,8 @@ class Site(Cluster):
         super().__init__(suite, name, 3, 3, shared | NODE_SETTINGS | {'mirror.links.dir': self.links},
                          shared | CONTROLLER_SETTINGS)
         self.links.mkdir()
+        for server in self.servers:
+            server.settings['http.port'] = free_port()
         self.machines = []
         for number, servers in enumerate(zip(self.controller_servers, self.nodes, strict=True), 1):
             self.machines.append(Machine(suite.memory, f'{name}-{number}', *servers))
@@ -95,6 +98,9 @@ class Site(Cluster):
         """Healthy, and without a notice."""
         self.await_healthy(accepts=lambda output: all(
             problem['name'] in PERMANENT_NOTICES for problem in json.loads(output)['problems']))
+
+    def prefer_leaders(self):
+        self.run_until_done('leader', 'prefer')  # fails while a stall of the machine keeps a replica out of the ISR
 
     def topics(self):
         return {topic['name'] for topic in self.json('topic', 'ls')['topics'] if not topic['internal']}

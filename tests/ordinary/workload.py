@@ -83,8 +83,8 @@ class Workload:
             expected = {name: list(records) for name, records in self.ledger.records.items()}
         ends = [[*name, records[-1].offset + 1] for name, records in expected.items()]
         read = collections.defaultdict(list)
-        for line in command([*self.program, 'read', site.bootstrap, json.dumps(ends)], HANG_SECONDS).splitlines():
-            topic, number, *record = json.loads(line)
+        output = command([*self.program, 'read', site.bootstrap, json.dumps(ends)], HANG_SECONDS)
+        for topic, number, *record in json.loads(output):
             read[topic, number].append(Record(*record))
         with self.lock:
             found = [text for name in expected for text in self.ledger.differences(name, expected[name], read[name])]
