@@ -9,6 +9,7 @@
 #define S3_KEY "remote.storage.s3."
 
 static const char *const store_checksums[] = {"crc32c", "md5", NULL};
+static const char *const store_encryptions[] = {"default", "AES256", "aws:kms", "aws:kms:dsse", NULL};
 
 static const struct config_definition store_rows[] = {
     CONFIG_TEXT(URL_KEY, CONFIG_FLAG_OWN, NULL, NULL,
@@ -33,7 +34,11 @@ static const struct config_definition store_rows[] = {
                 "PEM file with the CA certificates to trust for S3 and STS, instead of the system's."),
     CONFIG_WORD(S3_KEY "checksum", CONFIG_FLAG_OWN | CONFIG_FLAG_ANY_CASE, "crc32c", store_checksums,
                 "The checksum by which S3 verifies uploads. md5 costs more CPU, and is used anyway if the server "
-                "ignores crc32c. Set it if the server refuses crc32c."),
+                "ignores or refuses crc32c."),
+    CONFIG_WORD(S3_KEY "sse", CONFIG_FLAG_OWN, "default", store_encryptions,
+                "The server-side encryption that each upload asks for. With default, the bucket's own applies."),
+    CONFIG_TEXT(S3_KEY "sse.kms.key.id", CONFIG_FLAG_OWN, NULL, NULL,
+                "The id, ARN or alias of the KMS key for aws:kms and aws:kms:dsse. If not set, S3 chooses the key."),
     CONFIG_TEXT(S3_KEY "credentials.file", CONFIG_FLAG_OWN, NULL, NULL,
                 "File with aws_access_key_id, aws_secret_access_key and optionally aws_session_token, as in "
                 "~/.aws/credentials. It is read again every 10 seconds. It takes precedence over the environment."),
@@ -161,6 +166,22 @@ static enum status check_store_url(const struct config *config, struct arena *ar
     return STATUS_OK;
 }
 
+/* The key goes into a header. */
+static enum status check_store_kms_key(const struct config *config, struct config_problem *problem)
+{
+    const char *key = store_config_text(config, S3_KEY "sse.kms.key.id");
+
+    if (key != NULL && !string_starts_with(string_of(config_string(config, S3_KEY "sse")), STRING("aws:kms"))) {
+        return config_invalid(problem, S3_KEY "sse.kms.key.id: it needs " S3_KEY "sse=aws:kms or aws:kms:dsse");
+    }
+    for (; key != NULL && *key != '\0'; key++) {
+        if (*key <= ' ' || *key > '~') {
+            return config_invalid(problem, S3_KEY "sse.kms.key.id: expected printable ASCII without spaces");
+        }
+    }
+    return STATUS_OK;
+}
+
 void store_config_check(struct config *config, struct arena *arena)
 {
     static const char *const endpoints[] = {S3_KEY "endpoint", S3_KEY "sts.endpoint",
@@ -168,6 +189,7 @@ void store_config_check(struct config *config, struct arena *arena)
     struct config_problem problem;
 
     (void)config_passes(config, check_store_url(config, arena, &problem), &problem);
+    (void)config_passes(config, check_store_kms_key(config, &problem), &problem);
     for (size_t i = 0; i < ARRAY_COUNT(endpoints); i++) {
         (void)config_passes(config, check_store_endpoint(config, endpoints[i], &problem), &problem);
     }

@@ -19,6 +19,8 @@
 #define DIGEST_PIECE_BYTES ((size_t)256 << 10)
 #define MD5_SIZE 16
 #define HTTP_PARTIAL_CONTENT 206
+#define HTTP_BAD_REQUEST 400
+#define HTTP_NOT_IMPLEMENTED 501
 /* Of a response whose body means nothing. */
 #define IGNORED_BODY_MAX ((size_t)64 << 10)
 
@@ -29,6 +31,8 @@ struct s3_store {
     struct store_http *http;
     struct s3_key_cache keys;
     _Atomic bool md5; /* uploads carry Content-MD5 instead of a CRC-32C */
+    const char *encryption_header; /* of uploads, like the next; NULL: none */
+    const char *kms_key_header;
 };
 
 /* The state of one operation. */
@@ -132,7 +136,7 @@ static enum status body_digest(struct store_call *call, const struct store_body 
 
 /* A server that ignores the CRC-32C would store bytes that were damaged in transit. One that verifies it repeats it in
  * its response. Otherwise the same object is sent again with an MD5, which every server verifies, and so are all later
- * ones. */
+ * ones. Servers refuse the CRC-32C with many different codes, so only success with the MD5 shows what was refused. */
 static enum status s3_put(struct store *store, struct store_call *call, const char *name, const struct store_body *body)
 {
     struct store_http_request request = {.method = "PUT", .body = body, .size_max = IGNORED_BODY_MAX};
@@ -142,21 +146,29 @@ static enum status s3_put(struct store *store, struct store_call *call, const ch
 
     operation_begin(&operation, store, call);
     request.url = s3_object_url(&operation.arena, &operation.s3->bucket, name);
+    request.headers[2] = operation.s3->encryption_header;
+    request.headers[3] = operation.s3->kms_key_header;
     if (!operation.s3->md5) {
         store_u32(digest, body->crc);
         request.headers[0] = header_in_base64(&operation.arena, "x-amz-checksum-crc32c", bytes_of(digest, 4));
         request.headers[1] = "x-amz-sdk-checksum-algorithm: CRC32C";
         status = operation_send(&operation, request);
-        if (status != STATUS_OK || operation.response.has_crc32c) {
+        const bool refused = status == STATUS_INVALID && (operation.response.status == HTTP_BAD_REQUEST ||
+                                                          operation.response.status == HTTP_NOT_IMPLEMENTED);
+
+        if (status == STATUS_OK ? operation.response.has_crc32c : !refused) {
             return operation_end(&operation, status);
         }
-        operation.s3->md5 = true;
+        call->problem[0] = '\0';
     }
     status = body_digest(call, body, digest);
     if (status == STATUS_OK) {
         request.headers[0] = header_in_base64(&operation.arena, "content-md5", bytes_of(digest, MD5_SIZE));
         request.headers[1] = NULL;
         status = operation_send(&operation, request);
+    }
+    if (status == STATUS_OK) {
+        operation.s3->md5 = true;
     }
     return operation_end(&operation, status);
 }
@@ -353,6 +365,8 @@ static enum status s3_configure(struct s3_store *s3, const struct runtime_store_
     const struct config *config = options->config;
     const char *authorities = store_config_text(config, "remote.storage.s3.ca.file");
     const char *region = s3_region(options);
+    const char *encryption = config_string(config, "remote.storage.s3.sse");
+    const char *kms_key = store_config_text(config, "remote.storage.s3.sse.kms.key.id");
     const char *missing = "libexpat.so.1 cannot be loaded: install libexpat1";
 
     if (!store_config_is_label(string_of(region))) {
@@ -370,6 +384,12 @@ static enum status s3_configure(struct s3_store *s3, const struct runtime_store_
     }
     s3->bucket = s3_bucket_of(config, region, &s3->arena);
     s3->md5 = strcmp(config_string(config, "remote.storage.s3.checksum"), "md5") == 0;
+    if (strcmp(encryption, "default") != 0) {
+        s3->encryption_header = arena_format(&s3->arena, "x-amz-server-side-encryption: %s", encryption).data;
+    }
+    if (kms_key != NULL) {
+        s3->kms_key_header = arena_format(&s3->arena, "x-amz-server-side-encryption-aws-kms-key-id: %s", kms_key).data;
+    }
     s3->store.url =
         arena_format(&s3->arena, "%s at %s", config_string(config, "remote.storage.url"), s3->bucket.endpoint).data;
     return s3_key_source_choose(options, region, s3->http, &s3->arena, source, problem);

@@ -214,6 +214,61 @@ static void every_upload_is_verified(void **state)
     expect_signed(0, "se:cret", "\r\n\r\n123456789");
 }
 
+static void a_refused_crc_is_replaced_by_md5(void **state)
+{
+    static const int refusals[] = {400, 501};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(refusals); i++) {
+        assert_int_equal(open_bucket(NULL, KEYS), STATUS_OK);
+        /* A refusal for another reason does not change the checksum. */
+        script_error(400, "KMS.DisabledException");
+        script_error(400, "KMS.DisabledException");
+        assert_int_equal(store_put_bytes(world.store, &world.call, "a", CONTENTS), STATUS_INVALID);
+        expect_in(world.call.problem, "KMS.DisabledException");
+        script_error(refusals[i], "InvalidArgument");
+        script(200, NULL, NULL);
+        script(200, NULL, NULL);
+        assert_int_equal(store_put_bytes(world.store, &world.call, "a", CONTENTS), STATUS_OK);
+        expect_in(request(1), CHECKED);
+        expect_signed(0, "se:cret", "content-md5: ");
+        assert_int_equal(store_put_bytes(world.store, &world.call, "b", CONTENTS), STATUS_OK);
+        assert_null(strstr(request(0), "checksum"));
+        assert_null(strstr(request(0), "encryption"));
+    }
+}
+
+static enum status open_encrypted(const char *encryption, const char *key)
+{
+    return configure(TEXTS("remote.storage.url=s3://bucket", join(S3 "endpoint=", world.mock.url),
+                           "remote.storage.s3.region=eu-west-1", join(S3 "sse=", encryption),
+                           join(S3 "sse.kms.key.id=", key)),
+                     KEYS);
+}
+
+static void only_uploads_ask_for_encryption(void **state)
+{
+    (void)state;
+    assert_int_equal(open_encrypted("AES256", "alias/logs"), STATUS_INVALID);
+    assert_int_equal(open_encrypted("aws:kms", "two words"), STATUS_INVALID);
+    assert_int_equal(open_encrypted("aws:kms", "alias/logs"), STATUS_OK);
+    script(200, NULL, NULL);
+    script(200, NULL, NULL);
+    assert_int_equal(store_put_bytes(world.store, &world.call, "a", CONTENTS), STATUS_OK);
+    for (int back = 0; back < 2; back++) { /* with either checksum */
+        expect_signed(back, "se:cret", "x-amz-server-side-encryption: aws:kms\r\n");
+        expect_in(request(back), "x-amz-server-side-encryption-aws-kms-key-id: alias/logs\r\n");
+    }
+    script(206, NULL, "345");
+    assert_int_equal(get(2, 3), STATUS_OK);
+    assert_null(strstr(request(0), "encryption"));
+    assert_int_equal(open_encrypted("AES256", ""), STATUS_OK);
+    script(200, CHECKED, NULL);
+    assert_int_equal(store_put_bytes(world.store, &world.call, "a", CONTENTS), STATUS_OK);
+    expect_signed(0, "se:cret", "x-amz-server-side-encryption: AES256\r\n");
+    assert_null(strstr(request(0), "kms"));
+}
+
 static void errors_are_told_apart(void **state)
 {
     static const struct {
@@ -707,6 +762,8 @@ int main(void)
         TEST(requests_are_signed_and_share_a_connection),
         TEST(every_upload_is_verified),
         TEST(errors_are_told_apart),
+        TEST(a_refused_crc_is_replaced_by_md5),
+        TEST(only_uploads_ask_for_encryption),
         TEST(incomplete_responses_give_no_bytes),
         TEST(a_listing_follows_its_tokens),
         TEST(a_malformed_listing_is_not_an_empty_one),
