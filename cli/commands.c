@@ -156,6 +156,7 @@ static const struct option queue_create_options[] = {
     {"max-backoff", 0, "DURATION", "longest delay before a retry (default 15m)"},
     {"lock", 0, "DURATION", "time that a consumer has for a record before it is delivered again (default 30s)"},
     {"ordered", 0, NULL, "deliver the records of each key one at a time, in order"},
+    {"config", 'c', "KEY=VALUE", "a setting of the topic; remote.* also applies to the dead letters; may be repeated"},
     {"if-not-exists", 0, NULL, "keep the parts that exist, and add those that the queue lacks"},
     DRY_OPTION,
     NO_OPTION,
@@ -898,6 +899,8 @@ const struct command command_table[] = {
      "Run this after upgrading all controllers and nodes. Afterwards, servers of the previous release can\n"
      "no longer join the cluster.",
      upgrade_options, upgrade_examples, upgrade_command},
+    {"store backup", "", 0, 0, "Back up the metadata, group offsets and topics to the store now, and wait for it",
+     "The exit code is 1 if the backup makes no progress for --timeout.", NULL, NULL, store_backup_command},
     {"store claim", "", 0, 0, "Make a restored or copied cluster the owner of its folder in the store",
      "It is refused while the owner runs, which takes up to 30 seconds to tell. After a grace period of\n"
      "log.remote.undelete.ms, the cluster deletes all that it does not need there: never run this in a drill.",

@@ -76,6 +76,7 @@ static void tier_ask_nodes(struct session *session, struct tier_query query, str
         }
         reports[i] = tier_report_of(&status->calls[i]);
     }
+    status->reports = reports;
     reports[count] = status->first;
     if (!tier_view_build(reports, count + 1, &status->arena, &status->view)) {
         status->view.figures = TIER_FIGURES_UNKNOWN;
@@ -102,6 +103,17 @@ void tier_status_fetch(struct server *node, struct string *topics, int32_t count
 {
     tier_status_start(node, topics, count, status);
     tier_status_await(node->session, status);
+}
+
+void tier_status_ask_all(struct session *session, struct tier_query query, struct tier_status *status)
+{
+    struct server *node = session_find_node(session);
+
+    arena_init(&status->arena, TIER_STATUS_BYTES_MAX);
+    status->first = node != NULL ? tier_status_ask(node, query, TIER_STATUS_WAIT_MS, &status->reply) : NULL;
+    if (status->first != NULL) {
+        tier_ask_nodes(session, query, status);
+    }
 }
 
 void tier_status_deinit(struct tier_status *status)

@@ -10,13 +10,14 @@
 struct tier_status {
     const struct tier_report *first; /* of the node that was asked first; NULL: it does not know tiered storage */
     struct tier_view view;
+    const struct tier_report **reports; /* of the nodes that are not fenced; NULL for one that has not responded */
+    size_t call_count;                  /* their number */
     /* Private. */
     struct arena arena;
     struct tier_query query;
     struct describe_cluster_request request;
     struct reply reply;
     struct kafka_call *calls;
-    size_t call_count;
     size_t pending;
     bool done;
 };
@@ -31,6 +32,8 @@ void tier_status_fetch(struct server *node, struct string *topics, int32_t count
 /* The two halves of tier_status_fetch. Only the second waits, and it may be left out. */
 void tier_status_start(struct server *node, struct string *topics, int32_t count, struct tier_status *status);
 void tier_status_await(struct session *session, struct tier_status *status);
+/* Fills an empty `status` with every node's report on a query that names no topics. */
+void tier_status_ask_all(struct session *session, struct tier_query query, struct tier_status *status);
 void tier_status_deinit(struct tier_status *status);
 
 /* Appends "1.2 GiB remote, 80 MiB local, 3 MiB not uploaded (oldest 12 s)". */

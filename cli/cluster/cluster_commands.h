@@ -27,6 +27,7 @@ int move_apply_command(struct cli *cli);
 int move_status_command(struct cli *cli);
 int move_cancel_command(struct cli *cli);
 int store_claim_command(struct cli *cli);
+int store_backup_command(struct cli *cli);
 int store_repair_command(struct cli *cli);
 int upgrade_command(struct cli *cli);
 int disk_command(struct cli *cli);

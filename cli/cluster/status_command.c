@@ -433,7 +433,7 @@ static bool look_at_mirrors(struct session *session, struct mirror_status_call *
     return answered;
 }
 
-/* Only a notice: clients are served while the store is down, and its repair may need a rolling restart. */
+/* Only a notice, which names a partition: the nodes themselves report uploads that are overdue. */
 static void look_at_tiering(struct server *server, struct health *health)
 {
     const struct tier_view *view = &health->tiering.view;

@@ -1,5 +1,5 @@
-/* millrace store claim and store repair (common/tier/ownership.h). The controller records the request and carries it
- * out, then each leader repairs its partitions. The nodes' reports show both. */
+/* millrace store claim, repair (common/tier/ownership.h) and backup. The controller records the request and carries it
+ * out, then each leader does its part. The nodes' reports show both. */
 #include "cli/client/confirm.h"
 #include "cli/client/tier_status.h"
 #include "cli/cluster/cluster_commands.h"
@@ -68,7 +68,7 @@ static bool store_send(struct store_run *run)
     struct reply reply;
     bool accepted = false;
 
-    if (run->offset == 0) {
+    if (run->offset == 0 && run->operation != TIER_BACKUP) {
         store_print_earlier_losses(run);
     }
     tier_change_request(&request, &change);
@@ -322,4 +322,96 @@ int store_repair_command(struct cli *cli)
         store_withdraw_consent(&run);
     }
     return repaired ? EXIT_DONE : EXIT_FAILED;
+}
+
+/* --- store backup --- */
+
+/* The totals of all nodes, in the form of one report. It borrows from `status`. */
+static struct tier_report backup_totals(const struct tier_status *status)
+{
+    struct tier_report total = {.offset = -1};
+
+    for (size_t i = 0; i < status->call_count; i++) {
+        const struct tier_report *report = status->reports[i];
+
+        if (report == NULL) {
+            continue;
+        }
+        if (report->offset > total.offset) {
+            total.offset = report->offset;
+            total.backup_offset = report->backup_offset;
+            total.backup_partitions = report->backup_partitions;
+            total.uncovered_topics = report->uncovered_topics;
+        }
+        total.backup_stored += report->backup_stored;
+        total.backup_pending += report->backup_pending;
+        total.backup_working |= report->backup_working;
+        total.obstacle = total.obstacle.data != NULL ? total.obstacle : report->obstacle;
+    }
+    return total;
+}
+
+static void backup_print_result(const struct store_run *run, const struct tier_report *total, bool complete)
+{
+    const bool has_metadata = total->backup_offset >= run->offset;
+
+    if (run->cli->json) {
+        struct json_writer *json = cli_json_begin(run->cli);
+
+        json_member_bool(json, "complete", complete);
+        json_member_bool(json, "metadata_stored", has_metadata);
+        json_member_number(json, "partitions", total->backup_partitions);
+        json_member_number(json, "partitions_stored", total->backup_stored);
+        json_member_number(json, "topics_not_covered", total->uncovered_topics);
+        cli_json_end(run->cli);
+    } else if (complete) {
+        cli_note("the metadata and %" PRId32 " partition%s are backed up", total->backup_stored,
+                 total->backup_stored == 1 ? "" : "s");
+    }
+    if (total->uncovered_topics > 0) {
+        cli_note("warning: %" PRId32 " topic%s neither remote.backup.enable nor remote.storage.enable, and would be "
+                 "restored empty", total->uncovered_topics, total->uncovered_topics == 1 ? " has" : "s have");
+    }
+    if (!complete) {
+        cli_error("the backup is incomplete: %" PRId32 " of %" PRId32 " partitions are stored, %s the metadata",
+                  total->backup_stored, total->backup_partitions, has_metadata ? "and" : "but not");
+        if (total->obstacle.data != NULL) {
+            cli_line("", total->obstacle);
+        }
+        cli_hint("the servers go on trying; see what holds them up: millrace doctor");
+    }
+}
+
+int store_backup_command(struct cli *cli)
+{
+    struct store_run run = {.cli = cli, .node = cli_node(cli), .operation = TIER_BACKUP, .what = "make a backup"};
+    uint64_t end_ns = 0;
+    int32_t stored = -1;
+
+    if (run.node == NULL || !store_send(&run)) {
+        return EXIT_FAILED;
+    }
+    for (;;) {
+        struct tier_status status = {0};
+
+        session_sleep(cli->session, STORE_POLL_MS);
+        tier_status_ask_all(cli->session, (struct tier_query){.backup = run.offset}, &status);
+        const struct tier_report total = backup_totals(&status);
+        const bool complete = total.backup_offset >= run.offset && total.backup_pending == 0 &&
+                              total.backup_stored == total.backup_partitions;
+
+        if (total.backup_working || total.backup_stored > stored) {
+            stored = total.backup_stored;
+            end_ns = env_now_ns(cli->session->env) + ((uint64_t)cli->timeout_ms * NS_PER_MS);
+        }
+        const bool ends = complete || session_is_past(cli->session, end_ns);
+
+        if (ends) {
+            backup_print_result(&run, &total, complete);
+        }
+        tier_status_deinit(&status);
+        if (ends) {
+            return complete ? EXIT_DONE : EXIT_FAILED;
+        }
+    }
 }

@@ -22,6 +22,7 @@ struct doctor {
     struct session *session;
     struct findings findings;
     struct inventory inventory;
+    bool has_store; /* a node has settings for one */
 };
 
 /* A TLS listener just closes a plain connection. This attempt has no credentials, and ends with the handshake unless
@@ -117,16 +118,26 @@ static void check_disks(struct doctor *doctor, struct server *server)
     reply_deinit(&reply);
 }
 
+static bool node_has_store(struct doctor *doctor, struct server *node)
+{
+    struct reply reply;
+    const struct tier_report *report =
+        tier_status_ask(node, (struct tier_query){.probe = false}, doctor->cli->timeout_ms, &reply);
+    const bool configured = report != NULL && report->configured;
+
+    reply_deinit(&reply);
+    doctor->has_store |= configured;
+    return configured;
+}
+
 /* Asks for the probe only where there is a store, because a denial would be logged. */
 static void check_store(struct doctor *doctor, struct server *server)
 {
     const uint32_t timeout_ms = doctor->cli->timeout_ms;
+    const struct tier_report *report;
     struct reply reply;
-    const struct tier_report *report = tier_status_ask(server, (struct tier_query){.probe = false}, timeout_ms, &reply);
-    const bool configured = report != NULL && report->configured;
 
-    reply_deinit(&reply);
-    if (!configured) {
+    if (server_is_controller(server) ? !doctor->has_store : !node_has_store(doctor, server)) {
         return;
     }
     report = tier_status_ask(server, (struct tier_query){.probe = true}, timeout_ms + TIER_PROBE_MS, &reply);
@@ -137,6 +148,8 @@ static void check_store(struct doctor *doctor, struct server *server)
     } else if (body != NULL && body->error_code == ERROR_CLUSTER_AUTHORIZATION_FAILED) {
         findings_add(&doctor->findings, SEVERITY_UNCHECKED, "store", NULL,
                      "its object store is tried only with Alter on the cluster");
+    } else if (body != NULL && body->error_code == ERROR_NONE) {
+        findings_add(&doctor->findings, SEVERITY_UNCHECKED, "store", NULL, "its release cannot try the object store");
     } else {
         findings_add(&doctor->findings, SEVERITY_ERROR, "store", "check whether the store or its file system hangs",
                      "the test of its object store has not ended: %s",
@@ -206,6 +219,8 @@ static void check_state(struct doctor *doctor, struct member *member)
         } else if (member->role == CLUSTER_NODES) {
             judge_integrity(findings, body);
             check_disks(doctor, member->server);
+            check_store(doctor, member->server);
+        } else {
             check_store(doctor, member->server);
         }
     }
@@ -479,16 +494,21 @@ int doctor_command(struct cli *cli)
     findings_init(&doctor.findings);
     check_role(&doctor, &cli->nodes, CLUSTER_NODES);
     const size_t node_count = doctor.inventory.count;
+    const bool controllers_given = has_controllers(&doctor);
 
-    if (has_controllers(&doctor) ||
-        (production && node_count > 0 && session_ask_for_controllers(doctor.session) != NULL)) {
+    if (controllers_given ||
+        ((production || doctor.has_store) && node_count > 0 && session_ask_for_controllers(doctor.session) != NULL)) {
         check_role(&doctor, &cli->controllers, CLUSTER_CONTROLLERS);
+    } else if (doctor.has_store && !production) {
+        doctor.findings.subject = "controllers";
+        findings_add(&doctor.findings, SEVERITY_UNCHECKED, "store", "run this where they can be reached",
+                     "none responds, so their access to the object store was not tried");
     }
     struct server *node = responsive_node(&doctor);
 
     if (node != NULL && check_mirrors(&doctor, node)) {
         check_uploads(&doctor, node);
-        if (production || doctor.inventory.count == node_count) {
+        if (production || !controllers_given || doctor.inventory.count == node_count) {
             check_quorum(&doctor, node);
         }
     } else if (production) {

@@ -138,7 +138,7 @@ static const struct rule {
     [METADATA_BACKUP] = {"backup", "no recent backup of the metadata is confirmed", backup_advice},
     [OFFSETS_BACKUP] = {"backup", "no recent backup is confirmed for some group offsets or queues", backup_advice},
     [TOPIC_UNCOVERED] = {"topic_backup", "new records are not backed up",
-                         "millrace config set topic TOPIC remote.backup.enable=true; for a tiered topic, unset "
+                         "millrace config set cluster log.remote.backup.enable=true; for a tiered topic, unset "
                          "remote.log.copy.disable and remote.copy.lag.ms"},
     [TOPIC_COPIES] = {"topic_backup", "no recent copy is confirmed for some partitions with remote.backup.enable",
                       backup_advice},

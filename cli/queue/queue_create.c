@@ -1,6 +1,7 @@
 /* millrace queue create. With --if-not-exists it adds whatever a queue lacks: after a command that failed halfway,
  * after a worker has created the bare share group by joining it, or after one of the topics was deleted. */
 #include "cli/client/cluster.h"
+#include "cli/client/config_options.h"
 #include "cli/client/offsets.h"
 #include "cli/group/group_list.h"
 #include "cli/queue/queue.h"
@@ -34,6 +35,8 @@ struct creation {
     int64_t replicas;
     struct incremental_alter_configs_request_resources_configs configs[CONFIGS_MAX];
     int32_t config_count;
+    struct create_topics_request_topics_configs *given; /* by --config */
+    int32_t given_count;
     bool group_exists;
     bool group_is_share;
     /* What is to be done, besides setting `configs`. */
@@ -64,6 +67,21 @@ static bool add_duration(struct creation *creation, const char *option, const ch
     return true;
 }
 
+/* False after an error line. */
+static bool take_topic_configs(struct creation *creation)
+{
+    if (!config_options_take(creation->cli, &creation->given, &creation->given_count)) {
+        return false;
+    }
+    for (int32_t i = 0; i < creation->given_count; i++) {
+        if (string_is(creation->given[i].name, DELIVERY_HEADERS_KEY) && !string_is(creation->given[i].value, "true")) {
+            cli_error("--config: a queue needs " DELIVERY_HEADERS_KEY "=true");
+            return false;
+        }
+    }
+    return true;
+}
+
 static bool take_options(struct creation *creation)
 {
     const struct cli *cli = creation->cli;
@@ -79,7 +97,7 @@ static bool take_options(struct creation *creation)
         !cli_option_integer(cli, "attempts", 2, INT16_MAX, 0, &attempts) ||
         !add_duration(creation, "backoff", "share.retry.backoff.ms", "1s") ||
         !add_duration(creation, "max-backoff", "share.retry.backoff.max.ms", NULL) ||
-        !add_duration(creation, "lock", "share.record.lock.duration.ms", NULL)) {
+        !add_duration(creation, "lock", "share.record.lock.duration.ms", NULL) || !take_topic_configs(creation)) {
         return false;
     }
     if (attempts > 0) {
@@ -174,6 +192,26 @@ static bool adopt_topic(struct server *server, const struct create_topics_reques
     return configs_alter(server, "configure the existing topic", &resource, validate_only);
 }
 
+/* Dead letters are backed up like the queue, but must not get its retention or its limits. */
+static void add_given_configs(struct creation *creation, struct create_topics_request_topics *topic, bool dead)
+{
+    struct create_topics_request_topics_configs *configs =
+        arena_need(&creation->arena, (size_t)topic->configs_count + (size_t)creation->given_count, sizeof(*configs));
+
+    topic->configs = memcpy(configs, topic->configs, (size_t)topic->configs_count * sizeof(*configs));
+    for (int32_t i = 0; i < creation->given_count; i++) {
+        int32_t slot = 0;
+
+        while (slot < topic->configs_count && !string_equal(configs[slot].name, creation->given[i].name)) {
+            slot++;
+        }
+        if (!dead || string_starts_with(creation->given[i].name, STRING("remote."))) {
+            configs[slot] = creation->given[i];
+            topic->configs_count += slot == topic->configs_count ? 1 : 0;
+        }
+    }
+}
+
 static bool create_topics(struct creation *creation, bool validate_only)
 {
     /* With a cleanup.policy of its own, the topic's retention holds whatever the cluster's default becomes. */
@@ -201,6 +239,7 @@ static bool create_topics(struct creation *creation, bool validate_only)
         if (!creation->topic_needed[i]) {
             continue;
         }
+        add_given_configs(creation, &topics[i], i == DEAD_TOPIC);
         topics[i].name = string_of(creation->topics[i]);
         topics[i].num_partitions = (int32_t)creation->partitions;
         topics[i].replication_factor = (int16_t)creation->replicas;
@@ -210,6 +249,9 @@ static bool create_topics(struct creation *creation, bool validate_only)
         done = body != NULL && body->topics_count == 1;
         if (done && body->topics->error_code == ERROR_TOPIC_ALREADY_EXISTS && creation->keep) {
             done = adopt_topic(server, &topics[i], validate_only);
+            if (validate_only && creation->given_count > 0) {
+                cli_note("warning: topic %s exists, so --config does not apply to it", creation->topics[i]);
+            }
         } else if (done && body->topics->error_code == ERROR_TOPIC_ALREADY_EXISTS) {
             cli_error("cannot create the queue: topic %s already exists", creation->topics[i]);
             cli_hint("add --if-not-exists to make it part of the queue, with the records that it has");
@@ -422,6 +464,7 @@ int queue_create_command(struct cli *cli)
     arena_init(&creation.arena, SIZE_MAX / 2);
     const int code = !take_options(&creation) ? EXIT_USAGE : create(&creation) ? EXIT_DONE : EXIT_FAILED;
 
+    memory_free(creation.given);
     arena_deinit(&creation.arena);
     return code;
 }

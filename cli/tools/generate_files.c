@@ -236,6 +236,8 @@ static const struct rule rules[] = {
     {"MillraceStoreDamaged", "increase(millrace_tier_damaged_reads_total[15m]) > 0", "0m", "critical",
      "{{ $labels.instance }} has found a missing or damaged object in the store",
      "the log event remote_object_damaged names it; run: millrace store repair"},
+    {"MillraceStoreBackupOverdue", "millrace_store_backup_overdue > 0", "1m", "critical",
+     "{{ $labels.instance }} finds that backups to the store have stopped", STORE_REMEDY},
     {"MillraceStoreBackupStale", "millrace_store_backup_age_seconds > 1800 or millrace_store_copy_age_seconds > 10800",
      "1m", "warning", "a backup by {{ $labels.instance }} to the store is {{ $value | humanizeDuration }} old",
      STORE_REMEDY},

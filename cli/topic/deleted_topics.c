@@ -362,37 +362,70 @@ static int16_t purge_deleted(struct server *server, const struct tier_tombstone 
     return error;
 }
 
-/* A purge is recorded at once, but its user must not believe that the records are gone while deletions wait. */
-static void warn_of_waiting_purge(struct server *server)
+/* The report of the node that knows most about an erasure; NULL: none has responded. */
+static const struct tier_report *erasure_report(const struct tier_status *status)
 {
-    static const char *const causes[] = {"deletion_paused", "store_deletion_delayed", "old_cluster_kept",
-                                         "store_not_owned", "store_unusable",         "store_differs"};
-    struct reply reply;
-    const struct describe_cluster_response *body = cluster_describe_problems(server, 0, &reply);
+    const struct tier_report *best = status->first;
 
-    if (body == NULL || body->error_code != ERROR_NONE) {
-        cli_note("records stay in the store as long as their topic is listed: millrace topic ls --deleted");
-    }
-    for (size_t i = 0; i < ARRAY_COUNT(causes); i++) {
-        const struct string message = cluster_problem(body, causes[i]);
-
-        if (message.data != NULL) {
-            cli_line("warning: records may stay in the store: ", message);
+    for (size_t i = 0; i < status->call_count; i++) {
+        if (status->reports[i] != NULL && status->reports[i]->erasure > best->erasure) {
+            best = status->reports[i];
         }
     }
-    reply_deinit(&reply);
+    return best;
+}
+
+/* A purge is recorded at once, but its user must not believe that the records are gone before they are. Waits until
+ * *end_ns, which it postpones while a node erases. False after an error line. */
+static bool await_erasure(struct session *session, struct string name, struct uuid topic_id, uint64_t *end_ns)
+{
+    for (;;) {
+        struct tier_status status = {0};
+
+        tier_status_ask_all(session, (struct tier_query){.purged = topic_id}, &status);
+        const struct tier_report *report = erasure_report(&status);
+        const enum tier_erasure state = report != NULL ? (enum tier_erasure)report->erasure : TIER_ERASURE_WAITING;
+        const bool done = state == TIER_ERASURE_DONE || state <= TIER_ERASURE_NEEDLESS;
+
+        if (done || state == TIER_ERASURE_WORKING) {
+            *end_ns = env_now_ns(session->env) + (session->cli->timeout_ms * NS_PER_MS);
+        }
+        const bool failed = !done && (state == TIER_ERASURE_BLOCKED || session_is_past(session, *end_ns));
+
+        if (failed) {
+            cli_error("the records of %.*s are still in the store: %.*s", STRING_ARGS(name),
+                      STRING_ARGS(report != NULL && report->obstacle.data != NULL ? report->obstacle
+                                                                                  : STRING("no node has erased them")));
+            cli_hint("the cluster erases them as soon as it can; see millrace status, and repeat this to wait again");
+        } else if (state == TIER_ERASURE_UNKNOWN) {
+            cli_note("records stay in the store as long as their topic is listed: millrace topic ls --deleted");
+        }
+        tier_status_deinit(&status);
+        if (done || failed) {
+            return done;
+        }
+        session_sleep(session, COPIES_POLL_MS);
+    }
 }
 
 bool deleted_topics_purge(struct server *server, struct delete_topics_response_responses *rows, int32_t count)
 {
     struct reply reply;
     const struct describe_cluster_response *list = ask_deleted(server, &reply);
-    bool purged = false;
+    uint64_t end_ns = env_now_ns(server->session->env) + (server->session->cli->timeout_ms * NS_PER_MS);
+    struct buffer purged = {0}; /* of struct tier_tombstone, with only the name and the id */
+    bool erased = list != NULL;
 
     for (int32_t i = 0; list != NULL && i < count; i++) {
         struct delete_topics_response_responses *row = &rows[i];
         const int16_t first_error = row->error_code;
 
+        /* A node's list may be older than the deletion. A server without a list has no store. */
+        if (first_error == ERROR_NONE && list->deleted_topics_count >= (server_is_controller(server) ? 1 : 0)) {
+            const struct tier_tombstone topic = {.name = row->name, .topic_id = row->topic_id};
+
+            buffer_append(&purged, &topic, sizeof(topic));
+        }
         for (int32_t j = 0; j < list->deleted_topics_count; j++) {
             const struct tier_tombstone *topic = &list->deleted_topics[j];
 
@@ -406,13 +439,16 @@ bool deleted_topics_purge(struct server *server, struct delete_topics_response_r
                        (row->error_code == first_error || row->error_code == ERROR_NONE)) {
                 row->error_code = purge_deleted(server, topic);
                 row->error_message = STRING_NULL;
+                buffer_append(&purged, topic, row->error_code == ERROR_NONE ? sizeof(*topic) : 0);
             }
         }
-        purged |= row->error_code == ERROR_NONE;
     }
-    if (purged) {
-        warn_of_waiting_purge(server);
+    const struct tier_tombstone *topics = (const void *)purged.data;
+
+    for (size_t i = 0; i < purged.size / sizeof(*topics); i++) {
+        erased &= await_erasure(server->session, topics[i].name, topics[i].topic_id, &end_ns);
     }
+    buffer_deinit(&purged);
     reply_deinit(&reply);
-    return list != NULL;
+    return erased;
 }

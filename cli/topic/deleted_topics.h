@@ -6,8 +6,8 @@
 #include "wire/delete_topics.h"
 
 /* Erases the deleted topics that the response did not find under their names, and replaces the errors of those rows
- * with the result. The deleted namesakes of a topic that did exist stay, with a note. Warns if deletions in the store
- * wait. False after an error line. */
+ * with the result. The deleted namesakes of a topic that did exist stay, with a note. Waits until the store has
+ * no records of the others. False after an error line. */
 bool deleted_topics_purge(struct server *server, struct delete_topics_response_responses *rows, int32_t count);
 /* Warns of each named topic that is tiered and has, or may have, records that are not in the store. Call it only if
  * tier_status_fetch may be called. */

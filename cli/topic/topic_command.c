@@ -1,6 +1,7 @@
 /* millrace topic create, delete, grow: changes that the controllers decide. Looking at topics is topic_describe.c,
  * trimming trim.c, settings config_command.c. */
 #include "cli/client/cluster.h"
+#include "cli/client/config_options.h"
 #include "cli/client/confirm.h"
 #include "cli/client/mirrors.h"
 #include "cli/client/session.h"
@@ -18,35 +19,6 @@
 
 #define REPLICAS_MAX 1000
 #define PARTITIONS_MAX 1000000
-
-/* Splits the --config options; false after an error line. *configs is for memory_free. */
-static bool take_configs(const struct cli *cli, struct create_topics_request_topics_configs **configs, int32_t *count)
-{
-    size_t at = 0;
-
-    *configs = memory_alloc_zero(cli->arguments.option_count + 1, sizeof(**configs));
-    *count = 0;
-    for (const char *pair; (pair = arguments_next(&cli->arguments, "config", &at)) != NULL;) {
-        const char *equals = strchr(pair, '=');
-
-        if (equals == NULL || equals == pair) {
-            cli_error("--config: \"%s\" is not KEY=VALUE", pair);
-            cli_hint("for example --config retention.ms=3600000");
-            return false;
-        }
-        const struct string name = {pair, (size_t)(equals - pair)};
-        int32_t slot = 0;
-
-        /* The last value of a key counts, as the parser has warned; a server would refuse two. */
-        while (slot < *count && !string_equal((*configs)[slot].name, name)) {
-            slot++;
-        }
-        (*configs)[slot].name = name;
-        (*configs)[slot].value = string_of(equals + 1);
-        *count += slot == *count ? 1 : 0;
-    }
-    return true;
-}
 
 static int print_created(struct cli *cli, const struct server *server, const struct create_topics_response *body)
 {
@@ -130,7 +102,7 @@ int topic_create_command(struct cli *cli)
 
     if (!cli_option_integer(cli, "partitions", 1, PARTITIONS_MAX, -1, &partitions) ||
         !cli_option_integer(cli, "replicas", 1, REPLICAS_MAX, -1, &replicas) ||
-        !take_configs(cli, &configs, &config_count)) {
+        !config_options_take(cli, &configs, &config_count)) {
         memory_free(configs);
         return EXIT_USAGE;
     }

@@ -103,6 +103,9 @@ static const struct config_definition topic_rows[] = {
     CONFIG_BOOLEAN("log.deletion.paused", DYNAMIC | OWN, "false",
                    "Suspend retention and compaction of all topics, and the expiry of group offsets. A restore of the "
                    "metadata turns this on."),
+    CONFIG_BOOLEAN("log.remote.backup.enable", DYNAMIC | OWN, "false",
+                   "Default of remote.backup.enable for all topics that are not tiered. The value for the whole "
+                   "cluster counts; without one, true in the file of any node or of the active controller."),
     CONFIG_INT32("remote.backup.interval.ms", MS, OWN, "600000", 100, INT32_MAX,
                  "How often the metadata, the group offsets and the state of queues are backed up to the store."),
     CONFIG_INT32("remote.backup.topic.interval.ms", MS, OWN, "3600000", 100, INT32_MAX,

@@ -30,6 +30,8 @@
 #define INTEGRITY_VERSION_MAX 2
 /* Level 1: the owner of the cluster's folder in the store, and what else release 0.4.0 cannot read of the store. */
 #define FEATURE_STORE "millrace.store.version"
+/* The cluster's default for remote.backup.enable, and the records of common/tier/backup_state.h. */
+#define STORE_VERSION_WITH_BACKUP_STATE 2
 
 /* Level 1: share groups (KIP-932). Level 2: their dead-letter queues (KIP-1191). */
 #define FEATURE_SHARE_GROUPS "share.version"

@@ -17,6 +17,7 @@
 #define KEY_STORE_ID STRING("store.id")
 #define KEY_OWNERSHIP STRING("ownership")
 #define KEY_ADDRESSES STRING("owner.addresses")
+#define KEY_BACKUP STRING("backup")
 #define KEY_USED STRING(CONFIG_TIER_TOPIC_KEY)
 #define KEY_TOMBSTONE STRING("tombstone")
 #define KEY_POINTER STRING("pointer")
@@ -136,6 +137,18 @@ struct tier_ownership tier_ownership_of(const struct image *image)
     ownership.store_address = (uint32_t)take_number(&value);
     ownership.takeover_ms = take_number(&value);
     return ownership;
+}
+
+struct tier_backup_state tier_backup_state_of(const struct image *image)
+{
+    struct string value = get(image, cluster_resource(), KEY_BACKUP);
+    struct tier_backup_state state;
+
+    state.request_offset = take_number(&value);
+    state.stored_offset = take_number(&value);
+    state.taken_ms = take_number(&value);
+    state.interval_ms = take_number(&value);
+    return state;
 }
 
 int32_t tier_history(const struct image *image)
@@ -375,6 +388,14 @@ void tier_owner_addresses_store(struct record_list *records, const struct image 
     put(records, image, cluster_resource(), KEY_ADDRESSES, addresses);
 }
 
+void tier_backup_state_store(struct record_list *records, const struct image *image,
+                             const struct tier_backup_state *state)
+{
+    put(records, image, cluster_resource(), KEY_BACKUP,
+        arena_format(records->arena, "%" PRId64 " %" PRId64 " %" PRId64 " %" PRId64, state->request_offset,
+                     state->stored_offset, state->taken_ms, state->interval_ms));
+}
+
 void tier_used_store(struct record_list *records, const struct image *image, struct uuid topic_id)
 {
     put(records, image, topic_resource(CONFIG_TIER_TOPIC, topic_id), KEY_USED, STRING("1"));
@@ -478,4 +499,5 @@ void tier_forget_all(struct record_list *records, const struct image *image)
     tier_store_id_store(records, image, UUID_ZERO);
     tier_owner_addresses_store(records, image, STRING_NULL);
     put(records, image, cluster_resource(), KEY_OWNERSHIP, STRING_NULL);
+    put(records, image, cluster_resource(), KEY_BACKUP, STRING_NULL);
 }

@@ -6,6 +6,7 @@
 
 #include "common/metadata/log_starts.h"
 #include "common/metadata/records.h"
+#include "common/tier/backup_state.h"
 #include "common/tier/ownership.h"
 #include "common/tier/tier.h"
 
@@ -16,6 +17,8 @@ void tier_ownership_store(struct record_list *records, const struct image *image
 /* The controllers' last known addresses, each between two spaces. Null: none are recorded. */
 struct string tier_owner_addresses(const struct image *image);
 void tier_owner_addresses_store(struct record_list *records, const struct image *image, struct string addresses);
+void tier_backup_state_store(struct record_list *records, const struct image *image,
+                             const struct tier_backup_state *state);
 
 /* For tier_was_used. A topic needs this before anything else is stored under its id. */
 void tier_used_store(struct record_list *records, const struct image *image, struct uuid topic_id);

@@ -3,6 +3,7 @@
 
 #include "common/metadata/acls.h"
 #include "common/metadata/features.h"
+#include "common/metadata/topic_name.h"
 #include "common/wire/error.h"
 
 #include "wire/incremental_alter_configs.h"
@@ -21,7 +22,20 @@ bool tier_is_enabled(const struct image *image, struct string topic)
 
 bool tier_backup_is_enabled(const struct image *image, struct string topic)
 {
-    return string_is(image_config(image, CONFIG_TOPIC, topic, STRING("remote.backup.enable")), "true");
+    return string_is(image_config(image, CONFIG_TOPIC, topic, STRING("remote.backup.enable")), "true") ||
+           (tier_backup_is_default(image) && tier_follows_backup_default(image, topic));
+}
+
+bool tier_backup_is_default(const struct image *image)
+{
+    /* The cluster's REPORTED_BACKUP in common/config/cluster/reported_settings.h, which is not below this folder. */
+    return image_config(image, CONFIG_BROKER, STRING("reported"), STRING("log.remote.backup.enable")).data != NULL;
+}
+
+bool tier_follows_backup_default(const struct image *image, struct string topic)
+{
+    return !topic_name_internal(topic) && !tier_is_enabled(image, topic) &&
+           image_config(image, CONFIG_TOPIC, topic, STRING("remote.backup.enable")).data == NULL;
 }
 
 bool tier_has_copies(const struct image *image, const struct topic_image *topic)
@@ -179,7 +193,7 @@ int32_t tier_tombstones_list(const struct image *image, const struct acl_view *r
 const char *tier_operation_name(int8_t operation)
 {
     static const char *const names[TIER_OPERATION_COUNT] = {
-        "unknown", "undelete", "purge", "erase", "erased", "claim", "force_claim", "repair", "force_repair"};
+        "unknown", "undelete", "purge", "erase", "erased", "claim", "force_claim", "repair", "force_repair", "backup"};
 
     return names[operation > 0 && operation < TIER_OPERATION_COUNT ? operation : 0];
 }

@@ -44,9 +44,13 @@ bool tier_store_is_needed(const struct image *image);
 
 /* --- topics --- */
 
-/* Whether the topic has remote.storage.enable, or remote.backup.enable. Never both. One look-up each. */
+/* Whether the topic has remote.storage.enable, or remote.backup.enable of its own or by default. Never both. */
 bool tier_is_enabled(const struct image *image, struct string topic);
 bool tier_backup_is_enabled(const struct image *image, struct string topic);
+/* Whether log.remote.backup.enable is in effect (controller/state/tier/backup_default.h). */
+bool tier_backup_is_default(const struct image *image);
+/* Whether that default decides for the topic: it is neither internal nor tiered, and has no value of its own. */
+bool tier_follows_backup_default(const struct image *image, struct string topic);
 /* Whether the topic, which may be deleted, has ever had either setting, so that the store may hold objects of it. */
 bool tier_was_used(const struct image *image, struct uuid topic_id);
 /* Whether one of the topic's pointers names a manifest. */
@@ -115,6 +119,18 @@ bool tier_tombstone_find(const struct image *image, struct uuid topic_id, struct
 /* The node that is to send TIER_ERASE when the tombstone has expired by its own clock, to delete the objects once
  * `erasing` is in its image, and to send TIER_ERASED. -1: all nodes are fenced. Two nodes at once do no harm. */
 int32_t tier_eraser(const struct image *image, struct uuid topic_id);
+
+/* How far a node has erased a purged topic. The values are sent. The highest one of all nodes counts. */
+enum tier_erasure {
+    TIER_ERASURE_UNKNOWN, /* the node's release does not report it */
+    TIER_ERASURE_NEEDLESS, /* according to the node's metadata, the store has nothing of the topic */
+    TIER_ERASURE_WAITING,
+    TIER_ERASURE_WORKING,
+    TIER_ERASURE_FAILING,
+    TIER_ERASURE_BLOCKED, /* until an operator acts, or a grace period ends */
+    TIER_ERASURE_DONE,
+};
+
 /* Whether `rights` has Describe on the cluster or on the name. */
 bool tier_tombstone_is_visible(const struct acl_view *rights, struct string name);
 /* Copies the visible tombstones into `arena`, the newest first. Returns their number. Their `bytes` are -1 unless
@@ -141,6 +157,7 @@ enum tier_operation {
     TIER_FORCE_CLAIM, /* although the owner runs */
     TIER_REPAIR,
     TIER_FORCE_REPAIR, /* gives up what is lost, and accepts an empty store */
+    TIER_BACKUP,       /* all backups and uploads become due (backup_state.h) */
     TIER_OPERATION_COUNT
 };
 

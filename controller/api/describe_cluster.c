@@ -4,6 +4,7 @@
 
 #include "common/mirror/mirror.h"
 #include "common/rpc/server/apis/self_report.h"
+#include "common/rpc/server/apis/store_check.h"
 #include "common/rpc/server/audit/audit.h"
 #include "common/rpc/server/auth/authorizer.h"
 #include "common/tier/tier.h"
@@ -78,6 +79,18 @@ static void report_self(struct rpc_request *request, const struct machine *machi
     rpc_report_self(request, &facts);
 }
 
+static void try_store(struct rpc_request *request, const struct machine *machine)
+{
+    struct describe_cluster_response *response = request->response;
+    struct uuid cluster_id = UUID_ZERO;
+
+    response->tier_report = arena_need(&request->arena, 1, sizeof(*response->tier_report));
+    response->tier_report_count = 1;
+    tier_report_init(response->tier_report);
+    (void)!uuid_parse(string_of(machine->options.cluster_id), &cluster_id);
+    rpc_check_store(request, store_keeper_status(machine->keeper).store, machine->image, cluster_id, false);
+}
+
 void api_describe_cluster(struct rpc_request *request)
 {
     const struct machine *machine = api_machine(request);
@@ -116,5 +129,9 @@ void api_describe_cluster(struct rpc_request *request)
                              response->mirror_report);
     }
     report_self(request, machine);
-    rpc_request_complete(request);
+    if (body->tier_query_count > 0 && body->tier_query->probe) {
+        try_store(request, machine);
+    } else {
+        rpc_request_complete(request);
+    }
 }

@@ -130,7 +130,7 @@ static void check_store(const struct machine *machine, struct problems *problems
     const struct store_keeper_status status = store_keeper_status(machine->keeper);
 
     if (tier_ownership_of(machine->image).role == TIER_GUEST) {
-        problems_add(problems, PROBLEM_NOTICE, "store_not_owned", TIER_GUEST_NOTICE);
+        problems_add(problems, PROBLEM_UNHEALTHY, "store_not_owned", TIER_GUEST_NOTICE);
     }
     if (status.marker_error != NULL) {
         problems_add(problems, PROBLEM_NOTICE, "store_unusable", "the controller cannot use the store: %s",

@@ -9,6 +9,7 @@
 #include "controller/state/access/token_table.h"
 #include "controller/state/access/user_table.h"
 #include "controller/state/nodes/node_settings.h"
+#include "controller/state/tier/backup_default.h"
 #include "controller/state/topics/internal_growth.h"
 
 /* The retry interval after an entry could not be committed, and while the controller cannot make decisions. */
@@ -64,6 +65,7 @@ static void run(void *context)
             trace_info("internal_topics_strengthened", T_UINT("changes", records.count));
         }
     }
+    backup_default_agree(&decision);
     user_table_make_salt_secret(&decision, machine->options.secret);
     remove_expired_tokens(machine, &decision);
     if (records.count > 0) {

@@ -29,7 +29,7 @@ static const struct feature_support supported[] = {
     {FEATURE_TRANSACTIONS, 0, 2},
     {FEATURE_DYNAMIC_QUORUM, 0, 1},
     {FEATURE_INTEGRITY, 0, INTEGRITY_VERSION_MAX},
-    {FEATURE_STORE, 0, 1},
+    {FEATURE_STORE, 0, STORE_VERSION_WITH_BACKUP_STATE},
 };
 
 const struct feature_support *feature_table_supported(size_t *count)

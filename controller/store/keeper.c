@@ -266,6 +266,7 @@ static bool administration_differs(const struct image *before, const struct imag
     bool changed = image_partition_count(before) != image_partition_count(after) ||
                    image_broker_count(before) != image_broker_count(after) ||
                    image_old_cluster_is_gone(before) != image_old_cluster_is_gone(after) ||
+                   tier_backup_is_default(before) != tier_backup_is_default(after) ||
                    image_credential_count(before) != image_credential_count(after) ||
                    image_acls(before) != image_acls(after) || !uuid_equal(tier_store_id(before), tier_store_id(after));
 
@@ -283,6 +284,7 @@ static bool backup_is_due(struct store_keeper *keeper)
         return false;
     }
     if (keeper->saved == NULL || keeper->backup_error[0] != '\0' || now_ns - keeper->saved_ns >= keeper->interval_ns ||
+        tier_backup_state_of(image).request_offset > image_offset(keeper->saved) ||
         tier_ownership_of(keeper->saved).generation != tier_ownership_of(image).generation) {
         return true;
     }
@@ -343,6 +345,16 @@ static void backup_done(struct store_task *task, enum status status)
     }
     keeper->backup.image = NULL;
     keeper_rest(keeper, status);
+}
+
+static void backup_record(struct store_keeper *keeper, const struct decision *decision)
+{
+    struct tier_backup_state state = tier_backup_state_of(decision->image);
+
+    state.stored_offset = image_offset(keeper->saved);
+    state.taken_ms = decision->now_ms - (int64_t)((keeper_now(keeper) - keeper->saved_ns) / NS_PER_MS);
+    state.interval_ms = (int64_t)(keeper->interval_ns / NS_PER_MS);
+    tier_backup_state_store(decision->records, decision->image, &state);
 }
 
 static void backup_start(struct store_keeper *keeper)
@@ -448,6 +460,9 @@ static void keeper_tick(void *context)
     }
     if (marker_is_wanted(keeper, machine_newest(machine))) {
         marker_write(keeper);
+    } else if (keeper->saved != NULL && tier_has_backup_state(machine_newest(machine)) &&
+               tier_backup_state_of(machine->image).stored_offset < image_offset(keeper->saved)) {
+        keeper_decide(keeper, backup_record);
     } else if (verified && lookup_is_due(keeper)) {
         keeper->lookup = (struct copy_lookup){.image = image_ref(machine->image),
                                               .cluster_id = keeper->cluster_id,
@@ -522,6 +537,7 @@ struct store_keeper_status store_keeper_status(const struct store_keeper *keeper
     const bool active = keeper->machine->active;
 
     return (struct store_keeper_status){
+        .store = keeper->store,
         .backup_age_ms = active ? (int64_t)((keeper_now(keeper) - keeper->saved_ns) / NS_PER_MS) : -1,
         .backed_up = active && keeper->saved != NULL,
         .backup_failures = keeper->backup_failures,

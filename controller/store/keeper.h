@@ -13,6 +13,7 @@ struct store_keeper;
 
 /* The texts are borrowed for the turn. */
 struct store_keeper_status {
+    struct store *store; /* NULL: the controller has none */
     /* Since the last backup began, or since this controller became active if it has made none; -1: it is not active. */
     int64_t backup_age_ms;
     bool backed_up; /* it is active, and has made one */

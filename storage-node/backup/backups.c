@@ -60,6 +60,7 @@ void backups_on_image(struct shard *shard)
         }
     }
     buffer_deinit(&deferred);
+    backups_watch_metadata(backups);
     copy_schedule_begin(&backups->schedules[0]);
     copy_schedule_begin(&backups->schedules[1]);
 }

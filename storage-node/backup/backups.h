@@ -7,6 +7,7 @@
 #define BACKUP_BACKUPS_H
 
 #include "storage-node/server/shard/shard.h"
+#include "storage-node/tier/report.h"
 
 /* The hooks of node/components.h. `report_end` tells the controllers where the log of a leaderless partition ends, and
  * begins by asking backups_withhold_end. Without a store the component has no timer and starts no work. */
@@ -25,12 +26,20 @@ struct backups_status {
      * led it; -1: it leads none that is copied. */
     int64_t copy_age_ms;
     uint64_t unconfirmed; /* of those partitions: not copied since the shard has led them, or the last copy failed */
+    bool overdue;         /* the copy of one of them is */
     uint64_t failures;    /* of copies and downloads, since the process started */
     uint64_t downloading; /* partitions, including those that wait */
     const char *error;    /* of a copy or download that has not succeeded since; NULL: none. Borrowed for the turn */
 };
 
 struct backups_status backups_status(const struct backups *backups);
+/* For an online partition that is copied or tiered, and the request for a backup at this offset. */
+struct backup_progress backups_progress(const struct backups *backups, const struct partition *partition,
+                                        int64_t request);
+/* Whether the cluster is a guest, or the backup of the metadata or a copy by this shard is overdue. */
+bool backups_have_stopped(const struct backups *backups);
+/* Adds the problem backup_overdue if a backup or an upload is, unless another shard has added it. */
+void backups_find_problems(const struct backups *backups, struct problems *problems);
 /* On any thread: whether the last copy of a partition has failed. */
 bool backups_are_failing(const struct backups *backups);
 /* On any thread: how many of the partitions that the shard leads it has copied, as of its last pass over the internal

@@ -1,5 +1,5 @@
 /* What the files of this folder share: backups.c is the component, copy_schedule.c decides when a partition is copied,
- * copy_upload.c makes one copy, and copy_download.c restores partitions. */
+ * copy_upload.c makes one copy, copy_download.c restores partitions, and backup_report.c reports what is late. */
 #ifndef BACKUP_BACKUPS_PRIVATE_H
 #define BACKUP_BACKUPS_PRIVATE_H
 
@@ -7,6 +7,7 @@
 #include "common/metadata/topic_partition.h"
 #include "common/store/manifest.h"
 #include "common/store/task.h"
+#include "common/tier/backup_state.h"
 #include "common/tier/copies.h"
 #include "storage-node/backup/backups.h"
 #include "storage-node/replica/partition_read.h"
@@ -64,6 +65,7 @@ struct copy_schedule {
     size_t topic_at;
     int32_t partition_at;
     uint64_t pass;
+    int64_t request; /* the offset of the last request for a backup that `image` has or had */
     struct copy_target *current; /* of `upload` */
     struct copy_upload upload;
     _Atomic uint32_t failing; /* targets */
@@ -73,12 +75,14 @@ struct copy_schedule {
 };
 
 void copy_schedule_init(struct copy_schedule *schedule, struct backups *backups, bool internal);
-/* Starts the timer, on the loop, if the node has a store and nothing runs yet. */
+/* Starts the timer, on the loop, if the node has a store and no pass runs. */
 void copy_schedule_begin(struct copy_schedule *schedule);
 void copy_schedule_stop(struct copy_schedule *schedule);
 void copy_schedule_deinit(struct copy_schedule *schedule);
-/* Includes the schedule's partitions in `copy_age_ms` and `unconfirmed`. */
+/* Includes the schedule's partitions in `copy_age_ms`, `unconfirmed` and `overdue`. */
 void copy_schedule_measure(const struct copy_schedule *schedule, struct backups_status *status);
+struct backup_progress copy_schedule_progress(const struct copy_schedule *schedule, const struct partition *partition,
+                                              int64_t request);
 
 struct copy_downloads {
     struct map all;      /* of struct copy_download */
@@ -101,6 +105,16 @@ struct backups {
     struct copy_downloads downloads;
     uint64_t failures;
     bool stopping;
+
+    struct metadata_watch {
+        bool expected;         /* the shard's image is one in which backups are made */
+        bool inherited;        /* the node has seen no new backup since that began */
+        int64_t stored_offset; /* of the newest backup */
+        uint64_t since_ns;     /* when the node learned of it */
+    } metadata;
 };
+
+/* Call for each image. */
+void backups_watch_metadata(struct backups *backups);
 
 #endif

@@ -10,6 +10,8 @@
 #include "storage-node/tier/tier.h"
 
 #define PASS_PAUSE_MAX_NS (5 * NS_PER_SECOND)
+/* Bounds how long copies stay overdue after the store has been repaired. */
+#define RETRY_MAX_NS (300 * NS_PER_SECOND)
 /* An unchanged log is copied again after so many intervals, which replaces objects that the store has lost. */
 #define COPY_SKIPS_MAX 5
 
@@ -39,6 +41,8 @@ struct copy_target {
     uint64_t begun_ns; /* of the last attempt */
     uint64_t whole_ns; /* the store has everything that was committed then; at first, when the target was found */
     struct copy_extent extent; /* at the last attempt */
+    int64_t request;           /* the schedule's, at the last attempt */
+    int64_t stored_request;    /* likewise at `whole_ns` */
 };
 
 static bool target_has_key(const void *value, const void *key)
@@ -136,10 +140,12 @@ static void schedule_copied(struct copy_upload *upload, enum status status)
         target->skips = 0;
         target->backoff_ns = 0;
         target->whole_ns = target->begun_ns;
+        target->stored_request = target->request;
         target->due_ns = target->begun_ns + schedule->interval_ns;
     } else if (status != STATUS_CLOSED) {
         schedule_note_failure(upload);
-        target->backoff_ns = backoff_next(target->backoff_ns, schedule_pause_ns(schedule), schedule->interval_ns);
+        target->backoff_ns = backoff_next(target->backoff_ns, schedule_pause_ns(schedule),
+                                          schedule->interval_ns < RETRY_MAX_NS ? schedule->interval_ns : RETRY_MAX_NS);
         target->due_ns = env_now_ns(env) + target->backoff_ns;
     }
     if (!schedule->backups->stopping) {
@@ -167,6 +173,9 @@ static bool schedule_visit(struct copy_schedule *schedule, const struct partitio
     const uint64_t now_ns = env_now_ns(shard->env);
 
     ASSERT(!schedule->upload.running && partition->role.leader);
+    if (schedule->request > target->request) {
+        target->due_ns = target->backoff_ns = 0;
+    }
     if (now_ns < target->due_ns || partition->state != PARTITION_ONLINE || !partition_end_is_known(partition) ||
         shard->replicas.unregistered || tier_store(shard) == NULL || (!erase && !tier_may_upload(shard)) ||
         (erase && (target->finished || !copies_may_be_erased(shard->image, target->key.topic_id)))) {
@@ -175,10 +184,12 @@ static bool schedule_visit(struct copy_schedule *schedule, const struct partitio
     const struct copy_extent extent = {partition_log_start_offset(partition->log), partition->high_watermark,
                                        partition_log_size(partition->log)};
 
+    target->request = schedule->request;
     if (target->finished && target->skips < COPY_SKIPS_MAX && extent.start == target->extent.start &&
         extent.end == target->extent.end && extent.bytes == target->extent.bytes) {
         target->skips++;
         target->whole_ns = now_ns;
+        target->stored_request = target->request;
         target->due_ns = now_ns + schedule->interval_ns;
         return false;
     }
@@ -272,6 +283,7 @@ static void schedule_begin_pass(void *context)
     struct copy_schedule *schedule = context;
 
     schedule->image = image_ref(schedule->backups->shard->image);
+    schedule->request = tier_backup_state_of(schedule->image).request_offset;
     schedule->topic_at = 0;
     schedule->partition_at = 0;
     schedule->pass++;
@@ -295,8 +307,12 @@ void copy_schedule_begin(struct copy_schedule *schedule)
 {
     struct shard *shard = schedule->backups->shard;
 
-    if (shard->service->store != NULL && !schedule->backups->stopping && schedule->image == NULL &&
-        !env_timer_active(&schedule->timer)) {
+    if (shard->service->store == NULL || schedule->backups->stopping || schedule->image != NULL) {
+        return;
+    }
+    if (tier_backup_state_of(shard->image).request_offset > schedule->request) {
+        env_timer_start(shard->env, &schedule->timer, 0);
+    } else if (!env_timer_active(&schedule->timer)) {
         env_timer_start(shard->env, &schedule->timer, schedule_pause_ns(schedule));
     }
 }
@@ -327,6 +343,20 @@ void copy_schedule_measure(const struct copy_schedule *schedule, struct backups_
         if (!target->erase) {
             status->copy_age_ms = age_ms > status->copy_age_ms ? age_ms : status->copy_age_ms;
             status->unconfirmed += !target->stored || target->failing;
+            status->overdue |= age_ms > tier_overdue_ms((int64_t)(schedule->interval_ns / NS_PER_MS));
         }
     }
+}
+
+struct backup_progress copy_schedule_progress(const struct copy_schedule *schedule, const struct partition *partition,
+                                              int64_t request)
+{
+    const struct topic_partition key = {partition->topic->id, partition->index};
+    const struct copy_target *target =
+        map_find(&schedule->targets, topic_partition_hash(key.topic_id, key.index), target_has_key, &key);
+
+    return (struct backup_progress){
+        .stored = target != NULL && target->stored && target->stored_request >= request,
+        .working = schedule->upload.running && !schedule->current->failing,
+        .error = target != NULL && target->failing ? schedule->error : NULL};
 }

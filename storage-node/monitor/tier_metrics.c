@@ -6,6 +6,7 @@
 
 void tier_snapshot_take(struct tier_snapshot *snapshot, const struct shard *shard)
 {
+    snapshot->backups_stopped = backups_have_stopped(shard->backups);
     if (shard->service->store == NULL) {
         return;
     }
@@ -23,6 +24,7 @@ void tier_snapshot_take(struct tier_snapshot *snapshot, const struct shard *shar
 
 void tier_snapshot_add(struct tier_snapshot *total, const struct tier_snapshot *loop)
 {
+    total->backups_stopped |= loop->backups_stopped;
     total->usable = total->usable && loop->usable;
     tier_figures_add(&total->led, &loop->led);
     total->uploads.uploaded_objects += loop->uploads.uploaded_objects;
@@ -123,6 +125,11 @@ void tier_metrics_write(const struct tier_snapshot *total, struct exposition *ou
          total->copies_unconfirmed},
     };
 
+    if (total->configured || total->backups_stopped) {
+        exposition_family(out, METRIC_GAUGE, "millrace_store_backup_overdue",
+                          "1 if a backup of the metadata or a whole copy is overdue, or the cluster is a guest.");
+        exposition_count(out, NULL, 0, total->backups_stopped);
+    }
     if (!total->configured) {
         return;
     }

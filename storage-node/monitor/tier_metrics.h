@@ -11,6 +11,7 @@
 
 /* One loop's part of a metrics snapshot. */
 struct tier_snapshot {
+    bool backups_stopped;
     bool configured; /* false: the node has no store, and the rest is zero */
     bool usable;
     struct tier_figures led;

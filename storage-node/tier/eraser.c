@@ -12,8 +12,11 @@
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/cluster/controller_link.h"
+#include "storage-node/tier/report.h"
 #include "storage-node/tier/tier_private.h"
 #include "wire/incremental_alter_configs.h"
+
+#include <stdio.h>
 
 #define ERASER_PAUSE_NS (30 * NS_PER_SECOND)
 #define ERASER_SWEEPS 2
@@ -29,7 +32,7 @@ struct erasure {
     uint64_t due_ns;
     uint32_t sweeps; /* that have left nothing */
     uint32_t failures;
-    bool failed;
+    char problem[STORE_PROBLEM_MAX]; /* of the last sweep that has failed; empty: none has */
     bool busy; /* the task or the call is in flight */
     struct store_task task;
     struct sweep sweep;
@@ -66,10 +69,10 @@ static void eraser_end_step(struct erasure *erasure, uint64_t pause_ns)
 
 static void eraser_note_failure(struct erasure *erasure, const char *problem)
 {
-    if (!erasure->failed) {
+    if (erasure->problem[0] == '\0') {
         trace_warn("topic_erase_failed", T_UUID("topic_id", erasure->topic_id), T_TEXT("why", problem));
     }
-    erasure->failed = true;
+    (void)snprintf(erasure->problem, sizeof(erasure->problem), "%s", problem);
 }
 
 static enum status eraser_work(struct store_task *task)
@@ -154,15 +157,15 @@ static void eraser_begin_step(struct tier_eraser *eraser, struct erasure *erasur
     }
 }
 
-static bool eraser_has(const struct tier_eraser *eraser, struct uuid topic_id)
+static const struct erasure *erasure_of(const struct tier_eraser *eraser, struct uuid topic_id)
 {
     LIST_EACH(link, &eraser->erasures)
     {
         if (uuid_equal(LIST_ENTRY(link, struct erasure, link)->topic_id, topic_id)) {
-            return true;
+            return LIST_ENTRY(link, struct erasure, link);
         }
     }
-    return false;
+    return NULL;
 }
 
 /* Makes `erasures` those of this node's tombstones that have expired or are erasing. */
@@ -200,7 +203,7 @@ static void eraser_follow_image(struct tier_eraser *eraser, int64_t now_ms)
         if (!tombstone.erasing && tombstone.expires_ms > now_ms) {
             eraser->expires_ms = tombstone.expires_ms < eraser->expires_ms ? tombstone.expires_ms : eraser->expires_ms;
         } else if (tier_eraser(shard->image, tombstone.topic_id) == shard->node_id &&
-                   !eraser_has(eraser, tombstone.topic_id)) {
+                   erasure_of(eraser, tombstone.topic_id) == NULL) {
             struct erasure *erasure = memory_alloc_zero(1, sizeof(*erasure));
 
             erasure->eraser = eraser;
@@ -237,6 +240,50 @@ void tier_eraser_visit(struct tier_eraser *eraser)
         }
     }
     list_move_all(&eraser->erasures, &served);
+}
+
+/* Why no node may erase anything; NULL: they may. */
+static const char *erasure_obstacle(const struct image *image)
+{
+    const struct tier_ownership ownership = tier_ownership_of(image);
+
+    if (ownership.role == TIER_GUEST) {
+        return TIER_GUEST_NOTICE;
+    }
+    if (image_deletion_is_paused(image)) {
+        return RESTORE_PAUSE_NOTICE;
+    }
+    return ownership.grace_ms != 0 ? "the grace period after millrace store claim has not ended" : NULL;
+}
+
+enum tier_erasure tier_report_erasure(const struct shard *shard, struct uuid topic_id, const char **why)
+{
+    const struct erasure *erasure = shard->tier != NULL ? erasure_of(shard->tier->eraser, topic_id) : NULL;
+    struct tier_tombstone tombstone;
+
+    if (!tier_was_used(shard->image, topic_id)) {
+        return TIER_ERASURE_NEEDLESS;
+    }
+    if (!tier_tombstone_find(shard->image, topic_id, &tombstone) || !tombstone.erasing) {
+        return TIER_ERASURE_WAITING; /* for the metadata that has the purge */
+    }
+    /* The second sweep only looks for uploads that were in flight. */
+    if (erasure != NULL && erasure->sweeps > 0) {
+        return TIER_ERASURE_DONE;
+    }
+    *why = erasure_obstacle(shard->image);
+    if (*why != NULL) {
+        return TIER_ERASURE_BLOCKED;
+    }
+    if (erasure == NULL) {
+        return TIER_ERASURE_WAITING;
+    }
+    *why = erasure->problem[0] != '\0' ? erasure->problem : tier_store_problem(shard);
+    *why = *why != NULL ? *why : tier_ownership_problem(shard);
+    if (*why != NULL) {
+        return TIER_ERASURE_FAILING;
+    }
+    return erasure->eraser->busy > 0 ? TIER_ERASURE_WORKING : TIER_ERASURE_WAITING;
 }
 
 struct tier_eraser *tier_eraser_create(struct tier *tier)

@@ -4,6 +4,7 @@
 #include "common/batch/control_record.h"
 #include "common/batch/record_batch.h"
 #include "common/env/disk.h"
+#include "common/tier/backup_state.h"
 #include "common/trace/trace.h"
 #include "storage-node/log/segment/txn_index.h"
 #include "storage-node/tier/tier_private.h"
@@ -85,6 +86,7 @@ void tier_leader_observe(struct tier_leader *leader)
     const struct topic_config *config = &partition->topic->config;
     const int64_t from = tier_leader_pending_from(leader);
     const int64_t stable = partition_stable_end(partition);
+    const int64_t request = tier_backup_state_of(leader->tier->shard->image).request_offset;
     int64_t end = stable;
 
     if (leader->inherited_end < 0) {
@@ -99,6 +101,11 @@ void tier_leader_observe(struct tier_leader *leader)
     }
     end = end > from ? end : from; /* local retention needs the arrival of the uploaded records too */
     leader->eligible_end = end < stable ? end : stable;
+    if ((request > leader->backup_request || leader->backup_end > leader->eligible_end) &&
+        partition_end_is_known(partition)) {
+        leader->backup_request = request;
+        leader->backup_end = leader->eligible_end;
+    }
     arrivals_note(&leader->arrivals, leader->eligible_end, env_now_ns(leader->tier->env));
     if (leader->measured_from != from && !leader->cold_wait) {
         leader_measure(leader, from);
@@ -142,7 +149,8 @@ bool tier_leader_must_flush(const struct tier_leader *leader)
     const int64_t age_ms = tier_leader_pending_age_ms(leader, true);
 
     /* With a lag, whole segments become due, and may leave the disk only when they are uploaded. */
-    return leader_lags(leader) || age_ms < 0 || (uint64_t)age_ms >= leader->tier->settings.upload_ns / NS_PER_MS;
+    return leader_lags(leader) || age_ms < 0 || (uint64_t)age_ms >= leader->tier->settings.upload_ns / NS_PER_MS ||
+           tier_leader_pending_from(leader) < leader->backup_end;
 }
 
 /* --- slices for an upload --- */

@@ -138,7 +138,32 @@ bool tier_report_unreadable(const struct shard *shard, struct problems *problems
     return true;
 }
 
-/* An outage is only a notice: while all records are on the disks, clients miss nothing. */
+static bool report_is_overdue(const struct shard *shard, const struct partition *partition)
+{
+    struct tier_progress progress;
+
+    return tier_partition_progress(shard, partition, &progress) && progress.overdue;
+}
+
+bool tier_report_overdue(const struct shard *shard)
+{
+    return shard->tier != NULL && !shard->replicas.stopping && report_find(shard, report_is_overdue) != NULL;
+}
+
+struct backup_progress tier_report_backup(const struct partition *partition, int64_t request)
+{
+    const struct tier_leader *leader = tier_leader_find(partition);
+
+    if (leader == NULL) {
+        return (struct backup_progress){0};
+    }
+    return (struct backup_progress){
+        .stored = leader->backup_request >= request && tier_leader_pending_from(leader) >= leader->backup_end,
+        .working = leader->work != NULL || env_timer_active(&leader->tier->throttle_timer),
+        .error = leader->error};
+}
+
+/* An outage is only a notice until a backup or an upload is overdue. */
 void tier_report_problems(const struct shard *shard, struct problems *problems)
 {
     const char *problem = tier_store_problem(shard);
@@ -148,7 +173,8 @@ void tier_report_problems(const struct shard *shard, struct problems *problems)
     } else if (problem != NULL) {
         problems_add(problems, PROBLEM_NOTICE, "store_unusable", "cannot use the object store: %s", problem);
     } else if (tier_ownership_problem(shard) != NULL) {
-        problems_add(problems, PROBLEM_NOTICE, "store_not_owned", "%s", tier_ownership_problem(shard));
+        problems_add(problems, shard->tier->ownership.role == TIER_GUEST ? PROBLEM_UNHEALTHY : PROBLEM_NOTICE,
+                     "store_not_owned", "%s", tier_ownership_problem(shard));
     } else if (shard->service->store == NULL && shard->image != NULL && !uuid_is_zero(tier_store_id(shard->image)) &&
                tier_store_is_needed(shard->image)) {
         problems_add(problems, PROBLEM_NOTICE, "store_unusable",

@@ -16,5 +16,19 @@ void tier_report_problems(const struct shard *shard, struct problems *problems);
 /* Adds a problem and returns true if the shard knows of records in the store that it cannot read. Otherwise it may
  * add a notice about records that were given up. */
 bool tier_report_unreadable(const struct shard *shard, struct problems *problems);
+/* Whether the upload of a partition that the shard leads is overdue. */
+bool tier_report_overdue(const struct shard *shard);
+/* On the first shard. Sets *why, borrowed for the turn, if it knows what holds up the erasure of the purged topic. */
+enum tier_erasure tier_report_erasure(const struct shard *shard, struct uuid topic_id, const char **why);
+
+/* How far a leader has carried out a request for a backup (common/tier/backup_state.h). */
+struct backup_progress {
+    bool stored;
+    bool working;
+    const char *error; /* borrowed for the turn; NULL: none */
+};
+
+/* For an online tiered partition, and the request at this offset. */
+struct backup_progress tier_report_backup(const struct partition *partition, int64_t request);
 
 #endif

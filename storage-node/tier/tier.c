@@ -4,6 +4,7 @@
 #include "common/base/memory.h"
 #include "common/metadata/restore.h"
 #include "common/store/marker.h"
+#include "common/tier/backup_state.h"
 #include "common/trace/trace.h"
 #include "storage-node/tier/tier_private.h"
 
@@ -16,7 +17,6 @@
 #define CLAIM_STALLED_NS (20 * NS_PER_SECOND)
 #define PING_TIMEOUT_NS (45 * NS_PER_SECOND)
 #define PING_ADDRESS_SHIFT 31 /* the highest that keeps a token positive */
-#define OVERDUE_MARGIN_MS 60000
 
 /* --- the store --- */
 
@@ -295,8 +295,7 @@ bool tier_partition_progress(const struct shard *shard, const struct partition *
     if (leader == NULL) {
         return false;
     }
-    const int64_t interval_ms = (int64_t)(shard->tier->settings.upload_ns / NS_PER_MS);
-    const int64_t limit_ms = interval_ms + (interval_ms > OVERDUE_MARGIN_MS ? interval_ms : OVERDUE_MARGIN_MS);
+    const int64_t limit_ms = tier_overdue_ms((int64_t)(shard->tier->settings.upload_ns / NS_PER_MS));
 
     *progress = (struct tier_progress){.pending_bytes = -1, .pending_age_ms = -1};
     progress->error = tier_store_problem(shard);
@@ -309,8 +308,10 @@ bool tier_partition_progress(const struct shard *shard, const struct partition *
     if (partition->state == PARTITION_ONLINE && partition->role.leader) {
         progress->pending_bytes = tier_leader_pending_bytes(leader);
         progress->pending_age_ms = tier_leader_pending_age_ms(leader, true);
-        /* Old records are not overdue while a topic that has just been tiered is catching up. */
-        progress->overdue = tier_leader_pending_age_ms(leader, progress->error != NULL) > limit_ms;
+        /* Old records are not overdue while a topic that has just been tiered is catching up, nor because the
+         * first attempt after a long stop has failed. */
+        progress->overdue = tier_leader_pending_age_ms(leader, progress->error != NULL) > limit_ms &&
+                            env_now_ns(shard->env) - shard->tier->created_ns > TIER_OVERDUE_MARGIN_MS * NS_PER_MS;
     }
     return true;
 }
@@ -339,7 +340,7 @@ void tier_create(struct shard *shard)
 
     tier->shard = shard;
     tier->env = shard->env;
-    tier->claimed_ns = env_now_ns(tier->env);
+    tier->created_ns = tier->claimed_ns = env_now_ns(tier->env);
     tier->settings =
         (struct tier_settings){.object_bytes = (uint64_t)config_int64(shard->service->config, "remote.upload.bytes"),
                                .upload_ns = tier_setting_ns(shard, "remote.upload.interval.ms"),

@@ -28,6 +28,7 @@ struct tier {
     struct shard *shard;
     struct env *env;
     bool stopping;
+    uint64_t created_ns;
     struct tier_settings {
         uint64_t object_bytes;
         uint64_t upload_ns;
@@ -122,6 +123,8 @@ struct tier_leader {
     int64_t sparse_end;       /* an `eligible_end` below which too few bytes were found for an object */
     int64_t inherited_end;    /* the records below were there before this leader; -1: not known yet */
     int64_t inherited_ms;     /* the timestamp of the first of them that is not uploaded; -1: unknown */
+    int64_t backup_request;   /* the offset of the last request for a backup that it has seen, ... */
+    int64_t backup_end;       /* ... and `eligible_end` at that time */
     int64_t measured_from;    /* the offset from which `measured_bytes` were written; -1: not measured */
     uint64_t measured_bytes;
     uint64_t measured_appended; /* partition->bytes_appended at that time */

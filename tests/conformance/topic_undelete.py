@@ -65,8 +65,8 @@ class Undelete(LoadedCluster):
             self.run('config', 'set', 'cluster', f'log.deletion.paused={str(paused).lower()}')
             self.create(1)
             done = self.attempt('topic', 'delete', 'events', '--purge', '--yes')
-            expect(f'the exit code and the warning in {done.stderr!r}', (0, paused),
-                   (done.returncode, 'may stay in the store' in done.stderr))
+            expect(f'the exit code and the error in {done.stderr!r}', (int(paused), paused),
+                   (done.returncode, 'still in the store' in done.stderr))
 
     def partitions_without_a_whole_copy_are_named(self):
         def manifests(partition):

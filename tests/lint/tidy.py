@@ -96,7 +96,7 @@ LAYERS = {
     "storage-node/backup": 26,
     "storage-node/mirror/copy": 26,
     "storage-node/mirror/agent": 27,
-    "storage-node/server/admin": 26,
+    "storage-node/server/admin": 27,
     "storage-node/server/fetch": 26,
     "storage-node/server/group": 26,
     "storage-node/server/produce": 26,

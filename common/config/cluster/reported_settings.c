@@ -11,7 +11,7 @@ const char *const reported_keys[REPORTED_KEY_COUNT] = {REPORTED_DURABILITY, REPO
                                                        REPORTED_TRANSACTIONS_FACTOR, REPORTED_TRANSACTIONS_MIN_ISR,
                                                        REPORTED_SHARE_FACTOR, REPORTED_SHARE_MIN_ISR,
                                                        REPORTED_AUTHORIZER, REPORTED_SUPER_USERS,
-                                                       REPORTED_ALLOW_IF_NO_ACL};
+                                                       REPORTED_ALLOW_IF_NO_ACL, REPORTED_BACKUP};
 
 struct string reported_resource(int32_t node, char text[REPORTED_RESOURCE_MAX])
 {

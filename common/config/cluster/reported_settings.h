@@ -22,7 +22,8 @@
 #define REPORTED_SUPER_USERS "super.users"
 /* Reported even if the file lacks it, which tells a node without an authorizer from one of an earlier release. */
 #define REPORTED_ALLOW_IF_NO_ACL "allow.everyone.if.no.acl.found"
-#define REPORTED_KEY_COUNT 10
+#define REPORTED_BACKUP "log.remote.backup.enable"
+#define REPORTED_KEY_COUNT 11
 extern const char *const reported_keys[REPORTED_KEY_COUNT];
 
 /* Set for a node that reports, even if its file has none of the keys. Nodes of earlier releases do not report. */

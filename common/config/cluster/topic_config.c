@@ -167,7 +167,7 @@ static const struct topic_config_definition definitions[] = {
      SYNONYM("log.preallocate")},
     {CONFIG_BOOLEAN("remote.backup.enable", DYNAMIC | CONFIG_FLAG_OWN, "false",
                     "Copy this topic, which is not tiered, to the store periodically, so that a restore from the "
-                    "store brings its records back."),
+                    "store brings its records back. The default is log.remote.backup.enable."),
      {{0}}},
     {CONFIG_INT64("remote.copy.lag.bytes", CONFIG_UNIT_BYTES, DYNAMIC, "-1", -1, INT64_MAX,
                   "Bytes that must follow records for them to be uploaded before remote.copy.lag.ms; -1 means the "

@@ -181,6 +181,12 @@ size_t topic_config_values(const struct topic_config_sources *sources, const str
     }
     collect_dynamic(&collector, sources, STRING(""), TOPIC_CONFIG_FROM_BROKER_DEFAULT);
     collect_file(&collector, sources);
+    /* Not a synonym: restores and deletions depend on this default, so only the value in the metadata counts. */
+    if (strcmp(key, "remote.backup.enable") == 0 && !topic_name_internal(sources->topic) &&
+        !string_is(topic_value(sources, STRING("remote.storage.enable")), "true")) {
+        collect(&collector, REPORTED_BACKUP, 1, reported_value(sources->image, -1, REPORTED_BACKUP),
+                TOPIC_CONFIG_FROM_BROKER_DEFAULT);
+    }
     collect(&collector, synonyms[0].key != NULL ? synonyms[0].key : key, 1, string_of(definition->definition.standard),
             TOPIC_CONFIG_FROM_DEFAULT);
     ASSERT(collector.count > 0);

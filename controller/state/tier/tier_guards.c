@@ -160,6 +160,12 @@ struct string tier_table_config_refusal(const struct decision *decision, const s
 
 struct string tier_table_default_refusal(const struct decision *decision, struct config_image change)
 {
+    if (string_is(change.name, "log." BACKUP) && string_is(change.value, "true")) {
+        return tier_has_backup_state(decision->image)
+                   ? enabling_refusal(decision, STRING(""), "log." BACKUP)
+                   : STRING("log." BACKUP " needs " FEATURE_STORE " 2; upgrade all servers, then run "
+                            "`millrace upgrade`");
+    }
     if (!string_is(change.name, "log." POLICY) || !topic_config_policy_has(change.value, "compact")) {
         return STRING_NULL;
     }
@@ -184,11 +190,16 @@ struct string tier_table_growth_refusal(const struct decision *decision, struct 
 void tier_table_config_set(const struct decision *decision, struct uuid topic_id, struct config_image config)
 {
     const struct topic_image *topic = image_topic_by_id(decision->image, topic_id);
+    const bool by_default = config.value.data == NULL && tier_backup_is_default(decision->image) && topic != NULL &&
+                            !topic_name_internal(topic_image_name(topic));
+    const bool tiers = string_is(config.name, ENABLE) && string_is(config.value, "true");
+    const bool copies = string_is(config.name, BACKUP) && (by_default || string_is(config.value, "true"));
 
-    if ((string_is(config.name, ENABLE) || string_is(config.name, BACKUP)) && string_is(config.value, "true")) {
+    if (tiers || copies) {
         tier_used_store(decision->records, decision->image, topic_id);
-    } else if (string_is(config.name, BACKUP) && topic != NULL &&
-               tier_backup_is_enabled(decision->image, topic_image_name(topic))) {
+    }
+    if ((tiers || (string_is(config.name, BACKUP) && !copies)) && topic != NULL &&
+        tier_backup_is_enabled(decision->image, topic_image_name(topic))) {
         tier_table_keep_copies(decision, topic);
     }
 }

@@ -3,15 +3,20 @@
 
 #include "common/tier/stored.h"
 
-static const char *request_refusal(const struct image *image, bool repair)
+static const char *request_refusal(const struct image *image, enum tier_operation operation)
 {
+    const bool repair = operation == TIER_REPAIR || operation == TIER_FORCE_REPAIR;
+
     if (uuid_is_zero(tier_store_id(image))) {
         return "The cluster has no store.";
     }
     if (repair && !tier_has_claims(image)) {
         return "A repair needs " FEATURE_STORE " 1. Upgrade all servers, then run `millrace upgrade`.";
     }
-    return NULL;
+    if (operation == TIER_BACKUP && !tier_has_backup_state(image)) {
+        return "This needs " FEATURE_STORE " 2. Upgrade all servers, then run `millrace upgrade`.";
+    }
+    return operation == TIER_BACKUP && tier_ownership_of(image).role == TIER_GUEST ? TIER_GUEST_NOTICE : NULL;
 }
 
 bool tier_table_request(const struct decision *decision, enum tier_operation operation,
@@ -19,13 +24,19 @@ bool tier_table_request(const struct decision *decision, enum tier_operation ope
 {
     const struct string denial = decision_denial(decision, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME);
     struct tier_ownership ownership = tier_ownership_of(decision->image);
-    const bool repair = operation == TIER_REPAIR || operation == TIER_FORCE_REPAIR;
-    const char *refusal = request_refusal(decision->image, repair);
+    const char *refusal = request_refusal(decision->image, operation);
 
     if (denial.data != NULL || refusal != NULL) {
         result->error_code = denial.data != NULL ? ERROR_CLUSTER_AUTHORIZATION_FAILED : ERROR_POLICY_VIOLATION;
         result->error_message = denial.data != NULL ? denial : string_of(refusal);
         return false;
+    }
+    if (operation == TIER_BACKUP) {
+        struct tier_backup_state state = tier_backup_state_of(decision->image);
+
+        result->offset = state.request_offset = image_offset(decision->image) + (int64_t)decision->records->count + 1;
+        tier_backup_state_store(decision->records, decision->image, &state);
+        return true;
     }
     /* This ends an earlier consent at once, even if the controller cannot reach the store. */
     if (operation == TIER_REPAIR && ownership.accepts_loss) {

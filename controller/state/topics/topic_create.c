@@ -6,6 +6,7 @@
 #include "common/config/cluster/topic_config.h"
 #include "controller/state/mirror/mirror_table.h"
 #include "controller/state/repeats.h"
+#include "controller/state/tier/backup_default.h"
 #include "controller/state/tier/tier_table.h"
 #include "controller/state/topics/assignment.h"
 #include "controller/state/topics/topic_name.h"
@@ -226,6 +227,7 @@ static void add_records(struct creation *creation, const struct new_topic *topic
         decision_set_config(decision, CONFIG_TOPIC, record->name, topic->configs[i].name, topic->configs[i].value);
         tier_table_config_set(decision, id, topic->configs[i]);
     }
+    backup_default_topic_created(decision, record->name, id, topic->configs, topic->request->configs_count);
     placement_begin_topic(&creation->placement, NULL);
     assignment_add(decision, &creation->placement, &topic->assignment, id);
     topic->response->topic_id = id;

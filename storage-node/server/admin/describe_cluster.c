@@ -1,4 +1,5 @@
 /* DescribeCluster (KIP-700, KIP-919): who is in the cluster, as a node sees it. */
+#include "storage-node/backup/backups.h"
 #include "storage-node/server/admin/admin_handlers.h"
 
 #include "common/rpc/problems.h"
@@ -57,6 +58,8 @@ static void add_unreadable(struct rpc_request *request)
 {
     struct shard *shard = request->handler_state;
     struct problems problems = {.arena = &request->arena, .response = request->response};
+
+    backups_find_problems(shard->backups, &problems);
     const bool done = tier_report_unreadable(shard, &problems) || shard->index + 1 == shard->count;
     struct shard *next = shard_at(shard, done ? 0 : shard->index + 1);
 

@@ -1,13 +1,15 @@
-/* DescribeCluster with a tier_query: the node's replicas of tiered topics, or a probe of its store. Sizes and errors
- * need Describe on the cluster, like those of DescribeLogDirs. */
+/* DescribeCluster with a tier_query: the node's replicas of tiered topics, the progress of an undelete, a purge or a
+ * backup, or a probe of its store. Sizes and errors need Describe on the cluster, like those of DescribeLogDirs. */
 #include "common/config/cluster/topic_config.h"
 #include "common/metadata/restore.h"
+#include "common/metadata/topic_name.h"
+#include "common/rpc/server/apis/store_check.h"
 #include "common/rpc/server/auth/authorizer.h"
 #include "common/rpc/server/image_request.h"
-#include "common/store/marker.h"
-#include "common/store/probe.h"
-#include "common/store/task.h"
+#include "common/tier/backup_state.h"
+#include "common/tier/copies.h"
 #include "common/tier/ownership.h"
+#include "storage-node/backup/backups.h"
 #include "storage-node/server/admin/admin_handlers.h"
 #include "storage-node/server/shard/replica_selector.h"
 #include "storage-node/server/shard/scatter.h"
@@ -157,104 +159,83 @@ static void report_undeleted(struct rpc_request *request, const struct image *im
     rpc_request_complete(request);
 }
 
-/* --- the probe --- */
+/* --- a purged topic --- */
 
-struct store_probe {
-    struct store_task task;
-    struct env_timer deadline;
-    struct rpc_request *request;
-    struct uuid cluster_id;
-    struct uuid store_id;
-    const char *folder;
-    struct store_name claims;
-    struct store_claim claim; /* the newest in the metadata; zero: the cluster makes none */
-    uint64_t random;
-    uint64_t began_ns;
-    bool late;
-};
-
-static bool probe_visit(void *context, const struct store_entry *entry)
+/* On the first shard. */
+static void report_purged(struct rpc_request *request)
 {
-    (void)context, (void)entry;
-    return false;
-}
-
-/* Without a marker nothing may be written. A listing still shows the usual reasons why the controllers could not write
- * one, such as a missing bucket or a wrong key. */
-static enum status probe_unmarked(struct store_probe *probe)
-{
-    struct store_task *task = &probe->task;
-    const enum status status = store_list(task->store, &task->call, probe->folder, NULL, probe_visit, probe);
-
-    if (status != STATUS_OK) {
-        return status;
-    }
-    return store_fail(&task->call, STATUS_NOT_FOUND,
-                      "the node reaches it, but no controller has written the cluster's marker: check the controllers' "
-                      "settings and logs, and whether the cluster needs millrace upgrade");
-}
-
-/* On a worker. The marker comes first, so that nothing is written to another store than the cluster's. */
-static enum status probe_work(struct store_task *task)
-{
-    struct store_probe *probe = CONTAINER_OF(task, struct store_probe, task);
-
-    if (uuid_is_zero(probe->store_id)) {
-        return probe_unmarked(probe);
-    }
-    enum status status = store_marker_check(task->store, &task->call, probe->cluster_id, probe->store_id);
-
-    status = status == STATUS_OK ? store_probe(task->store, &task->call, probe->folder, probe->random) : status;
-    return status == STATUS_OK && probe->claim.number > 0
-               ? store_claim_find(task->store, &task->call, &probe->claims, probe->claim, &(bool){false})
-               : status;
-}
-
-static void probe_is_late(void *context)
-{
-    struct store_probe *probe = context;
-
-    probe->late = true;
-    store_task_cancel(&probe->task);
-}
-
-static void probe_done(struct store_task *task, enum status status)
-{
-    struct store_probe *probe = CONTAINER_OF(task, struct store_probe, task);
-    struct rpc_request *request = probe->request;
+    const struct uuid id = ((const struct describe_cluster_request *)request->body)->tier_query->purged;
     struct tier_report *report = tier_report_in(request);
+    const char *why = NULL;
 
-    env_timer_stop(request->env, &probe->deadline);
-    report->probe_ms = (int32_t)((env_now_ns(request->env) - probe->began_ns) / NS_PER_MS);
-    if (status == STATUS_CLOSED && probe->late) {
-        report->probe_error = arena_format(&request->arena, "no response within %d s", TIER_PROBE_MS / 1000);
-    } else if (status != STATUS_OK) {
-        report->probe_error = string_of(task->call.problem);
+    report->erasure = (int8_t)tier_report_erasure(request->handler_state, id, &why);
+    if (why != NULL && report->obstacle.data == NULL) {
+        report->obstacle = arena_copy_string(&request->arena, string_of(why));
     }
     rpc_request_complete(request);
 }
 
-/* The deadline also bounds how long the request delays the node's shutdown. */
-static void probe_start(struct rpc_request *request, const struct shard *shard)
+/* --- a requested backup --- */
+
+static void backup_note_pending(struct rpc_request *request, const struct topic_image *topic, int32_t partition,
+                                const char *why)
 {
-    struct store_probe *probe = arena_need(&request->arena, 1, sizeof(*probe));
+    struct tier_report *report = tier_report_in(request);
 
-    *probe = (struct store_probe){.task = {.work = probe_work, .done = probe_done, .attempts_max = STORE_ATTEMPTS},
-                                  .request = request,
-                                  .cluster_id = tier_cluster_id(shard),
-                                  .store_id = tier_store_id(shard->image),
-                                  .began_ns = env_now_ns(shard->env)};
-    const struct store_name cluster = store_folder_of_cluster(probe->cluster_id);
-
-    if (tier_has_claims(shard->image) && tier_store(shard) != NULL) {
-        probe->claims = store_folder_of_claims(probe->cluster_id, tier_history(shard->image));
-        probe->claim = tier_ownership_of(shard->image).claim;
+    report->backup_pending++;
+    if (why != NULL && report->obstacle.data == NULL) {
+        report->obstacle =
+            arena_format(&request->arena, "%.*s-%d: %s", STRING_ARGS(topic_image_name(topic)), partition, why);
     }
-    probe->folder = arena_format(&request->arena, "%scluster/probe/", cluster.text).data;
-    probe->random = env_random(shard->env);
-    env_timer_init(&probe->deadline, probe_is_late, probe);
-    env_timer_start(shard->env, &probe->deadline, TIER_PROBE_MS * NS_PER_MS);
-    store_task_start(&probe->task, shard->env, shard->service->store, ENV_LANE_STORE_READ);
+}
+
+static void backup_visit_partition(struct shard *shard, struct scatter *scatter, struct scatter_item *item)
+{
+    const int64_t offset = ((const struct describe_cluster_request *)scatter->request->body)->tier_query->backup;
+    const int32_t index = *(const int32_t *)item->answer;
+    const struct partition *partition = replica_set_find(&shard->replicas, item->topic_id, index);
+    struct tier_report *report = tier_report_in(scatter->request);
+    struct backup_progress progress = {0};
+
+    if (partition != NULL && partition->state == PARTITION_ONLINE && !shard->replicas.stopping) {
+        progress = backups_progress(shard->backups, partition, offset);
+    }
+    if (progress.stored) {
+        report->backup_stored++;
+    } else {
+        report->backup_working |= progress.working && progress.error == NULL;
+        backup_note_pending(scatter->request, item->wanted, index, progress.error);
+    }
+}
+
+static void backup_plan(struct rpc_request *request, const struct image *image)
+{
+    struct tier_report *report = tier_report_in(request);
+    struct scatter *scatter = scatter_create_serial(request, backup_visit_partition);
+    struct partition_image row;
+
+    report->backup_offset = tier_backup_state_of(image).stored_offset;
+    for (size_t i = 0; i < image_topic_count(image); i++) {
+        const struct topic_image *topic = image_topic_at(image, i);
+        const struct string name = topic_image_name(topic);
+
+        if (!whole_copy_is_automatic(name) && !tier_is_enabled(image, name) && !tier_backup_is_enabled(image, name)) {
+            report->uncovered_topics += !topic_name_internal(name);
+            continue;
+        }
+        for (int32_t k = 0; topic_image_partition(topic, k, &row); k++) {
+            report->backup_partitions++;
+            if (row.leader < 0) {
+                backup_note_pending(request, topic, k, "it has no leader");
+            } else if (row.leader == scatter->home->node_id) {
+                int32_t *index = arena_need(&request->arena, 1, sizeof(*index));
+
+                *index = k;
+                scatter_add_replica(scatter, topic_image_id(topic), k, topic, index);
+            }
+        }
+    }
+    shard_scatter(request, scatter);
 }
 
 void describe_tiering(struct rpc_request *request)
@@ -281,12 +262,16 @@ void describe_tiering(struct rpc_request *request)
         report->store = string_of(shard->service->store->url);
         report->store_error = problem != NULL ? arena_copy_string(&request->arena, string_of(problem)) : STRING_NULL;
     }
-    if (query->probe && report->configured) {
+    if (query->probe) {
+        rpc_check_store(request, shard->service->store, shard->image, tier_cluster_id(shard),
+                        tier_store(shard) != NULL);
+    } else if (!uuid_is_zero(query->purged)) {
+        report->obstacle = sees_cluster(request) ? STRING_NULL : STRING("the reason needs Describe on the cluster");
+        request->handler_state = shard_at(shard, 0);
+        rpc_request_run_on(request, shard_at(shard, 0)->env, report_purged);
+    } else if (query->backup > 0 && sees_cluster(request)) {
         rpc_request_hold_back(request);
-        probe_start(request, shard);
-    } else if (query->probe) {
-        report->probe_error = STRING("remote.storage.url is not set");
-        rpc_request_complete(request);
+        rpc_request_look(request, shard->image, image_partition_count(shard->image), backup_plan);
     } else if (!uuid_is_zero(query->undeleted)) {
         rpc_request_hold_back(request);
         rpc_request_look(request, shard->image, image_partition_count(shard->image), report_undeleted);

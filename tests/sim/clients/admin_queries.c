@@ -246,7 +246,7 @@ static int16_t check_cluster(const struct admin *admin, const void *message, con
         const struct describe_cluster_response_problems *problem = &response->problems[i];
 
         /* A node learns of the store's repair only after its back-off. The query is repeated, and must succeed. */
-        if (string_is(problem->name, "remote_unreadable")) {
+        if (string_is(problem->name, "remote_unreadable") || string_is(problem->name, "backup_overdue")) {
             return ERROR_KAFKA_STORAGE_ERROR;
         }
         if (problem->severity == PROBLEM_UNHEALTHY) {

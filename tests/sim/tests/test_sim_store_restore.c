@@ -122,9 +122,13 @@ static int teardown(void **state)
 
 /* --- requests --- */
 
+/* Set while a test cuts off a node, which the client might otherwise choose. */
+static struct kafka_server *reachable_node;
+
 static struct kafka_route to_any_node(void)
 {
-    return (struct kafka_route){.kind = KAFKA_TO_ANY_NODE};
+    return (struct kafka_route){.kind = reachable_node != NULL ? KAFKA_TO_SERVER : KAFKA_TO_ANY_NODE,
+                                .server = reachable_node};
 }
 
 /* `enable` is a setting that is turned on, or NULL. The rig goes on with this topic. */
@@ -839,10 +843,12 @@ static void a_cut_off_leader_keeps_the_undeleted_copy(void **state)
     sim_run_for(site->world, SETTLE_NS);
     assert_true(peek_row(cluster, id_of(rig, "copied"), 0, &row));
     sim_isolate(cluster_node(cluster, (unsigned)(row.leader - CLUSTER_NODE_ID_FIRST)), true);
+    reachable_node = kafka_server_of(&rig->client, row.replicas[row.replicas[0] == row.leader ? 1 : 0], false);
     const struct uuid id = delete_topic(rig, "copied");
 
     sim_store_faults_set(site->store, &(struct sim_store_faults){.cut_off = cluster_controller(cluster, 0)});
     undelete(rig, id, "copied");
+    reachable_node = NULL;
     sim_store_faults_set(site->store, &(struct sim_store_faults){0});
     assert_true(sim_run_until(site->world, has_chosen_copy, rig, PATIENCE_MS * NS_PER_MS));
     assert_true(

@@ -367,6 +367,102 @@ static void a_large_purge_takes_few_requests_and_holds_up_no_other(void **state)
     assert_true(sim_run_until(site.world, is_erased, large.text, 40 * NS_PER_SECOND));
 }
 
+#define MINUTE_NS (60 * NS_PER_SECOND)
+
+static bool reports_overdue(void)
+{
+    return reports("backup_overdue", PROBLEM_UNHEALTHY);
+}
+
+static void stop_all_for(uint64_t duration_ns)
+{
+    sim_process_crash(cluster_controller(site.cluster, 0), SIM_KILL);
+    for (unsigned i = 0; i < NODES; i++) {
+        sim_process_crash(node(i), SIM_KILL);
+    }
+    wait_ns(duration_ns);
+    cluster_start(site.cluster);
+    wait_ns(FAILOVER_NS);
+}
+
+static void a_controller_that_cannot_reach_the_store_makes_backups_overdue(void **state)
+{
+    (void)state;
+    send_records(1);
+    wait_ns(25 * MINUTE_NS);
+    assert_false(reports_overdue()); /* the cluster is only idle */
+    sim_store_faults_set(site.store, &(struct sim_store_faults){.cut_off = cluster_controller(site.cluster, 0)});
+    wait_ns(21 * MINUTE_NS);
+    assert_true(reports_overdue());
+    stop_all_for(0);
+    wait_ns(2 * MINUTE_NS);
+    assert_true(reports_overdue());
+    set_store_down(false);
+    wait_ns(3 * MINUTE_NS);
+    assert_false(reports_overdue());
+}
+
+static void a_leader_that_cannot_upload_is_overdue(void **state)
+{
+    (void)state;
+    sim_store_faults_set(site.store, &(struct sim_store_faults){.cut_off = node(leader_index())});
+    send_records(1);
+    wait_ns(2 * MINUTE_NS);
+    assert_true(reports_overdue());
+    set_store_down(false);
+    wait_ns(2 * MINUTE_NS);
+    assert_false(reports_overdue());
+}
+
+static void a_cluster_that_was_off_overnight_is_not_overdue(void **state)
+{
+    (void)state;
+    wait_ns(SETTLE_NS);
+    set_store_down(true); /* it also starts later than the cluster */
+    send_records(1);
+    stop_all_for(600 * MINUTE_NS);
+    for (int i = 0; i < 120; i++) {
+        assert_false(reports_overdue());
+        set_store_down(false);
+        wait_ns(NS_PER_SECOND);
+    }
+}
+
+static void a_guest_is_unhealthy(void **state)
+{
+    (void)state;
+    send_records(1);
+    wait_ns(SETTLE_NS);
+    cluster_restore_at_start(site.cluster, 0, (struct bytes){0});
+    stop_all_for(0);
+    wait_ns(MINUTE_NS);
+    assert_true(reports("store_not_owned", PROBLEM_UNHEALTHY));
+}
+
+static size_t copy_objects(void)
+{
+    wait_ns(SETTLE_NS);
+    return sim_store_count(site.store, CLUSTER_ID "/cluster/copy/");
+}
+
+static void copies_follow_the_default_and_outlast_it(void **state)
+{
+    (void)state;
+    send_records(4);
+    configure(CONFIG_TOPIC, "remote.undelete.ms", "90000");
+    configure(CONFIG_BROKER, "log.remote.backup.enable", "true");
+    assert_true(copy_objects() > 0);
+    configure(CONFIG_BROKER, "log.remote.backup.enable", "false");
+    assert_true(copy_objects() > 0);
+    wait_ns(3 * MINUTE_NS);
+    assert_int_equal(copy_objects(), 0);
+
+    sim_store_faults_set(site.store, &(struct sim_store_faults){.cut_off = node(leader_index())});
+    configure(CONFIG_BROKER, "log.remote.backup.enable", "true");
+    wait_ns(121 * MINUTE_NS);
+    assert_true(reports_overdue());
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -385,6 +481,12 @@ int main(void)
         cmocka_unit_test_setup_teardown(running_nodes_notice_that_the_controller_has_moved_to_a_copy, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_large_purge_takes_few_requests_and_holds_up_no_other, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_controller_that_cannot_reach_the_store_makes_backups_overdue, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(a_leader_that_cannot_upload_is_overdue, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_cluster_that_was_off_overnight_is_not_overdue, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_guest_is_unhealthy, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(copies_follow_the_default_and_outlast_it, set_up_local, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

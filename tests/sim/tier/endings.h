@@ -8,7 +8,8 @@
  *     E5 an undeleted topic with remote.backup.enable has the records of its last whole copy, and takes new ones
  *     E6 a retry of an uploaded batch gets its first offset: after an undelete, after a restore from the store, and
  *        where leaders have lost their tails
- *     E7 a repair brings back every record after manifests and pages were damaged for good */
+ *     E7 a repair brings back every record after manifests and pages were damaged for good
+ *     E8 crashes, reboots and controllers that move one at a time need no claim, and make no backup overdue */
 #ifndef SIM_TIER_ENDINGS_H
 #define SIM_TIER_ENDINGS_H
 
@@ -35,6 +36,9 @@ bool ending_lose_all_disks(struct scene *scene, struct tier_part *part);
 /* Starts a twin beside the cluster, and continues with a mistaken claim or with ending_lose_all_disks. */
 bool ending_twin(struct scene *scene, struct tier_part *part);
 bool ending_repair(struct scene *scene, struct tier_part *part);
+bool ending_routine(struct scene *scene, struct tier_part *part);
+/* The first half of E8, for a cluster that has had neither a restore nor a twin. Does not run the world. */
+bool ownership_is_undisturbed(struct scene *scene);
 /* After the ending of part `restore`. */
 bool ending_after_restore(struct scene *scene, struct tier_part *part);
 

@@ -29,6 +29,9 @@ static bool tier_configure(struct scene *scene, void *state)
     bucket_configure(&part->bucket, scene);
     scene_set(&scene->node_settings, "log.roll.ms=700");
     scene_set(&scene->node_settings, "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector");
+    if (prng_below(sim_prng(scene->world), 4) == 0) {
+        scene_set(&scene->node_settings, "log.remote.backup.enable=true");
+    }
     scene->ledger.tiered = true;
     scene->ledger.churn_trims = true;
     return true;
@@ -142,7 +145,7 @@ static bool tier_audit(struct scene *scene, void *state)
     struct tier_part *part = state;
 
     return scene_wait(scene, curated_topic_is_tiered, scene->cluster, "tiering is turned on") &&
-           bucket_settles(&part->bucket) && historian_sweep(&part->historian);
+           ownership_is_undisturbed(scene) && bucket_settles(&part->bucket) && historian_sweep(&part->historian);
 }
 
 static void check_outcome(void *context, const struct record *record, bool committed)
@@ -201,7 +204,7 @@ static bool tier_end(struct scene *scene, void *state)
     if (scene_is_restored(scene)) {
         return ending_after_restore(scene, state);
     }
-    switch (prng_below(sim_prng(scene->world), 7)) {
+    switch (prng_below(sim_prng(scene->world), 8)) {
     case 0:
         return ending_undelete(scene, state);
     case 1:
@@ -214,6 +217,8 @@ static bool tier_end(struct scene *scene, void *state)
         return ending_twin(scene, state);
     case 5:
         return ending_repair(scene, state);
+    case 6:
+        return ending_routine(scene, state);
     default:
         return ending_retry_lossy(scene, state);
     }

@@ -7,6 +7,7 @@
 #include "common/tier/stored.h"
 #include "controller/state/mirror/mirror_table.h"
 #include "controller/state/partitions/partition_table.h"
+#include "controller/state/tier/backup_default.h"
 #include "controller/state/tier/tier_table.h"
 
 #include "wire/alter_partition.h"
@@ -448,6 +449,58 @@ static void the_store_version_is_lowered_only_when_nothing_uses_the_store(void *
     assert_int_equal(set_feature(fixture, STRING(FEATURE_STORE), 0), ERROR_NONE);
 }
 
+static void set_backup_default(struct fixture *fixture, const char *value)
+{
+    ACCEPTED(CONFIG_BROKER, "", "log.remote.backup.enable", value);
+    backup_default_agree(decide(fixture));
+    commit(fixture);
+}
+
+static bool is_copied(const struct fixture *fixture, const char *name)
+{
+    return tier_backup_is_enabled(fixture->image, string_of(name)) &&
+           tier_was_used(fixture->image, id_of(fixture, name));
+}
+
+static void topics_without_a_setting_follow_the_backup_default(void **state)
+{
+    struct fixture *fixture = *state;
+
+    set_store_level(fixture, 1);
+    REFUSED("millrace upgrade", CONFIG_BROKER, "", "log.remote.backup.enable", "true");
+    set_store_level(fixture, STORE_VERSION_WITH_BACKUP_STATE);
+    must_create(fixture, "old", 1);
+    must_create(fixture, "exempt", 1);
+    ACCEPTED(CONFIG_TOPIC, "exempt", "remote.backup.enable", "false");
+    set_backup_default(fixture, "true");
+    must_create(fixture, "new", 1);
+    assert_true(is_copied(fixture, "old") && is_copied(fixture, "new"));
+    assert_false(is_copied(fixture, "a") || is_copied(fixture, "exempt"));
+    ACCEPTED(CONFIG_TOPIC, "exempt", "remote.backup.enable", NULL);
+    assert_true(is_copied(fixture, "exempt"));
+    ACCEPTED(CONFIG_TOPIC, "new", ENABLE, "true");
+    assert_false(is_copied(fixture, "new"));
+    set_backup_default(fixture, NULL);
+    assert_false(is_copied(fixture, "old"));
+    assert_int_equal(delete_topic(fixture, "old", false), DAY_MS);
+}
+
+static int64_t stored_grace_ms(struct fixture *fixture, const char *ownership)
+{
+    decision_set_config(decide(fixture), CONFIG_TIER_CLUSTER, STRING("cluster"), STRING("ownership"),
+                        string_of(ownership));
+    commit(fixture);
+    assert_int_equal(tier_ownership_of(fixture->image).store_address, 77);
+    return tier_ownership_of(fixture->image).grace_ms;
+}
+
+static void the_grace_period_of_a_reboot_under_an_earlier_release_is_ignored(void **state)
+{
+    assert_int_equal(stored_grace_ms(*state, "/ 0 5 6 7 0 0 0 0 0 1000 0 1 77 0"), 0);
+    assert_int_equal(stored_grace_ms(*state, "/ 0 5 6 7 0 0 0 0 0 1000 1 1 77 0"), 1000);    /* contested */
+    assert_int_equal(stored_grace_ms(*state, "/ 0 5 6 7 0 0 0 0 0 1000 0 0 77 1000"), 1000); /* a takeover */
+}
+
 static void whole_copies_are_kept_for_the_capped_time(void **state)
 {
     struct fixture *fixture = *state;
@@ -636,6 +689,8 @@ int run_tier_tests(void)
         TEST(erasing_begins_on_expiry_or_purge_and_is_final),
         TEST(a_purged_topic_does_not_wait_to_be_erased),
         TEST(the_store_version_is_lowered_only_when_nothing_uses_the_store),
+        TEST(topics_without_a_setting_follow_the_backup_default),
+        TEST(the_grace_period_of_a_reboot_under_an_earlier_release_is_ignored),
         TEST(whole_copies_are_kept_for_the_capped_time),
         TEST(another_name_needs_the_right_to_read_the_old_one),
         TEST(requests_about_the_store_need_rights_and_the_feature),
