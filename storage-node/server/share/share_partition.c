@@ -16,6 +16,10 @@
 #define NODE_RUNS_MAX THRESHOLD("share.node_runs", 500000, 0, 100)
 /* A share-partition that no request has used for so long is closed. */
 #define IDLE_NS ((uint64_t)THRESHOLD("share.idle_ms", 60000, 100, 3000) * NS_PER_MS)
+/* The same if its last fetch ended before it was ready. A client with a short max_wait_ms that polls less often than
+ * IDLE_NS would otherwise start a new load each time, and never get a record. After this time, by default, a silent
+ * connection is closed too. */
+#define RETURN_NS (600 * NS_PER_SECOND)
 /* The longest sleep, after which a share-partition forgets members and finds that it is idle. */
 #define SLEEP_MAX_NS (5 * NS_PER_SECOND)
 /* Only a write finds out that the group's offsets were reset or deleted, so one in use writes at least so often. */
@@ -395,6 +399,11 @@ static bool share_is_online(const struct share_partition *share)
     return share->loaded && share->partition->state == PARTITION_ONLINE;
 }
 
+static bool share_is_reading(const struct share_partition *share)
+{
+    return share->scanning || share->prefetching || share->window.schedule.searching;
+}
+
 static void item_describe(const struct share_partition *share, struct share_item *item)
 {
     const struct share_window *window = &share->window;
@@ -416,7 +425,7 @@ static void item_describe(const struct share_partition *share, struct share_item
 /* Counts are reported once reading ahead has classified what it can, and a write has shown that they are current. */
 static void share_serve_describers(struct share_partition *share)
 {
-    if (share->scanning || share->prefetching || share->window.schedule.searching) {
+    if (share_is_reading(share)) {
         return;
     }
     for (struct list *link = share->waiting.next; link != &share->waiting;) {
@@ -503,6 +512,7 @@ void share_item_prepared(struct share_item *item)
 static bool share_should_close(const struct share_partition *share)
 {
     const struct share_window *window = &share->window;
+    const uint64_t idle_ns = share->fetched_early ? RETURN_NS : IDLE_NS;
 
     if (!share->loaded || share->writes_begun > share->writes_committed || window->records[SHARE_ACQUIRED] > 0 ||
         share->letters != NULL) {
@@ -511,7 +521,7 @@ static bool share_should_close(const struct share_partition *share)
     return share_is_outdated(share) ||
            (list_empty(&share->waiting) && window->records[SHARE_DYING] == 0 &&
             (window->run_count == 0 || share->time.now_ns >= window->late_until_ns) &&
-            (share->time.now_ns >= share->used_ns + IDLE_NS || (window->end < 0 && share->members.count == 0)));
+            (share->time.now_ns >= share->used_ns + idle_ns || (window->end < 0 && share->members.count == 0)));
 }
 
 static void share_sleep(struct share_partition *share)
@@ -682,6 +692,7 @@ void share_item_wait(struct shard *shard, struct share_item *item)
     share->recount |= item->demand->describes;
     if (item->fetches) {
         share->owner = item->demand->owner;
+        share->fetched_early = false;
         member_touch(share, item->demand->session);
         share_serve(share);
     }
@@ -694,6 +705,11 @@ void share_item_stop_waiting(struct shard *shard, struct share_item *item)
         share_item_wait(shard, item);
     } else if (share_enter(item->partition)) {
         share_serve(item->partition);
+    }
+    if (!list_empty(&item->waiting_link)) {
+        struct share_partition *share = item->partition;
+
+        share->fetched_early = !share->loaded || share_is_reading(share);
     }
     list_remove(&item->waiting_link);
 }

@@ -95,6 +95,7 @@ struct share_partition {
     int64_t config_offset;      /* of the image that `config` is from */
     bool ordered;               /* as the window was built; when the config differs, it drains and closes */
     bool committed_only;        /* likewise. Reads obey these two, because the config may change back */
+    bool fetched_early; /* the last fetch ended without records while the state or the log was being read */
     bool loaded;
     bool full; /* counted in the tally's full_windows */
     struct share_window window;

@@ -504,6 +504,33 @@ static void a_share_partition_is_not_idle_while_a_fetch_waits(void **state)
     thresholds_end();
 }
 
+static void a_consumer_that_polls_rarely_and_never_waits_gets_records(void **state)
+{
+    struct rig *rig = *state;
+    struct share_fetch_request_topics_partitions partition = {.partition_index = 0};
+    struct share_fetch_request_topics topic = {
+        .topic_id = rig->topic_id, .partitions = &partition, .partitions_count = 1};
+    const struct share_fetch_request request = {.group_id = STRING("g"),
+                                                .member_id = STRING("member"),
+                                                .max_bytes = 1000,
+                                                .max_records = 1,
+                                                .topics = &topic,
+                                                .topics_count = 1};
+    struct partition_image row;
+    bool delivered = false;
+
+    assert_true(peek_row(rig->cluster, rig->topic_id, 0, &row));
+    assert_int_equal(reset(rig, 0), ERROR_NONE);
+    for (int poll = 0; poll < 4 && !delivered; poll++) {
+        sim_run_for(rig->world, 70 * NS_PER_SECOND);
+        const struct share_fetch_response *response =
+            ask(rig, (unsigned)(row.leader - CLUSTER_NODE_ID_FIRST), API_SHARE_FETCH, &request);
+
+        delivered = response->responses_count > 0 && response->responses[0].partitions[0].acquired_records_count > 0;
+    }
+    assert_true(delivered);
+}
+
 /* Makes the group coordinator see the first node's registration with another highest metadata.version. */
 static void pretend_release(struct rig *rig, int16_t level_max)
 {
@@ -558,6 +585,7 @@ int main(void)
         TEST(a_damaged_header_that_ends_a_slice_too_early_acquires_nothing),
         TEST(a_seek_that_keeps_records_is_refused_beside_a_node_of_release_3),
         TEST(a_share_partition_is_not_idle_while_a_fetch_waits),
+        TEST(a_consumer_that_polls_rarely_and_never_waits_gets_records),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
