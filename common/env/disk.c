@@ -29,6 +29,15 @@ bool file_is_shared(const struct file *file)
     return __atomic_load_n(&file->references, __ATOMIC_ACQUIRE) > 1;
 }
 
+bool file_is_cached(struct file *file, uint64_t offset, uint64_t size)
+{
+    if (file->ops->cached == NULL || size == 0 || file->ops->cached(file, offset, size)) {
+        return true;
+    }
+    __atomic_store_n(&file->missed, true, __ATOMIC_RELAXED);
+    return false;
+}
+
 enum status file_read_cached(struct file *file, uint64_t offset, void *into, size_t size, size_t *got)
 {
     if (file->ops->read_cached == NULL) {
@@ -41,6 +50,7 @@ enum status file_read_cached(struct file *file, uint64_t offset, void *into, siz
             file->ops->read_cached(file, offset + *got, (uint8_t *)into + *got, size - *got, &some);
 
         if (status != STATUS_OK) {
+            __atomic_store_n(&file->missed, true, __ATOMIC_RELAXED);
             return status;
         }
         if (some == 0) {

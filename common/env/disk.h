@@ -77,6 +77,7 @@ struct disk_ops {
     enum status (*life)(struct disk *disk, const char *path, char text[DISK_LIFE_MAX]);
     uint64_t (*clock_ns)(struct disk *disk); /* NULL: no call ever waits */
     uint64_t (*sleeps)(struct disk *disk);   /* NULL: nobody counts */
+    uint64_t (*device_reads)(struct disk *disk); /* NULL: nobody counts */
 };
 
 struct file_ops {
@@ -109,6 +110,7 @@ struct file {
     int references;
     uint16_t drive; /* for env_submit_to; 0 unless who has opened it says otherwise, before he shares it */
     bool suspect;   /* atomic: see file_suspect */
+    bool missed;    /* atomic: see file_take_miss */
     void *backfill; /* one allocation, freed with the file, for whoever tracks its cached pages; NULL at first */
 };
 
@@ -207,6 +209,13 @@ static inline uint64_t disk_sleeps(struct disk *disk)
     return disk->ops->sleeps != NULL ? disk->ops->sleeps(disk) : DISK_SLEEPS_UNKNOWN;
 }
 
+/* A count that grows whenever the calling thread makes a device read, also by the kernel's read-ahead. It is constant
+ * where the system does not tell. */
+static inline uint64_t disk_device_reads(struct disk *disk)
+{
+    return disk->ops->device_reads != NULL ? disk->ops->device_reads(disk) : 0;
+}
+
 struct file *file_ref(struct file *file);
 /* The last one closes it. NULL is allowed. */
 void file_unref(struct file *file);
@@ -226,6 +235,13 @@ static inline bool file_take_suspicion(struct file *file)
            __atomic_exchange_n(&file->suspect, false, __ATOMIC_RELAXED);
 }
 
+/* Whether file_is_cached or file_read_cached has found a page missing since the last call, on any thread. */
+static inline bool file_take_miss(struct file *file)
+{
+    return __atomic_load_n(&file->missed, __ATOMIC_RELAXED) &&
+           __atomic_exchange_n(&file->missed, false, __ATOMIC_RELAXED);
+}
+
 /* Writes all parts one after the other at `offset`, or fails: then any prefix may be there. */
 MUST_USE static inline enum status file_write(struct file *file, uint64_t offset, const struct bytes *parts,
                                               size_t count)
@@ -235,10 +251,7 @@ MUST_USE static inline enum status file_write(struct file *file, uint64_t offset
 
 /* Whether reading this range, or sending it, would find it in memory: a good guess, made without waiting for the disk.
  * A loop leaves what is not there to a worker (ENV_LANE_READ). */
-static inline bool file_is_cached(struct file *file, uint64_t offset, uint64_t size)
-{
-    return file->ops->cached == NULL || size == 0 || file->ops->cached(file, offset, size);
-}
+bool file_is_cached(struct file *file, uint64_t offset, uint64_t size);
 
 /* Whether the byte at `offset` is in the page cache. Unlike file_is_cached it starts no read, but it is slower: for
  * workers. True beyond the end of the file, and where the system does not tell. */

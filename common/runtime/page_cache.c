@@ -12,6 +12,8 @@
 
 /* The most pages that one mincore call checks. */
 #define PAGES_MAX 64
+/* The number of cachestat(2) on x86-64 and ARM64. Older C libraries lack it. */
+#define CACHESTAT_CALL 451
 
 /* After a refusal. What is swapped out of a file system in memory counts as there. */
 static enum page_source page_source_find(int descriptor)
@@ -110,6 +112,23 @@ bool page_cache_is_resident(int descriptor, uint64_t offset)
     size_t size = 1;
 
     return !page_cache_probe(descriptor, &source, offset, &size) || size > 0;
+}
+
+bool page_cache_has_all(int descriptor, uint64_t offset, uint64_t size, bool *whole)
+{
+    const uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE);
+    const uint64_t pages = ((offset + size - 1) / page) - (offset / page) + 1;
+    const uint64_t range[] = {offset, size};
+    struct {
+        uint64_t cached;
+        uint64_t others[4];
+    } counts = {.cached = 1};
+
+    if (pages > 1 && syscall(CACHESTAT_CALL, descriptor, range, &counts, 0) != 0) {
+        return false;
+    }
+    *whole = counts.cached >= pages;
+    return counts.cached > 0;
 }
 
 bool page_cache_has(int descriptor, _Atomic(enum page_source) *source, uint64_t offset)

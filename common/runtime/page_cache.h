@@ -25,6 +25,9 @@ MUST_USE enum status page_cache_read(int descriptor, _Atomic(enum page_source) *
                                      size_t size, size_t *got);
 /* Whether the byte at `offset` can be read without the disk. */
 bool page_cache_has(int descriptor, _Atomic(enum page_source) *source, uint64_t offset);
+/* For a range whose last byte is cached: sets *whole to whether all its pages are cached or being read. False: that is
+ * unknown, as before Linux 6.5 and on an overlay. */
+bool page_cache_has_all(int descriptor, uint64_t offset, uint64_t size, bool *whole);
 /* As file_is_resident. */
 bool page_cache_is_resident(int descriptor, uint64_t offset);
 

@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "storage-node/log/log_state.h"
+#include "storage-node/log/segment/cold_read.h"
 #include "storage-node/log/segment/first_mark.h"
 
 #define SUSPECT_STEP_BYTES THRESHOLD("verify.suspect_step_bytes", 8U << 20, 100, 4000)
@@ -42,6 +43,8 @@ void log_note_damage(struct partition_log *log, struct segment *segment)
 
     log->integrity.met_damage = true;
     log_forget_positions(log);
+    verified_bytes_reset(&segment->verified);
+    segment->damage.wrong_epoch = false;
     log_mark_dirty(log, DIRTY_NAMES | DIRTY_SINCE_OPEN);
     /* After a failure, a reader or the scrub has to find the damage again after a restart. */
     segment_path(&log->files, segment->base_offset, SEGMENT_DAMAGED, "", path);
@@ -419,8 +422,8 @@ void partition_log_suspect(struct partition_log *log, int64_t offset)
 
 enum status log_read_failed(struct partition_log *log, struct segment *segment, enum status status)
 {
-    if (status == STATUS_COLD) {
-        log_distrust_below(log, segment->end_offset);
+    if (status == STATUS_COLD && !cold_reads_await_task(log->files.cold)) {
+        log_note_uncached(log, segment);
     }
     if (status != STATUS_CORRUPT && status != STATUS_TRUNCATED && status != STATUS_IO) {
         return status;

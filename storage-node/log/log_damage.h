@@ -13,8 +13,6 @@
 /* Reports a wrong checksum, disordered offsets or a read error in the batches that were read from `offset` on. Offsets
  * that the log does not have are ignored. The log's own look-ups report what they meet themselves. */
 void partition_log_suspect(struct partition_log *log, int64_t offset);
-/* While set, reads also check the checksums of batches that may have come from the device. */
-void partition_log_verify_reads(struct partition_log *log, bool checksums);
 /* `changed` is called with the context of partition_log_attach, never inside another call, when the result of
  * partition_log_damage or partition_log_needs_reindex may have changed. */
 void partition_log_watch_damage(struct partition_log *log, void (*changed)(void *context));

@@ -66,6 +66,7 @@ struct slice_draft {
     struct batch_place after; /* the batch at `end`, which the limits left out; of size 0 if nobody looked at it */
     struct read_hint *hint;   /* what told the start; NULL: none did */
     uint32_t near;            /* where the offset index was looked at */
+    uint64_t device_reads;    /* disk_device_reads before the look-up; unset if it is recent */
     bool recent;              /* it was written in the last RECENT_MS */
 };
 
@@ -85,7 +86,7 @@ static struct log_tail *log_tail_grow(struct log_tail *tail)
     return grown;
 }
 
-void log_tail_push(struct partition_log *log, const struct segment *segment, const struct batch_place *place)
+void log_tail_push(struct partition_log *log, struct segment *segment, const struct batch_place *place)
 {
     struct log_tail *tail = log->positions.tail;
 
@@ -103,6 +104,7 @@ void log_tail_push(struct partition_log *log, const struct segment *segment, con
                             .position = place->position,
                             .written_ms = (uint32_t)log_clock_ms(log)};
     tail->count++;
+    log_expire_verified(log, segment, place->position);
 }
 
 void log_tail_clear(struct partition_log *log)
@@ -242,7 +244,7 @@ static enum status slice_first(struct partition_log *log, struct segment *segmen
 
     if (hint != NULL && hint->next.size > 0) {
         *first = hint->next;
-        return STATUS_OK;
+        return first->base_offset >= offset ? STATUS_OK : STATUS_CORRUPT;
     }
     if (hint != NULL) {
         position = hint->next.position;
@@ -250,8 +252,9 @@ static enum status slice_first(struct partition_log *log, struct segment *segmen
         status = segment_seek(&log->files, segment, offset, &position);
     }
     status = status == STATUS_OK ? segment_find_from(&log->files, segment, position, offset, first) : status;
-    /* The batch at a hint can be passed over only if its header claims too low offsets. */
-    return status == STATUS_OK && hint != NULL && first->position != position && segment->damage.count == 0
+    /* The batch at a hint is passed over, or begins below the hint, only if its header claims too low offsets. */
+    return status == STATUS_OK && hint != NULL &&
+                   (first->base_offset < offset || (first->position != position && segment->damage.count == 0))
                ? STATUS_CORRUPT
                : status;
 }
@@ -349,7 +352,11 @@ static enum status slice_finish(struct partition_log *log, struct segment *segme
                                 .size = draft->end - draft->start,
                                 .first_offset = draft->first_offset,
                                 .next_offset = draft->next_offset};
-    status = log_check_slice(log, segment, slice, draft->recent);
+    if (!draft->recent) {
+        status = log_check_slice(log, segment, slice, draft->device_reads, draft->hint != NULL);
+    } else if (file_take_suspicion(file)) {
+        status = STATUS_CORRUPT;
+    }
     if (status != STATUS_OK) {
         file_unref(slice->file);
         *slice = (struct log_slice){0};
@@ -391,7 +398,10 @@ static enum status log_read(struct partition_log *log, int64_t offset, const str
         if (segment->size == 0 || segment->end_offset <= offset) {
             continue;
         }
-        if (i + 1 < log->segment_count || !slice_from_tail(log, offset, limits, &draft)) {
+        const bool in_tail = i + 1 == log->segment_count && slice_from_tail(log, offset, limits, &draft);
+
+        draft.device_reads = draft.recent ? 0 : disk_device_reads(log->files.disk);
+        if (!in_tail) {
             status = slice_from_file(log, segment, offset, limits, &draft);
         }
         /* An empty draft: there is a batch, but the limits do not allow it. */
@@ -558,7 +568,8 @@ static enum status slice_of_batch(struct partition_log *log, struct segment *seg
     const struct slice_draft draft = {.first_offset = place->base_offset,
                                       .next_offset = place->last_offset + 1,
                                       .start = place->position,
-                                      .end = place->position + place->size};
+                                      .end = place->position + place->size,
+                                      .device_reads = disk_device_reads(log->files.disk)};
 
     segment->sent = true;
     return log_read_failed(log, segment, slice_finish(log, segment, &draft, slice));

@@ -1,142 +1,290 @@
-/* Checks the batch headers of a slice before it is handed out. A client cannot detect a wrong base offset or leader
- * epoch, because no checksum covers them: it would skip records, or wait for a leader of that epoch.
+/* A look-up returns only bytes that this process has written or verified since they entered the page cache. For any
+ * others it ends with COLD, and a worker loads and verifies them (docs/decisions/0071-damage.md).
  *
- * Batches that this process has written in the last minutes, and since it last became the leader, are trusted
- * while they stay in the page cache, so that fast readers pay nothing. That is a guess: another program may write to
- * the file, and a fast device can serve a read that was not to wait. So all but the newest of them are checked too,
- * within a small budget. */
+ * The kernel reports no eviction, and one missing page makes it read ahead over others. So a segment forgets all that
+ * it knows when any of its pages is found missing. It also does so once a minute, because another program may have
+ * loaded evicted pages again. */
+#include "common/base/assert.h"
+#include "common/base/integers.h"
+#include "common/base/memory.h"
 #include "storage-node/log/log_damage.h"
 #include "storage-node/log/log_state.h"
+#include "storage-node/log/segment/backfill.h"
 #include "storage-node/log/segment/cold_read.h"
+#include "storage-node/log/slice_verify.h"
 
-/* The slice ends after this many batches, because the loop serves other clients too. */
-#define CHECKED_HEADERS_MAX THRESHOLD("log.checked_headers", 16384, 2, 200)
-/* After a smaller batch, reading a whole buffer is cheaper than reading each header. */
-#define DENSE_BATCH_MAX 2048
-/* Another program may load evicted pages again, which no look-up here would notice. */
-#define TRUST_MS 300000
-/* The budget of a loop for each log directory: 2,000 headers a second, or about a thousandth of a processor. */
-#define SPARE_CHECK_NS (NS_PER_SECOND / THRESHOLD("log.spare_checks", UINT64_C(2000), 1, 10))
-/* librdkafka takes a batch that it cannot parse for an incomplete one, and silently fetches it again for ever. So one
- * in this many consecutive reads of the same batch verifies its checksum. */
-#define REPEATS_PER_CHECKSUM 8
+#define VERIFIED_MS THRESHOLD("log.verified_ms", 60000, 500, 3000)
+/* How far the kernel may read beyond what it was asked for. */
+#define KERNEL_AHEAD_BYTES (32U << 20)
+/* For a sequential reader, a worker verifies about so many further slices, within these limits. */
+#define AHEAD_SLICES 3
+#define AHEAD_BYTES_MIN THRESHOLD("log.ahead_bytes", 256U << 10, 1, 2000)
+#define AHEAD_BYTES_MAX (3U << 20)
 
-/* The epoch cache has dropped the higher epochs of a log whose epochs descend, so a verification overrules it. */
-static bool header_has_epoch(const struct partition_log *log, const struct segment *segment,
-                             const struct batch_header *header)
+/* It carries all that it needs, because the log may be gone when it ends. */
+struct verification {
+    struct cold_task task;
+    struct env *env;
+    struct verified_ranges *ranges; /* a reference */
+    struct slice_verify verify;     /* with a copy of the epochs, and a reference to the file until it has ended */
+    uint64_t slice_position;        /* of the slice that waits for it */
+    bool repeated;                  /* an earlier one for that slice was in vain */
+    int64_t ended_ms;
+    enum status status;
+};
+
+/* --- what is known --- */
+
+static void segment_forget_below(const struct partition_log *log, struct segment *segment, uint32_t position)
 {
-    return segment->damage.verified ||
-           epoch_cache_allows(&log->epochs, header->base_offset, header->partition_leader_epoch);
-}
-
-static bool log_has_spare_checks(const struct partition_log *log)
-{
-    return log->offload.pace != NULL && log->offload.pace->checked_until_ns < env_now_ns(log->env) + NS_PER_SECOND;
-}
-
-static void log_charge_checks(struct partition_log *log, uint64_t headers)
-{
-    struct disk_pace *pace = log->offload.pace;
-
-    if (pace != NULL) {
-        const uint64_t now_ns = env_now_ns(log->env);
-        const uint64_t limit_ns = now_ns + (2 * NS_PER_SECOND);
-        const uint64_t until_ns =
-            (pace->checked_until_ns > now_ns ? pace->checked_until_ns : now_ns) + (headers * SPARE_CHECK_NS);
-
-        pace->checked_until_ns = until_ns < limit_ns ? until_ns : limit_ns;
+    segment->verified.written_from = position;
+    segment->verified.expiry_ms = log_clock_ms(log) + VERIFIED_MS;
+    if (segment->verified.ranges != NULL) {
+        segment->verified.ranges->count = 0;
     }
 }
 
-/* A batch is accepted once the header after it has confirmed its length and offsets. */
-static enum status slice_walk_headers(struct partition_log *log, struct segment *segment, struct log_slice *slice)
+void log_note_uncached(const struct partition_log *log, struct segment *segment)
 {
-    UNINITIALIZED uint8_t buffer[CURSOR_BUFFER_SMALL];
-    const uint64_t end = slice->position + slice->size;
-    const uint32_t repeats = slice->first_offset == log->integrity.last_read ? log->integrity.repeats + 1 : 1;
-    uint64_t accepted = slice->position;
-    int64_t next_offset = slice->first_offset;
-    int headers = 0;
-    struct batch_cursor cursor;
-    struct batch_header header;
-    enum status status =
-        segment_cursor(&log->files, segment, (struct space){buffer, sizeof(buffer)}, (uint32_t)accepted, &cursor);
+    if (segment->slot.file != NULL) {
+        (void)file_take_miss(segment->slot.file);
+    }
+    segment_forget_below(log, segment, segment->size);
+}
 
-    if (status != STATUS_OK) {
-        return status;
+void log_expire_verified(const struct partition_log *log, struct segment *segment, uint32_t position)
+{
+    if (log_clock_ms(log) >= segment->verified.expiry_ms) {
+        segment_forget_below(log, segment, position);
     }
-    cursor.sparse = true;
-    cursor.offset_min = slice->first_offset;
-    status = batch_cursor_next(&cursor, &header);
-    /* The cursor passes over a damaged range, and the slice ends before it. */
-    for (; status == STATUS_OK && cursor.position == accepted; headers++) {
-        const uint64_t batch_end = cursor.next;
-        const int64_t offset_end = batch_last_offset(&header) + 1;
-        const bool retried = accepted == slice->position && repeats % REPEATS_PER_CHECKSUM == 0;
+}
 
-        if (accepted == end || headers == CHECKED_HEADERS_MAX) {
-            break;
-        }
-        if (batch_end > end || offset_end > slice->next_offset || !header_has_epoch(log, segment, &header)) {
-            return STATUS_CORRUPT;
-        }
-        cursor.sparse = batch_size(&header) >= DENSE_BATCH_MAX;
-        status = log->integrity.checksums || retried ? batch_cursor_check(&cursor, &header) : STATUS_OK;
-        status = status == STATUS_OK ? batch_cursor_next(&cursor, &header) : status;
-        if (status == STATUS_OK || status == STATUS_END) {
-            accepted = batch_end;
-            next_offset = offset_end;
+void log_reset_verified(struct partition_log *log)
+{
+    for (size_t i = 0; i < log->segment_count; i++) {
+        verified_bytes_reset(&log->segments[i]->verified);
+    }
+}
+
+static struct verified_range range_empty_at(const struct log_slice *slice)
+{
+    return (struct verified_range){(uint32_t)slice->position, (uint32_t)slice->position, slice->first_offset};
+}
+
+/* The intact batches among which the slice begins; an empty range if its first batch is not known. */
+static struct verified_range segment_known_at(const struct segment *segment, const struct log_slice *slice)
+{
+    const struct verified_range *found = verified_ranges_from(segment->verified.ranges, (uint32_t)slice->position);
+    const struct verified_range known = found != NULL && found->start <= slice->position ? *found
+                                                                                         : range_empty_at(slice);
+
+    return known.end >= segment->verified.written_from
+               ? (struct verified_range){known.start, segment->size, segment->end_offset}
+               : known;
+}
+
+/* The batches from `position` up to the next known damage. */
+static struct verified_range segment_undamaged_from(const struct segment *segment, uint32_t position)
+{
+    for (uint32_t i = 0; i < segment->damage.count; i++) {
+        const struct damaged_range *damaged = &segment->damage.ranges[i];
+
+        if (damaged->end_position > position) {
+            return (struct verified_range){position, damaged->position > position ? damaged->position : position,
+                                           damaged->from};
         }
     }
-    log_charge_checks(log, (uint64_t)headers);
-    /* Pages that are missing even after a prefetch of the slice only shorten it. */
-    if (status == STATUS_COLD && accepted > slice->position && cold_reads_have_slice(log->files.cold)) {
-        log_distrust_below(log, segment->end_offset);
-    } else if (status != STATUS_OK && status != STATUS_END) {
-        return status;
+    return (struct verified_range){position, segment->size, segment->end_offset};
+}
+
+/* Whether the known bytes that a read of [start, end) may touch are still cached. It would bring the others back from
+ * the device unnoticed. */
+static bool segment_known_is_cached(const struct segment *segment, struct file *file, uint32_t start, uint32_t end)
+{
+    const struct verified_bytes *known = &segment->verified;
+    const uint32_t reach = segment->size - end > KERNEL_AHEAD_BYTES ? end + KERNEL_AHEAD_BYTES : segment->size;
+    const struct verified_range *range = verified_ranges_from(known->ranges, start);
+
+    for (; range != NULL && range->start < reach; range = verified_ranges_from(known->ranges, range->end)) {
+        const uint32_t from = range->start > start ? range->start : start;
+
+        if (!file_is_cached(file, from, (range->end < reach ? range->end : reach) - from)) {
+            return false;
+        }
     }
-    log->integrity.last_read = slice->first_offset;
-    log->integrity.repeats = repeats;
-    slice->size = (size_t)(accepted - slice->position);
-    slice->next_offset = next_offset;
+    return known->written_from >= reach || file_is_cached(file, known->written_from, reach - known->written_from);
+}
+
+/* --- verifications --- */
+
+static void verification_work(struct env_job *job)
+{
+    struct verification *verification = CONTAINER_OF(job, struct verification, task.job);
+    struct slice_verify *verify = &verification->verify;
+
+    backfill_survey(verify->file, verify->intact.end, verify->wanted_end - verify->intact.end);
+    verification->status = slice_verify(verify);
+}
+
+static void verification_done(struct env_job *job)
+{
+    struct verification *verification = CONTAINER_OF(job, struct verification, task.job);
+
+    verified_ranges_add(verification->ranges, verification->verify.intact);
+    verification->ended_ms = (int64_t)(env_now_ns(verification->env) / NS_PER_MS);
+    file_unref(verification->verify.file);
+    verification->verify.file = NULL;
+}
+
+static void verification_free(struct cold_task *task)
+{
+    struct verification *verification = CONTAINER_OF(task, struct verification, task);
+
+    file_unref(verification->verify.file);
+    epoch_cache_deinit(&verification->verify.epochs);
+    verified_ranges_unref(verification->ranges);
+    memory_free(verification);
+}
+
+/* For the batches after `known` that begin below `end`, where no damage is known. */
+static struct verification *verification_create(struct partition_log *log, struct segment *segment, struct file *file,
+                                                struct verified_range known, uint32_t end)
+{
+    struct verification *verification = memory_alloc(sizeof(*verification));
+
+    *verification = (struct verification){
+        .task = {.job = {.work = verification_work, .done = verification_done}, .release = verification_free},
+        .env = log->env,
+        .ranges = verified_ranges_ref(&segment->verified),
+        .verify = {.file = file_ref(file),
+                   .wanted_end = end,
+                   .limit = segment_undamaged_from(segment, known.end).end,
+                   .end_offset = segment->end_offset,
+                   .intact = {known.end, known.end, known.next_offset}}};
+    /* The epoch cache has dropped the higher epochs of a log whose epochs descend, so segment_verify overrules it. */
+    const bool overruled = segment->damage.wrong_epoch && segment->damage.verified;
+
+    for (uint32_t i = 0; i < log->epochs.count && !overruled; i++) {
+        (void)epoch_cache_start(&verification->verify.epochs, log->epochs.starts[i].epoch,
+                                log->epochs.starts[i].offset);
+    }
+    if (!segment_known_is_cached(segment, file, known.end, end)) {
+        log_note_uncached(log, segment);
+    }
+    return verification;
+}
+
+/* Returns its status, and makes sure that no verdict from before a wrong epoch excuses that epoch. */
+static enum status verification_report(const struct verification *verification, struct segment *segment)
+{
+    if (verification->verify.wrong_epoch && !segment->damage.wrong_epoch) {
+        segment->damage.wrong_epoch = true;
+        segment->damage.verified = false;
+    }
+    return verification->status;
+}
+
+/* --- slices --- */
+
+/* CORRUPT if nothing remains. In a shortened file, the slice loses only offsets. */
+static enum status slice_end_with(struct log_slice *slice, struct verified_range range)
+{
+    ASSERT(range.start <= slice->position && slice->position <= range.end);
+    if (range.end <= slice->position + slice->size) {
+        slice->size = (size_t)(range.end - slice->position);
+        slice->next_offset = int64_min(slice->next_offset, range.next_offset);
+    }
     return slice->size > 0 ? STATUS_OK : STATUS_CORRUPT;
 }
 
-/* Ends the trust in batches that are too old, or whose pages may have come from the device. */
-static void log_review_trust(struct partition_log *log, const struct segment *segment, const struct log_slice *slice,
-                             bool recent)
+/* The last verification for which this look-up has waited at the slice's position; NULL: none, or too long ago. */
+static const struct verification *log_own_verification(const struct partition_log *log, const struct segment *segment,
+                                                       const struct log_slice *slice)
 {
-    if (log_clock_ms(log) - log->integrity.trusted_ms > TRUST_MS) {
-        log->integrity.trusted_ms = log_clock_ms(log);
-        log_distrust_below(log, log->written_end);
-    }
-    /* A walk that must not wait reports missing pages by itself, so an untrusted slice needs no probe. */
-    const bool probes = slice->next_offset > log->integrity.trusted_from || log->files.cold == NULL;
+    for (struct cold_task *task = log->files.cold->tasks; task != NULL; task = task->next) {
+        const struct verification *own = CONTAINER_OF(task, struct verification, task);
 
-    if (!recent && (slice->file->backfill != NULL || (probes && cold_slice(slice)))) {
-        log_distrust_below(log, segment->end_offset);
+        if (own->ranges == segment->verified.ranges && own->slice_position == slice->position &&
+            own->verify.file == NULL && log_clock_ms(log) < own->ended_ms + VERIFIED_MS) {
+            return own;
+        }
     }
+    return NULL;
 }
 
-enum status log_check_slice(struct partition_log *log, struct segment *segment, struct log_slice *slice, bool recent)
+static uint32_t slice_ahead_end(const struct segment *segment, const struct log_slice *slice)
 {
-    if (file_take_suspicion(slice->file)) {
+    const int64_t ahead = int64_min(int64_max(AHEAD_SLICES * (int64_t)slice->size, AHEAD_BYTES_MIN), AHEAD_BYTES_MAX);
+
+    return (uint32_t)int64_min((int64_t)(slice->position + slice->size) + ahead,
+                               segment_undamaged_from(segment, (uint32_t)slice->position).end);
+}
+
+static enum status log_verify_on_worker(struct partition_log *log, struct segment *segment, struct log_slice *slice,
+                                        struct verified_range known, bool sequential)
+{
+    const struct verification *own = log_own_verification(log, segment, slice);
+    const uint32_t end = (uint32_t)(slice->position + slice->size);
+
+    /* A failure after the slice is left for the read that reaches it. */
+    if (own != NULL && own->status != STATUS_OK && own->verify.intact.end < end) {
+        return verification_report(own, segment);
+    }
+    /* The second result counts even if the page cache has not kept the bytes, so that every read ends. */
+    if (own != NULL && own->repeated) {
+        return slice_end_with(slice, own->verify.intact);
+    }
+    struct verification *verification =
+        verification_create(log, segment, slice->file, own != NULL ? range_empty_at(slice) : known,
+                            sequential ? slice_ahead_end(segment, slice) : end);
+
+    verification->slice_position = slice->position;
+    verification->repeated = own != NULL;
+    cold_reads_add_task(log->files.cold, slice->file, &verification->task);
+    return STATUS_COLD;
+}
+
+static enum status log_verify_now(struct partition_log *log, struct segment *segment, const struct log_slice *slice,
+                                  struct verified_range known)
+{
+    struct verification *verification =
+        verification_create(log, segment, slice->file, known, (uint32_t)(slice->position + slice->size));
+
+    verification->status = slice_verify(&verification->verify);
+    verified_ranges_add(verification->ranges, verification->verify.intact);
+    const enum status status = verification_report(verification, segment);
+
+    verification_free(&verification->task);
+    return status;
+}
+
+enum status log_check_slice(struct partition_log *log, struct segment *segment, struct log_slice *slice,
+                            uint64_t device_reads, bool sequential)
+{
+    if (file_take_suspicion(slice->file) ||
+        slice_end_with(slice, segment_undamaged_from(segment, (uint32_t)slice->position)) != STATUS_OK) {
         return STATUS_CORRUPT;
     }
-    log_review_trust(log, segment, slice, recent);
-    if (slice->first_offset >= log->integrity.trusted_from && segment->damage.count == 0 &&
-        (recent || !log_has_spare_checks(log))) {
+    const bool header_only = log->integrity.verification == VERIFY_NOTHING;
+    const bool cold = !header_only && cold_slice(slice);
+
+    /* A fast device can complete a read that was not to wait, which then reports no miss. */
+    if (file_take_miss(slice->file) || disk_device_reads(log->files.disk) != device_reads || segment->damage.suspect) {
+        log_note_uncached(log, segment);
+    }
+    log_expire_verified(log, segment, segment->size);
+    if (header_only) {
         return STATUS_OK;
     }
-    const enum status status = slice_walk_headers(log, segment, slice);
+    const struct verified_range known = segment_known_at(segment, slice);
 
-    if (status == STATUS_COLD && !cold_reads_have_slice(log->files.cold)) {
-        struct log_slice wanted = *slice;
-
-        wanted.size += RECORD_BATCH_HEADER_SIZE;
-        cold_reads_add_slice(log->files.cold, &wanted);
+    if (known.end >= slice->position + slice->size) {
+        return STATUS_OK;
     }
-    return status;
+    if (log->files.cold == NULL || (log->integrity.verification == VERIFY_AT_ONCE && !cold)) {
+        return log_verify_now(log, segment, slice, known);
+    }
+    return log_verify_on_worker(log, segment, slice, known, sequential || known.start < slice->position);
 }
 
 enum status log_confirm_place(struct partition_log *log, struct segment *segment, const struct batch_place *place)
@@ -155,7 +303,7 @@ enum status log_confirm_place(struct partition_log *log, struct segment *segment
     return STATUS_OK;
 }
 
-void partition_log_verify_reads(struct partition_log *log, bool checksums)
+void partition_log_verify_reads(struct partition_log *log, enum read_verification verification)
 {
-    log->integrity.checksums = checksums;
+    log->integrity.verification = verification;
 }

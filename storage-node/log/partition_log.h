@@ -128,7 +128,6 @@ struct disk_pace {
     uint64_t suspect_until_ns; /* a write was slow: until then it is looked whether the next one sleeps */
     uint64_t grown;            /* bytes by which files have become longer since ... */
     uint64_t growing_ns;       /* ... this moment */
-    uint64_t checked_until_ns; /* log_read_check.c has spent its budget up to this time */
 };
 /* From now on partition_log_flush leaves a write to a worker while the disk is busy, and copies what is to be written.
  * Shares `pace` for the log's life. `written` is called with the context of partition_log_attach when written_end has
@@ -174,6 +173,14 @@ void partition_log_give_up(struct partition_log *log);
 /* The look-ups that follow do not wait for the disk: they end with COLD instead (segment/cold_read.h). Borrows `cold`
  * until the next call; NULL: they may wait again. Outside log/ and replica/, look-ups go through partition_read. */
 void partition_log_avoid_disk(struct partition_log *log, struct cold_reads *cold);
+
+/* What such a look-up does about batches that may have come from the device and are not verified yet. */
+enum read_verification {
+    VERIFY_ON_WORKER, /* it ends with COLD */
+    VERIFY_AT_ONCE,   /* it verifies them itself if they are cached: for a reader that cannot repeat the look-up */
+    VERIFY_NOTHING,   /* for estimates from a header or a position; the slice must not be sent */
+};
+void partition_log_verify_reads(struct partition_log *log, enum read_verification verification);
 
 /* Batches from the one that holds `offset` on, as many as end at or below `offset_max` (exclusive) and fit into
  * `size_max` bytes; if `first_whole` the first batch is given even if it alone is larger. Empty slice at offset_max.

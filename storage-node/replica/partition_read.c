@@ -55,9 +55,9 @@ static enum status read_local(struct partition_log *log, const struct partition_
     enum status status;
 
     partition_log_avoid_disk(log, cold);
-    partition_log_verify_reads(log, read->verified);
+    partition_log_verify_reads(log, read->verification);
     status = read_slice(log, read, slice);
-    partition_log_verify_reads(log, false);
+    partition_log_verify_reads(log, VERIFY_ON_WORKER);
     if (status == STATUS_OK && slice->size > 0 && read->header != NULL) {
         status = partition_log_read_header(log, slice, read->header);
     }
@@ -160,8 +160,7 @@ static void wait_done(struct env_job *job)
 {
     struct read_wait *wait = CONTAINER_OF(job, struct read_wait, job);
 
-    file_unref(wait->cold->file);
-    wait->cold->file = NULL;
+    cold_reads_loaded(wait->cold);
     wait->done(wait->context);
     memory_free(wait);
 }

@@ -1,6 +1,6 @@
 /* The one way to find a partition's records, for every kind of reader. It runs on the loop that owns the partition and
- * does not wait: a read whose data is not here yet returns STATUS_COLD, and the reader calls partition_read_wait and
- * then repeats it.
+ * does not wait: a read whose data is not here or not verified yet returns STATUS_COLD, and the reader calls
+ * partition_read_wait and then repeats it.
  *
  * Records below the local start come from the object store (storage-node/tier/cache). While they are downloaded, which
  * may take long, a read returns STATUS_PENDING, and the download goes on whether or not the reader waits. Every failure
@@ -41,7 +41,7 @@ struct partition_read {
      * may have reported some. */
     void (*aborted)(void *context, int64_t producer_id, int64_t first_offset);
     void *context;
-    bool verified; /* for a reader that cannot retry a batch with a wrong checksum: partition_log_verify_reads */
+    enum read_verification verification;
     bool remote; /* the log begins at partition_start_offset, not at the local start; not with READ_LENT */
     /* If not NULL, STATUS_PENDING moves its `link`, which must be initialized, to the download. `done` is called once
      * when that has ended, or with STATUS_PENDING while it is still queued, and the reader repeats the read.

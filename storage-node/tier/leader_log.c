@@ -64,7 +64,8 @@ static void leader_measure(struct tier_leader *leader, int64_t from)
     const struct partition_read read = {.kind = inherited ? READ_BATCHES : READ_LENT,
                                         .offset = from,
                                         .end = partition_log_written_end(partition->log),
-                                        .header = inherited ? &header : NULL};
+                                        .header = inherited ? &header : NULL,
+                                        .verification = VERIFY_NOTHING};
     struct log_slice slice;
     const enum status status = leader_await_disk(leader, partition_read(partition, &read, &leader->cold, &slice));
 

@@ -1,14 +1,16 @@
 #!/usr/bin/env python3
 """What the checks for damage cost: two builds in turn, and live clients with and without a scrub.
 
-    tests/bench/integrity.py BEFORE AFTER [cpu] [restart] [scrub]
+    tests/bench/integrity.py BEFORE AFTER [cpu] [backfill] [restart] [scrub]
 
 BEFORE and AFTER are folders of binaries; AFTER also has millrace-load. Each runs one controller and one node, and needs
 --bytes of disk. A restart lasts until every partition has acknowledged a write. The live clients write 2,000 records of
-1 KiB a second with acks=all, and read them. The defaults take about five minutes.
+1 KiB a second with acks=all, and read them. A backfill reads an evicted log for a quarter of --seconds, and must not
+reach its end. The defaults take about five minutes.
 """
 import argparse
 import contextlib
+import glob
 import os
 import shutil
 import signal
@@ -20,8 +22,8 @@ import time
 import backfill
 import run
 
-CASES = ("cpu", "restart", "scrub")
-CPU_GOAL, RESTART_GOAL, P99_GOAL = 1.03, 1.2, 1.2
+CASES = ("cpu", "backfill", "restart", "scrub")
+CPU_GOAL, BACKFILL_GOAL, RESTART_GOAL, P99_GOAL = 1.03, 1.1, 1.2, 1.2
 # Ten times the default rates: the minimum, which holds up to 1 TB, and 4 TB in 14 days.
 SCRUB_RATES = (10 << 20, 33_000_000)
 FETCHED_BYTES_MAX = 256 << 20
@@ -90,12 +92,12 @@ def row(name, goal, before, after):
 
 
 def cpu_rows(options, sides):
-    def fetch(side):
-        return side.load("fetch", "fetched", "--seconds", options.seconds, "--warmup", 0)[run.GB]
+    def fetch(side, warmup=0):
+        return side.load("fetch", "fetched", "--seconds", options.seconds, "--warmup", warmup)[run.GB]
 
     def fetch_after_restart(side):
         side.restart("fetched", 8)
-        return fetch(side)
+        return fetch(side, options.seconds / 2)  # the first pass verifies the checksums
 
     def produce(side):
         return side.load("produce", "produced", "--seconds", options.seconds, "--warmup", options.seconds / 2,
@@ -103,9 +105,29 @@ def cpu_rows(options, sides):
 
     for side in sides:
         side.load("fill", "fetched", "--bytes", min(options.bytes, FETCHED_BYTES_MAX))
-    for name, measure in (("fetch of fresh records", fetch), ("fetch after a restart", fetch_after_restart),
+    for name, measure in (("fetch of fresh records", fetch), ("repeated fetch after a restart", fetch_after_restart),
                           ("produce", produce)):
         yield row(f"{name}, CPU s/GB", CPU_GOAL, *interleave(options, sides, measure))
+
+
+def backfill_rows(options, sides):
+    def read_evicted(side, topic, partitions):
+        for path in glob.glob(f"{side.directory}/**/{topic}-*/*.log", recursive=True):
+            with open(path, "rb") as file:
+                os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+        before = side.disk_bytes()
+        result = side.load("fetch", topic, "--partitions", partitions, "--connections", partitions, "--seconds",
+                           options.seconds / 4, "--warmup", 0)
+        if not 0 < side.disk_bytes() - before < 0.95 * options.bytes / 2:
+            raise RuntimeError("the backfill has read cached records: raise --bytes")
+        return 1000 / max(result["mb_per_s"], 1)  # a busy disk can stall for a whole measurement
+
+    for count in (1, 4):
+        for side in sides:
+            side.load("fill", f"cold{count}", "--bytes", options.bytes // 2, "--partitions", count, "--connections",
+                      count, "--timeout", 170)
+        times = interleave(options, sides, lambda side, count=count: read_evicted(side, f"cold{count}", count))
+        yield row(f"backfill with {count} readers, s/GB", BACKFILL_GOAL, *times)
 
 
 def restart_rows(options, sides):
@@ -137,7 +159,10 @@ def all_rows(options, builds):
     if "cpu" in options.cases:
         with Side(builds[0]) as before, Side(builds[1]) as after:
             yield from cpu_rows(options, [before, after])
-    if options.cases == ["cpu"]:
+    if "backfill" in options.cases:
+        with Side(builds[0], check_ms=300000) as before, Side(builds[1], check_ms=300000) as after:
+            yield from backfill_rows(options, [before, after])
+    if not {"restart", "scrub"} & set(options.cases):
         return
     with Side(builds[0], check_ms=300000) as before, Side(builds[1], check_ms=300000) as after:
         for side in [before, after] if "restart" in options.cases else [after]:
@@ -156,7 +181,7 @@ def parse():
     parser.add_argument("cases", nargs="*", help=f"{', '.join(CASES)}; all by default")
     parser.add_argument("--pairs", type=int, default=6)
     parser.add_argument("--seconds", type=float, default=2, help="of a CPU measurement; latencies take twice that")
-    parser.add_argument("--bytes", type=int, default=5_000_000_000, help="stored for the restart and the scrub")
+    parser.add_argument("--bytes", type=int, default=5_000_000_000, help="stored, for all cases but cpu")
     parser.add_argument("--partitions", type=int, default=500)
     parser.add_argument("--config", action="append", default=[], metavar="KEY=VALUE", help="of the live topic")
     parser.add_argument("--loops", type=int, default=1)

@@ -59,7 +59,7 @@ static bool needs_fast_fetches(const char *name)
 {
     static const char *const names[] = {
         "metadata.fetch_bytes", "metadata.block_bytes", "metadata.snapshot_piece_bytes", "reports.isr",
-        "log.checked_headers",  "log.read_headers",     "fetch.idle_results_ms",         "index.bytes",
+        "log.read_headers",     "fetch.idle_results_ms",         "index.bytes",
         "fetcher.unsynced_responses", "mirror.response_bytes", "share.node_runs", "tier.cache_files",
         "scrub.step_bytes"};
 

@@ -30,7 +30,6 @@ struct reader_position {
     uint64_t start; /* of its last slice */
     uint64_t end;   /* 0: unused */
     uint64_t passed; /* eviction has been decided below this */
-    uint64_t ahead;  /* read-ahead has been started below this */
     uint64_t seen_ns;
 };
 
@@ -52,8 +51,6 @@ struct backfill {
     struct file *file;
     uint64_t evict_from; /* in blocks */
     uint64_t evict_to;
-    uint64_t ahead_from; /* in bytes */
-    uint64_t ahead_to;
     uint64_t submitted_ns;
     enum free_memory free_memory;
     uint64_t free_memory_expiry_ns;
@@ -103,7 +100,7 @@ static bool block_is_evictable(enum block_state state)
     return block_is_cold(state) || state == BLOCK_KEPT;
 }
 
-void backfill_load(struct file *file, uint64_t position, uint64_t size)
+void backfill_survey(struct file *file, uint64_t position, uint64_t size)
 {
     const uint64_t end = (position + size) / BLOCK_BYTES + SURVEY_BLOCKS;
 
@@ -115,6 +112,11 @@ void backfill_load(struct file *file, uint64_t position, uint64_t size)
             block_set(backfill_need(file), block, state == BLOCK_LIVE ? BLOCK_COLD : BLOCK_COLD_AGAIN);
         }
     }
+}
+
+void backfill_load(struct file *file, uint64_t position, uint64_t size)
+{
+    backfill_survey(file, position, size);
     file_warm(file, position, size);
 }
 
@@ -154,7 +156,6 @@ static void reader_work(struct env_job *job)
 {
     struct backfill *backfill = CONTAINER_OF(job, struct backfill, job);
 
-    /* Eviction goes first, so that the read finds free memory. */
     for (uint64_t block = backfill->evict_from; block < backfill->evict_to; block++) {
         const enum block_state state = block_state_of(backfill, block);
 
@@ -167,9 +168,6 @@ static void reader_work(struct env_job *job)
             block_set(backfill, block, BLOCK_EVICTED);
             file_evict(backfill->file, block * BLOCK_BYTES, BLOCK_BYTES);
         }
-    }
-    if (backfill->ahead_to > backfill->ahead_from) {
-        backfill_load(backfill->file, backfill->ahead_from, backfill->ahead_to - backfill->ahead_from);
     }
 }
 
@@ -225,22 +223,6 @@ static bool reader_plan_eviction(struct backfill *backfill, struct reader_positi
     return evictable;
 }
 
-/* Chooses the range to read ahead: two slices, but one block at most. Returns whether there is one. */
-static bool reader_plan_ahead(struct backfill *backfill, struct reader_position *reader)
-{
-    const uint64_t wanted = 2 * (reader->end - reader->start);
-
-    backfill->ahead_from = reader->ahead > reader->end ? reader->ahead : reader->end;
-    backfill->ahead_to = reader->end + (wanted < BLOCK_BYTES ? wanted : BLOCK_BYTES);
-    if (backfill->ahead_to <= backfill->ahead_from ||
-        !block_is_cold(block_state_of(backfill, backfill->ahead_from / BLOCK_BYTES))) {
-        backfill->ahead_to = backfill->ahead_from;
-        return false;
-    }
-    reader->ahead = backfill->ahead_to;
-    return true;
-}
-
 void backfill_note_read(struct env *env, const struct log_slice *slice, bool has_more)
 {
     struct backfill *backfill = slice->size > 0 ? backfill_find(slice->file) : NULL;
@@ -259,13 +241,9 @@ void backfill_note_read(struct env *env, const struct log_slice *slice, bool has
     reader->start = slice->position;
     reader->end = slice->position + slice->size;
     reader->seen_ns = env_now_ns(env);
-    /* While a job is in flight, `passed` and `ahead` stay, so the reader's next fetch makes up for this one. */
-    if (advanced && !backfill->working) {
-        const bool evicts = reader_plan_eviction(backfill, reader);
-
-        if (reader_plan_ahead(backfill, reader) || evicts) {
-            backfill_submit(env, slice->file, reader_work);
-        }
+    /* While a job is in flight, `passed` stays, so the reader's next fetch makes up for this one. */
+    if (advanced && !backfill->working && reader_plan_eviction(backfill, reader)) {
+        backfill_submit(env, slice->file, reader_work);
     }
 }
 

@@ -1,9 +1,9 @@
 /* Keeps a backfill, which reads or copies old data at full speed, from displacing the page cache of live clients.
  *
  * A segment file is divided into blocks of 2 MiB. When a read has to go to the disk, the blocks from there on that are
- * not in the page cache are marked as cold. A worker reads ahead of each reader of cold blocks, and decides on the
- * blocks that the reader has passed, unless another reader follows closely. It goes by the free memory
- * (common/env/free_memory.h), which all readers, logs and programs share:
+ * not in the page cache are marked as cold. A worker decides on the cold blocks that a reader has passed, unless
+ * another reader follows closely. It goes by the free memory (common/env/free_memory.h), which all readers, logs and
+ * programs share:
  *
  *     ample   the block stays
  *     some    it stays if it is read for the second time, so a single pass leaves half of the memory to live data
@@ -23,7 +23,9 @@
 
 struct env;
 
-/* On a worker: as file_warm, and marks the cold blocks. */
+/* On a worker that is about to read this range: marks the cold blocks. */
+void backfill_survey(struct file *file, uint64_t position, uint64_t size);
+/* The same, followed by file_warm. */
 void backfill_load(struct file *file, uint64_t position, uint64_t size);
 /* On the log's loop: a consumer or follower is about to be sent `slice`, which may be empty. `has_more`: the reader has
  * not reached the end of the log with it. */

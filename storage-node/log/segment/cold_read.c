@@ -33,7 +33,7 @@ static void cold_reads_add(struct cold_reads *cold, struct cold_file from, uint6
     *range = (struct cold_range){.next = cold->ranges, .file_id = from.id, .position = start, .size = size,
                                  .copies = copies, .status = STATUS_COLD};
     file_unref(cold->file);
-    *cold = (struct cold_reads){.ranges = range, .file = file_ref(from.file)};
+    *cold = (struct cold_reads){.ranges = range, .tasks = cold->tasks, .file = file_ref(from.file)};
 }
 
 enum status cold_read(struct cold_reads *cold, struct cold_file from, uint64_t position, void *into, size_t size,
@@ -83,27 +83,25 @@ bool cold_slice(const struct log_slice *slice)
     return slice->size > 0 && !file_is_cached(slice->file, slice->position, slice->size);
 }
 
-void cold_reads_add_slice(struct cold_reads *cold, const struct log_slice *slice)
+void cold_reads_add_task(struct cold_reads *cold, struct file *file, struct cold_task *task)
 {
-    cold_reads_add(cold, (struct cold_file){.file = slice->file}, slice->position, slice->position + slice->size,
-                   false);
+    cold_reads_add(cold, (struct cold_file){.file = file}, 0, 0, false);
+    task->next = cold->tasks;
+    cold->tasks = task;
 }
 
-bool cold_reads_have_slice(const struct cold_reads *cold)
+bool cold_reads_await_task(const struct cold_reads *cold)
 {
-    const struct cold_range *range = cold->ranges;
-
-    while (range != NULL && range->file_id != 0) {
-        range = range->next;
-    }
-    return range != NULL;
+    return cold->ranges->size == 0;
 }
 
 void cold_reads_load(struct cold_reads *cold)
 {
     struct cold_range *range = cold->ranges;
 
-    if (range->copies) {
+    if (cold_reads_await_task(cold)) {
+        cold->tasks->job.work(&cold->tasks->job);
+    } else if (range->copies) {
         range->got = 0;
         range->status = file_read(cold->file, range->position, range->data, range->size, &range->got);
     } else {
@@ -111,8 +109,23 @@ void cold_reads_load(struct cold_reads *cold)
     }
 }
 
+void cold_reads_loaded(struct cold_reads *cold)
+{
+    if (cold_reads_await_task(cold)) {
+        cold->tasks->job.done(&cold->tasks->job);
+    }
+    file_unref(cold->file);
+    cold->file = NULL;
+}
+
 void cold_reads_clear(struct cold_reads *cold)
 {
+    while (cold->tasks != NULL) {
+        struct cold_task *task = cold->tasks;
+
+        cold->tasks = task->next;
+        task->release(task);
+    }
     while (cold->ranges != NULL) {
         struct cold_range *range = cold->ranges;
 

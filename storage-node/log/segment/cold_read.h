@@ -8,13 +8,22 @@
 
 #include "common/base/attributes.h"
 #include "common/base/status.h"
+#include "common/env/env.h"
 #include "storage-node/log/segment/log_slice.h"
 
 #include <stdbool.h>
 
+/* Work that a look-up waits for in the place of a plain prefetch. Embedded in its owner, which sets the callbacks. */
+struct cold_task {
+    struct env_job job;                      /* run by cold_reads_load and cold_reads_loaded */
+    void (*release)(struct cold_task *task); /* called by cold_reads_clear, even if the job has not run */
+    struct cold_task *next;
+};
+
 /* What one look-up has missed in its attempts so far. All zero at first. */
 struct cold_reads {
     struct cold_range *ranges; /* the newest first */
+    struct cold_task *tasks;   /* likewise; each also has an empty range */
     struct file *file;         /* a reference to the newest range's file, until that range is loaded */
 };
 
@@ -30,12 +39,14 @@ MUST_USE enum status cold_read(struct cold_reads *cold, struct cold_file from, u
                                size_t size, size_t *got);
 /* Whether the slice has bytes that are probably not in the page cache. */
 bool cold_slice(const struct log_slice *slice);
-/* Notes a whole slice as the range to prefetch. */
-void cold_reads_add_slice(struct cold_reads *cold, const struct log_slice *slice);
-/* Whether an earlier attempt has done so. */
-bool cold_reads_have_slice(const struct cold_reads *cold);
+/* Takes over `task`, which reads `file`, as the next thing to load. */
+void cold_reads_add_task(struct cold_reads *cold, struct file *file, struct cold_task *task);
+/* After STATUS_COLD: whether the look-up waits for a task. Otherwise it has missed a page. */
+bool cold_reads_await_task(const struct cold_reads *cold);
 /* On a worker, while the loop leaves `cold` alone: loads the newest range. A repeated look-up reports a failure. */
 void cold_reads_load(struct cold_reads *cold);
+/* On the loop, after that. */
+void cold_reads_loaded(struct cold_reads *cold);
 void cold_reads_clear(struct cold_reads *cold);
 
 #endif

@@ -40,6 +40,7 @@ void segment_destroy(struct log_files *files, struct segment *segment)
     index_file_deinit(files, &segment->times.file);
     txn_index_clear(&segment->aborted);
     segment_damage_clear(&segment->damage);
+    verified_bytes_reset(&segment->verified);
     file_unref(segment->pinned);
     memory_free(segment);
 }
@@ -649,6 +650,7 @@ enum status segment_truncate(struct log_files *files, struct segment *segment, u
 
     segment->slot.id = 0;
     segment->check_id = 0;
+    verified_bytes_reset(&segment->verified);
     if (status == STATUS_OK) {
         status = file_truncate(file, position);
     }

@@ -15,6 +15,7 @@
 #include "storage-node/log/segment/segment_damage.h"
 #include "storage-node/log/segment/time_index.h"
 #include "storage-node/log/segment/txn_index.h"
+#include "storage-node/log/segment/verified_bytes.h"
 
 /* Positions in a segment are kept in 31 bits, on disk too. */
 #define SEGMENT_SIZE_MAX INT32_MAX
@@ -43,6 +44,7 @@ struct segment {
     struct time_index times;
     struct txn_index aborted;
     struct segment_damage damage;
+    struct verified_bytes verified;
     uint64_t check_id; /* identifies these contents to a verification in steps (log_damage.c); 0: none has begun */
 };
 

@@ -31,6 +31,7 @@ struct segment_damage {
     uint32_t count;
     bool suspect;     /* a reader has met bad bytes outside the ranges, and no verification has ended since */
     bool read_failed; /* ... and it was a read error */
+    bool wrong_epoch; /* a reader has met a leader epoch that contradicts the log's since the ranges last changed */
     bool verified;    /* the whole segment has been verified because it was suspect */
 };
 

@@ -288,7 +288,7 @@ static void copy_read_last(struct copy *copy, int64_t offset)
     struct mirror_copier *copier = copy->copier;
     struct batch_header header = {.base_offset = offset, .max_timestamp = TIMESTAMP_NONE};
     struct partition_read wanted = {
-        .offset = offset, .end = offset + 1, .header = &header, .remote = true, .verified = true};
+        .offset = offset, .end = offset + 1, .header = &header, .remote = true};
     struct log_slice slice;
 
     if ((copy->read != NULL && copy->read->waiting) || partition_log_written_end(copy->partition->log) <= offset) {

@@ -188,6 +188,11 @@ static void fetch_part_prefetched(struct env_job *job)
     struct fetch_part *part = CONTAINER_OF(job, struct fetch_part, prefetch);
     const uint64_t now_ns = env_now_ns(part->base.call.shard->env);
 
+    for (struct fetch_item *item = part->sliced; item != NULL; item = item->next_sliced) {
+        if (item->cold.ranges != NULL) {
+            cold_reads_loaded(&item->cold);
+        }
+    }
     part->overdue = part->bytes > 0 && now_ns >= part->fetch->deadline_ns &&
                     now_ns >= part->fetch->request->received_ns + SHARD_LOAD_PATIENCE_NS;
     part->cold = false;

@@ -6,7 +6,7 @@
 #include "common/rpc/server/image_request.h"
 #include "common/rpc/server/quota/throttling.h"
 #include "common/wire/error.h"
-#include "storage-node/log/segment/backfill.h"
+#include "storage-node/log/slice_verify.h"
 #include "storage-node/server/fetch/fetch.h"
 
 void fetch_release(struct rpc_request *request)
@@ -175,16 +175,15 @@ static void fetch_complete(struct env_job *job)
     fetch_filled(fetch->request);
 }
 
-/* On a worker: reads the slices of the response that are not in the page cache. */
+/* On a worker: reads the slices that have left the page cache since their look-up. A damaged one is left out, and the
+ * client's next fetch gets the error. */
 static void fetch_prefetch(struct env_job *job)
 {
     const struct fetch *fetch = CONTAINER_OF(job, struct fetch, prefetch);
 
     for (size_t i = 0; i < fetch->sliced_count; i++) {
-        const struct log_slice *slice = &fetch->sliced[i]->result.slice;
-
-        if (cold_slice(slice)) {
-            backfill_load(slice->file, slice->position, slice->size);
+        if (!slice_reload(&fetch->sliced[i]->result.slice)) {
+            read_result_release(&fetch->sliced[i]->result);
         }
     }
 }
@@ -199,7 +198,10 @@ void fetch_answer(struct fetch *fetch)
         }
     }
     fetch_trim(fetch);
-    for (size_t i = 0; i < fetch->sliced_count; i++) {
+    /* The look-ups have found the slices cached, which need not be asked again after only a moment. */
+    const bool waited = env_now_ns(fetch->home->env) > fetch->request->received_ns + (20 * NS_PER_MS);
+
+    for (size_t i = 0; waited && i < fetch->sliced_count; i++) {
         const struct log_slice *slice = &fetch->sliced[i]->result.slice;
 
         if (cold_slice(slice)) {

@@ -36,7 +36,6 @@ struct followed {
     bool pending;       /* the reader waits for a result for this position */
     bool applied;       /* the position has been passed to the partition */
     bool stuck;         /* a follower was sent records but fetches the same offset again */
-    bool hot;           /* the next records are taken to be in the page cache */
     bool prefetching;   /* records are being read into the page cache, for a reader that lags far behind */
     bool removed;       /* it has left the subscription, and is freed when the prefetch is done */
 };
@@ -197,9 +196,6 @@ static bool update_follower_state(struct followed *followed)
                                              .takes_over = followed->position.matched_end >= 0,
                                              .source = subscription};
 
-        /* A read_committed consumer also needs the transaction index, and may wait long for records to be stable. */
-        followed->hot = !subscription->options.committed &&
-                        followed->position.offset + 1 >= partition_log_end_offset(followed->partition->log);
         if (subscription_is_follower(subscription) && followed_latest(followed->partition, state.id) != followed) {
             return true;
         }
@@ -459,16 +455,7 @@ static bool followed_read(struct followed *followed, const struct partition_fetc
         followed->lent_epoch = partition->role.leader_epoch;
         partition_note_lent(partition);
     }
-    if (status == READ_COLD || (has_records && !followed->hot && cold_slice(&result->slice))) {
-        if (has_records && followed->lent >= 0) {
-            partition_log_take_back(partition->log, followed->lent); /* it was not sent */
-            followed->lent = -1;
-        }
-        if (has_records) {
-            followed->hot = true; /* one prefetch only: the pages may never appear to be cached */
-            cold_reads_add_slice(&followed->cold, &result->slice);
-            read_result_release(result);
-        }
+    if (status == READ_COLD) {
         followed->prefetching = true;
         followed->subscription->prefetches++;
         partition_read_wait(subscription_env(followed->subscription), &followed->cold, followed_prefetched, followed);

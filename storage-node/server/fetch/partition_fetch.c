@@ -308,7 +308,7 @@ enum read_status partition_fetch_records(const struct partition_fetch *read, str
                                           .bytes_max = read->bytes_max,
                                           .aborted = read->isolation == READ_COMMITTED ? aborted_add : NULL,
                                           .context = result,
-                                          .verified = read->verified || read->every_batch, /* a mirror would stop */
+                                          .verification = read->last_attempt ? VERIFY_AT_ONCE : VERIFY_ON_WORKER,
                                           .remote = read->isolation != READ_REPLICA,
                                           .download = read->download,
                                           .owner = read->owner};

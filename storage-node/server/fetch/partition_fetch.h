@@ -66,7 +66,7 @@ struct partition_fetch {
     bool allow_follower;       /* KIP-392: this replica need not be the leader */
     bool epoch_first;          /* on a replica that does not lead, an epoch error precedes NOT_LEADER_OR_FOLLOWER */
     bool every_batch;          /* for a mirror: empty batches carry the sequence numbers of producers */
-    bool verified;             /* as in struct partition_read */
+    bool last_attempt;         /* the request will not wait for READ_COLD to pass */
     bool offsets_only;         /* do not look for records */
 };
 

@@ -61,7 +61,8 @@ static bool examine(struct shard *shard, const struct partition *partition, int6
                                         .end = partition->high_watermark,
                                         .header = &batch->header,
                                         .aborted = note_aborted,
-                                        .context = batch};
+                                        .context = batch,
+                                        .verification = VERIFY_NOTHING};
     struct time_prefetch missed = {.shard = shard};
     struct log_slice slice;
 

@@ -6,6 +6,7 @@
 #include "common/env/disk.h"
 #include "common/wire/error.h"
 #include "storage-node/log/segment/batch_cursor.h"
+#include "storage-node/log/slice_verify.h"
 #include "storage-node/server/share/share_read.h"
 #include "storage-node/server/share/window/repack.h"
 
@@ -130,7 +131,8 @@ static bool draft_read(struct draft *draft, int64_t first, int64_t last, struct 
         draft->refused = true;
         return false;
     }
-    if (share_read(draft->share, first, last, room > 0 ? (size_t)room : 0, READ_UNCOMMITTED, read) != READ_OK) {
+    if (share_read(draft->share, first, last, room > 0 ? (size_t)room : 0, READ_UNCOMMITTED, item->impatient, read) !=
+        READ_OK) {
         /* A failure of the store is reported when the fetch's wait ends. Otherwise its client would ask in a loop. */
         draft->refused = read->error != ERROR_NONE && !item->impatient &&
                          first < partition_log_start_offset(draft->share->partition->log);
@@ -288,7 +290,7 @@ static void prepare_work(struct env_job *job)
     for (size_t i = 0; i < handout->slice_count && !handout->failed; i++) {
         const struct log_slice *slice = &handout->slices[i];
 
-        if (!share_slice_warm(slice, &batches)) {
+        if (!slice_reload(slice)) {
             handout->failed = true;
             break;
         }

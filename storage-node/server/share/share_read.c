@@ -4,7 +4,7 @@
 #include "common/base/threshold.h"
 #include "common/env/disk.h"
 #include "common/wire/error.h"
-#include "storage-node/log/segment/backfill.h"
+#include "storage-node/log/slice_verify.h"
 
 #define SCAN_BYTES_MAX THRESHOLD("share.scan_bytes", 512 * 1024, 1, 2000)
 
@@ -42,7 +42,7 @@ void share_prefetch(struct share_partition *share, int64_t offset, struct cold_r
 }
 
 enum read_status share_read(struct share_partition *share, int64_t first, int64_t last, size_t bytes_max,
-                            enum read_isolation isolation, struct read_result *result)
+                            enum read_isolation isolation, bool last_attempt, struct read_result *result)
 {
     const struct fetch_position position = {.offset = first};
     struct cold_reads cold = share_take_cold(share, first);
@@ -53,7 +53,7 @@ enum read_status share_read(struct share_partition *share, int64_t first, int64_
                                          .download = &share->download,
                                          .owner = share->owner,
                                          .isolation = isolation,
-                                         .verified = true, /* each delivery spends an attempt */
+                                         .last_attempt = last_attempt,
                                          .bytes_max = bytes_max,
                                          .offset_stop = last + 1};
     enum read_status status;
@@ -73,8 +73,8 @@ enum status share_slice_load(const struct log_slice *slice, struct buffer *into)
     enum status status;
 
     buffer_clear(into);
-    if (cold_slice(slice)) {
-        backfill_load(slice->file, slice->position, slice->size);
+    if (!slice_reload(slice)) {
+        return STATUS_CORRUPT;
     }
     status = file_read(slice->file, slice->position, buffer_reserve(into, slice->size), slice->size, &into->size);
     if (status != STATUS_OK || into->size < slice->size) {
@@ -82,25 +82,6 @@ enum status share_slice_load(const struct log_slice *slice, struct buffer *into)
         return status != STATUS_OK ? status : STATUS_TRUNCATED;
     }
     return STATUS_OK;
-}
-
-bool share_slice_warm(const struct log_slice *slice, struct buffer *scratch)
-{
-    struct bytes batch;
-
-    if (!cold_slice(slice)) {
-        return true;
-    }
-    if (share_slice_load(slice, scratch) != STATUS_OK) {
-        return false;
-    }
-    for (struct bytes rest = buffer_bytes(scratch); rest.size > 0;) {
-        if (batch_next(&rest, &batch) != STATUS_OK || !batch_crc_matches(batch)) {
-            file_suspect(slice->file);
-            return false;
-        }
-    }
-    return true;
 }
 
 /* Whether the first batch was damaged on this disk, so that another replica can deliver it. */
@@ -143,7 +124,7 @@ enum read_status share_scan_start(struct share_partition *share, struct share_sc
 {
     struct record_walk *walk = &scan->walk;
     const enum read_status status =
-        walk->visit != NULL ? share_read(share, walk->first, walk->last, SCAN_BYTES_MAX, isolation, &scan->read)
+        walk->visit != NULL ? share_read(share, walk->first, walk->last, SCAN_BYTES_MAX, isolation, false, &scan->read)
                             : READ_OK;
 
     if (status != READ_OK) {

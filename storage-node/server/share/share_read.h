@@ -9,9 +9,9 @@
 /* Finds the batches from the one that holds `first` up to the one that holds `last`, as far as they fit into
  * `bytes_max` and one segment, and at least one. Offsets before the slice have no records; if it is empty, none up to
  * the reader's bound has. READ_COLD or READ_PENDING: a prefetch or download is under way, and will wake the
- * share-partition. The caller releases `result`. */
+ * share-partition. The caller releases `result`. `last_attempt`: as in struct partition_fetch. */
 enum read_status share_read(struct share_partition *share, int64_t first, int64_t last, size_t bytes_max,
-                            enum read_isolation isolation, struct read_result *result);
+                            enum read_isolation isolation, bool last_attempt, struct read_result *result);
 /* Takes what earlier attempts to read at `offset` have missed, for the next attempt. */
 struct cold_reads share_take_cold(struct share_partition *share, int64_t offset);
 /* Takes over `cold` from a read at `offset` that has to wait, and wakes the share-partition to repeat it. Only one read
@@ -19,9 +19,6 @@ struct cold_reads share_take_cold(struct share_partition *share, int64_t offset)
 void share_prefetch(struct share_partition *share, int64_t offset, struct cold_reads *cold);
 /* On a worker: replaces the contents of `into` by those of the slice. */
 MUST_USE enum status share_slice_load(const struct log_slice *slice, struct buffer *into);
-/* On a worker: loads a slice that has left the page cache since share_read checked it, and verifies its checksums.
- * False: it is damaged, and its file is now suspect. Later reads would otherwise trust the cached bytes. */
-bool share_slice_warm(const struct log_slice *slice, struct buffer *scratch);
 
 /* A walk over records on a worker, which may cover only a prefix of its range. Embedded in its owner, which zeroes it
  * and sets the callbacks and the walk's range. Without a `visit` nothing is read, and the whole range is covered. */

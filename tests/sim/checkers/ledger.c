@@ -178,7 +178,6 @@ bool ledger_excuses(const struct ledger *ledger, struct bytes batches)
 
     while (ledger->damaged_ns > 0 && batch_next(&batches, &batch) == STATUS_OK) {
         if (!batch_crc_matches(batch)) {
-            sim_reached(ledger->world, "damage: a client's checksum fails");
             return true;
         }
     }

@@ -103,7 +103,7 @@ struct ledger {
      * checksum of a batch covers. */
     bool rot;
     uint64_t rotten; /* times that something else was met */
-    uint64_t damaged_ns; /* when a segment was last damaged, so that a client may get a wrong checksum; 0: never */
+    uint64_t damaged_ns; /* when a segment was last damaged under a read in flight; 0: never */
     bool keyed; /* there shall be a compacted topic */
     uint64_t tombstone_retention_ns; /* delete.retention.ms of that topic; 0: longer than a run */
     bool churn_trims; /* a request to delete records of "churn" may still be on its way, to whoever has the name then */

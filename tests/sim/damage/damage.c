@@ -38,7 +38,7 @@
 SITUATIONS("damage: repaired", "damage: replica leads", "damage: replica is the last in sync",
            "damage: internal topic", "damage: compacted topic", "damage: log start advances",
            "damage: during a reassignment", "damage: on a full disk", "damage: _schemas",
-           "damage: a client's checksum fails", "replica_repair_started", "transaction_index_rebuilt");
+           "replica_repair_started", "transaction_index_rebuilt");
 
 /* One replica that was damaged. */
 struct incident {
@@ -237,7 +237,7 @@ static bool damage_replica(struct damage *damage, const struct image *image, uns
     if (!replica_files_damage(order)) {
         return false;
     }
-    if (order->file <= REPLICA_ACTIVE_SEGMENT) {
+    if (order->file <= REPLICA_ACTIVE_SEGMENT && order->fault == FAULT_ZEROS && order->in_flight) {
         damage->ledger->damaged_ns = sim_now_ns(damage->scene->world);
     }
     damage->incidents[damage->incident_count++] = incident;

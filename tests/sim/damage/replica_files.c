@@ -262,7 +262,7 @@ static bool read_error_may_hit_only_copy(const struct target *target, const stru
            !complete && at / SIM_PAGE_SIZE == target->size / SIM_PAGE_SIZE;
 }
 
-static bool target_add_flaw(struct target *target, const struct file_damage *damage, struct prng *prng)
+static bool target_add_flaw(struct target *target, struct file_damage *damage, struct prng *prng)
 {
     struct sim_flaw flaw = {.kind = FLAW_FLIP, .from = prng_below(prng, target->size)};
 
@@ -291,9 +291,10 @@ static bool target_add_flaw(struct target *target, const struct file_damage *dam
     if (flaw.passing && damage->node->state != PROCESS_RUNNING) {
         return false;
     }
-    /* The node has checked these headers, and sendfile does not show them to it again. */
-    if (flaw.kind == FLAW_FLIP && (streams_will_send(damage->node, target->inode, flaw.from) ||
-                                   disk_shares_file(damage->node->disk, target->inode))) {
+    damage->in_flight = streams_will_send(damage->node, target->inode, flaw.from) ||
+                        disk_shares_file(damage->node->disk, target->inode);
+    /* No client could tell a flipped offset or epoch, and sendfile does not show the bytes to the node again. */
+    if (flaw.kind == FLAW_FLIP && damage->in_flight) {
         return false;
     }
     target->inode->flaw = flaw;
@@ -339,7 +340,7 @@ static bool target_revert(struct target *target, const struct file_damage *damag
     return true;
 }
 
-static bool target_damage(struct target *target, const struct file_damage *damage, struct prng *prng)
+static bool target_damage(struct target *target, struct file_damage *damage, struct prng *prng)
 {
     struct disk *disk = sim_disk(damage->node);
 
@@ -370,7 +371,7 @@ static bool target_damage(struct target *target, const struct file_damage *damag
     return true;
 }
 
-bool replica_files_damage(const struct file_damage *damage)
+bool replica_files_damage(struct file_damage *damage)
 {
     struct sim_world *world = damage->node->world;
     struct target target = {.noticed = UINT64_MAX};

@@ -48,12 +48,13 @@ struct file_damage {
     bool commits_alone; /* min.insync.replicas is 1, so it may get the only copy of later records */
     enum replica_file file;
     enum file_fault fault;
+    bool in_flight; /* a result: the node may have verified the damaged bytes already, and be about to send them */
 };
 
 /* Finds the path of the directory `name` in the node's log directories. False unless exactly one has it. */
 bool replica_files_find(const struct sim_process *node, const char *name, char directory[REPLICA_PATH_SIZE]);
 /* Damages a random file of that kind. False: the replica has none to which the fault applies. */
-bool replica_files_damage(const struct file_damage *damage);
+bool replica_files_damage(struct file_damage *damage);
 /* Lets the flaws in the tail of a running replica outlast its process, once a checkpoint covers them. */
 void replica_files_keep_flaws(const struct sim_process *node, const char *directory);
 /* What is wrong with the segments and aborted transaction indexes of a log with the offsets [start, end), or NULL. */

@@ -1,4 +1,4 @@
-/* Which pages a backfill reads ahead and evicts, on a model of the page cache that reads ahead by itself. */
+/* Which pages a backfill evicts, on a model of the page cache that reads ahead by itself. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -152,6 +152,9 @@ static void fetch_without_worker(struct model *model, int page)
     if (!model->cached[page]) {
         model->reader_waits++;
         backfill_load(&model->file, slice.position, slice.size);
+    }
+    if (page + 1 < PAGES) {
+        backfill_load(&model->file, slice.position + MIB, MIB); /* as the log does, to verify the next slice */
     }
     backfill_note_read(&model->env, &slice, page + 1 < PAGES);
 }
@@ -338,6 +341,7 @@ static void eviction_catches_up_after_a_slow_job(void **state)
     fetch(model, 50, 52);
     assert_int_equal(count_cached(model, 0, 48), 0);
     fetch_without_worker(model, 52);
+    fetch_without_worker(model, 53);
     assert_false(list_empty(&model->jobs));
 }
 

@@ -1,6 +1,9 @@
 /* Files and directories: round trips, errors, locks. Each test has a temporary directory of its own. */
 #include "tests/unit/runtime/world.h"
 
+#include "common/runtime/loop.h"
+#include "common/runtime/page_cache.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -305,6 +308,29 @@ static void an_evicted_range_is_not_resident_and_keeps_its_contents(void **state
     assert_int_equal(file_read(file, 0, back, sizeof(back), &got), STATUS_OK);
     assert_memory_equal(back, bytes, sizeof(bytes));
     assert_true(file_is_resident(file, BLOCK - 1));
+    file_unref(file);
+}
+
+static void a_single_missing_page_is_noticed(void **state)
+{
+    enum { PAGE = 4096, PAGES = 8 };
+    static const uint8_t bytes[PAGE];
+    const struct bytes part = bytes_of(bytes, PAGE);
+    const uint64_t size = (uint64_t)PAGES * PAGE;
+    struct file *file = place_create_file(*state, "data");
+    bool whole;
+
+    for (uint64_t at = 0; at < size; at += PAGE) {
+        assert_int_equal(file_write(file, at, &part, 1), STATUS_OK);
+    }
+    assert_int_equal(file_sync(file), STATUS_OK);
+    assert_true(file_is_cached(file, 1, size - 2));
+    assert_false(file_take_miss(file));
+    file_evict(file, PAGE, PAGE);
+    if (!file_is_resident(file, PAGE) && page_cache_has_all(disk_file_descriptor(file), 0, size, &whole)) {
+        assert_false(file_is_cached(file, 1, size - 2));
+        assert_true(file_take_miss(file));
+    }
     file_unref(file);
 }
 
@@ -707,6 +733,7 @@ int main(void)
                                         place_open, place_close),
         cmocka_unit_test_setup_teardown(an_evicted_range_is_not_resident_and_keeps_its_contents, place_open,
                                         place_close),
+        cmocka_unit_test_setup_teardown(a_single_missing_page_is_noticed, place_open, place_close),
         cmocka_unit_test_setup_teardown(reads_succeed_where_mincore_is_filtered, place_open,
                                         place_close),
         cmocka_unit_test_setup_teardown(directories_that_cannot_be_synced_are_used_all_the_same, place_open,

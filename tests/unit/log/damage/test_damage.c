@@ -119,18 +119,6 @@ static void a_crash_does_not_turn_known_damage_into_a_torn_write(void **state)
     }
 }
 
-static void a_leader_with_little_to_do_checks_its_own_batches_too(void **state)
-{
-    static struct disk_pace pace;
-    struct world *world = *state;
-
-    world->pace = &pace;
-    fill_and_stop(world, STOP_NONE);
-    flip(world, 6, 48);
-    assert_false(is_readable(world, 4));
-    expect_damage(world, 6, 7);
-}
-
 static void a_missing_or_shortened_segment_is_no_gap(void **state)
 {
     struct world *world = *state;
@@ -354,33 +342,6 @@ static void evicted_batches_of_the_tail_are_checked(void **state)
     world->memory.cold = true;
     flip(world, 13, 48);
     assert_false(is_readable(world, 13));
-}
-
-static void a_verified_read_refuses_a_flipped_record(void **state)
-{
-    struct world *world = *state;
-
-    fill_and_stop(world, STOP_CLEAN);
-    flip(world, 6, 800);
-    start_as_leader(world, STOP_CLEAN);
-    partition_log_verify_reads(world->log, true);
-    expect_damage(world, 6, 7);
-}
-
-static void repeated_reads_reveal_a_flipped_record(void **state)
-{
-    struct world *world = *state;
-    struct log_slice slice;
-
-    fill_and_stop(world, STOP_CLEAN);
-    flip(world, 6, 800);
-    start_as_leader(world, STOP_CLEAN);
-    for (int reads = 0; partition_log_read(world->log, 6, INT64_MAX, 1 << 20, true, &slice) == STATUS_OK; reads++) {
-        file_unref(slice.file);
-        assert_in_range(reads, 0, 10);
-    }
-    world_work(world);
-    expect_damage(world, 6, 7);
 }
 
 static void a_flipped_offset_does_not_end_a_search_by_time(void **state)
@@ -697,7 +658,6 @@ int main(void)
         TEST(a_flipped_offset_of_the_last_batch_does_not_move_the_log_end),
         TEST(a_scrub_finds_a_flipped_record_and_a_restart_remembers_it),
         TEST(a_crash_does_not_turn_known_damage_into_a_torn_write),
-        TEST(a_leader_with_little_to_do_checks_its_own_batches_too),
         TEST(a_missing_or_shortened_segment_is_no_gap),
         TEST(new_records_are_not_written_to_a_lost_file),
         TEST(a_first_segment_is_missed_before_the_first_checkpoint),
@@ -711,8 +671,6 @@ int main(void)
         TEST(zeros_that_end_inside_a_base_offset_damage_that_batch_too),
         TEST(a_truncation_keeps_the_intact_records_of_a_damaged_segment),
         TEST(evicted_batches_of_the_tail_are_checked),
-        TEST(a_verified_read_refuses_a_flipped_record),
-        TEST(repeated_reads_reveal_a_flipped_record),
         TEST(a_flipped_offset_does_not_end_a_search_by_time),
         TEST(a_search_by_time_does_not_pass_a_flipped_timestamp),
         TEST(a_flipped_largest_timestamp_does_not_yield_to_the_second_largest),

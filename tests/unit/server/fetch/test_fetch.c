@@ -398,6 +398,7 @@ static void what_the_page_cache_lacks_a_worker_reads_first(void **state)
     struct fake_stream *reader = fixture->stream;
 
     produce_to(fixture, 0, PARTITIONS, 2);
+    world_sleep(&fixture->box.world, NS_PER_SECOND);
     fixture->box.disk.cold = true;
     fixture->box.world.hold_jobs = true;
     begin_fetch(fixture, 0);

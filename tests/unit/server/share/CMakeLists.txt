@@ -4,4 +4,3 @@ millrace_test(test_share_window_model SOURCES test_share_window_model.c LINK sha
 millrace_test(test_share_repack SOURCES test_share_repack.c LINK share_window)
 millrace_test(test_session_limit SOURCES test_session_limit.c LINK server_share)
 millrace_test(test_session_pace SOURCES test_session_pace.c LINK server_share)
-millrace_test(test_share_read SOURCES test_share_read.c LINK server_share log_world)
