@@ -57,29 +57,44 @@ static bool no_alarm_follows(struct scene *scene)
     return sim_failure(scene->world) == NULL;
 }
 
+struct quorum_check {
+    struct controller *controller;
+    struct quorum_status status;
+};
+
+static void quorum_check_read(void *context)
+{
+    struct quorum_check *check = context;
+
+    controller_quorum_status(check->controller, &check->status);
+}
+
 static bool controllers_have_caught_up(void *cluster)
 {
-    struct quorum_status status = {.caught_up = cluster_is_ready(cluster)};
+    struct quorum_check check = {.status.caught_up = cluster_is_ready(cluster)};
 
-    for (unsigned i = 0; i < cluster_controller_count(cluster) && status.caught_up; i++) {
-        if (cluster_controller_running(cluster, i) == NULL) {
+    for (unsigned i = 0; i < cluster_controller_count(cluster) && check.status.caught_up; i++) {
+        check.controller = cluster_controller_running(cluster, i);
+        if (check.controller == NULL) {
             return false;
         }
-        controller_quorum_status(cluster_controller_running(cluster, i), &status);
+        sim_process_run(cluster_controller(cluster, i), 0, quorum_check_read, &check);
     }
-    return status.caught_up;
+    return check.status.caught_up;
 }
 
 /* The store is down meanwhile, so no claim can record the new addresses. */
 static void controllers_move(struct scene *scene, struct sim_store *store)
 {
     sim_store_faults_set(store, &(struct sim_store_faults){.down = true});
+    sim_run_for(scene->world, ROUTINE_MOVE_PAUSE_NS); /* one more claim is committed before the outage is noticed */
     for (unsigned i = 0; i < scene->shape.controllers && sim_failure(scene->world) == NULL; i++) {
         sim_process_crash(cluster_controller(scene->cluster, i), SIM_KILL);
         cluster_move_controller(scene->cluster, i);
         sim_process_start(cluster_controller(scene->cluster, i));
-        (void)scene_wait(scene, controllers_have_caught_up, scene->cluster, "E8: a moved controller catches up");
         sim_run_for(scene->world, ROUTINE_MOVE_PAUSE_NS);
+        (void)scene_wait(scene, controllers_have_caught_up, scene->cluster, "E8: a moved controller catches up");
+        sim_run_for(scene->world, NS_PER_SECOND);
     }
     sim_store_faults_set(store, &(struct sim_store_faults){0});
     sim_reached(scene->world, "tier: controllers moved one at a time");
@@ -105,12 +120,9 @@ bool ending_routine(struct scene *scene, struct tier_part *part)
     for (unsigned i = 0; i < scene->client_count; i++) {
         sim_process_crash(scene->clients[i], SIM_KILL);
     }
-    if (scene->shape.controllers > 1 && prng_below(sim_prng(scene->world), 2) == 0) {
+    if (scene->shape.controllers > 1) {
         controllers_move(scene, part->bucket.store);
-        /* That outage was real, and the servers learn of its end only after their back-off. */
-        sim_run_for(scene->world, SCENE_PATIENCE_NS);
-    } else {
-        servers_reboot(scene);
     }
+    servers_reboot(scene);
     return no_alarm_follows(scene);
 }
