@@ -63,7 +63,7 @@ def all_tools_agree(world):
     await_equal('the ends', [3, 3], lambda: world.api.column('/topics/kept/partitions', 'remote_end_offset'))
     expect('a topic that is not tiered', (False, 0),
            ('tiering' in described(world, 'plain'), world.api.get('/topics/plain')['undelete_ms']))
-    await_equal('the probes', ['ok', 'ok'], lambda: store_findings(world))
+    await_equal('the probes', ['ok'] * 3, lambda: store_findings(world))
 
 
 def estimates_count_remote_records(world):
@@ -83,7 +83,7 @@ def a_lost_store_is_named(world):
     store = os.path.join(world.directory, 'store')
     os.rename(store, store + '.away')
     world.run('produce', 'kept', '-p', '0', input='d\n')
-    await_equal('the probes', ['error', 'error'], lambda: store_findings(world))
+    await_equal('the probes', ['error'] * 3, lambda: store_findings(world))
     problem = wait_until('the notice', HANG_SECONDS, lambda: [
         each for each in report(world, 'status')['problems'] if each['name'] == 'uploads_behind'])[0]
     expect('its severity', 'notice', problem['severity'])
