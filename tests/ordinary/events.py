@@ -129,10 +129,12 @@ def new_addresses(team):
         team.primary.bootstrap_from_addresses()
         team.write_links()
 
-    roll(team, team.primary, team.shuffled(team.primary.servers), change_address)
-    team.workload.progress()
-    team.workload.stop()  # to give the applications the new bootstrap servers
-    team.workload.start(team.primary)
+    for server in team.shuffled(team.primary.servers):
+        roll(team, team.primary, [server], change_address)
+        if server in team.primary.nodes:
+            # A client that loses its connections returns to its bootstrap servers, so these must stay up to date.
+            team.workload.stop()
+            team.workload.start(team.primary)
 
 
 def full_disk(team):
