@@ -80,6 +80,18 @@ static void node_kept(void *context, const char *path)
     node_keep_stray(context, path);
 }
 
+/* After a crash, the checkpoint may be from before a reversal's cut, and its start would delete the records that were
+ * copied since. If it was right after all, a mirror gets its start again from the source, and a tiered topic from the
+ * metadata. */
+static int64_t checkpointed_start(const struct replica_action *action)
+{
+    const struct mirror_role *mirror = &action->role.mirror;
+    const int64_t start = action->place->log_start_offset;
+    const bool discarded = start > mirror->cut_offset && start <= mirror->cut_end;
+
+    return discarded && !action->place->clean && (mirror->active || action->log->tiered) ? mirror->cut_offset : start;
+}
+
 /* Whether a directory is there is known of topics that came up while this process ran. What a start replays may name
  * topics of long ago before the one that the directory is of: then the disk is asked. */
 static struct partition *shard_open(struct shard *shard, const struct replica_action *action, bool caught_up)
@@ -94,7 +106,7 @@ static struct partition *shard_open(struct shard *shard, const struct replica_ac
         .directory = action->place->directory,
         .path = action->place->path,
         .recovery_point = action->place->recovery_point,
-        .log_start_offset = action->place->log_start_offset,
+        .log_start_offset = checkpointed_start(action),
         .high_watermark = action->place->high_watermark,
         .known_end = action->place->known_end,
         .uncommitted = action->place->uncommitted,

@@ -103,11 +103,15 @@ static enum tier_work_kind leader_choose(struct tier_leader *leader, bool *uploa
     if (!partition->role.leader) {
         return WORK_NONE; /* its log is about to restart */
     }
+    if (leader->truncate_sequence == partition->role.remote->pointer.sequence) {
+        return WORK_TRUNCATE;
+    }
     if (leader->tier->owns && env_now_ns(leader->tier->env) >= leader->sweep_ns &&
         !partition->topic->log.deletion_paused && leader->tier->ownership.grace_ms == 0) {
         return leader->fenced ? WORK_SWEEP : WORK_FENCE;
     }
-    if (!leader->enabled) {
+    /* Until a reversal has cut the local log too, that may start beyond the remote end, which is no gap to fill. */
+    if (!leader->enabled || partition_has_doomed_tail(partition)) {
         return WORK_NONE;
     }
     *upload = leader_upload_is_due(leader);
@@ -203,6 +207,17 @@ void tier_propose_start(const struct partition *partition, int64_t offset)
     }
 }
 
+void tier_truncate(const struct partition *partition, int64_t offset)
+{
+    struct tier_leader *leader = tier_leader_find(partition);
+
+    ASSERT(partition->role.mirror.active && offset < partition->role.remote->pointer.end_offset);
+    if (leader != NULL) {
+        leader->truncate_to = offset;
+        leader->truncate_sequence = partition->role.remote->pointer.sequence;
+    }
+}
+
 /* --- life cycle --- */
 
 static void leader_partition_changed(struct partition_wait *wait, enum status status)
@@ -248,6 +263,7 @@ static struct tier_leader *leader_create(struct tier *tier, struct partition *pa
     leader->enabled = remote->enabled;
     leader_forget_log(leader);
     leader->first.start_offset = -1;
+    leader->truncate_sequence = -1;
     leader->number = remote->pointer.sequence;
     /* At a random time, so that leaders which change more often than the interval still sweep now and then. */
     leader->sweep_ns = erase ? 0 : env_now_ns(tier->env) + (env_random(tier->env) % tier->settings.orphan_ns);

@@ -11,6 +11,7 @@
 #include "storage-node/log/log_damage.h"
 #include "storage-node/tier/remote_producers.h"
 #include "storage-node/tier/tier_private.h"
+#include "storage-node/tier/truncation.h"
 
 #include <stdio.h>
 
@@ -118,7 +119,7 @@ static void work_take_revision(struct tier_leader *leader)
     revision->pointer.generation = recovered && remote->pointer.generation == TIER_GENERATION_SUSPECT
                                        ? TIER_GENERATION_SUSPECT
                                        : leader->generation;
-    if (leader->work->kind == WORK_REVISE) {
+    if (leader->work->kind == WORK_REVISE || leader->work->kind == WORK_TRUNCATE) {
         revision->pointer.lost_offsets = remote->pointer.lost_offsets;
         revision->pointer.lost_start = remote->pointer.lost_start;
         revision->pointer.lost_end = remote->pointer.lost_end;
@@ -237,9 +238,10 @@ static enum status work_run(struct store_task *task)
         return repair_run(&work->repair, task->store, &task->call);
     }
     const enum status status =
-        work->kind == WORK_SWEEP     ? sweep_partition(&work->sweep, task->store, &task->call)
-        : work->kind == WORK_RECOVER ? revision_recover(&work->revision, task->store, &task->call)
-                                     : revision_run(&work->revision, task->store, &task->call);
+        work->kind == WORK_SWEEP      ? sweep_partition(&work->sweep, task->store, &task->call)
+        : work->kind == WORK_RECOVER  ? revision_recover(&work->revision, task->store, &task->call)
+        : work->kind == WORK_TRUNCATE ? truncation_run(&work->revision, work->truncate_to, task->store, &task->call)
+                                      : revision_run(&work->revision, task->store, &task->call);
 
     if (!repair_may_help(status)) {
         return status;
@@ -395,7 +397,10 @@ void tier_work_start(struct tier_leader *leader, enum tier_work_kind kind, bool 
     }
     tier_prepare_sweep(tier, partition->topic->id, &work->sweep);
     work->sweep.partition = partition->index;
-    if (kind != WORK_SWEEP) {
+    if (kind == WORK_TRUNCATE) {
+        work->truncate_to = leader->truncate_to;
+        revision->start_offset = partition_start_offset(partition);
+    } else if (kind != WORK_SWEEP) {
         work_prepare_repair(leader);
     } else {
         ASSERT(leader->fenced); /* no earlier proposal can be committed any more */

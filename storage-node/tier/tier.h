@@ -21,6 +21,9 @@ void tier_on_partition(struct shard *shard, struct partition *partition, bool op
 /* Leading: has the controllers commit `offset` as the log start of a tiered partition. The proposal is repeated until
  * partition_may_delete_before holds, which wakes WAIT_CHANGES, or the leader epoch ends. The store may be down. */
 void tier_propose_start(const struct partition *partition, int64_t offset);
+/* Leading a reversed mirror: has the uploaded records from `offset`, its cut, on discarded. The request holds for the
+ * present pointer, so repeat it until the pointer ends there. */
+void tier_truncate(const struct partition *partition, int64_t offset);
 
 /* --- the store --- */
 

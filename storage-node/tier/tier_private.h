@@ -91,7 +91,7 @@ struct tier {
     struct tier_eraser *eraser; /* NULL on all but the first shard */
 };
 
-enum tier_work_kind { WORK_NONE, WORK_REVISE, WORK_RECOVER, WORK_REPAIR, WORK_FENCE, WORK_SWEEP };
+enum tier_work_kind { WORK_NONE, WORK_REVISE, WORK_RECOVER, WORK_REPAIR, WORK_TRUNCATE, WORK_FENCE, WORK_SWEEP };
 
 struct tier_work {
     struct store_task task;
@@ -100,6 +100,7 @@ struct tier_work {
     bool abandoned;     /* the log was reopened, so the slices mean nothing any more */
     bool needed;        /* the revision is due even without slices */
     int64_t gather_end; /* the slices end here at most; 0: they are complete */
+    int64_t truncate_to;
     struct revision revision;
     struct sweep sweep;
     struct repair repair;
@@ -137,6 +138,8 @@ struct tier_leader {
     uint64_t sweep_ns;
     int64_t proposed_start; /* of tier_propose_start */
     struct list start_link;
+    int64_t truncate_to;       /* of tier_truncate, ... */
+    int64_t truncate_sequence; /* ... for the pointer with this sequence; -1: none */
 
     /* leader_work.c */
     struct tier_work *work; /* NULL: none */

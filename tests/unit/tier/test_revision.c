@@ -12,6 +12,7 @@
 #include "storage-node/tier/end_state.h"
 #include "storage-node/tier/revision.h"
 #include "storage-node/tier/sweep.h"
+#include "storage-node/tier/truncation.h"
 #include "tests/sim/world/store.h"
 #include "tests/support/memory_disk.h"
 #include "tests/unit/fixtures/batches.h"
@@ -447,6 +448,34 @@ static void a_missing_page_expires_as_a_whole(void **state)
     assert_int_equal(sweep_with(NULL, false), 4);
 }
 
+static void a_truncation_ends_at_any_offset_and_uploads_go_on(void **state)
+{
+    static const int64_t cuts[] = {19, 16, 9, 0}; /* inside an object, between pages, inside a page, and everything */
+
+    (void)state;
+    upload(0, 20);
+    for (size_t i = 0; i < ARRAY_COUNT(cuts); i++) {
+        assert_int_equal(truncation_run(prepare(0, 0), cuts[i], &world.store, &world.call), STATUS_OK);
+        commit();
+        assert_int_equal(world.pointer.end_offset, cuts[i]);
+        assert_int_equal(world.pointer.bytes, (size_t)cuts[i] * world.batch_size);
+        collect(NOW_MS + DELAY_MS);
+        upload(cuts[i], cuts[i] + 4);
+        assert_int_equal(world.pointer.bytes, (size_t)(cuts[i] + 4) * world.batch_size);
+    }
+}
+
+static void a_truncation_below_the_start_leaves_an_empty_manifest(void **state)
+{
+    (void)state;
+    upload(8, 20);
+    assert_int_equal(truncation_run(prepare(0, 0), 3, &world.store, &world.call), STATUS_OK);
+    commit();
+    assert_int_equal(world.pointer.start_offset, 3);
+    assert_int_equal(world.pointer.end_offset, 3);
+    assert_int_equal(world.pointer.bytes, 0);
+}
+
 static void lost_records_become_a_gap_and_older_ones_stay(void **state)
 {
     (void)state;
@@ -616,6 +645,8 @@ int main(void)
         TEST(garbage_that_a_late_put_brings_back_is_an_orphan),
         TEST(a_large_deletion_becomes_garbage_in_parts),
         TEST(a_missing_page_expires_as_a_whole),
+        TEST(a_truncation_ends_at_any_offset_and_uploads_go_on),
+        TEST(a_truncation_below_the_start_leaves_an_empty_manifest),
         TEST(lost_records_become_a_gap_and_older_ones_stay),
         TEST(overlapping_uploads_of_other_leaders_are_swept_by_epoch),
         TEST(a_restored_pointer_gives_way_to_the_newest_whole_manifest),
