@@ -18,6 +18,8 @@ void partition_log_marker_committed(struct partition_log *log, const struct tran
 /* A value that changes whenever a marker of the producer is appended: the offset of its last marker, or a negative
  * number if there is none or its offset is not known. Reopening the log may change it too. */
 int64_t partition_log_last_marker(const struct partition_log *log, int64_t producer_id);
+/* The offset of the producer's last record in its present epoch; negative if the log knows of none. */
+int64_t partition_log_producer_offset(const struct partition_log *log, int64_t producer_id);
 /* Whether the log has seen a later epoch of the producer. */
 bool partition_log_fences_producer(const struct partition_log *log, int64_t producer_id, int16_t producer_epoch);
 

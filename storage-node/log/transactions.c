@@ -195,6 +195,11 @@ int64_t partition_log_last_marker(const struct partition_log *log, int64_t produ
     return producer_state_last_marker(&log->producers, producer_id);
 }
 
+int64_t partition_log_producer_offset(const struct partition_log *log, int64_t producer_id)
+{
+    return producer_state_last_offset(&log->producers, producer_id);
+}
+
 bool partition_log_fences_producer(const struct partition_log *log, int64_t producer_id, int16_t producer_epoch)
 {
     const struct batch_header header = {.producer_id = producer_id, .producer_epoch = producer_epoch};

@@ -368,6 +368,14 @@ void producer_state_marker_committed(struct producer_state *state, const struct 
     }
 }
 
+int64_t producer_state_last_offset(const struct producer_state *state, int64_t producer_id)
+{
+    const struct producer *producer = producer_find(state, producer_id);
+
+    return producer != NULL && producer->batch_count > 0 ? producer->batches[producer->batch_count - 1].last_offset
+                                                         : OFFSET_NONE;
+}
+
 int64_t producer_state_last_marker(const struct producer_state *state, int64_t producer_id)
 {
     const struct producer *producer = producer_find(state, producer_id);

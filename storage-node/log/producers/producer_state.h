@@ -118,6 +118,7 @@ enum marker_verdict producer_state_check_marker(const struct producer_state *sta
 void producer_state_marker_committed(struct producer_state *state, const struct transaction_marker *marker,
                                      struct marker_origin origin);
 int64_t producer_state_last_marker(const struct producer_state *state, int64_t producer_id);
+int64_t producer_state_last_offset(const struct producer_state *state, int64_t producer_id);
 
 /* Changes since the last commit stay, or are undone. */
 void producer_state_commit(struct producer_state *state);

@@ -2,6 +2,7 @@
 #include "storage-node/server/produce/batch_order.h"
 
 #include "common/batch/record_batch.h"
+#include "common/mirror/mirror.h"
 #include "common/wire/error.h"
 #include "storage-node/log/markers.h"
 #include "storage-node/server/produce/handover.h"
@@ -98,6 +99,30 @@ static bool knows_only_marker(const struct produce_item *item, const struct part
            partition_log_fences_producer(partition->log, header.producer_id, (int16_t)(header.producer_epoch - 1));
 }
 
+/* Whether the batch skips sequence numbers that a failover may have lost: the producer has written nothing here since
+ * then. The lost batches were acknowledged and will never be sent again, so such a producer counts as unknown too.
+ * After a failback, the failover lies at the reversal's cut. */
+static bool skips_lost_batches(const struct produce_item *item, const struct partition *partition)
+{
+    const struct mirror_role *role = &partition->role.mirror;
+    struct batch_header header;
+    struct mirror_topic topic;
+
+    if (role->first_own_epoch == 0 || !read_producer(batch_of(item), &header) || header.transactional) {
+        return false;
+    }
+    const int32_t expected = partition_log_next_sequence(partition->log, &header);
+
+    if (expected == SEQUENCE_NONE || !sequence_precedes(expected, header.base_sequence)) {
+        return false;
+    }
+    const int64_t last = partition_log_producer_offset(partition->log, header.producer_id);
+
+    (void)mirror_topic_find(item->part->shard->image, string_of(partition->topic->name), &topic);
+    return last >= 0 && (topic.planned ? last < role->cut_offset && role->cut_offset < role->cut_end
+                                       : last < partition_copied_end(partition));
+}
+
 bool batch_order_holds_back(struct produce_item *item, const struct partition *partition)
 {
     const struct shard *shard = item->part->shard;
@@ -108,7 +133,7 @@ bool batch_order_holds_back(struct produce_item *item, const struct partition *p
     struct batch_header header;
     int32_t next_sequence;
 
-    item->wait.own = knows_only_marker(item, partition);
+    item->wait.own = knows_only_marker(item, partition) || skips_lost_batches(item, partition);
     if ((!unsure && !had_other_leader && refused_batches_empty(shard->refused, now_ns)) ||
         !read_producer(batch_of(item), &header)) {
         return false;
