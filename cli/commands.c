@@ -204,8 +204,10 @@ static const struct option queue_delete_options[] = {
     "bootstrap.servers and credentials. For dev up, that is .local/links. In a PATTERN, * stands for any\n"            \
     "characters and ? for one.\n"
 
+#define DETAILS_OPTION {"details", 0, NULL, "show every notice and difference, not one line for each kind"}
+static const struct option mirror_switch_options[] = {DETAILS_OPTION, DRY_OPTION, YES_OPTION, NO_OPTION};
 static const struct option mirror_check_options[] = {EXCLUDE_OPTION, GROUP_OPTIONS, ACLS_OPTION, START_OPTION,
-                                                     FACTOR_OPTION, NO_OPTION};
+                                                     FACTOR_OPTION, DETAILS_OPTION, NO_OPTION};
 static const struct example mirror_check_examples[] = {
     {"mirror check old", "try old.properties, and show the source's topics and groups"},
     NO_EXAMPLE,
@@ -213,7 +215,7 @@ static const struct example mirror_check_examples[] = {
 static const struct option mirror_add_options[] = {
     EXCLUDE_OPTION, GROUP_OPTIONS, ACLS_OPTION, START_OPTION, RATE_OPTION, FACTOR_OPTION,
     {"force", 0, NULL, "add the patterns although the check finds errors"},
-    DRY_OPTION, NO_OPTION,
+    DETAILS_OPTION, DRY_OPTION, NO_OPTION,
 };
 static const struct example mirror_add_examples[] = {
     {"mirror add old 'orders-*' payments", "mirror these topics, and those that match later"},
@@ -229,11 +231,12 @@ static const struct example mirror_set_examples[] = {
     {"mirror set old --rate none", "lift the rate limit"},
     NO_EXAMPLE,
 };
-static const struct option mirror_rm_options[] = {YES_OPTION, NO_OPTION};
+static const struct option mirror_rm_options[] = {DETAILS_OPTION, YES_OPTION, NO_OPTION};
 static const struct option mirror_status_options[] = {
     {"partitions", 'p', NULL, "show each partition with its offsets"},
     {"wait", 'w', NULL, "wait until the mirrors have caught up, for at most --timeout"},
     {"watch", 'W', NULL, "refresh every second until interrupted"},
+    DETAILS_OPTION,
     NO_OPTION,
 };
 static const struct example mirror_status_examples[] = {
@@ -256,6 +259,7 @@ static const struct example mirror_failover_examples[] = {
 };
 static const struct option mirror_offsets_options[] = {
     {"to-source", 0, NULL, "commit this cluster's offsets at the source; required"},
+    DETAILS_OPTION,
     DRY_OPTION,
     YES_OPTION,
     NO_OPTION,
@@ -752,15 +756,15 @@ const struct command command_table[] = {
      "Stop the source's producers first. The command waits until all records and group offsets are copied\n"
      "and no transaction is open. A topic that takes longer than --timeout (default 1m) stays a mirror.\n"
      "An interrupt does not cancel the promotion. Without PATTERN, the link then takes no further topics.",
-     change_options, mirror_promote_examples, mirror_promote_command},
+     mirror_switch_options, mirror_promote_examples, mirror_promote_command},
     {"mirror failover", "LINK [PATTERN...]", 1, ARGUMENTS_ANY, "Make mirrors writable at once, as the source is gone",
      "Records that were not copied are missing, and open transactions are aborted. The command shows what\n"
      "is known of them before it asks.",
-     change_options, mirror_failover_examples, mirror_failover_command},
+     mirror_switch_options, mirror_failover_examples, mirror_failover_command},
     {"mirror reverse", "LINK [PATTERN...]", 1, ARGUMENTS_ANY, "Make a former source a mirror of its promoted copy",
      "Run this on the former source, with a link to the promoted cluster; both must be Millrace. Records\n"
      "that were never copied are discarded. The command lists them before it asks.",
-     change_options, NULL, mirror_reverse_command},
+     mirror_switch_options, NULL, mirror_reverse_command},
     {"mirror offsets", "LINK [GROUP...]", 1, ARGUMENTS_ANY, "Copy group offsets back to the source, before a promotion",
      "The groups must have no members at the source. GROUP may be a pattern.", mirror_offsets_options,
      mirror_offsets_examples, mirror_offsets_command},

@@ -9,12 +9,27 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define DIFFERENCES_SHOWN 50
+/* Each loss needs a decision, so up to this many of one kind have lines of their own. */
+#define LOSSES_APART 5
 #define ADVICE_SIZE (MIRROR_LINK_NAME_MAX + 100)
 
-static void append_differences(struct buffer *text, const struct mirror_difference *items, size_t count)
+/* How many of the differences after the first share its line. */
+static size_t count_alike(const struct mirror_difference *items, size_t count)
 {
-    for (size_t i = 0; i < count && i < DIFFERENCES_SHOWN; i++) {
+    size_t alike = 1;
+
+    while (alike < count && items[alike].accepted == items->accepted &&
+           string_equal(items[alike].finding.name, items->finding.name)) {
+        alike++;
+    }
+    return alike > LOSSES_APART ? alike - 1 : 0;
+}
+
+static void append_differences(struct buffer *text, const struct mirror_difference *items, size_t count, bool details)
+{
+    for (size_t i = 0; i < count; i++) {
+        const size_t others = details ? 0 : count_alike(items + i, count - i);
+
         buffer_append_format(text, "  %-9s", items[i].accepted ? "accepted" : "LOSS");
         text_append_shown(text, items[i].name);
         buffer_append_format(text, "%.*s: ", STRING_ARGS(items[i].detail));
@@ -22,14 +37,16 @@ static void append_differences(struct buffer *text, const struct mirror_differen
         if (!items[i].accepted && items[i].remedy != NULL && (i == 0 || items[i].remedy != items[i - 1].remedy)) {
             buffer_append_format(text, "; %s", items[i].remedy);
         }
+        if (others > 0) {
+            buffer_append_format(text, MIRROR_MORE_FORMAT, others);
+        }
         buffer_append(text, "\n", 1);
-    }
-    if (count > DIFFERENCES_SHOWN) {
-        buffer_append_format(text, "  %zu more are not shown; -o json lists all\n", count - DIFFERENCES_SHOWN);
+        i += others;
     }
 }
 
-void mirror_append_differences(struct buffer *text, struct string link, const struct mirror_differences *list)
+void mirror_append_differences(const struct mirror_run *run, struct buffer *text, struct string link,
+                               const struct mirror_differences *list)
 {
     const char *doubt = mirror_differences_doubt(list);
     char time[DURATION_TEXT_MAX];
@@ -44,7 +61,7 @@ void mirror_append_differences(struct buffer *text, struct string link, const st
         buffer_append_format(text, ", compared %s ago", duration_round(list->age_ms, time));
     }
     buffer_append_format(text, ":\n");
-    append_differences(text, list->items, list->count);
+    append_differences(text, list->items, list->count, mirror_has_option(run, "details"));
     if (doubt != NULL) {
         buffer_append_format(text, "  %-9s%s\n", "unknown", doubt);
     }
@@ -70,7 +87,7 @@ void mirror_note_differences(const struct mirror_run *run, const struct mirror_d
 {
     struct buffer text = {0};
 
-    mirror_append_differences(&text, run->link, list);
+    mirror_append_differences(run, &text, run->link, list);
     note_text(&text);
 }
 
@@ -172,7 +189,7 @@ static int accept_differences(struct mirror_run *run)
     struct mirror_change change = mirror_accept_change(run->link, chosen.items, chosen.count, &run->arena);
     const int32_t count = change.accepted_count;
 
-    append_differences(&text, chosen.items, chosen.count);
+    append_differences(&text, chosen.items, chosen.count, true);
     note_text(&text);
     if (!mirror_validate(run, "accept differences of", &change, 1) ||
         (!dry_run && !(confirm_if_asked(run->cli, "accept %d difference%s", count, plural_s(count)) &&

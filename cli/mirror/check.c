@@ -109,7 +109,7 @@ int32_t mirror_show_check(struct mirror_run *run, const struct mirror_task_resul
         print_check(run, result);
     }
     (void)mirror_note_refused_groups(result, "notice"); /* a group that has moved here keeps no topic from following */
-    const int32_t errors = mirror_note_findings(result);
+    const int32_t errors = mirror_note_findings(run, result, NULL);
 
     for (int32_t i = 0; i < result->topics_count; i++) {
         if (result->topics[i].refusal.size > 0) {

@@ -326,15 +326,47 @@ void mirror_note_finding(const struct mirror_finding *finding)
              finding->subject.size > 0 ? ": " : "", STRING_ARGS(finding->message));
 }
 
-int32_t mirror_note_findings(const struct mirror_task_result *result)
+/* Prints the notice at `index` for all of its kind, unless an earlier one has done so. */
+static void note_kind_once(const struct mirror_task_result *result, int32_t index)
+{
+    const struct mirror_finding *notice = &result->findings[index];
+    size_t others = 0;
+
+    for (int32_t i = 0; i < result->findings_count; i++) {
+        const struct mirror_finding *other = &result->findings[i];
+
+        if (i != index && !other->error && other->loss <= 0 && string_equal(other->name, notice->name)) {
+            if (i < index) {
+                return;
+            }
+            others++;
+        }
+    }
+    if (others == 0) {
+        mirror_note_finding(notice);
+    } else {
+        cli_note("notice: %.*s%s%.*s" MIRROR_MORE_FORMAT, STRING_ARGS(notice->subject),
+                 notice->subject.size > 0 ? ": " : "", STRING_ARGS(notice->message), others);
+    }
+}
+
+int32_t mirror_note_findings(const struct mirror_run *run, const struct mirror_task_result *result,
+                             bool (*wanted)(const struct mirror_finding *notice))
 {
     int32_t errors = 0;
 
     for (int32_t i = 0; i < result->findings_count; i++) {
-        if (result->findings[i].loss <= 0) {
-            mirror_note_finding(&result->findings[i]);
-            errors += result->findings[i].error;
+        const struct mirror_finding *finding = &result->findings[i];
+
+        if (finding->loss > 0 || (!finding->error && wanted != NULL && !wanted(finding))) {
+            continue;
         }
+        if (finding->error || mirror_has_option(run, "details")) {
+            mirror_note_finding(finding);
+        } else {
+            note_kind_once(result, i);
+        }
+        errors += finding->error;
     }
     return errors;
 }

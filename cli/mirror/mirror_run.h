@@ -8,6 +8,8 @@
 #include "cli/text/mirror_text.h"
 
 #define MIRROR_POLL_MS 200
+/* Ends the line that stands for all findings of its kind. Takes the number of the others. */
+#define MIRROR_MORE_FORMAT " (and %zu more of this kind: --details)"
 
 struct mirror_run {
     struct cli *cli;
@@ -46,8 +48,10 @@ const struct mirror_task_result *mirror_run_task(struct mirror_run *run, const c
                                                  bool dry_run);
 /* Prints it to standard error. */
 void mirror_note_finding(const struct mirror_finding *finding);
-/* Prints a task's findings except the losses, and returns the number of errors. */
-int32_t mirror_note_findings(const struct mirror_task_result *result);
+/* Prints a task's findings except the losses, and returns the number of errors. Without --details, the notices of one
+ * kind share a line. `wanted` selects kinds of notices; NULL: all. */
+int32_t mirror_note_findings(const struct mirror_run *run, const struct mirror_task_result *result,
+                             bool (*wanted)(const struct mirror_finding *notice));
 /* Writes them as the member "findings". */
 void mirror_json_findings(struct json_writer *json, const struct mirror_task_result *result);
 /* Prints the groups that a task has refused to standard error, after the word `severity`, and returns their number. */
@@ -63,7 +67,8 @@ struct mirror_differences mirror_checked_differences(struct mirror_run *run);
 /* Those of a new check or, if that fails, the last known ones of run->status.view, which must be live. */
 struct mirror_differences mirror_latest_differences(struct mirror_run *run);
 /* Appends the list for a terminal; nothing if it is current and empty. */
-void mirror_append_differences(struct buffer *text, struct string link, const struct mirror_differences *list);
+void mirror_append_differences(const struct mirror_run *run, struct buffer *text, struct string link,
+                               const struct mirror_differences *list);
 /* Prints that to standard error. */
 void mirror_note_differences(const struct mirror_run *run, const struct mirror_differences *list);
 /* check.c: prints the result of MIRROR_TASK_CHECK, or with JSON adds its members to the open object. Returns the number

@@ -220,6 +220,20 @@ static void append_partition_table(struct buffer *text, const struct mirror_view
     table_deinit(&table);
 }
 
+/* How many subjects the remarks from `first` to before `end` have that are notices of the same kind as `notice`. */
+static size_t count_like_notice(const struct mirror_remark *notice, const struct mirror_remark *first,
+                                const struct mirror_remark *end)
+{
+    size_t count = 0;
+
+    for (; first < end; first++) {
+        if (!first->problem && string_equal(first->link, notice->link) && string_equal(first->name, notice->name)) {
+            count += first->subjects;
+        }
+    }
+    return count;
+}
+
 static void print_mirror_status(const struct mirror_run *run, const struct mirror_remarks *remarks)
 {
     const struct mirror_view *view = &run->status.view;
@@ -236,14 +250,19 @@ static void print_mirror_status(const struct mirror_run *run, const struct mirro
     (mirror_has_option(run, "partitions") ? append_partition_table : append_topic_table)(text, view);
     for (size_t i = 0; i < remarks->count; i++) {
         const struct mirror_remark *remark = &remarks->items[i];
+        const bool brief = !remark->problem && !mirror_has_option(run, "details");
+        const size_t others = brief ? count_like_notice(remark, remark + 1, remarks->items + remarks->count) : 0;
 
-        if (remark->listed) {
+        if (remark->listed || (brief && count_like_notice(remark, remarks->items, remark) > 0)) {
             continue;
         }
         buffer_append_format(text, "%s%-9s", i == 0 ? "\n" : "", remark->problem ? "Problem" : "Notice");
         text_append_shown(text, remark->link);
         buffer_append_format(text, "%s", remark->link.size > 0 ? ": " : "");
         text_append_shown(text, remark->message);
+        if (others > 0) {
+            buffer_append_format(text, MIRROR_MORE_FORMAT, others);
+        }
         if (remark->remedy != NULL) {
             buffer_append_format(text, "\n%-9swhat to do: ", "");
             cli_append_commands(text, string_of(remark->remedy));
@@ -254,7 +273,7 @@ static void print_mirror_status(const struct mirror_run *run, const struct mirro
         buffer_append_format(text, "%zu more are not shown: name a link or topics\n", remarks->omitted);
     }
     for (size_t i = 0; i < view->link_count; i++) {
-        mirror_append_differences(text, view->links[i].stored->name, &view->links[i].differences);
+        mirror_append_differences(run, text, view->links[i].stored->name, &view->links[i].differences);
     }
     (void)cli_print(buffer_bytes(text));
     buffer_clear(text);
@@ -309,7 +328,11 @@ static int show_mirror_status(struct mirror_run *run)
         struct mirror_remarks remarks;
         bool hopeless = false;
 
-        mirror_remarks_collect(&run->status.view, &run->arena, &remarks);
+        if (mirror_has_option(run, "details")) {
+            mirror_remarks_collect_details(&run->status.view, &run->arena, &remarks);
+        } else {
+            mirror_remarks_collect(&run->status.view, &run->arena, &remarks);
+        }
         const bool caught_up = wait && all_caught_up(&run->status.view, &hopeless);
         const bool good = (!wait || caught_up) && !remarks.any_problem;
         const bool late = session_is_past(session, deadline);

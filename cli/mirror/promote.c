@@ -124,18 +124,18 @@ static bool matters_at_cut_over(const struct mirror_finding *finding)
             return true;
         }
     }
-    return finding->error;
+    return false;
 }
 
 /* A check changes nothing, but only a refused copy shows that a queue is in use here. The link's agent knows those. */
-static void note_before_cut_over(const struct mirror_link_view *link, const struct mirror_task_result *check)
+static void note_before_cut_over(const struct mirror_run *run, const struct mirror_task_result *check)
 {
+    const struct mirror_link_view *link = &run->status.view.links[0];
+
+    (void)mirror_note_findings(run, check, matters_at_cut_over);
     for (int32_t i = 0; i < check->findings_count; i++) {
         const struct mirror_finding *finding = &check->findings[i];
 
-        if (finding->loss <= 0 && matters_at_cut_over(finding)) {
-            mirror_note_finding(finding);
-        }
         for (size_t k = 0; string_is(finding->name, "share_group") && k < link->finding_count; k++) {
             if (string_is(link->findings[k].finding->name, "group_behind") &&
                 string_equal(link->findings[k].finding->subject, finding->subject)) {
@@ -279,7 +279,7 @@ static int promote_mirrors(struct mirror_run *run)
     }
     const struct mirror_differences before = mirror_checked_differences(run);
 
-    note_before_cut_over(&run->status.view.links[0], &run->result);
+    note_before_cut_over(run, &run->result);
     if (!mirror_differences_pass(&before) || mirror_has_option(run, "dry-run")) {
         if (mirror_differences_pass(&before)) {
             cli_note("dry run: %d topic%s can be promoted; nothing was changed", changes.count,
@@ -409,6 +409,7 @@ static int fail_over(struct mirror_run *run)
         cli_note("no topic is left to fail over");
     } else if (done) {
         cli_note("%d topic%s promoted; keep producers away from the source if it returns", topics, plural_s(topics));
+        cli_note("restart transactional producers; others go on once their addresses lead here");
         note_queues(&run->status.view);
     }
     return done ? EXIT_DONE : EXIT_FAILED;

@@ -96,7 +96,7 @@ static bool confirm_reversal(const struct mirror_run *run, int32_t count, int64_
 static bool reverse_topics(struct mirror_run *run, const struct mirror_task_result *plan, int64_t loss)
 {
     struct mirror_change *changes = arena_need(&run->arena, (size_t)plan->topics_count, sizeof(*changes));
-    int32_t errors = mirror_note_findings(plan);
+    int32_t errors = mirror_note_findings(run, plan, NULL);
     int32_t count = 0;
 
     for (int32_t i = 0; i < plan->topics_count; i++) {
@@ -166,7 +166,7 @@ static int reverse_link(struct mirror_run *run)
     const struct mirror_pattern *unmatched = unplanned_pattern(run, plan);
 
     if (plan->topics_count == 0 || unmatched != NULL) {
-        (void)mirror_note_findings(plan);
+        (void)mirror_note_findings(run, plan, NULL);
         cli_error("the source of link %s has promoted no topic of this cluster%s%s", run->link.data,
                   unmatched != NULL ? " that matches " : "", unmatched != NULL ? unmatched->text.data : "");
         cli_hint("run this on the former source, with a link to the cluster where promote or failover was run");
@@ -210,7 +210,7 @@ static bool show_groups(struct mirror_run *run, const struct mirror_task_result 
         }
         cli_table_end(cli, &table);
     }
-    return mirror_note_findings(result) + mirror_note_refused_groups(result, "error") == 0;
+    return mirror_note_findings(run, result, NULL) + mirror_note_refused_groups(result, "error") == 0;
 }
 
 static int copy_offsets_back(struct mirror_run *run)
@@ -229,7 +229,7 @@ static int copy_offsets_back(struct mirror_run *run)
         mirror_load_link(run, false) ? mirror_run_task(run, action, &task, true) : NULL;
 
     if (result != NULL && result->groups_count == 0) {
-        (void)mirror_note_findings(result);
+        (void)mirror_note_findings(run, result, NULL);
         cli_error("no such group has committed offsets here on a mirror of link %s", run->link.data);
         cli_hint("offsets can be copied back only before the promotion; list the groups: millrace group lag");
         return EXIT_FAILED;

@@ -221,7 +221,7 @@ static const struct rule rules[] = {
     {"MillraceMirrorGroupsStale", "millrace_mirror_group_offsets_age_seconds > 300", "1m", "warning",
      "link {{ $labels.link }} has not copied group offsets for {{ $value | humanizeDuration }}", MIRROR_REMEDY},
     {"MillraceMirrorRecordsLost",
-     MIRROR_LOST " > (max_over_time(" MIRROR_LOST "[1h:1m] offset 15m) or 0 * " MIRROR_LOST ")", "2m", "critical",
+     MIRROR_LOST " > (max_over_time(" MIRROR_LOST "[1h:1m] offset 15m) or 0 * " MIRROR_LOST ")", "2m", "warning",
      "the source of link {{ $labels.link }} has deleted records before they were copied",
      "raise the retention at the source, or the rate of the link"},
     {"MillraceMirrorStranded", "max by (link) (millrace_mirror_stranded_records) > 0", "0m", "critical",

@@ -109,6 +109,17 @@ static void add_unmirrored_topics(struct difference_collector *collector, const 
     }
 }
 
+/* A check changes nothing, but only a refused copy shows that a queue was used here. The agent knows those. */
+static void add_stale_queues(struct difference_collector *collector, const struct mirror_view *view,
+                             const struct mirror_link_status *agent)
+{
+    for (int32_t i = 0; i < agent->findings_count; i++) {
+        if (string_is(agent->findings[i].name, MIRROR_QUEUE_STALE)) {
+            add_reported_losses(collector, view, &agent->findings[i], 1);
+        }
+    }
+}
+
 static struct mirror_finding partition_loss(struct arena *arena, const struct mirror_topic *topic, int32_t index,
                                             const char *kind, int64_t size)
 {
@@ -124,17 +135,8 @@ static void add_partition_losses(struct difference_collector *collector, const s
 {
     struct arena *arena = collector->arena;
     const int32_t index = partition->stored.index;
-    const int64_t lost = partition->stored.lost_records;
     const int64_t own = partition->live.own_offset >= 0 ? partition->live.own_offset : partition->stored.own_offset;
 
-    if (lost > 0) {
-        struct mirror_difference item = {.finding = partition_loss(arena, topic, index, "records_lost", lost),
-                                         .detail = arena_format(arena, " (%" PRId64 ")", lost),
-                                         .remedy = "raise the source's retention or the link's rate, then accept it"};
-
-        item.finding.message = STRING("the source deleted records before they were copied");
-        add_difference(collector, item);
-    }
     if (topic->state == MIRROR_PROMOTED && own >= 0 && source_end > own) {
         struct mirror_difference item = {
             .finding = partition_loss(arena, topic, index, "stranded", source_end - own),
@@ -223,6 +225,8 @@ struct mirror_differences mirror_differences_of(const struct mirror_view *view, 
         if (check->compared == MIRROR_COMPARISON_UNKNOWN && link != NULL) {
             add_unmirrored_topics(&collector, view);
             add_reported_losses(&collector, view, link->agent.findings, link->agent.findings_count);
+        } else if (link != NULL) {
+            add_stale_queues(&collector, view, &link->agent);
         }
     } else {
         ASSERT(link != NULL);

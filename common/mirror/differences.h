@@ -12,6 +12,7 @@ struct mirror_link_view;
 
 #define MIRROR_TOPIC_LEFT_BEHIND "topic_left_behind"
 #define MIRROR_TOPIC_REFUSED "topic_refused"
+#define MIRROR_QUEUE_STALE "queue_stale"
 
 struct mirror_difference {
     struct mirror_finding finding; /* its loss is positive */

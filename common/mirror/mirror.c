@@ -147,6 +147,23 @@ bool mirror_config_is_initial(struct string key)
     return config_is_among(mirror_initial_configs, key);
 }
 
+/* The exceptions depend on the source's brokers, or turn its tiering on or off. */
+bool mirror_config_is_override(struct string key)
+{
+    return !mirror_config_is_copied(key) && !string_is(key, "min.insync.replicas") &&
+           !mirror_pattern_matches(STRING("*.throttled.replicas"), key) && !string_is(key, "remote.storage.enable") &&
+           !string_starts_with(key, STRING("remote.log."));
+}
+
+bool mirror_awaits_promotion(const struct image *image, struct string name, int64_t wall_ms)
+{
+    struct mirror_topic topic;
+
+    (void)mirror_topic_find(image, name, &topic);
+    return topic.state == MIRROR_PROMOTING ||
+           (topic.interrupted_ms >= 0 && wall_ms - topic.interrupted_ms < MIRROR_RETRY_WINDOW_MS);
+}
+
 bool mirror_link_name_valid(struct string name)
 {
     return topic_name_valid(name) && name.size <= MIRROR_LINK_NAME_MAX && name.data[0] != '.';

@@ -23,6 +23,8 @@ struct acl_view;
 #define MIRROR_PARTITIONS_MAX 20000 /* of one mirror, so that one metadata batch promotes it */
 #define MIRROR_DETAIL_MAX 256       /* bytes of a stop's detail; the controller truncates it */
 #define MIRROR_PROMOTE_TIMEOUT_MAX_MS (24 * 3600 * 1000)
+/* For how long after a promotion has failed the writers that were redirected for it still get a retriable error. */
+#define MIRROR_RETRY_WINDOW_MS (INT64_C(3600) * 1000)
 #define MIRROR_ACCEPTED_MAX 20000 /* acceptances of one link */
 /* The from_ms of an exclusion that no operator has asked for: the mirror of that name was deleted. */
 #define MIRROR_PATTERN_DELETED (-2)
@@ -80,17 +82,18 @@ enum mirror_operation {
     MIRROR_CREATE,    /* source_cluster_id, source_id, source_epoch, partition_count, configs. The link must select the
                        * name. Unless the link has a number, it gets `replicas` or the default, if higher. */
     MIRROR_GROW,      /* topic_id, partition_count, source_epoch. A promotion in progress gets a new generation. */
-    MIRROR_CONFIGURE, /* topic_id, configs: sets these, which must be among mirror_copied_configs. */
+    MIRROR_CONFIGURE, /* topic_id, configs: sets these, which must be among mirror_copied_configs or be overrides. An
+                       * override with an empty value is removed. */
     MIRROR_COMPLETE,  /* topic_id, generation */
     MIRROR_CANCEL,    /* topic_id, generation */
 
     /* A leader's, on `topic`, topic_id and partition.index. */
     MIRROR_RAISE, /* source_epoch: raises the leader epoch if mirror_epoch_is_low. The index -1 means all partitions. */
     MIRROR_STOP,  /* generation, leader_epoch, and the three stop fields of `partition`. The first reason stays. */
-    MIRROR_NOTE,  /* generation, leader_epoch; start_offset, synced_ms, synced_end and lost_records (the total) of
-                   * `partition`. Each is stored if it is above the stored value. On a promoted topic it is the agent's,
-                   * and has own_offset and own_exact instead, which mirror_own_offset_update applies; or, with
-                   * `force`, stranded_end. While promoting, `force` gives the promotion a new generation. */
+    MIRROR_NOTE,  /* generation, leader_epoch; start_offset, synced_ms, synced_end, raised_epoch and lost_records
+                   * (the total) of `partition`. Each is stored if it is above the stored value. On a promoted topic it
+                   * is the agent's, and has own_offset and own_exact instead, which mirror_own_offset_update applies;
+                   * or, with `force`, stranded_end. While promoting, `force` gives the promotion a new generation. */
 
     MIRROR_ACCEPT, /* An operator's, on a link: stores `accepted`, each in place of an earlier one of its name. */
     MIRROR_OPERATION_COUNT
@@ -129,6 +132,8 @@ bool mirror_config_is_copied(struct string key);
 /* Those that a mirror may take from its source at its creation only: min.insync.replicas, and those of tiering. */
 const char *const *mirror_initial_configs(size_t *count);
 bool mirror_config_is_initial(struct string key);
+/* Whether a link with `overrides` copies the config where the source's topic sets it. An operator may set it too. */
+bool mirror_config_is_override(struct string key);
 
 /* --- names and patterns --- */
 
@@ -164,6 +169,8 @@ struct string mirror_topic_name_at(const struct image *image, size_t index);
 enum mirror_state mirror_topic_state(const struct image *image, struct string name);
 /* False, with the defaults in *topic, if the state is MIRROR_NONE. Leaves `partitions` empty. */
 bool mirror_topic_find(const struct image *image, struct string name, struct mirror_topic *topic);
+/* Whether a mirror's writers should retry: it is being promoted, or a failed promotion may soon be repeated. */
+bool mirror_awaits_promotion(const struct image *image, struct string name, int64_t wall_ms);
 /* False, with the defaults in *partition, if nothing is stored. */
 bool mirror_partition_find(const struct image *image, struct string topic, int32_t index,
                            struct mirror_partition *partition);

@@ -5,11 +5,13 @@
 #include <stdio.h>
 
 #define SUBJECTS_SHOWN 3
+#define SUBJECTS_IN_DETAIL 100
 #define SUBJECT_SIZE 400
 
 struct remark_collector {
     struct mirror_remarks *remarks;
     struct arena *arena;
+    size_t subjects_shown;
 };
 
 /* Until the collection ends, a remark's `message` holds the subjects that it shows. */
@@ -33,7 +35,7 @@ static void add_remark(const struct remark_collector *collector, struct mirror_r
         at->message = STRING("");
         remarks->count++;
     }
-    if (subject[0] != '\0' && at->subjects++ < SUBJECTS_SHOWN) {
+    if (subject[0] != '\0' && at->subjects++ < collector->subjects_shown) {
         at->message =
             arena_format(collector->arena, "%.*s%s%s", STRING_ARGS(at->message), at->subjects > 1 ? ", " : "", subject);
     }
@@ -118,6 +120,16 @@ static void remark_on_partition(const struct remark_collector *collector, const 
                        detail);
         add_remark(collector, remark, subject);
     }
+    if (partition->stored.lost_records > 0 && mirror_is_read_only(topic->state)) {
+        (void)snprintf(subject, sizeof(subject), "%.*s-%d (%" PRId64 ")", STRING_ARGS(topic->name),
+                       partition->stored.index, partition->stored.lost_records);
+        add_remark(collector,
+                   (struct mirror_remark){.link = topic->link,
+                                          .name = STRING("records_lost"),
+                                          .cause = STRING("the source deleted records before they were copied, so "
+                                                          "neither cluster has them, and consumers here skip them")},
+                   subject);
+    }
 }
 
 static void remark_on_differences(const struct remark_collector *collector, const struct mirror_link_view *link)
@@ -151,9 +163,10 @@ static void remark_on_differences(const struct remark_collector *collector, cons
     }
 }
 
-void mirror_remarks_collect(const struct mirror_view *view, struct arena *arena, struct mirror_remarks *remarks)
+static void collect_remarks(const struct mirror_view *view, size_t subjects_shown, struct arena *arena,
+                            struct mirror_remarks *remarks)
 {
-    const struct remark_collector collector = {.remarks = remarks, .arena = arena};
+    const struct remark_collector collector = {.remarks = remarks, .arena = arena, .subjects_shown = subjects_shown};
 
     *remarks = (struct mirror_remarks){.count = 0};
     for (size_t i = 0; i < view->link_count; i++) {
@@ -170,13 +183,23 @@ void mirror_remarks_collect(const struct mirror_view *view, struct arena *arena,
     for (size_t i = 0; i < remarks->count; i++) {
         struct mirror_remark *remark = &remarks->items[i];
 
-        if (remark->subjects > SUBJECTS_SHOWN) {
+        if (remark->subjects > subjects_shown) {
             remark->message = arena_format(arena, "%.*s and %zu more", STRING_ARGS(remark->message),
-                                           remark->subjects - SUBJECTS_SHOWN);
+                                           remark->subjects - subjects_shown);
         }
         remark->message = arena_format(arena, "%.*s%s%.*s", STRING_ARGS(remark->message),
                                        remark->subjects > 0 ? ": " : "", STRING_ARGS(remark->cause));
     }
+}
+
+void mirror_remarks_collect(const struct mirror_view *view, struct arena *arena, struct mirror_remarks *remarks)
+{
+    collect_remarks(view, SUBJECTS_SHOWN, arena, remarks);
+}
+
+void mirror_remarks_collect_details(const struct mirror_view *view, struct arena *arena, struct mirror_remarks *remarks)
+{
+    collect_remarks(view, SUBJECTS_IN_DETAIL, arena, remarks);
 }
 
 void mirror_remarks_json(const struct mirror_remarks *remarks, struct json_writer *json)

@@ -16,9 +16,9 @@ struct mirror_remark {
     bool listed;        /* it repeats the link's list of differences, for those who do not show that */
     struct string message;
     const char *remedy; /* a literal; NULL: the message has it, or there is none */
+    size_t subjects;    /* how many it stands for; 0: it is about the link */
     /* Private. */
     struct string cause;
-    size_t subjects;
 };
 
 struct mirror_remarks {
@@ -31,6 +31,9 @@ struct mirror_remarks {
 /* Explains each verdict in the view that is a problem, and what a promotion waits for. The texts are in `arena`, or
  * borrowed from the view. */
 void mirror_remarks_collect(const struct mirror_view *view, struct arena *arena, struct mirror_remarks *remarks);
+/* The same, but a remark names up to 100 subjects instead of three. */
+void mirror_remarks_collect_details(const struct mirror_view *view, struct arena *arena,
+                                    struct mirror_remarks *remarks);
 /* Writes the members "remarks" and "remarks_omitted" of the open object. */
 void mirror_remarks_json(const struct mirror_remarks *remarks, struct json_writer *json);
 

@@ -34,6 +34,7 @@ static const struct field LINK_FIELDS[] = {
     {"acls", FIELD_BOOL, offsetof(struct mirror_link, acls)},
     {"sealed", FIELD_BOOL, offsetof(struct mirror_link, sealed)},
     {"replicas", FIELD_INT16, offsetof(struct mirror_link, replicas)},
+    {"overrides", FIELD_BOOL, offsetof(struct mirror_link, overrides)},
     {.key = NULL},
 };
 
@@ -49,6 +50,7 @@ static const struct field TOPIC_FIELDS[] = {
     {"planned", FIELD_BOOL, offsetof(struct mirror_topic, planned)},
     {"cut.epoch", FIELD_INT32, offsetof(struct mirror_topic, cut_epoch)},
     {"past.cut.epoch", FIELD_INT32, offsetof(struct mirror_topic, past_cut_epoch)},
+    {"interrupted.ms", FIELD_INT64, offsetof(struct mirror_topic, interrupted_ms)},
     {.key = NULL},
 };
 
@@ -65,6 +67,7 @@ static const struct field PARTITION_FIELDS[] = {
     {"own.offset", FIELD_INT64, offsetof(struct mirror_partition, own_offset)},
     {"own.exact", FIELD_BOOL, offsetof(struct mirror_partition, own_exact)},
     {"stranded.end", FIELD_INT64, offsetof(struct mirror_partition, stranded_end)},
+    {"raised.epoch", FIELD_INT32, offsetof(struct mirror_partition, raised_epoch)},
     {.key = NULL},
 };
 
@@ -458,6 +461,24 @@ void mirror_pattern_erase(struct record_list *records, const struct image *image
 {
     record_list_set_config(records, image, CONFIG_MIRROR_LINK, link, pattern_key(records->arena, list, text),
                            STRING_NULL);
+}
+
+static struct string override_key(struct arena *arena, struct string key)
+{
+    return arena_format(arena, "override:%.*s", STRING_ARGS(key));
+}
+
+struct string mirror_override_find(const struct image *image, struct string topic, struct string key,
+                                   struct arena *arena)
+{
+    return image_config(image, CONFIG_MIRROR_TOPIC, topic, override_key(arena, key));
+}
+
+void mirror_override_store(struct record_list *records, const struct image *image, struct string topic,
+                           struct string key, struct string value)
+{
+    record_list_set_config(records, image, CONFIG_MIRROR_TOPIC, topic, override_key(records->arena, key),
+                           value.size > 0 ? value : STRING_NULL);
 }
 
 void mirror_acceptance_store(struct record_list *records, const struct image *image, struct string link,

@@ -21,6 +21,11 @@ void mirror_pattern_erase(struct record_list *records, const struct image *image
                           enum mirror_list list, struct string text);
 void mirror_acceptance_store(struct record_list *records, const struct image *image, struct string link,
                              const struct mirror_acceptance *accepted);
+/* The value that a link last gave a config of mirror_config_is_override. Null, or empty when storing: none. */
+struct string mirror_override_find(const struct image *image, struct string topic, struct string key,
+                                   struct arena *arena);
+void mirror_override_store(struct record_list *records, const struct image *image, struct string topic,
+                           struct string key, struct string value);
 /* Where a mirror that the link has yet to create will begin. */
 struct mirror_start {
     int64_t from_ms;         /* -1: at the source's start */

@@ -189,9 +189,12 @@ def a_queue_follows_until_its_first_member(stack):
         await_equal('waiting records', [left], waiting)
     expect('the first record here', ['6'], take(target, 1))
     take(source, 3)
-    target.await_remark('jobs: the group is in use here')
+    target.await_remark('jobs: the group was used here')
+    target.refuses('mirror promote old', 'nothing was promoted')
+    target.run('mirror accept old queue_stale:jobs')
+    target.refuses('mirror check old', 'will repeat or skip records', code=0)
     notices = target.run('mirror promote old').stderr
-    for words in ('will repeat those records', 'queue create --if-not-exists'):
+    for words in ('are delivered again', 'queue create --if-not-exists'):
         expect_in('the notices', words, notices)
     target.refuses('queue create jobs --attempts 3 --if-not-exists', 'its settings; the position is unchanged', code=0)
     expect('the rest', ['7', '8', '9'], take(target, 3))

@@ -53,6 +53,7 @@ bool mirror_adopt_source(struct mirror_decision *step, bool may_replace)
 
 static void store_link(struct mirror_decision *step)
 {
+    step->link.overrides |= step->link.generation == 0;
     step->link.generation++;
     mirror_link_store(step->decision.records, step->decision.image, &step->link);
 }

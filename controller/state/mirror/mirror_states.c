@@ -2,13 +2,17 @@
 #include "controller/state/mirror/mirror_decision.h"
 
 #include "common/base/ids.h"
-#include "controller/state/tier/tier_table.h"
 
 /* Leaves room for the jumps of later restores. */
 #define OWN_EPOCH_MAX (INT32_MAX - 200 * MIRROR_PROMOTION_EPOCH_JUMP)
 
 void mirror_enter_state(const struct decision *decision, struct mirror_topic *topic, enum mirror_state state)
 {
+    if (state == MIRROR_PROMOTED) {
+        topic->interrupted_ms = -1;
+    } else if (topic->state == MIRROR_PROMOTING && state != MIRROR_PROMOTING) {
+        topic->interrupted_ms = decision->now_ms;
+    }
     topic->state = (int8_t)state;
     topic->generation++;
     /* A promotion keeps both times of its request: the agent waits for their difference, and clocks can jump. */
@@ -246,21 +250,6 @@ bool mirror_decide_cancel(struct mirror_decision *step)
 
 /* --- reversal --- */
 
-static bool check_uploaded(struct mirror_decision *step, const struct mirror_partition *cut)
-{
-    const struct image *image = step->decision.image;
-    struct tier_pointer pointer;
-
-    return !tier_is_enabled(image, step->topic.name) ||
-           !tier_pointer_find(image, (struct topic_partition){step->topic.id, cut->index}, &pointer) ||
-           !tier_table_passes_cut(&pointer, cut->cut_offset, step->change->cut_epoch) ||
-           mirror_fail(step, ERROR_POLICY_VIOLATION,
-                       "Reversing '%.*s' discards partition %d from offset %lld, but tiered storage has its records up "
-                       "to %lld. Delete the topic and add it as a new mirror.",
-                       STRING_ARGS(step->topic.name), cut->index, (long long)cut->cut_offset,
-                       (long long)pointer.end_offset);
-}
-
 static bool check_cuts(struct mirror_decision *step)
 {
     const struct mirror_change *change = step->change;
@@ -275,9 +264,6 @@ static bool check_cuts(struct mirror_decision *step)
     for (int32_t i = 0; i < change->cuts_count; i++) {
         if (change->cuts[i].index != i || change->cuts[i].cut_offset < 0 || change->cuts[i].cut_end < 0) {
             return mirror_fail(step, ERROR_INVALID_REQUEST, "The plan lacks the offsets of partition %d.", i);
-        }
-        if (!check_uploaded(step, &change->cuts[i])) {
-            return false;
         }
     }
     return loss == 0 || change->force ||
@@ -421,6 +407,9 @@ bool mirror_decide_note(struct mirror_decision *step)
         advance(&partition.synced_ms, noted->synced_ms);
         advance(&partition.synced_end, noted->synced_end);
         advance(&partition.lost_records, noted->lost_records);
+        if (noted->raised_epoch > partition.raised_epoch) {
+            partition.raised_epoch = noted->raised_epoch;
+        }
     }
     if (step->topic.state == MIRROR_PROMOTING && step->change->force) {
         mirror_enter_state(&step->decision, &step->topic, MIRROR_PROMOTING);

@@ -11,6 +11,8 @@
 #include "wire/create_topics.h"
 #include "wire/incremental_alter_configs.h"
 
+#define CONFIG_OPERATION_DELETE 1 /* of IncrementalAlterConfigs */
+
 static struct string deny_owner(void *context, enum acl_operation operation, enum acl_resource_type type,
                                 struct string name)
 {
@@ -46,13 +48,17 @@ static bool adopt_result(struct mirror_decision *step, int16_t error, struct str
     return error == ERROR_NONE || mirror_fail(step, (enum kafka_error)error, "%.*s", STRING_ARGS(message));
 }
 
-static bool check_copied_configs(struct mirror_decision *step)
+/* Checks the change's configs, and records which overrides are the link's. */
+static bool take_copied_configs(struct mirror_decision *step)
 {
     for (int32_t i = 0; i < step->change->configs_count; i++) {
         const struct string key = step->change->configs[i].name;
 
-        if (!mirror_config_is_copied(key) &&
-            !(step->change->operation == MIRROR_CREATE && mirror_config_is_initial(key))) {
+        if (step->link.overrides && mirror_config_is_override(key)) {
+            mirror_override_store(step->decision.records, step->decision.image, step->change->topic, key,
+                                  step->change->configs[i].value);
+        } else if (!mirror_config_is_copied(key) &&
+                   !(step->change->operation == MIRROR_CREATE && mirror_config_is_initial(key))) {
             return mirror_fail(step, ERROR_INVALID_CONFIG, "%.*s is not copied from a source.", STRING_ARGS(key));
         }
     }
@@ -150,7 +156,7 @@ bool mirror_decide_create(struct mirror_decision *step)
         uuid_equal(topic->source_id, change->source_id)) {
         return true;
     }
-    if (!select_topic(step, &start) || !check_mirror_size(step) || !check_copied_configs(step) ||
+    if (!select_topic(step, &start) || !check_mirror_size(step) || !take_copied_configs(step) ||
         !create_plain_topic(step)) {
         return false;
     }
@@ -204,12 +210,15 @@ bool mirror_decide_configure(struct mirror_decision *step)
         .configs = arena_need(decision.arena, (size_t)change->configs_count, sizeof(*topic.configs))};
     struct incremental_alter_configs_response response;
 
-    if (!check_copied_configs(step)) {
+    if (!take_copied_configs(step)) {
         return false;
     }
     for (int32_t i = 0; i < change->configs_count; i++) {
         topic.configs[i].name = change->configs[i].name;
         topic.configs[i].value = change->configs[i].value;
+        if (topic.configs[i].value.size == 0 && mirror_config_is_override(topic.configs[i].name)) {
+            topic.configs[i].config_operation = CONFIG_OPERATION_DELETE;
+        }
     }
     config_table_alter(&decision,
                        &(struct incremental_alter_configs_request){.resources_count = 1, .resources = &topic},

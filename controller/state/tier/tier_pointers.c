@@ -7,22 +7,19 @@
 
 #include "wire/alter_partition.h"
 
-/* Records of the cut's epoch or later are the new source's. */
-bool tier_table_passes_cut(const struct tier_pointer *pointer, int64_t cut_offset, int32_t cut_epoch)
-{
-    return pointer->manifest.size > 0 && cut_offset >= 0 && pointer->end_offset > cut_offset &&
-           pointer->last_epoch < cut_epoch;
-}
-
-/* A repeated reversal replaces the cuts without a new leader epoch, so a proposal may be older than its cut. */
-static bool passes_reversal(const struct image *image, struct string name, const struct tier_proposal *proposal)
+/* The offset from which a reversal discards records that the pointer covers; -1: it discards none. Records of the cut's
+ * epoch or later are the new source's. */
+static int64_t discarded_from(const struct image *image, struct string name, int32_t index,
+                              const struct tier_pointer *pointer)
 {
     struct mirror_topic topic;
     struct mirror_partition partition;
 
-    return mirror_topic_find(image, name, &topic) &&
-           mirror_partition_find(image, name, proposal->partition_index, &partition) &&
-           tier_table_passes_cut(&proposal->pointer, partition.cut_offset, topic.cut_epoch);
+    return mirror_topic_find(image, name, &topic) && mirror_partition_find(image, name, index, &partition) &&
+                   pointer->manifest.size > 0 && pointer->end_offset > partition.cut_offset &&
+                   pointer->last_epoch < topic.cut_epoch
+               ? partition.cut_offset
+               : -1;
 }
 
 static int16_t decide_proposal(const struct decision *decision, int32_t sender, const struct tier_proposal *proposal)
@@ -39,13 +36,20 @@ static int16_t decide_proposal(const struct decision *decision, int32_t sender, 
     if (row.leader != sender || row.leader_epoch != proposal->leader_epoch) {
         return ERROR_NOT_LEADER_OR_FOLLOWER;
     }
-    const bool enabled = tier_is_enabled(decision->image, topic_image_name(topic));
+    (void)tier_pointer_find(decision->image, partition, &present);
+    const struct string name = topic_image_name(topic);
+    const bool enabled = tier_is_enabled(decision->image, name);
+    const int64_t cut = discarded_from(decision->image, name, partition.index, &present);
 
+    /* A repeated reversal replaces the cuts without a new leader epoch, so a proposal may be older than its cut. */
     if (!tier_was_used(decision->image, partition.topic_id) ||
-        (enabled && passes_reversal(decision->image, topic_image_name(topic), proposal))) {
+        (enabled && cut < 0 && discarded_from(decision->image, name, partition.index, &proposal->pointer) >= 0)) {
         return ERROR_POLICY_VIOLATION;
     }
-    (void)tier_pointer_find(decision->image, partition, &present);
+    if (cut >= 0 && proposal->pointer.end_offset == cut) { /* the offsets may fall, but only to the cut */
+        present.start_offset = present.start_offset < cut ? present.start_offset : cut;
+        present.end_offset = cut;
+    }
     error = tier_pointer_judge(&present, &proposal->pointer, enabled);
     if (error == ERROR_NONE) {
         tier_pointer_store(decision->records, decision->image, partition, &proposal->pointer);

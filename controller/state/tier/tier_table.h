@@ -14,8 +14,6 @@ struct topic_config_sources;
 /* Decides the request's tier_proposals. The sender's broker epoch has been checked. */
 void tier_table_propose(const struct decision *decision, const struct alter_partition_request *request,
                         struct alter_partition_response *response);
-/* Whether the pointer covers records that a mirror's reversal with this cut discards. Objects are never cut. */
-bool tier_table_passes_cut(const struct tier_pointer *pointer, int64_t cut_offset, int32_t cut_epoch);
 
 /* --- tombstones --- */
 

@@ -268,12 +268,12 @@ static struct string acl_subject(const struct acl_planner *planner, const struct
                         acl->pattern_type == ACL_PREFIXED ? "*" : "", host.size > 0 ? "@" : "", STRING_ARGS(host));
 }
 
-static struct loss acl_loss(const struct acl_planner *planner, const char *name, const struct acl *acl, size_t size)
+static struct loss acl_loss(const struct acl_planner *planner, const char *name, const struct acl *acl)
 {
     return (struct loss){.name = name,
                          .subject = acl_subject(planner, acl),
                          .topic = acl->resource_type == ACL_TOPIC && !covers_many(acl) ? acl->name : STRING_NULL,
-                         .size = (int64_t)size};
+                         .size = 1};
 }
 
 static void plan_creation(struct acl_planner *planner, struct acl acl)
@@ -324,7 +324,7 @@ static void plan_wanted_acl(struct acl_planner *planner, const struct acl *acl)
         return;
     }
     if (locals.count > 0) {
-        findings_add_loss(planner->findings, acl_loss(planner, "acl_confined", acl, 1),
+        findings_add_loss(planner->findings, acl_loss(planner, "acl_confined", acl),
                           "the ACL would also cover %.*s, which does not belong to the link, so it is copied at most "
                           "for the link's topics and groups; to have all of it, add it here",
                           STRING_ARGS(locals.items[0]));
@@ -378,7 +378,7 @@ static void plan_leftover(struct acl_planner *planner, const struct stored_acl *
         acl->resource_type == ACL_GROUP && !covers_many(acl) && covered_locals(planner, acl).count > 0;
 
     if ((linked || (reversed && !of_local_group)) && acl_is_wanted(scope, acl)) {
-        findings_add_loss(planner->findings, acl_loss(planner, "acl_only_here", acl, 1),
+        findings_add_loss(planner->findings, acl_loss(planner, "acl_only_here", acl),
                           "the source does not have this ACL; if it was deleted there, delete it here too");
     } else if (!of_local_group && scope->mirrors.count > 0 && acl_is_wanted(scope, acl)) {
         planner->needs_origins = true;
@@ -394,9 +394,9 @@ static void review_local_acl(struct acl_planner *planner, const struct stored_ac
         const struct acl_names locals = covered_locals(planner, &stored->acl);
 
         if (locals.count > 0) {
-            findings_add_loss(planner->findings, acl_loss(planner, "acl_reaches_local", &stored->acl, locals.count),
-                              "the copied ACL also covers %.*s, which does not belong to the link; delete the ACL "
-                              "here to have it confined", STRING_ARGS(locals.items[0]));
+            findings_add(planner->findings, FINDING_NOTICE, "acl_reaches_local", acl_subject(planner, &stored->acl),
+                         "the copied ACL also covers %.*s, which does not belong to the link; delete the ACL here to "
+                         "have it confined", STRING_ARGS(locals.items[0]));
         }
     }
 }
@@ -415,7 +415,7 @@ struct acl_plan agent_plan_acls(const struct describe_acls_response *source, con
         if (!acl_is_wanted(scope, acl) && !limits_a_wide_grant(&planner, acl)) {
             report_unwanted_acl(&planner, acl);
         } else if (acl_problem(acl) != NULL) {
-            findings_add_loss(findings, acl_loss(&planner, "acl_refused", acl, 1), "the ACL is not copied: %s",
+            findings_add_loss(findings, acl_loss(&planner, "acl_refused", acl), "the ACL is not copied: %s",
                               acl_problem(acl));
         } else {
             plan.wanted++;
@@ -451,7 +451,7 @@ void agent_find_missing_acls(const struct describe_acls_response *source, const 
             string_equal(acl->principal, principal) || (acl->permission == ACL_DENY && acl->operation == ACL_WRITE);
 
         if (acl->resource_type == ACL_TOPIC && !exempt && acl_is_wanted(scope, acl) && !acl_set_has(scope->acls, acl)) {
-            findings_add_loss(findings, acl_loss(&planner, "acl_missing", acl, 1),
+            findings_add_loss(findings, acl_loss(&planner, "acl_missing", acl),
                               "the link copies no ACLs; add the ACL here, or give --acls to mirror add or mirror set");
         }
     }

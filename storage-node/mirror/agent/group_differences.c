@@ -2,6 +2,7 @@
 #include "storage-node/mirror/agent/group_differences.h"
 
 #include "common/base/assert.h"
+#include "common/mirror/differences.h"
 #include "common/wire/error.h"
 
 enum offset_fate group_offset_fate(const struct image *image, const struct followed_group *group,
@@ -138,21 +139,38 @@ void group_differences_report(struct round *round)
     }
 }
 
+/* A group that has moved here catches up by itself. One that was only tried here keeps an offset that has nothing to do
+ * with what it consumes at the source, whether that offset is lower or higher. */
 void group_differences_report_behind(struct round *round, const struct followed_group *group)
 {
     const struct group_presence *source = &group->sides[SIDE_SOURCE];
     const struct group_presence *local = &group->sides[SIDE_LOCAL];
+    struct differing_partitions stale = {
+        .loss = {.name = group->share ? MIRROR_QUEUE_STALE : "group_stale", .subject = group->id}};
+    struct string repeated = STRING_NULL;
 
     for (size_t i = 0; group->own && local->error == ERROR_NONE && i < source->count; i++) {
-        const struct group_offset *here = group_reader_find(local, &source->offsets[i]);
+        const struct group_offset *there = &source->offsets[i];
+        const struct group_offset *here = group_reader_find(local, there);
+        const bool behind = there->offset > (here != NULL ? here->offset : 0);
 
-        if (source->offsets[i].offset > (here != NULL ? here->offset : 0)) {
-            findings_add(&round->findings, FINDING_NOTICE, FINDING_GROUP_BEHIND, group->id,
-                         "the group is in use here, so its offsets are no longer copied; it is further in %.*s at the "
-                         "source, and will repeat those records unless you reset its offsets, or delete it here if it "
-                         "reads no promoted topic",
-                         STRING_ARGS(source->offsets[i].topic));
-            return;
+        if (here != NULL && mirror_topic_state(round->image, there->topic) != MIRROR_PROMOTED &&
+            (local->has_members ? behind && source->has_members : behind || source->has_members)) {
+            count_differing(&stale, there->topic);
+        } else if (behind && repeated.data == NULL) {
+            repeated = there->topic;
         }
+    }
+    if (stale.loss.size > 0) {
+        stale.loss.size = 1; /* one acceptance holds however the group goes on */
+        findings_add_loss(&round->findings, stale.loss,
+                          "the group was used here, so its offsets are no longer copied, but it has gone on in %.*s at "
+                          "the source, and will repeat or skip records; delete it here if it reads no promoted topic, "
+                          "or reset its offsets", STRING_ARGS(stale.first_topic));
+    } else if (repeated.data != NULL) {
+        findings_add(&round->findings, FINDING_NOTICE, FINDING_GROUP_BEHIND, group->id,
+                     "the group is in use here, so its offsets are no longer copied; it is further in %.*s at the "
+                     "source, and will repeat those records unless you reset its offsets, or delete it here if it "
+                     "reads no promoted topic", STRING_ARGS(repeated));
     }
 }

@@ -21,7 +21,7 @@ enum offset_fate group_offset_fate(const struct image *image, const struct follo
                                    const struct group_offset *local);
 /* A step that adds a finding for each difference that the agent does not mend. */
 void group_differences_report(struct round *round);
-/* Adds a notice if the group is not copied any more, but is further at the source. */
+/* Adds a finding if the group is not copied any more, but is further or still in use at the source. */
 void group_differences_report_behind(struct round *round, const struct followed_group *group);
 
 #endif

@@ -86,6 +86,7 @@ void round_refresh(struct round *round)
     round->link_exists = mirror_link_find(round->image, name, &round->arena, &round->link);
     if (!round->link_exists) {
         mirror_link_init(&round->link);
+        round->link.overrides = true; /* as it will be created */
     }
     round->link.name = name;
     round->stored_link = round->link;
@@ -348,10 +349,26 @@ static void report_unreachable(struct round *round, const struct round_call *cal
                  status_text(status), remedy);
 }
 
+static bool link_has_mirrors(const struct round *round)
+{
+    for (size_t i = 0; i < round->topic_count; i++) {
+        if (mirror_is_read_only(round->topics[i].state)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A lost source may have been rebuilt with a new cluster id. A reversal recognizes its topics by their ids instead. */
+static bool may_replace_source(const struct round *round)
+{
+    return round->task != NULL && round->task->kind == MIRROR_TASK_PLAN_REVERSE && !link_has_mirrors(round);
+}
+
 static void take_metadata(struct round *round, struct round_call *call)
 {
     const struct metadata_response *response = call->call.response;
-    const struct string expected = round->link.source_cluster_id;
+    const struct string expected = may_replace_source(round) ? STRING("") : round->link.source_cluster_id;
 
     if (response == NULL) {
         report_unreachable(round, call);
@@ -363,8 +380,11 @@ static void take_metadata(struct round *round, struct round_call *call)
                      "the link's file leads to this cluster itself; give it an address of the source");
     } else if (expected.size > 0 && !string_equal(response->cluster_id, expected)) {
         findings_add(&round->findings, FINDING_ERROR, "other_cluster", STRING_NULL,
-                     "the link's file leads to the cluster %.*s, but the source is %.*s; correct bootstrap.servers",
-                     STRING_ARGS(response->cluster_id), STRING_ARGS(expected));
+                     "the link's file leads to the cluster %.*s, but the source is %.*s; correct bootstrap.servers%s",
+                     STRING_ARGS(response->cluster_id), STRING_ARGS(expected),
+                     link_has_mirrors(round) ? ""
+                                             : ", or if the source was rebuilt, run millrace mirror reverse once it "
+                                               "has taken over, or millrace mirror rm");
     } else {
         round->metadata = response;
         return;

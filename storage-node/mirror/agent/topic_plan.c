@@ -4,7 +4,9 @@
 #include "common/base/assert.h"
 #include "common/base/hash.h"
 #include "common/base/integers.h"
+#include "common/metadata/features.h"
 #include "common/metadata/records.h"
+#include "common/mirror/stored.h"
 #include "common/tier/tier.h"
 #include "common/wire/error.h"
 
@@ -18,12 +20,13 @@ struct planner {
     struct topic_config_sources defaults; /* of a topic without settings */
     struct topic_plan plan;
     int16_t source_replicas;
+    bool reversed;
 };
 
-/* A difference of size 0 loses nothing. */
+/* A difference of size 0 loses nothing. Nor does a reversed topic, which keeps what it had before the failover. */
 static void report_difference(const struct planner *planner, struct loss loss, struct string message)
 {
-    if (loss.size > 0) {
+    if (loss.size > 0 && !planner->reversed) {
         findings_add_loss(planner->findings, loss, "%.*s", STRING_ARGS(message));
     } else {
         findings_add(planner->findings, FINDING_NOTICE, loss.name, loss.subject, "%.*s", STRING_ARGS(message));
@@ -49,16 +52,21 @@ static struct config_value local_value(const struct planner *planner, struct str
     const struct copied_settings *changes = &planner->plan.changes;
     struct topic_config_sources sources = planner->defaults;
     struct topic_config_value values[TOPIC_CONFIG_VALUES_MAX];
+    struct string planned = STRING_NULL;
     struct config_value value;
 
     if (!by_default && planner->input->exists) {
         sources.topic = planner->input->topic->name;
     }
-    topic_config_values(&sources, topic_config_find(key), planner->arena, values);
     for (int32_t i = 0; !by_default && i < changes->count; i++) {
         if (string_equal(changes->items[i].name, key)) {
-            values[0].text = changes->items[i].value;
+            sources.topic = STRING("");
+            planned = changes->items[i].value;
         }
+    }
+    topic_config_values(&sources, topic_config_find(key), planner->arena, values);
+    if (planned.size > 0 || (planned.data != NULL && !mirror_config_is_override(key))) {
+        values[0].text = planned;
     }
     const bool valid = parse_setting(planner, key, values[0].text, &value);
 
@@ -71,7 +79,7 @@ static void plan_setting(struct planner *planner, const char *key, struct string
     struct copied_settings *changes = &planner->plan.changes;
 
     ASSERT((size_t)changes->count < topic_config_count());
-    ASSERT(mirror_config_is_copied(string_of(key)) ||
+    ASSERT(mirror_config_is_copied(string_of(key)) || mirror_config_is_override(string_of(key)) ||
            (!planner->input->exists && mirror_config_is_initial(string_of(key))));
     changes->items[changes->count++] =
         (struct mirror_change_configs){.name = string_of(key), .value = arena_copy_string(planner->arena, value)};
@@ -170,18 +178,64 @@ static void plan_initial_settings(struct planner *planner)
         const struct describe_configs_response_results_configs setting = agent_source_setting(source, keys[i]);
         struct config_value value;
 
-        if (!parse_setting(planner, string_of(keys[i]), setting.value, &value)) {
+        if (!parse_setting(planner, string_of(keys[i]), setting.value, &value) ||
+            (planner->input->link->overrides && mirror_config_is_override(setting.name))) {
             continue;
         }
         if (string_is(setting.name, MIN_ISR)) {
             const int64_t wanted = wanted_min_isr(planner, value.integer);
 
-            if (wanted > local_value(planner, setting.name, true).integer) {
+            if (wanted > local_value(planner, setting.name, true).integer ||
+                (planner->input->link->overrides && setting.config_source == TOPIC_CONFIG_FROM_TOPIC &&
+                 wanted == value.integer)) {
                 plan_setting(planner, MIN_ISR, arena_format(planner->arena, "%d", (int)wanted));
             }
         } else if (tiered && (setting.config_source != TOPIC_CONFIG_FROM_DEFAULT || string_is(setting.name, TIERED))) {
             plan_setting(planner, keys[i], value.text);
         }
+    }
+}
+
+/* --- overrides --- */
+
+/* Whether this cluster has what the setting needs. Otherwise the controller would refuse the whole mirror, or the
+ * promoted topic would refuse all records. */
+static bool override_applies(const struct planner *planner, struct string key, struct string value)
+{
+    const struct topic_plan_input *input = planner->input;
+
+    if (string_is(key, "remote.backup.enable") && string_is(value, "true")) {
+        return !planner->plan.tiered && !uuid_is_zero(tier_store_id(input->image));
+    }
+    if (string_starts_with(key, STRING("confluent.")) && string_is(value, "true")) {
+        return (image_topic_by_name(input->image, STRING("_schemas")) != NULL ||
+                mirror_link_selects_topic(input->link, STRING("_schemas")) != NULL) &&
+               image_feature(input->image, STRING(FEATURE_METADATA_VERSION)) >= METADATA_VERSION_WITH_SCHEMA_VALIDATION;
+    }
+    return planner->plan.tiered || !string_starts_with(key, STRING("local.retention."));
+}
+
+/* Between tiered topics, the source's broker settings for local retention count as overrides too. */
+static void plan_override(struct planner *planner, const char *name)
+{
+    const struct topic_plan_input *input = planner->input;
+    const struct string key = string_of(name);
+    const struct describe_configs_response_results_configs setting = agent_source_setting(input->settings, name);
+    const struct string here = image_config(input->image, CONFIG_TOPIC, input->topic->name, key);
+    const bool inherits = planner->plan.tiered && mirror_config_is_initial(key) &&
+                          string_is(agent_source_setting(input->settings, TIERED).value, "true");
+    const bool is_set = inherits ? setting.config_source != TOPIC_CONFIG_FROM_DEFAULT
+                                 : setting.config_source == TOPIC_CONFIG_FROM_TOPIC;
+    struct config_value wanted = {.text = STRING("")};
+
+    if (is_set &&
+        !(parse_setting(planner, key, setting.value, &wanted) && override_applies(planner, key, wanted.text))) {
+        return; /* compare_setting reports it */
+    }
+    /* A value that is not the one that the link has set is an operator's. */
+    if (string_compare(here, wanted.text) != 0 &&
+        string_compare(here, mirror_override_find(input->image, input->topic->name, key, planner->arena)) == 0) {
+        plan_setting(planner, name, wanted.text);
     }
 }
 
@@ -263,6 +317,9 @@ static void compare_setting(const struct planner *planner, const struct describe
     if (string_is(row->name, MIN_ISR)) {
         source.integer = wanted_min_isr(planner, source.integer);
     }
+    if (planner->plan.tiered && string_is(row->name, "remote.backup.enable")) {
+        return; /* its records are in the store anyway */
+    }
     if (!setting_differs(row->name, &source, &here)) {
         if (!overridden) {
             compare_default(planner, row->name, &source);
@@ -288,12 +345,14 @@ struct topic_plan topic_plan_make(const struct topic_plan_input *input, struct a
     const struct copied_settings copied = agent_copied_settings(input->settings, arena, findings);
     const bool known = input->settings->error_code == ERROR_NONE;
     const struct string name = input->topic->name;
+    struct mirror_topic mirror;
     struct planner planner = {
         .input = input,
         .arena = arena,
         .findings = findings,
         .defaults = {.image = input->image, .config = input->config, .broker_id = -1, .topic = STRING("")},
-        .source_replicas = replicas_at_source(input->topic)};
+        .source_replicas = replicas_at_source(input->topic),
+        .reversed = mirror_topic_find(input->image, name, &mirror) && mirror.cut_epoch >= 0};
     struct topic_plan *plan = &planner.plan;
 
     ASSERT(input->topic->partitions_count > 0);
@@ -312,6 +371,11 @@ struct topic_plan topic_plan_make(const struct topic_plan_input *input, struct a
         plan_initial_settings(&planner);
     }
     plan->tiered = string_is(local_value(&planner, STRING(TIERED), false).text, "true");
+    for (size_t i = 0; known && input->link->overrides && i < topic_config_count(); i++) {
+        if (mirror_config_is_override(string_of(topic_config_at(i)->definition.name))) {
+            plan_override(&planner, topic_config_at(i)->definition.name);
+        }
+    }
     plan->min_insync_replicas =
         (int32_t)int64_min(local_value(&planner, STRING(MIN_ISR), false).integer, plan->replicas);
     ASSERT(plan->replicas >= 1 && plan->min_insync_replicas >= 1);

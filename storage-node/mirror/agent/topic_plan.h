@@ -1,7 +1,8 @@
 /* The replicas and settings that a mirror gets, and how they differ from its source's. Pure.
  *
  * The settings of mirror_copied_configs follow the source. Replicas, min.insync.replicas and tiering depend on this
- * cluster's nodes and store, so they are chosen once, at creation, and belong to the operator afterwards. */
+ * cluster's nodes and store, so they are chosen once, at creation, and belong to the operator afterwards. The source
+ * topic's other overrides follow it too, each until an operator changes it here. */
 #ifndef MIRROR_TOPIC_PLAN_H
 #define MIRROR_TOPIC_PLAN_H
 
@@ -19,7 +20,7 @@ struct topic_plan_input {
 };
 
 struct topic_plan {
-    struct copied_settings changes; /* what is to be set on the mirror */
+    struct copied_settings changes; /* what is to be set on the mirror; an empty override is removed */
     int16_t replicas;               /* at least 1; of an existing mirror, the fewest that a partition has */
     int32_t min_insync_replicas;    /* effective: from 1 to `replicas` */
     bool tiered;

@@ -4,6 +4,7 @@
 #include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/env/disk.h"
+#include "common/metadata/features.h"
 #include "common/rpc/server/auth/access.h"
 #include "common/rpc/server/auth/on_behalf.h"
 #include "common/trace/trace.h"
@@ -88,6 +89,7 @@ bool copy_read_log(const struct copy *copy, struct copy_log *log)
                              .high_watermark = partition->high_watermark,
                              .compacted_end = partition_log_compacted_end(partition->log),
                              .remote_end = remote != NULL ? remote->pointer.end_offset : 0,
+                             .remote_epoch = remote != NULL ? remote->pointer.last_epoch : -1,
                              .leader_epoch = partition->role.leader_epoch,
                              .last_epoch = partition_log_latest_epoch(partition->log),
                              .blank = partition_log_is_blank(partition->log),
@@ -134,7 +136,9 @@ static void copy_configure(struct copy *copy)
                                  .generation = topic.generation,
                                  .source_id = topic.source_id,
                                  .from_ms = topic.from_ms,
-                                 .cut_epoch = topic.cut_epoch};
+                                 .cut_epoch = topic.cut_epoch,
+                                 .records_raises = image_feature(copier->image, STRING(FEATURE_INTEGRITY)) >=
+                                                   COPY_RAISES_RECORDED_LEVEL};
 
     (void)mirror_partition_find(copier->image, name, partition->index, &config.partition);
     /* A snapshot can skip a promotion and a reversal, after which the source is another. */
@@ -387,6 +391,9 @@ static void copy_carry_out(struct copy *copy, const struct copy_plan *plan, cons
     }
     if (plan->action == COPY_READ_LAST) {
         copy_read_last(copy, plan->offset);
+    } else if (plan->action == COPY_TRUNCATE_REMOTE) {
+        tier_truncate(copy->partition, plan->offset);
+        copy_pause(copy, "the reversal waits until the discarded records are removed from tiered storage");
     } else if (plan->action != COPY_TRUNCATE && plan->action != COPY_RESTART) {
         copy_follow_start(copy, plan->start);
     } else if (copy->held == NULL) {

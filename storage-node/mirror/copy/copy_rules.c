@@ -24,6 +24,7 @@
 void copy_rules_init(struct copy_rules *rules)
 {
     *rules = (struct copy_rules){.config = {.generation = -1, .from_ms = -1, .cut_epoch = -1}, .source.epoch = -1};
+    rules->progress.raised_epoch = -1;
     mirror_partition_init(&rules->config.partition);
 }
 
@@ -41,7 +42,6 @@ void copy_rules_configure(struct copy_rules *rules, const struct copy_config *co
         rules->stop.reason = MIRROR_STOP_NONE;
         rules->source.doubt_ns = 0;
         rules->fetching.bad_batches = 0;
-        rules->cut_checked = false;
         rules->drain.state =
             rules->config.generation < 0 && config->state == MIRROR_PROMOTING ? COPY_DRAIN_VOID : COPY_DRAIN_UNSEEN;
     }
@@ -221,13 +221,25 @@ static struct copy_plan plan_cut(struct copy_rules *rules, const struct copy_log
     return plan_of(action, offset);
 }
 
-/* After a reversal, the log may have records that the source never got. An empty log has no epoch to tell by, but also
- * nothing to lose. */
-static struct copy_plan plan_reversal(struct copy_rules *rules, const struct copy_log *log)
+/* Whether the log is empty, and ends among the offsets that a reversal discards. It has no epoch that tells whether
+ * it was cut. That matters only if the source still has records below its end. */
+static bool is_empty_beyond_cut(const struct copy_rules *rules, const struct copy_log *log)
 {
     const struct mirror_partition *stored = &rules->config.partition;
 
-    if (log->doomed_tail && log->end > stored->cut_end) {
+    return log->start == log->end && log->end > int64_max(stored->cut_offset, log->remote_end) &&
+           log->end <= stored->cut_end;
+}
+
+/* After a reversal, the log may have records that the source never got. The store is truncated first, because a leader
+ * whose log ends below the uploaded records restarts it after them. */
+static struct copy_plan plan_reversal(struct copy_rules *rules, const struct copy_log *log)
+{
+    const struct mirror_partition *stored = &rules->config.partition;
+    const bool uploaded =
+        stored->cut_offset >= 0 && log->remote_end > stored->cut_offset && log->remote_epoch < rules->config.cut_epoch;
+
+    if ((log->doomed_tail || uploaded) && log->end > stored->cut_end) {
         copy_rules_stop(rules, MIRROR_STOP_UNCONFIRMED_CUT, log->end, "");
         return plan_of(COPY_WAIT, -1);
     }
@@ -236,15 +248,22 @@ static struct copy_plan plan_reversal(struct copy_rules *rules, const struct cop
                         "records that the reversal discards may have replaced earlier ones in this cluster");
         return plan_of(COPY_WAIT, -1);
     }
+    if (uploaded) {
+        return plan_of(COPY_TRUNCATE_REMOTE, stored->cut_offset);
+    }
     if (log->doomed_tail) {
         return plan_cut(rules, log, COPY_TRUNCATE, stored->cut_offset);
     }
-    if (!rules->cut_checked && log->start == log->end && stored->cut_offset >= 0 && log->end > stored->cut_offset &&
-        log->end <= stored->cut_end) {
-        return plan_cut(rules, log, COPY_RESTART, stored->cut_offset);
+    if (is_empty_beyond_cut(rules, log) && rules->source.start < log->end) {
+        return plan_of(rules->source.start_known ? COPY_RESTART : COPY_WAIT,
+                       int64_max(rules->source.start, int64_max(stored->cut_offset, log->remote_end)));
     }
-    rules->cut_checked = true;
     return plan_of(COPY_FETCH, -1);
+}
+
+static bool awaits_raised_epoch(const struct copy_rules *rules)
+{
+    return rules->config.records_raises && rules->progress.raised_epoch > rules->config.partition.raised_epoch;
 }
 
 /* What a later leader could not find out by itself is stored before the log depends on it. */
@@ -254,7 +273,8 @@ static bool awaits_metadata(const struct copy_rules *rules, const struct copy_lo
 
     return rules->source.epoch >= log->leader_epoch || rules->progress.lost_records > stored->lost_records ||
            (rules->config.from_ms >= 0 && stored->start_offset < 0 && log->end == 0) ||
-           (log->compact && log->blank && stored->synced_ms < 0) || rules->drain.state == COPY_DRAIN_VOID;
+           (log->compact && log->blank && stored->synced_ms < 0) || rules->drain.state == COPY_DRAIN_VOID ||
+           awaits_raised_epoch(rules);
 }
 
 static struct copy_plan plan_next(struct copy_rules *rules, const struct copy_log *log, struct copy_time time)
@@ -308,7 +328,8 @@ static void assert_plan(const struct copy_rules *rules, const struct copy_log *l
     ASSERT(plan->action != COPY_FETCH || (rules->source.epoch < log->leader_epoch && !log->doomed_tail));
     /* M3 */
     ASSERT(plan->start <= wanted_start(rules));
-    ASSERT(plan->action != COPY_TRUNCATE || (plan->offset == stored->cut_offset && log->end <= stored->cut_end));
+    ASSERT((plan->action != COPY_TRUNCATE && plan->action != COPY_TRUNCATE_REMOTE) ||
+           (plan->offset == stored->cut_offset && log->end <= stored->cut_end));
     ASSERT(plan->action != COPY_RESTART || plan->offset > log->end || log->start == log->end);
 }
 
@@ -379,9 +400,10 @@ bool copy_rules_change(const struct copy_rules *rules, const struct copy_log *lo
     change->partition.synced_ms = synced ? rules->progress.synced.wall_ms : -1;
     change->partition.synced_end = synced ? rules->progress.synced.offset : -1;
     change->partition.lost_records = rules->progress.lost_records;
+    change->partition.raised_epoch = rules->progress.raised_epoch;
     change->force = rules->drain.state == COPY_DRAIN_VOID;
     return change->partition.start_offset >= 0 || rules->progress.lost_records > stored->lost_records ||
-           (synced && synced_is_due(rules, log)) || change->force;
+           (synced && synced_is_due(rules, log)) || change->force || awaits_raised_epoch(rules);
 }
 
 /* --- the source's metadata and offsets --- */
@@ -447,7 +469,7 @@ bool copy_rules_wants_offsets(const struct copy_rules *rules, const struct copy_
         return false;
     }
     return rules->tail.phase == COPY_OUT_OF_RANGE || rules->config.state == MIRROR_PROMOTING ||
-           copy_rules_wants_from(rules, log) ||
+           copy_rules_wants_from(rules, log) || (is_empty_beyond_cut(rules, log) && !rules->source.start_known) ||
            (time.now_ns - rules->source.contact_ns > CONTACT_NS &&
             time.now_ns - rules->fetching.active_ns > CONTACT_NS);
 }
@@ -476,6 +498,10 @@ void copy_rules_offsets(struct copy_rules *rules, const struct copy_log *log, st
         }
         rules->source.start = offsets->start;
         rules->tail.phase = COPY_UNVERIFIED;
+    }
+    if (is_empty_beyond_cut(rules, log) && offsets->start >= 0) {
+        rules->source.start = offsets->start;
+        rules->source.start_known = true;
     }
     if (copy_rules_wants_from(rules, log) && offsets->at_time >= 0) {
         rules->source.from = point_of(offsets->at_time, rules->config.from_ms);
@@ -535,14 +561,24 @@ static bool batch_is_uncompacted(const struct batch_header *header)
     return header->record_count > header->last_offset_delta && !header->delete_horizon;
 }
 
-/* Compaction on either side keeps a batch's offsets and producer. A copy's epoch may have been raised (M2), but not
- * that of a batch which a reversal has kept: a higher one shows that this log was refilled after the source had copied
- * it. */
+/* A batch from before Kafka's leader epochs has none to compare, so replacing that needs no record. */
+static void note_raised_epoch(struct copy_rules *rules, int32_t source_epoch, int32_t epoch)
+{
+    if (source_epoch >= 0 && source_epoch < epoch && rules->progress.raised_epoch < epoch) {
+        rules->progress.raised_epoch = epoch;
+    }
+}
+
+/* Compaction on either side keeps a batch's offsets and producer. Unless the copy has raised the epoch (M2), an equal
+ * batch with another epoch was written a second time after an unclean election, and the records before it may differ.
+ * The batches that a reversal has kept were not raised. */
 static bool batches_match(const struct copy_rules *rules, const struct batch_header *source)
 {
     const struct batch_header *copy = &rules->last.header;
     const struct mirror_partition *stored = &rules->config.partition;
-    const bool raised = copy->partition_leader_epoch > source->partition_leader_epoch &&
+    const bool may_be_raised = !rules->config.records_raises || source->partition_leader_epoch < 0 ||
+                               copy->partition_leader_epoch <= stored->raised_epoch;
+    const bool raised = may_be_raised && copy->partition_leader_epoch > source->partition_leader_epoch &&
                         copy->base_offset >= int64_min(stored->cut_offset, stored->cut_end);
 
     return copy->base_offset == source->base_offset && copy->last_offset_delta == source->last_offset_delta &&
@@ -557,6 +593,8 @@ static void verify_by_batch(struct copy_rules *rules, const struct copy_log *log
         verify_by_epoch(rules, log);
     } else if (batches_match(rules, first)) {
         set_verified(rules, log, first->partition_leader_epoch);
+        /* Records a raise by an earlier release, once the upgrade is complete. */
+        note_raised_epoch(rules, first->partition_leader_epoch, rules->last.header.partition_leader_epoch);
     } else {
         stop_diverged(rules, rules->last.header.base_offset, "the source has another batch at the last copied offset");
     }
@@ -800,6 +838,10 @@ bool copy_rules_next_batch(struct copy_rules *rules, struct copy_log *log, struc
     }
     if (source_epoch >= log->leader_epoch) {
         (void)note_source_epoch(rules, source_epoch, header.base_offset);
+        return false;
+    }
+    note_raised_epoch(rules, source_epoch, header.partition_leader_epoch);
+    if (awaits_raised_epoch(rules)) {
         return false;
     }
     if (header.partition_leader_epoch != source_epoch) {

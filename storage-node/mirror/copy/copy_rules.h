@@ -5,7 +5,8 @@
  *   M1 Nothing is appended, and the log start does not follow the source's, until the log is verified: the source has
  *      the log's last batch, or where it has compacted that away, the batch's epoch reaches as far there. Every
  *      interruption of the fetching, and every change of the log's end other than by an append, ends that.
- *   M2 The epochs of the appended batches never fall, and stay below the mirror's leader epoch.
+ *   M2 The epochs of the appended batches never fall, and stay below the mirror's leader epoch. Where that takes a
+ *      higher epoch than the source's, the metadata says so first, or M1 could not tell it from a divergence.
  *   M3 Records are discarded only below the source's log start offset, or within a confirmed cut.
  *   M4 Within one attempt to promote, the log does not grow beyond an end at which it may have been reported as
  *      drained. The agent may have read the group offsets since, and its request to complete may arrive at any time. */
@@ -16,6 +17,8 @@
 #include "common/env/env.h"
 #include "common/mirror/mirror.h"
 
+/* The level of FEATURE_INTEGRITY for copy_config.records_raises. */
+#define COPY_RAISES_RECORDED_LEVEL 2
 /* How long the source's metadata must contradict the mirror's before that is believed: one broker's may be stale. */
 #define COPY_DOUBT_NS (THRESHOLD("mirror.doubt_ms", UINT64_C(10000), 5000, 10000) * NS_PER_MS)
 /* How long the source's end must stand still before a partition is drained. */
@@ -38,6 +41,7 @@ struct copy_config {
     struct uuid source_id;
     int64_t from_ms;
     int32_t cut_epoch;
+    bool records_raises; /* all servers keep `partition.raised_epoch`; otherwise any batch may have been raised */
     struct mirror_partition partition;
 };
 
@@ -47,7 +51,8 @@ struct copy_log {
     int64_t end;
     int64_t high_watermark;
     int64_t compacted_end;
-    int64_t remote_end; /* of a tiered topic: the offsets below are uploaded, and cannot be given to other records */
+    int64_t remote_end; /* of a tiered topic: the offsets below are uploaded */
+    int32_t remote_epoch; /* of the last uploaded batch */
     int32_t leader_epoch;
     int32_t last_epoch; /* the latest in the log; -1: none */
     bool blank;         /* no record and no open transaction */
@@ -114,6 +119,7 @@ struct copy_rules {
         bool ids_match;         /* the topic id proves that it is the same topic */
         uint64_t doubt_ns;      /* since when its metadata has contradicted the mirror's; 0: it does not */
         int64_t start;          /* it has no record below */
+        bool start_known;
         struct copy_point from; /* the topic's from_ms */
         struct copy_point end;  /* its high watermark, and when that was last confirmed */
         uint64_t contact_ns;    /* the same time */
@@ -130,6 +136,7 @@ struct copy_rules {
         enum copy_guard guard;
         struct copy_point synced; /* the high watermark with which the log was last complete or blank */
         int64_t lost_records;
+        int32_t raised_epoch;
     } progress;
     struct copy_drain { /* WATCHING, STILL: the source's end was `end` from `since_ns` until at least `until_ns` */
         enum copy_drain_state state;
@@ -137,7 +144,6 @@ struct copy_rules {
         uint64_t since_ns;
         uint64_t until_ns;
     } drain;
-    bool cut_checked; /* nothing is left to discard for a reversal */
 };
 
 void copy_rules_init(struct copy_rules *rules);
@@ -161,7 +167,8 @@ enum copy_action {
     COPY_FETCH,     /* at `offset`, with `epoch` as the last fetched epoch */
     COPY_READ_LAST, /* the batch that holds `offset`, and then call copy_rules_last_batch */
     COPY_TRUNCATE,  /* to `offset`, and then call copy_rules_cut */
-    COPY_RESTART    /* at `offset`, likewise */
+    COPY_RESTART,   /* at `offset`, likewise */
+    COPY_TRUNCATE_REMOTE /* the uploaded records, to `offset` */
 };
 
 struct copy_plan {

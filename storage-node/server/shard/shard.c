@@ -119,8 +119,8 @@ int16_t shard_check_writable(const struct shard *shard, struct partition *partit
         *why = "the transactions that were open in the mirror are not aborted yet";
         return ERROR_KAFKA_STORAGE_ERROR;
     }
-    if (mirror_topic_state(shard->image, string_of(partition->topic->name)) == MIRROR_PROMOTING) {
-        *why = "the topic is a mirror that is being promoted";
+    if (mirror_awaits_promotion(shard->image, string_of(partition->topic->name), env_wall_ms(shard->env))) {
+        *why = "the topic is a mirror whose promotion is not complete";
         return ERROR_NOT_ENOUGH_REPLICAS;
     }
     *why = "the topic is a mirror of another cluster's topic, and is read-only until it is promoted";

@@ -95,7 +95,9 @@ static bool row_resolve(struct add_row *row, struct rpc_request *request)
             } else if (mirror_is_read_only((int8_t)mirror)) {
                 /* Producers retry the first error until the promotion has ended. */
                 result->results_by_partition[j].partition_error_code =
-                    mirror == MIRROR_PROMOTING ? ERROR_CONCURRENT_TRANSACTIONS : ERROR_POLICY_VIOLATION;
+                    mirror_awaits_promotion(image, topic->topic, env_wall_ms(shard_of_request(request)->env))
+                        ? ERROR_CONCURRENT_TRANSACTIONS
+                        : ERROR_POLICY_VIOLATION;
                 good = false;
             }
         }

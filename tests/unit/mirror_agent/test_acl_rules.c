@@ -113,7 +113,7 @@ static void an_acl_that_covers_a_local_resource_is_confined(void **state)
     assert_plan(scope, "+t:a* +t:b*", "", "grant a1;grant b*;acl_confined a*;");
     assert_plan(scope, "+t:a*", "+t:a1", "acl_confined a*;");
     assert_plan(scope, "+t:a*", "+t:a1 +T:a*", "revoke a1;");
-    assert_plan(scope, "+t:a*", "+t:a*", "acl_reaches_local a*;");
+    assert_plan(scope, "+t:a*", "+t:a*", "");
     assert_plan(scope, "+g:ours", "", "acl_confined ours;");
     assert_plan(scope, "+x:*", "+X:pay*", "acl_confined *;");
     assert_plan(scope, "-g:* +g:new* +t:b1", "+t:b1", "deny theirs;deny new*;grant new*;acl_confined *;");

@@ -8,6 +8,7 @@
 
 #include "common/base/memory.h"
 #include "common/config/node_config.h"
+#include "common/mirror/stored.h"
 #include "common/tier/stored.h"
 #include "common/wire/error.h"
 #include "storage-node/mirror/agent/topic_plan.h"
@@ -186,9 +187,45 @@ static void the_size_of_a_tiered_partition_is_estimated_or_unknown(void **state)
     assert_int_equal(topic_plan_tiered_bytes(500, 10, -1, 110, 9999), -1);
 }
 
+static void an_override_is_copied_only_where_it_has_a_meaning(void **state)
+{
+    static const char *const left_out[][2] = {{"leader.replication.throttled.replicas", "0:1"},
+                                              {"local.retention.ms", "1000"},
+                                              {"remote.backup.enable", "true"},
+                                              {"segment.ms", "soon"}};
+    struct fixture *fixture = *state;
+
+    assert_int_equal(plan_with(fixture, "segment.ms", "1000", OWN).changes.count, 0); /* a link of release 0.5.0 */
+    fixture->link.overrides = true;
+    assert_int_equal(plan_with(fixture, "segment.ms", "1000", OWN).changes.count, 1);
+    assert_int_equal(loss_of(fixture, "setting_not_copied"), ABSENT);
+    assert_int_equal(plan_with(fixture, "segment.ms", "1000", INHERITED).changes.count, 0);
+    for (size_t i = 0; i < ARRAY_COUNT(left_out); i++) {
+        assert_int_equal(plan_with(fixture, left_out[i][0], left_out[i][1], OWN).changes.count, 0);
+        assert_true(loss_of(fixture, "setting_not_copied") != ABSENT);
+    }
+    configure(fixture, "", "min.insync.replicas", "2");
+    assert_int_equal(plan_with(fixture, "min.insync.replicas", "1", OWN).min_insync_replicas, 1);
+    assert_int_equal(plan_with(fixture, "min.insync.replicas", "1", INHERITED).min_insync_replicas, 2);
+}
+
+static void a_reversed_topic_loses_nothing_by_keeping_its_replicas(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct mirror_topic reversed = {.name = STRING("t"), .state = MIRROR_COPYING, .cut_epoch = 500};
+
+    maker_add_topic(&fixture->maker, "t", 1, 1, 1);
+    mirror_topic_store(&fixture->maker.records, fixture->maker.image, &reversed);
+    maker_apply(&fixture->maker);
+    (void)plan_with(fixture, "min.insync.replicas", "2", OWN);
+    assert_int_equal(loss_of(fixture, "fewer_replicas"), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_reversed_topic_loses_nothing_by_keeping_its_replicas, setup, teardown),
+        cmocka_unit_test_setup_teardown(an_override_is_copied_only_where_it_has_a_meaning, setup, teardown),
         cmocka_unit_test_setup_teardown(a_mirror_has_the_replicas_of_its_source_where_nodes_allow, setup, teardown),
         cmocka_unit_test_setup_teardown(only_a_weaker_setting_is_a_loss, setup, teardown),
         cmocka_unit_test_setup_teardown(a_new_mirror_is_tiered_where_there_is_a_store, setup, teardown),

@@ -256,7 +256,7 @@ static void an_accepted_risk_covers_partitions_that_have_not_stopped_yet(void **
 static void wrong_mirrors_are_not_created(void **state)
 {
     struct fixture *fixture = *state;
-    struct mirror_change_configs config = {.name = STRING("flush.messages"), .value = STRING("1")};
+    struct mirror_change_configs config = {.name = STRING("remote.log.copy.disable"), .value = STRING("false")};
     struct mirror_change change = creation("b", 1);
 
     must_create(fixture, "local", 1);

@@ -646,7 +646,7 @@ static int16_t send_mirror_change(struct fixture *fixture, struct mirror_change 
     return response.mirror_results[0].error_code;
 }
 
-static void a_mirror_neither_cuts_nor_compacts_what_is_uploaded(void **state)
+static void a_tiered_mirror_is_truncated_only_to_its_cut_and_never_compacted(void **state)
 {
     struct fixture *fixture = *state;
     struct mirror_partition cuts[] = {{.index = 0, .cut_offset = 9, .cut_end = 12}, {.index = 1}};
@@ -663,10 +663,10 @@ static void a_mirror_neither_cuts_nor_compacts_what_is_uploaded(void **state)
 
     change.force = true;
     assert_int_equal(propose(fixture, 1, "m/1", 0, 10), ERROR_NONE);
-    assert_int_equal(send_mirror_change(fixture, change), ERROR_POLICY_VIOLATION);
-    cuts[0].cut_offset = 10;
     assert_int_equal(send_mirror_change(fixture, change), ERROR_NONE);
-    assert_int_equal(propose(fixture, 2, "m/2", 0, 11), ERROR_POLICY_VIOLATION);
+    assert_int_equal(propose(fixture, 2, "m/2", 0, 8), ERROR_INVALID_REQUEST);
+    assert_int_equal(propose(fixture, 2, "m/2", 0, 9), ERROR_NONE);
+    assert_int_equal(propose(fixture, 3, "m/3", 0, 11), ERROR_POLICY_VIOLATION);
     change.operation = MIRROR_CONFIGURE;
     change.configs = &config;
     change.configs_count = 1;
@@ -695,7 +695,7 @@ int run_tier_tests(void)
         TEST(another_name_needs_the_right_to_read_the_old_one),
         TEST(requests_about_the_store_need_rights_and_the_feature),
         TEST(the_feature_level_and_the_store_guard_tiering),
-        TEST(a_mirror_neither_cuts_nor_compacts_what_is_uploaded),
+        TEST(a_tiered_mirror_is_truncated_only_to_its_cut_and_never_compacted),
     };
 
     return cmocka_run_group_tests_name("tier", tests, NULL, NULL);

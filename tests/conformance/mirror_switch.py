@@ -1,0 +1,179 @@
+"""Promotions, failovers and failbacks between small Millrace clusters: what may stop them, and what clients notice."""
+import concurrent.futures
+
+import batch
+from cluster import await_equal, wait_until
+from mirror_commands import Site, guarded_site, linked_pair, with_cleanup
+from mirror_pair import POLICY_VIOLATION, Side, Transaction
+from suite import HANG_SECONDS, expect, expect_in
+
+LEADER_NOT_AVAILABLE = 5
+NOT_ENOUGH_REPLICAS = 19
+OUT_OF_ORDER_SEQUENCE_NUMBER = 45
+
+
+def side_of(site):
+    return Side(f'127.0.0.1:{site.port}')
+
+
+def mirrored_pair(stack, *topics):
+    source, target = linked_pair(stack, *topics)
+    target.run('mirror add old *')
+    for topic in topics:
+        target.await_copy(source, topic)
+    return source, target
+
+
+def records_that_neither_side_has_are_no_loss(stack):
+    source, target = mirrored_pair(stack, 'orders')
+    target.run('dev kill node 1')
+    source.fill('orders', 10, 5)
+    source.run('topic trim orders --before end --yes')
+    source.fill('orders', 15, 1)
+    target.run('dev restart node 1')
+    target.await_remark(r'orders-0 \(5\): the source deleted')
+    target.run('mirror promote old')
+
+
+def a_shared_acl_is_no_loss_and_notices_share_a_line(stack):
+    source, target = guarded_site(stack), guarded_site(stack)
+    users = [f'reader{number}' for number in range(6)]
+    source.run('topic create orders -p 1')
+    for user in users:
+        source.run(f'acl add {user} Describe topic:*')
+    target.link('old', source.port)
+    losses = target.run('mirror check old', code=1).stderr
+    target.run('mirror add old * --acls')
+    target.run('topic create local -p 1')
+    target.await_remark('also covers local')
+    target.run('mirror promote old --dry-run')
+    expect('lines of one kind of loss', 1, losses.count('acl_missing'))
+    expect_in('the notice', 'and 5 more of this kind', target.run('mirror check old').stderr)
+    for line in ('check old', 'status'):
+        shown = target.run(f'mirror {line} --details')
+        expect(f'users in {line}', users, [user for user in users if user in shown.stdout + shown.stderr])
+
+
+def a_group_that_was_tried_on_the_standby_is_a_loss(stack):
+    source, target = mirrored_pair(stack, 'orders')
+    target.run('consume orders --group billing -c 2')
+    target.run('mirror check old')
+    source.run('consume orders --group billing -c 7')
+    target.await_remark('billing: the group')
+    target.run('mirror status', code=1)
+    source.run('dev kill node 1')
+    target.await_remark('cannot read the source')
+    target.refuses('mirror failover old --dry-run', 'group_stale:billing', code=0)
+    source.run('dev restart node 1')
+    target.run('group delete billing --yes')
+    await_equal('the copied offset', [7], lambda: target.committed('billing'))
+    target.await_health()
+
+
+def overrides_follow_the_source_until_they_are_set_here(stack):
+    source, target = linked_pair(stack, 'orders')
+    keys = ('segment.ms', 'flush.messages', 'index.interval.bytes', 'segment.jitter.ms')
+
+    def values():
+        return [side_of(target).config('orders', key) for key in keys]
+
+    source.run('topic set orders segment.ms=60000 flush.messages=10 index.interval.bytes=100')
+    target.run('mirror add old orders')
+    expect('the first values', ['60000', '10', '100', '0'], values())
+    target.run('topic set orders flush.messages=1')
+    side_of(source).configure('orders', {'segment.ms': 30000, 'flush.messages': 20, 'segment.jitter.ms': 5})
+    target.run('mirror promote old')
+    expect('changed, kept, removed and added', ['30000', '1', '4096', '5'], values())
+
+
+def writers_keep_retrying_after_a_promotion_has_timed_out(stack):
+    _, target = mirrored_pair(stack, 'orders')
+    records = batch.build([b'early'])
+    expect('the error of a mirror', POLICY_VIOLATION, side_of(target).append('orders', records))
+    target.gives_up('mirror promote old --timeout 3', 'were not promoted')
+    await_equal('states', {'orders': 'copying'}, target.states)
+    expect('the error between attempts', NOT_ENOUGH_REPLICAS, side_of(target).append('orders', records))
+
+
+def a_producer_skips_only_the_batches_that_a_failover_has_lost(stack):
+    first, second = linked_pair(stack, 'busy', 'idle')
+
+    def send(site, topic, sequence):
+        """Repeats the batch while the leader waits for its predecessor, which may be on its way."""
+        def attempt():
+            error = side_of(site).append(topic, batch.build([b'x'], producer_id=7, epoch=0, sequence=sequence))
+            return None if error == LEADER_NOT_AVAILABLE else [error]
+        return wait_until('a verdict', HANG_SECONDS, attempt)[0]
+
+    second.run('mirror add old *')
+    for topic in ('busy', 'idle'):
+        expect('the copied batch', 0, send(first, topic, 0))
+        second.await_copy(first, topic)
+    second.run('mirror failover old --yes')
+    expect('the lost batches', [0, 0], [send(first, topic, 1) for topic in ('busy', 'idle')])
+    second.fill('busy', 0, 1)
+    expect('a retry, the gap and a second gap', [0, 0, OUT_OF_ORDER_SEQUENCE_NUMBER],
+           [send(second, 'busy', sequence) for sequence in (0, 2, 4)])
+    expect('records', 13, len(second.records('busy')))
+    first.link('back', second.port)
+    first.run('mirror reverse back --yes')
+    first.run('mirror promote back')
+    expect('gaps after the failback', [OUT_OF_ORDER_SEQUENCE_NUMBER, 0],
+           [send(first, 'busy', 4), send(first, 'idle', 2)])
+
+
+def a_failback_discards_uploaded_records(stack):
+    """The cut lies inside a transaction that only the first cluster commits, among records that have left its disks."""
+    first = Site(stack).up('--tiered --set remote.local.keep.ms=0 --set remote.upload.interval.ms=200',
+                           '--set log.retention.check.interval.ms=200')
+    second = Site(stack).up()
+
+    def local_start():
+        return side_of(first).ask('ListOffsets', 8, replica_id=-1, topics=[{'name': 'events', 'partitions': [
+            {'partition_index': 0, 'timestamp': -4}]}])['topics'][0]['partitions'][0]['offset']
+
+    first.run('topic create events -p 1 -c remote.storage.enable=true -c local.retention.ms=1 -c segment.ms=500')
+    first.fill('events', 0, 10)
+    side_of(first).ask('FindCoordinator', 1, key='any', key_type=1)
+    transaction = Transaction(side_of(first), 'events', 'torn')
+    second.link('old', first.port)
+    second.run('mirror add old events')
+    await_equal('the copy', [11], lambda: side_of(second).ends('events'))
+    second.run('mirror failover old --yes')
+    transaction.commit()
+    first.fill('events', 10, 3)
+    await_equal('the start on the disks', 15, local_start)
+    expect('records before the failback', 14, len(first.records('events')))
+    second.fill('events', 100, 6)
+    first.link('back', second.port)
+    first.run('mirror reverse back --yes')
+    first.run('mirror promote back')
+    await_equal('the start on the disks', 18, local_start)
+    expect('the records in the store', second.records('events'), first.records('events'))
+
+
+def a_rebuilt_primary_is_followed(stack):
+    lost, standby = mirrored_pair(stack, 'orders')
+    lost.run('dev down')
+    standby.run('mirror failover old --yes')
+    rebuilt = Site(stack).up()
+    rebuilt.link('back', standby.port)
+    standby.link('old', rebuilt.port)
+    rebuilt.run('mirror add back *')
+    rebuilt.run('mirror promote back')
+    rebuilt.fill('orders', 10, 1)
+    standby.run('mirror reverse old')
+    standby.run('mirror add old *')
+    standby.await_copy(rebuilt, 'orders')
+    standby.await_health()
+
+
+TESTS = (records_that_neither_side_has_are_no_loss, a_shared_acl_is_no_loss_and_notices_share_a_line,
+         a_group_that_was_tried_on_the_standby_is_a_loss, overrides_follow_the_source_until_they_are_set_here,
+         writers_keep_retrying_after_a_promotion_has_timed_out, a_failback_discards_uploaded_records,
+         a_producer_skips_only_the_batches_that_a_failover_has_lost, a_rebuilt_primary_is_followed)
+
+
+def run(suite):
+    with concurrent.futures.ThreadPoolExecutor(len(TESTS)) as pool:
+        list(pool.map(lambda test: suite.test(test.__name__, with_cleanup, test), TESTS))
