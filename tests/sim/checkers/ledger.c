@@ -143,6 +143,7 @@ void ledger_truncate(struct ledger *ledger, struct ledger_topic *topic, int32_t 
 
         if (offset >= end && place->number != 0) {
             ledger->records[place->number - 1].offset = -1;
+            ledger->records[place->number - 1].given_up = true;
             place->number = 0;
         }
         /* Compaction at the source may have removed a record in favour of one that is lost now. */
@@ -499,7 +500,7 @@ static void ledger_audit_gaps(struct ledger *ledger)
             ledger->topics[record->topic].compacts) {
             continue;
         }
-        if (record->offset < 0 && *lane == 0) {
+        if (record->offset < 0 && !record->given_up && *lane == 0) {
             *lane = number + 1;
         } else if (record->offset >= 0 && *lane != 0) {
             sim_fail(ledger->world,

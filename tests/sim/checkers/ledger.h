@@ -84,6 +84,7 @@ struct ledger_record {
     int64_t timestamp;
     int64_t offset;    /* -1: unknown */
     int64_t appended;  /* the offset that a response to acks=1 named; -1: none did */
+    bool given_up;     /* by ledger_truncate, so its producer may go on without it */
 };
 
 struct ledger {

@@ -523,6 +523,19 @@ void producer_finish(struct producer *producer)
     producer->finishing = true;
 }
 
+bool producer_retries_out_of_turn(const struct producer *producer)
+{
+    const struct producer_run *run = CONTAINER_OF(producer->agent, struct producer_run, agent);
+    bool found = false;
+
+    for (size_t i = 0; i < run->lane_count; i++) {
+        for (unsigned k = 0; k < run->lanes[i]->flight_count; k++) {
+            found |= run->lanes[i]->flights[k]->acknowledged;
+        }
+    }
+    return found;
+}
+
 bool producer_is_finished(void *context)
 {
     const struct producer *producer = context;

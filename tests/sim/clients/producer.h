@@ -39,6 +39,8 @@ void producer_open(struct producer *producer, const struct producer_options *opt
 /* From now on: what is under way, and one more batch to each partition of a topic that nobody deletes; then it is
  * finished. Its process must run. */
 void producer_finish(struct producer *producer);
+/* Whether a batch is acknowledged while an earlier one is still to be retried. Its process must run. */
+bool producer_retries_out_of_turn(const struct producer *producer);
 /* As sim_run_until takes it. */
 bool producer_is_finished(void *producer);
 

@@ -222,9 +222,12 @@ void application_accept_loss(struct application *application, unsigned site)
             ledger_truncate(&pair->ledger, topic, j, j < topic->partition_count ? end : 0);
         }
     }
-    /* Their sequence numbers would have a gap. */
+    /* Only a producer's first batch may skip lost ones. These would have a gap after their retry. */
     for (unsigned i = 0; i < APPLICATION_PRODUCERS; i++) {
-        sim_process_crash(application->producer_processes[i], SIM_KILL);
+        if (sim_process_running(application->producer_processes[i]) &&
+            producer_retries_out_of_turn(&application->producers[i])) {
+            sim_process_crash(application->producer_processes[i], SIM_KILL);
+        }
     }
 }
 

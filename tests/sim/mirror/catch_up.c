@@ -4,7 +4,7 @@
  *         but none of the cluster
  *     M15 each in-sync replica has the log of the source's leader, as far as compaction allows a comparison, and starts
  *         no earlier; or the partition is stopped. So a source that has diverged must stop the copy
- *     M16 a stopped partition keeps its records
+ *     M16 a stopped partition keeps its records, unless an unclean election that it allows loses them
  *     M22 `offsets --to-source` gives the source the offset of a group that has moved to the mirror */
 #include "common/metadata/acls.h"
 #include "common/metadata/restore.h"
@@ -106,9 +106,10 @@ static const char *topic_lack(const struct pair *pair, const struct image *sourc
     }
     if (mirror_stopped_count(image, &topic, &stored) > 0) {
         const struct partition *leader = pair_leader(pair, pair_mirror(pair), name, stored.index);
+        const struct history_bounds bounds = history_bounds(pair->history, topic.id, stored.index);
 
-        return leader != NULL && (topic.cut_epoch >= 0 || leader->high_watermark >=
-                                      history_bounds(pair->history, topic.id, stored.index).copied_end)
+        return leader != NULL && (topic.cut_epoch >= 0 || leader->high_watermark >= bounds.copied_end ||
+                                  (bounds.truncated && strcmp(name, UNCLEAN_TOPIC) == 0))
                    ? NULL
                    : "M16: a stopped partition keeps its records";
     }

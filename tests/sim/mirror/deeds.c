@@ -17,10 +17,12 @@
 #define DETECTION_MOST_MS 5000
 #define REFILL_WRITES_MOST 40
 #define REFILL_FAILURES_MOST 3
+#define COPY_WAITS_MOST 40
 #define DEEDS_MAX 32
 
 WORKLOAD_SITUATIONS("mirror", "mirror: sites divided", "mirror: link loses its right to read",
-                    "met: mirroring, full disk", "mirror: source refills a lost tail");
+                    "met: mirroring, full disk", "mirror: source refills a lost tail",
+                    "mirror: source returns to a lower epoch");
 
 /* One of the two is set. */
 struct deed {
@@ -288,6 +290,69 @@ static bool deed_truncate(struct trial *trial)
     return true;
 }
 
+/* Lets only `node`, or only the source's other nodes, reach anything, and waits for the elections. */
+static void choose_side(struct pair *pair, struct sim_process *node, bool others)
+{
+    const struct scene *site = &pair->sites[pair->source];
+
+    sim_heal(pair->world);
+    for (unsigned i = 0; i < site->shape.nodes; i++) {
+        if ((cluster_node(site->cluster, i) == node) == others) {
+            sim_isolate(cluster_node(site->cluster, i), true);
+        }
+    }
+    if (!others) {
+        pair_divide(pair, true);
+    }
+    (void)pair_idle(pair, DETECTION_LEAST_MS, DETECTION_MOST_MS);
+}
+
+/* Writes a batch with `timestamp`, and then equal ones. Returns whether `count` of them were acknowledged. */
+static bool write_branch(struct trial *trial, int64_t timestamp, int count)
+{
+    int written = 0;
+
+    for (int i = 0; written < count && i < count + REFILL_FAILURES_MOST; i++) {
+        written += write_at(trial, UNCLEAN_TOPIC, 0, written == 0 ? timestamp : SIM_WALL_START_MS) >= 0;
+    }
+    return written == count;
+}
+
+static bool copy_has_source_end(const struct pair *pair)
+{
+    const struct partition *source = pair_leader(pair, pair->source, UNCLEAN_TOPIC, 0);
+    const struct partition *copy = pair_leader(pair, pair_mirror(pair), UNCLEAN_TOPIC, 0);
+
+    return source != NULL && copy != NULL && copy->high_watermark >= source->high_watermark;
+}
+
+bool deeds_return_to_former_leader(struct trial *trial)
+{
+    struct pair *pair = &trial->pair;
+    const struct partition *leader = pair_leader(pair, pair->source, UNCLEAN_TOPIC, 0);
+
+    if (leader == NULL) {
+        return true;
+    }
+    struct sim_process *first =
+        cluster_node(pair->sites[pair->source].cluster, (unsigned)(leader->role.leader_id - CLUSTER_NODE_ID_FIRST));
+
+    choose_side(pair, first, false);
+    const bool written = write_branch(trial, SIM_WALL_START_MS + 1, 4);
+
+    choose_side(pair, first, true);
+    if (write_branch(trial, SIM_WALL_START_MS + 2, 2) && written) {
+        sim_reached(pair->world, "mirror: source returns to a lower epoch");
+    }
+    /* The link may still wait for a response of the first leader. */
+    for (int i = 0; i < COPY_WAITS_MOST && !copy_has_source_end(pair); i++) {
+        (void)pair_idle(pair, GAP_MOST_MS, GAP_MOST_MS);
+    }
+    choose_side(pair, first, false);
+    sim_heal(pair->world);
+    return pair_await(pair, pair_is_ready, pair, "both clusters are ready after the unclean elections");
+}
+
 /* --- the whole --- */
 
 enum deed_kind {
@@ -349,7 +414,7 @@ static int32_t deeds_list(const struct pair *pair, unsigned *kinds)
                                    [DEED_MOVE] = 3 * plan->moves,
                                    [DEED_FILL] = plan->full_disk,
                                    [DEED_RECREATE] = plan->recreation && first,
-                                   [DEED_TRUNCATE] = plan->unclean && first,
+                                   [DEED_TRUNCATE] = plan->unclean && !plan->former_leader && first,
                                    [DEED_BACKFILL] = plan->dated && first,
                                    [DEED_TWIN] = pair_is_last_leg(pair) && pair_chance(pair, 4),
                                    [DEED_COMMIT] = 2};

@@ -18,5 +18,8 @@ bool deeds_lift(struct trial *trial);
 bool deeds_change_acls(struct trial *trial);
 /* The ACLs that come and go at the source; the last is one of the cluster. */
 struct acl deeds_acl(unsigned index);
+/* Without faults or writers: two unclean elections at the source, of which the second brings back the first leader's
+ * log. The copy has followed the leader in between, and its last batch differs only by a higher leader epoch. */
+bool deeds_return_to_former_leader(struct trial *trial);
 
 #endif

@@ -230,8 +230,11 @@ static void visit_batch(void *context, const struct batch_header *header, struct
     struct history_bounds *bounds = &visit->log->bounds;
     const bool copied =
         mirror_is_read_only(visit->mirror.state) || header->partition_leader_epoch < visit->mirror.own_epoch;
+    /* A reversal discards the uploaded records before the local ones. */
+    const bool discarded =
+        partition_has_doomed_tail(visit->leader) && visit->next >= visit->leader->role.mirror.cut_offset;
 
-    if (copied && header->base_offset > visit->next && !visit->compacted && !visit->damaged &&
+    if (copied && header->base_offset > visit->next && !visit->compacted && !visit->damaged && !discarded &&
         !gap_is_accepted(visit, header->base_offset)) {
         visit_fail(visit, "M2: the mirror lacks a record", visit->next);
     } else if (copied && header->base_offset > visit->next && visit->next >= bounds->copied_end) {

@@ -144,11 +144,8 @@ static bool stop_has_cause(const struct pair *pair, const struct mirror_topic *t
     switch (partition->stop) {
     case MIRROR_STOP_DIVERGED:
         /* After a restore, a topic that was promoted is a mirror again, and has records of its own. After a reversal,
-         * the source may have records that this topic has lost, or the cut may lie among uploaded records. */
+         * the source may have records that this topic has lost. */
         return pair->restored_late ||
-               (pair->plan.tiered && topic->cut_epoch >= 0 &&
-                archive_end(pair->buckets[pair_mirror(pair)].archive, topic->id, partition->index) >
-                    partition->stop_offset) ||
                (string_is(topic->name, UNCLEAN_TOPIC) &&
                 (history_bounds(pair->history, topic->source_id, partition->index).truncated ||
                  (topic->cut_epoch >= 0 && history_bounds(pair->history, topic->id, partition->index).truncated)));
@@ -304,6 +301,10 @@ static void links_accept(struct links *links, unsigned site, const struct mirror
 
     for (size_t i = 0; i < list->unaccepted; i++) {
         sim_say(links->pair->world, "accepts %.*s", STRING_ARGS(list->items[i].name));
+        if (!model_explains(links->model, &list->items[i].finding)) {
+            sim_fail(links->pair->world, "M23: %.*s must be accepted, but nothing is lost",
+                     STRING_ARGS(list->items[i].name));
+        }
     }
     if (list->unaccepted > 0) {
         model_list(&links->accepted[site], list);
@@ -553,17 +554,6 @@ static bool topic_is_another(const struct pair *pair, const char *name)
             there.partition_count < topic_image_partition_count(here));
 }
 
-static bool cuts_uploaded_records(const struct pair *pair, struct uuid topic_id,
-                                  const struct mirror_task_result_topics *topic)
-{
-    bool cuts = false;
-
-    for (int32_t i = 0; i < topic->cuts_count; i++) {
-        cuts |= archive_end(pair->buckets[pair_mirror(pair)].archive, topic_id, i) > topic->cuts[i].cut_offset;
-    }
-    return cuts;
-}
-
 static void links_reverse_topic(struct links *links, const struct mirror_task_result *plan,
                                 const struct mirror_task_result_topics *topic)
 {
@@ -577,11 +567,7 @@ static void links_reverse_topic(struct links *links, const struct mirror_task_re
         sim_reached(pair->world, "mirror: reversal discards records");
         change.force = true;
     }
-    if (links_send(links, pair_mirror(pair), &change, 1) == ERROR_POLICY_VIOLATION && pair->plan.tiered &&
-        cuts_uploaded_records(pair, change.topic_id, topic)) {
-        sim_reached(pair->world, "tier: reversal refused for uploaded records");
-        links->doomed_id = change.topic_id;
-    }
+    (void)links_send(links, pair_mirror(pair), &change, 1);
 }
 
 /* Plans the reversal, and carries it out for the topic `only`; null: for all that are no mirrors yet. */
@@ -603,11 +589,6 @@ static bool links_reverse_once(struct links *links, struct string only)
                        : image != NULL && !mirror_is_read_only((int8_t)mirror_topic_state(image, topic->name))) {
             links_reverse_topic(links, &plan, topic);
         }
-    }
-    /* The plan is valid only until the next order. */
-    if (!uuid_is_zero(links->doomed_id)) {
-        (void)links_copy_anew(links, links->doomed_id);
-        links->doomed_id = UUID_ZERO;
     }
     return sim_failure(links->pair->world) == NULL;
 }

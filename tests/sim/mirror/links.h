@@ -3,6 +3,7 @@
  *
  *     M5 no partition is stopped without the cause that it names
  *     M6 no figure claims more than has happened
+ *     M23 no acceptance is demanded for a loss without a cause
  *
  * All functions run the world. False or NULL: the world has failed. */
 #ifndef SIM_LINKS_H
@@ -20,7 +21,6 @@ struct links {
     uint64_t status_ns; /* when it was asked for */
     struct mirror_changes_call changes;
     struct model_report accepted[SITES]; /* in any leg */
-    struct uuid doomed_id; /* of a tiered topic that cannot be reversed, and is to be copied anew; zero: none */
     unsigned repairs; /* mirrors that were deleted and added again */
 };
 

@@ -34,7 +34,7 @@ static const struct {
     [MODEL_DEFAULT] = {"a default", {"default_differs"}},
     [MODEL_REPLICAS] = {"replicas", {"fewer_replicas"}},
     [MODEL_ACL] = {"an ACL", {"acl_only_here", "acl_confined", "acl_refused"}},
-    [MODEL_OFFSET] = {"an offset", {"group_only_here", "group_not_copied"}},
+    [MODEL_OFFSET] = {"an offset", {"group_only_here", "group_not_copied", "group_stale"}},
 };
 
 static const struct image *site_image(const struct model *model, unsigned site)
@@ -123,7 +123,10 @@ static void model_compare_topic(struct model *model, const char *name)
     if (copy.partition_count < topic_image_partition_count(original)) {
         model_add(model, MODEL_PARTITIONS, name, 0);
     }
-    if (fewest_replicas(image_topic_by_id(image, copy.id)) < fewest_replicas(original)) {
+    /* A reversed topic has the replicas and defaults that it always had. */
+    const bool reversed = copy.cut_epoch >= 0 || copy.past_cut_epoch >= 0;
+
+    if (!reversed && fewest_replicas(image_topic_by_id(image, copy.id)) < fewest_replicas(original)) {
         model_add(model, MODEL_REPLICAS, name, 0);
     }
     for (size_t i = 0; i < ARRAY_COUNT(keys); i++) {
@@ -134,7 +137,7 @@ static void model_compare_topic(struct model *model, const char *name)
             model_add(model, MODEL_SETTING, name, hash_string(value) + i);
         }
     }
-    if (model->pair->plan.longer_default && model->source == 0 &&
+    if (!reversed && model->pair->plan.longer_default && model->source == 0 &&
         image_config(source, CONFIG_TOPIC, copy.name, STRING("retention.ms")).data == NULL) {
         model_add(model, MODEL_DEFAULT, "retention.ms", 0);
     }
@@ -269,16 +272,68 @@ static void report_add(struct model_report *report, enum model_kind kind, const 
     snprintf(row->subject, sizeof(row->subject), "%.*s", STRING_ARGS(finding->subject));
 }
 
-void model_list(struct model_report *report, const struct mirror_differences *list)
+/* MODEL_KINDS: nothing in a run can cause such a loss. */
+static enum model_kind kind_of_loss(const struct mirror_finding *loss)
 {
-    for (size_t k = 0; k < list->count; k++) {
-        for (enum model_kind kind = 0; kind < MODEL_KINDS; kind++) {
-            for (size_t i = 0; i < NAMES_PER_KIND && model_kinds[kind].names[i] != NULL; i++) {
-                if (string_is(list->items[k].finding.name, model_kinds[kind].names[i])) {
-                    report_add(report, kind, &list->items[k].finding);
-                }
+    for (enum model_kind kind = 0; kind < MODEL_KINDS; kind++) {
+        for (size_t i = 0; i < NAMES_PER_KIND && model_kinds[kind].names[i] != NULL; i++) {
+            if (string_is(loss->name, model_kinds[kind].names[i])) {
+                return kind;
             }
         }
+    }
+    return MODEL_KINDS;
+}
+
+void model_list(struct model_report *report, const struct mirror_differences *list)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        const enum model_kind kind = kind_of_loss(&list->items[i].finding);
+
+        if (kind != MODEL_KINDS) {
+            report_add(report, kind, &list->items[i].finding);
+        }
+    }
+}
+
+/* These commit only at the source. */
+static bool is_model_group(struct string id)
+{
+    bool found = false;
+
+    for (enum model_group group = 0; group < MODEL_GROUPS; group++) {
+        found |= string_is(id, model_group_name(group));
+    }
+    return found;
+}
+
+bool model_explains(const struct model *model, const struct mirror_finding *loss)
+{
+    const struct pair *pair = model->pair;
+    const struct scene *source = &pair->sites[model->source];
+    const struct scene *copy = &pair->sites[1 - model->source];
+
+    if (mirror_pattern_matches(STRING("*min.insync.replicas"), loss->subject)) {
+        return source->replicas_min != copy->replicas_min;
+    }
+    switch (kind_of_loss(loss)) {
+    case MODEL_TOPIC:
+        return true; /* each topic lacks its mirror for a while */
+    case MODEL_PARTITIONS:
+    case MODEL_RECORDS:
+        return !pair->linked || pair->leg > 0;
+    case MODEL_DEFAULT:
+        return pair->plan.longer_default && model->source == 0;
+    case MODEL_REPLICAS:
+        return source->replicas != copy->replicas || pair->plan.moves || pair->movers[0] != NULL ||
+               pair->movers[1] != NULL;
+    case MODEL_ACL:
+        return pair->plan.acls && (pair->leg > 0 || !pair->linked);
+    case MODEL_OFFSET:
+        return pair->leg > 0 || !is_model_group(loss->subject);
+    default:
+        /* A reversal creates its link without ACLs, and the following `add` turns them on. */
+        return string_is(loss->name, "acl_missing") && pair->leg > 0;
     }
 }
 

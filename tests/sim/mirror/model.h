@@ -80,6 +80,8 @@ void model_read_offsets(struct model *model);
 int64_t model_copied_end(const struct model *model, const char *topic, int32_t partition);
 
 void model_list(struct model_report *report, const struct mirror_differences *list);
+/* Whether the run has given a cause for this loss. A report may be old, so the cause need not exist any more. */
+bool model_explains(const struct model *model, const struct mirror_finding *loss);
 /* Fails the world unless M19 holds. */
 void model_check(struct model *model, const struct model_report *report);
 

@@ -70,7 +70,8 @@ static void plan_draw(struct pair *pair)
     plan->full_disk = plan_has(pair, "full disks", 6);
     plan->growth = plan_has(pair, "added topics and partitions", 3);
     plan->pauses = plan_has(pair, "pauses", 4);
-    plan->unclean = plan_has(pair, "an unclean election", 3);
+    plan->unclean = plan_has(pair, "an unclean election", 2);
+    plan->former_leader = plan->unclean && plan_has(pair, "a former leader that returns", 2);
     plan->recreation = plan_has(pair, "a recreated topic", 6);
     plan->damage = plan_has(pair, "damage", 2);
     plan->dated = plan_has(pair, "--from", 4);
@@ -79,7 +80,8 @@ static void plan_draw(struct pair *pair)
     /* A share group that has had members at a site is not copied to it. */
     plan->legs = !plan->queue && pair_chance(pair, 2) ? (unsigned)pair_draw(pair, 2, PAIR_LEGS_MAX) : 1;
     for (unsigned i = 0; i < plan->legs; i++) {
-        plan->fails_over[i] = pair_chance(pair, 4);
+        /* Only the reversal after a failover discards uploaded records. */
+        plan->fails_over[i] = plan->tiered && i + 1 < plan->legs ? !pair_chance(pair, 4) : pair_chance(pair, 4);
     }
 }
 

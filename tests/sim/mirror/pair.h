@@ -22,7 +22,7 @@
 #define TRIM_TOPIC "trim"
 #define NOTES_TOPIC LEDGER_FOREIGN_PREFIX "notes"
 #define JOBS_TOPIC LEDGER_FOREIGN_PREFIX "jobs"       /* a queue with scheduled records */
-#define UNCLEAN_TOPIC LEDGER_FOREIGN_PREFIX "unclean" /* allows unclean elections at site 0 */
+#define UNCLEAN_TOPIC LEDGER_FOREIGN_PREFIX "unclean" /* allows unclean elections */
 #define AGAIN_TOPIC LEDGER_FOREIGN_PREFIX "again"     /* is deleted and created again */
 #define LATE_TOPIC LEDGER_FOREIGN_PREFIX "late"       /* is created after the link */
 /* The link is added with --from for these two. The first has older records; the second comes later. */
@@ -49,6 +49,7 @@ struct plan {
     bool growth; /* of topics and partitions */
     bool pauses;
     bool unclean;
+    bool former_leader; /* the unclean elections are those of deeds_return_to_former_leader */
     bool recreation;
     bool damage;
     bool dated;

@@ -3,7 +3,7 @@
  *
  *     storm: add or reverse -> deeds -> [calm: catch-up audit -> restore -> storm] -> promote or failover
  *
- * The promises M1 to M22 are stated where they are checked: history.h, links.h, visitors.h, jobs.h, catch_up.c,
+ * The promises M1 to M23 are stated where they are checked: history.h, links.h, visitors.h, jobs.h, catch_up.c,
  * cut_over.c, model.h and last_work.h.
  * At the end the application's ledger and transfers are audited at the site where it then writes. */
 #include "common/metadata/restore.h"
@@ -179,6 +179,10 @@ static bool trial_pause_for_audit(struct trial *trial)
     if (!pair_await_repairs(pair) || !catch_up_audit(trial) || !links_audit_status(&trial->links) ||
         (pair->leg == 0 && pair_chance(pair, 2) && !catch_up_return_group(trial)) ||
         (trial_can_restore(trial) && pair_chance(pair, 2) && !trial_restore_mirror(trial))) {
+        return false;
+    }
+    if (pair->plan.former_leader && pair->leg == 0 &&
+        !(deeds_return_to_former_leader(trial) && catch_up_audit(trial))) {
         return false;
     }
     if (leg_needs_cut(pair) && !(links_mend(&trial->links, true) && catch_up_audit(trial))) {

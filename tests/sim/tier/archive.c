@@ -5,6 +5,7 @@
 #include "common/base/integers.h"
 #include "common/batch/control_record.h"
 #include "common/metadata/restore.h"
+#include "common/mirror/mirror.h"
 #include "common/store/manifest.h"
 #include "common/tier/tier.h"
 #include "controller/controller.h"
@@ -44,6 +45,7 @@ struct commit {
     int64_t latest_ms;
     int64_t next;   /* the offset after the objects so far; -1: there was none */
     uint64_t bytes; /* of the objects so far */
+    bool reversed;  /* it takes the end back to a reversal's cut */
 };
 
 /* --- queries --- */
@@ -271,6 +273,10 @@ static bool commit_take_batch(const struct commit *commit, const struct batch_he
                             .epoch = -1};
 
     if (at < log->batch_count) {
+        if (commit->reversed) {
+            log->batches[at].aborted = commit_lists_as_aborted(commit, header);
+            log->batches[at].aged_ms = commit->aged_ms;
+        }
         return batch_last_offset(header) < log->batches[at].header.base_offset ||
                bytes_equal(log->batches[at].bytes, batch) ||
                commit_fail(commit, "A2: an uploaded batch has changed", header->base_offset);
@@ -327,7 +333,7 @@ static bool commit_take_objects(struct commit *commit, const struct object_list 
     for (uint32_t i = object_list_find(objects, from); i < objects->count; i++) {
         const struct object_entry *entry = &objects->entries[i];
         const struct bytes contents = sim_store_object(commit->archive->store, entry->name.text);
-        const bool is_new = entry->end_offset > log->end || commit->archive->restored_offset >= 0;
+        const bool is_new = entry->end_offset > log->end || commit->archive->restored_offset >= 0 || commit->reversed;
 
         if (commit->next >= 0 ? entry->base_offset != commit->next
                               : entry->base_offset > commit->pointer.start_offset) {
@@ -532,6 +538,33 @@ static void log_note_retention(const struct archive_log *log, const struct image
     }
 }
 
+/* A reversal may take the remote end back to its cut. The batches below stay as they are, but all objects are read
+ * again, because the transactions that are open at the cut are aborted now. */
+static void log_follow_reversal(struct commit *commit, const struct image *image)
+{
+    struct archive_log *log = commit->log;
+    const int64_t end = commit->pointer.end_offset;
+    struct mirror_partition stored;
+    struct mirror_topic topic;
+
+    commit->reversed = end < log->end && mirror_topic_find(image, string_of(log->topic), &topic) &&
+                       mirror_partition_find(image, topic.name, log->partition, &stored) && stored.cut_offset == end;
+    if (!commit->reversed) {
+        return;
+    }
+    for (const size_t kept = log->start < end ? archive_seek(log, end) : 0; log->batch_count > kept;) {
+        const struct archive_batch *batch = &log->batches[--log->batch_count];
+
+        if (topic.cut_epoch >= 0 && batch->header.partition_leader_epoch >= topic.cut_epoch) {
+            (void)commit_fail(commit, "A3: a reversal discards a record of the new source", batch->header.base_offset);
+        }
+        sim_free((void *)(uintptr_t)batch->bytes.data);
+    }
+    log->start = int64_min(log->start, end);
+    log->end = end;
+    sim_reached(commit->archive->world, "tier: reversal discards uploaded records");
+}
+
 static void archive_look_at_partition(struct archive *archive, const struct image *image,
                                       const struct topic_image *topic, int32_t partition)
 {
@@ -552,6 +585,7 @@ static void archive_look_at_partition(struct archive *archive, const struct imag
         return;
     }
     commit.log = log;
+    log_follow_reversal(&commit, image);
     if (archive_checks(archive)) {
         commit_check(&commit, &row);
     }

@@ -3,7 +3,8 @@
  *     A1 a pointer leads to a manifest, pages and data objects that exist and are intact, and that cover its offsets
  *        without a gap or an overlap
  *     A2 only committed and stable records are uploaded; they are the ledger's, and never change
- *     A3 the remote start and end never go back, also after a restore of older metadata or an undelete
+ *     A3 the remote start and end never go back, also after a restore of older metadata or an undelete, except to
+ *        a reversal's cut
  *     A4 the remote start advances only as far as DeleteRecords has asked, or as either retention allows
  *     A5 no object that the newest pointer leads to is deleted, unless its topic is being erased or is no longer tiered
  *     A6 a footer lists the transactions of its batches that are aborted, and no other, wherever their markers lie

@@ -20,7 +20,7 @@
 WORKLOAD_SITUATIONS("tier", "tier: leader cut off", "tier: restored transactions mirrored",
                     "queue: delivered from the store", "met: transactions, tiering", "met: ACLs, tiering",
                     "met: quotas, tiering", "met: moves, tiering", "met: full disk, tiering",
-                    "met: mirroring, tiering", "tier: reversal refused for uploaded records");
+                    "met: mirroring, tiering", "tier: reversal discards uploaded records");
 
 static bool tier_configure(struct scene *scene, void *state)
 {
