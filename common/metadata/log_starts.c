@@ -13,6 +13,7 @@
 /* The size of the part that all partitions of a topic share, with its last slash. */
 #define TOPIC_PREFIX_SIZE (sizeof(RESOURCE_PREFIX) + UUID_TEXT_SIZE)
 #define KEY STRING("offset")
+#define UNCLEAN_KEY STRING("unclean.epoch")
 #define VALUE_SIZE 40
 
 /* The result points into `text`. */
@@ -25,10 +26,11 @@ static struct string resource_of(struct topic_partition partition, char text[RES
     return string_of(text);
 }
 
-struct log_start image_log_start(const struct image *image, struct topic_partition partition)
+/* Parses "LEADER_EPOCH OFFSET". A missing number is 0. */
+static struct log_start value_of(const struct image *image, struct topic_partition partition, struct string key)
 {
     char resource[RESOURCE_SIZE];
-    const struct string value = image_config(image, CONFIG_BROKER, resource_of(partition, resource), KEY);
+    const struct string value = image_config(image, CONFIG_BROKER, resource_of(partition, resource), key);
     char digits[VALUE_SIZE];
     struct log_start start;
     char *rest;
@@ -40,6 +42,16 @@ struct log_start image_log_start(const struct image *image, struct topic_partiti
     start.leader_epoch = (int32_t)strtol(digits, &rest, 10);
     start.offset = strtoll(rest, NULL, 10);
     return start;
+}
+
+struct log_start image_log_start(const struct image *image, struct topic_partition partition)
+{
+    return value_of(image, partition, KEY);
+}
+
+int32_t image_unclean_epoch(const struct image *image, struct topic_partition partition)
+{
+    return value_of(image, partition, UNCLEAN_KEY).leader_epoch;
 }
 
 bool log_start_resource_partition(struct string resource, struct topic_partition *partition)
@@ -56,16 +68,29 @@ bool log_start_resource_partition(struct string resource, struct topic_partition
     return partition->index >= 0 && string_equal(resource, resource_of(*partition, text));
 }
 
-void record_list_add_log_start(struct record_list *records, struct arena *arena, struct topic_partition partition,
-                               struct log_start start)
+static void add_value(struct record_list *records, struct arena *arena, struct topic_partition partition,
+                      struct string key, struct string value)
 {
     struct config_record *record = record_list_add(records, METADATA_CONFIG_RECORD);
     char resource[RESOURCE_SIZE];
 
     record->resource_type = CONFIG_BROKER;
     record->resource_name = arena_copy_string(arena, resource_of(partition, resource));
-    record->name = KEY;
-    record->value = arena_format(arena, "%" PRId32 " %" PRId64, start.leader_epoch, start.offset);
+    record->name = key;
+    record->value = value;
+}
+
+void record_list_add_log_start(struct record_list *records, struct arena *arena, struct topic_partition partition,
+                               struct log_start start)
+{
+    add_value(records, arena, partition, KEY,
+              arena_format(arena, "%" PRId32 " %" PRId64, start.leader_epoch, start.offset));
+}
+
+void record_list_add_unclean_epoch(struct record_list *records, struct arena *arena, struct topic_partition partition,
+                                   int32_t leader_epoch)
+{
+    add_value(records, arena, partition, UNCLEAN_KEY, arena_format(arena, "%" PRId32, leader_epoch));
 }
 
 void image_remove_log_starts(struct image *image, struct uuid topic_id)

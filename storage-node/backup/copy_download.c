@@ -308,8 +308,9 @@ static void download_continue(void *context)
         env_timer_start(shard->env, &download->timer, DOWNLOAD_POLL_NS);
     } else if (end < restored.end_offset && partition_log_start_offset(partition->log) != restored.first_offset) {
         /* The log is new, or a power failure has taken its first segments. If it is busy, the next poll tries again. */
-        (void)replica_set_cut(&shard->replicas, partition,
-                              &(struct replica_cut){.offset = restored.first_offset, .restart = true});
+        (void)replica_set_cut(
+            &shard->replicas, partition,
+            &(struct replica_cut){.reason = DISCARD_DOWNLOAD, .offset = restored.first_offset, .restart = true});
         env_timer_start(shard->env, &download->timer, DOWNLOAD_POLL_NS);
     } else if (end < restored.end_offset || !download->loaded) {
         download_fetch(download, &restored, end);

@@ -59,6 +59,11 @@ static bool is_election(struct uuid directory)
     return uuid_equal(directory, DIRECTORY_RESIGNED) || uuid_equal(directory, DIRECTORY_TAKEOVER);
 }
 
+static struct uuid directory_on_wire(const struct assignment *report)
+{
+    return uuid_equal(report->directory, DIRECTORY_DISCARD) ? DIRECTORY_LOST : report->directory;
+}
+
 /* Appends the report to `waiting` or `refused`, or frees it if one for its partition is already queued, because that
  * one is newer. A resignation or takeover yields to any other report, since its replica repeats it. */
 static void queue_append(struct directory_assignments *reports, struct assignment *report, struct list *list)
@@ -125,7 +130,7 @@ static void queue_schedule(struct directory_assignments *reports, uint64_t delay
 static void queue_complete_one(struct directory_assignments *reports, struct assignment *report, int16_t error)
 {
     /* A fenced loss is that of a removed replica; its outcome must not reach the replica's successor. */
-    if (uuid_equal(report->directory, DIRECTORY_LOST) && error != ERROR_FENCED_LEADER_EPOCH) {
+    if (uuid_equal(directory_on_wire(report), DIRECTORY_LOST) && error != ERROR_FENCED_LEADER_EPOCH) {
         reports->options.lost(reports->options.context, report->topic_id, report->partition, error == ERROR_NONE);
     } else if (error == ERROR_KAFKA_STORAGE_ERROR && !reports->stopping) {
         queue_append(reports, report, &reports->refused);
@@ -196,10 +201,10 @@ static void queue_fill(struct directory_assignments *reports, struct arena *aren
         struct assign_replicas_to_dirs_request_directories_topics *topic;
 
         list_append(&reports->sent, &report->link);
-        if (directory == NULL || !uuid_equal(directory->id, report->directory)) {
+        if (directory == NULL || !uuid_equal(directory->id, directory_on_wire(report))) {
             directory = &request->directories[request->directories_count++];
             assign_replicas_to_dirs_request_directories_init(directory);
-            directory->id = report->directory;
+            directory->id = directory_on_wire(report);
             directory->topics = arena_need(arena, count - i, sizeof(*directory->topics));
         }
         topic = &directory->topics[directory->topics_count++];
@@ -210,6 +215,7 @@ static void queue_fill(struct directory_assignments *reports, struct arena *aren
         assign_replicas_to_dirs_request_directories_topics_partitions_init(topic->partitions);
         topic->partitions->partition_index = report->partition;
         topic->partitions->leader_epoch = report->leader_epoch;
+        topic->partitions->refusable = uuid_equal(report->directory, DIRECTORY_DISCARD);
     }
 }
 

@@ -12,6 +12,9 @@ struct controller_link;
 struct alter_partition_sender;
 struct directory_assignments;
 
+/* Like DIRECTORY_LOST, for records that the replica has yet to discard. It is sent as that with `refusable`. */
+#define DIRECTORY_DISCARD ((struct uuid){{[15] = 97}})
+
 struct directory_assignments_options {
     struct env *env;
     int32_t node_id;

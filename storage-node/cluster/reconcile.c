@@ -294,6 +294,7 @@ static void reconcile_partition(struct reconciler *reconciler, const struct topi
         .leader_id = row.leader,
         .leader_epoch = row.leader_epoch,
         .partition_epoch = row.partition_epoch,
+        .unclean_epoch = image_unclean_epoch(reconciler->options.after, (struct topic_partition){topic_id, partition}),
         .replica_count = row.replica_count,
         .isr_count = row.isr_count,
         .adding_count = row.adding_count,

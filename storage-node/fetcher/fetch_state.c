@@ -114,26 +114,33 @@ static void fetch_state_truncate_now(struct fetch_state *follow)
 {
     struct partition *partition = follow->partition;
 
-    /* Damage may have been found since the response. The next fetch then asks for a repair. */
-    if (partition->state == PARTITION_ONLINE &&
-        (follow->cut.restart || !partition_log_is_damaged_below(partition->log, follow->cut.offset)) &&
-        !replica_set_cut(follow->fetchers->options.replicas, partition, &follow->cut)) {
-        env_timer_start(follow->fetchers->options.env, &follow->timer, FETCH_STATE_TRUNCATE_RETRY_NS);
+    if (partition->state != PARTITION_ONLINE) {
+        fetch_state_continue(follow);
         return;
     }
-    fetch_state_continue(follow);
+    ASSERT(follow->state == FETCH_STATE_TRUNCATING && !partition->role.leader);
+    const enum discard_action action = replica_discard_action(partition, &follow->cut);
+
+    if (action == DISCARD_REPAIR_FIRST) {
+        replica_repair_demand(partition);
+    }
+    if (action == DISCARD_REPAIR_FIRST || action == DISCARD_WAIT) {
+        fetch_state_pause(follow);
+    } else if (replica_set_cut(follow->fetchers->options.replicas, partition, &follow->cut)) {
+        fetch_state_continue(follow);
+    } else {
+        env_timer_start(follow->fetchers->options.env, &follow->timer, FETCH_STATE_TRUNCATE_RETRY_NS);
+    }
 }
 
-/* Truncates the log to `offset`. With `restart`, deletes all records instead and starts an empty log at `offset`. */
-static void fetch_state_truncate(struct fetch_state *follow, int64_t offset, bool restart)
+/* Discards records that the leader does not have. Truncates the log to `offset`, or with `restart` deletes all records
+ * and starts an empty log there. */
+static void fetch_state_truncate(struct fetch_state *follow, enum discard_reason reason, int64_t offset, bool restart)
 {
     const struct partition *partition = follow->partition;
-    /* A high watermark at the log start offset covers no record. A log that lacks its head gets all records again. */
-    const bool loses_committed = offset < partition->high_watermark &&
-                                 partition_log_start_offset(partition->log) < partition->high_watermark &&
-                                 !(restart && partition_log_head_is_doubtful(partition->log));
 
-    if (loses_committed) {
+    /* A high watermark at the log start offset covers no record. */
+    if (offset < partition->high_watermark && partition_log_start_offset(partition->log) < partition->high_watermark) {
         trace_warn("committed_records_cut", T_TEXT("topic", partition->topic->name),
                    T_INT("partition", partition->index), T_INT("from", offset),
                    T_INT("high_watermark", partition->high_watermark),
@@ -145,9 +152,44 @@ static void fetch_state_truncate(struct fetch_state *follow, int64_t offset, boo
     }
     follow->inner_start = 0;
     follow->cannot_write = false; /* the leader may have deleted the records that did not fit */
-    follow->cut = (struct replica_cut){.offset = offset, .restart = restart};
+    follow->cut = (struct replica_cut){.reason = reason, .offset = offset, .restart = restart};
     follow->state = FETCH_STATE_TRUNCATING;
     fetch_state_truncate_now(follow);
+}
+
+/* Discards records in order to fetch them again. The cut is delayed, so that it causes no busy loop when the
+ * controllers refuse it or a full disk makes it fail. */
+static void fetch_state_refetch(struct fetch_state *follow, struct replica_cut cut)
+{
+    follow->inner_start = 0;
+    follow->cannot_write = false;
+    follow->cut = cut;
+    fetch_state_pause(follow);
+    follow->state = FETCH_STATE_TRUNCATING;
+}
+
+static void fetch_state_refetch_compacted(struct fetch_state *follow)
+{
+    const int64_t start = partition_log_start_offset(follow->partition->log);
+
+    fetch_state_refetch(follow, (struct replica_cut){.reason = DISCARD_COMPACTED, .offset = start, .restart = true});
+}
+
+/* Why the leader lacks this log's records from `offset` on. */
+static enum discard_reason fetch_state_reason(const struct partition *partition, int64_t offset, int64_t leader_start)
+{
+    if (offset >= partition_log_end_offset(partition->log)) {
+        return DISCARD_DELETED;
+    }
+    return partition_tail_is_discarded(partition, offset) ||
+                   partition_tail_may_be_discarded(partition, offset, leader_start)
+               ? DISCARD_REVERSED
+               : DISCARD_DIVERGED;
+}
+
+static void fetch_state_restart(struct fetch_state *follow, int64_t leader_start)
+{
+    fetch_state_truncate(follow, fetch_state_reason(follow->partition, leader_start, leader_start), leader_start, true);
 }
 
 /* A response does not name its fetch offset. After a request has crossed a response, the leader may reject a position
@@ -162,19 +204,6 @@ static bool fetch_state_doubts_rejection(struct fetch_state *follow, int64_t off
     follow->fetcher->must_restart = true;
     fetcher_add_due(follow);
     return true;
-}
-
-/* Whether a replica that matches its leader up to `matched` may empty its log. An in-sync or eligible one can be
- * elected meanwhile. A mirror then gets the rest from its source, but a promoted topic would lose it. A replica that
- * lacks committed records is neither, whatever its metadata says. */
-static bool may_copy_again(const struct partition *partition, int64_t matched, int64_t leader_watermark)
-{
-    const struct partition_role *role = &partition->role;
-    /* A log that has not diverged may have joined the ISR since the last metadata. */
-    const bool diverged = matched < partition_log_end_offset(partition->log);
-
-    return role->mirror.active || matched < leader_watermark ||
-           (diverged && !role->has_eligible && !ids_have(role->isr, role->isr_count, partition->host->node_id));
 }
 
 /* Handles a diverging epoch (KIP-595): `epoch` ends at `end_offset` in the leader's log. The two logs can agree only up
@@ -207,7 +236,7 @@ static void fetch_state_diverged(struct fetch_state *follow, const struct fetch_
     /* The leader does not know where an epoch ended below its local start, so the logs may differ below `cut` too.
      * Those offsets are still valid in a tiered partition. */
     if (partition_may_be_tiered(follow->partition) && cut <= leader_start) {
-        fetch_state_truncate(follow, leader_start, true);
+        fetch_state_restart(follow, leader_start);
         return;
     }
     if (cut >= partition_log_end_offset(log)) {
@@ -216,10 +245,11 @@ static void fetch_state_diverged(struct fetch_state *follow, const struct fetch_
         return;
     }
     /* The tail that a reversal discards may have replaced earlier records here, which the leader still has. */
-    const bool recopy = partition_tail_is_discarded(follow->partition, cut) && partition_log_compacted_end(log) > cut &&
-                        may_copy_again(follow->partition, cut, result->high_watermark);
-
-    fetch_state_truncate(follow, recopy ? partition_log_start_offset(log) : cut, recopy);
+    if (partition_tail_is_discarded(follow->partition, cut) && partition_log_compacted_end(log) > cut) {
+        fetch_state_refetch_compacted(follow);
+    } else {
+        fetch_state_truncate(follow, fetch_state_reason(follow->partition, cut, leader_start), cut, false);
+    }
 }
 
 /* --- records --- */
@@ -257,6 +287,7 @@ static void fetch_state_release(struct fetch_state *follow, size_t size)
     /* Capped, so that one stall does not make the disk count as slow. */
     const uint64_t took_ns = waited_ns < 2 * PIPELINE_SYNC_MIN_NS ? waited_ns : 2 * PIPELINE_SYNC_MIN_NS;
 
+    ASSERT(size <= follow->unpersisted);
     fetchers_add_unpersisted(follow->fetchers, follow->unpersisted_in, -(int64_t)size);
     follow->unpersisted -= size;
     follow->awaited = 0;
@@ -404,8 +435,9 @@ static void fetch_state_append(struct fetch_state *follow, struct bytes records,
     int32_t epoch = INT32_MIN;
     int64_t offset;
 
+    ASSERT(!partition->role.leader && follow->repair_offset < 0 && partition->high_watermark <= end);
     if (fetch_state_begins_earlier(follow, records, &offset)) {
-        fetch_state_truncate(follow, offset, true);
+        fetch_state_truncate(follow, DISCARD_DELETED, offset, true);
         follow->inner_start = follow->leader_start;
         return;
     }
@@ -441,7 +473,8 @@ static void fetch_state_check_head(struct fetch_state *follow)
     struct partition_log *log = follow->partition->log;
 
     if (follow->leader_start >= 0 && follow->leader_start < partition_log_start_offset(log)) {
-        fetch_state_truncate(follow, follow->leader_start, true);
+        fetch_state_refetch(
+            follow, (struct replica_cut){.reason = DISCARD_HEAD_LOST, .offset = follow->leader_start, .restart = true});
         return;
     }
     partition_log_trust_head(log);
@@ -460,7 +493,7 @@ static void fetch_state_failed(struct fetch_state *follow, int16_t error, int64_
         }
         if (leader_start >= 0) {
             if (!fetch_state_doubts_rejection(follow, leader_start)) {
-                fetch_state_truncate(follow, leader_start, true);
+                fetch_state_restart(follow, leader_start);
             }
             return;
         }
@@ -502,15 +535,11 @@ static void fetch_state_move_start(struct fetch_state *follow)
 /* Restarts the log at the leader's start, because the leader has purged tombstones or markers beyond our end. */
 static void fetch_state_recopy(struct fetch_state *follow, int64_t purged_end)
 {
-    follow->inner_start = 0;
-    follow->cut = (struct replica_cut){.offset = follow->leader_start,
-                                       .restart = true,
-                                       .purged_end = purged_end,
-                                       .purged_epoch = follow->partition->role.leader_epoch};
-    follow->state = FETCH_STATE_TRUNCATING;
-    follow->pause_ms = follow->pause_ms > 0 ? follow->fetchers->options.backoff_ms : FETCH_STATE_PAUSE_MIN_MS;
-    /* Delayed, so that a full disk, on which the restart has to be repeated, does not cause a busy loop. */
-    env_timer_start(follow->fetchers->options.env, &follow->timer, follow->pause_ms * NS_PER_MS);
+    fetch_state_refetch(follow, (struct replica_cut){.reason = DISCARD_PURGED,
+                                                     .offset = follow->leader_start,
+                                                     .restart = true,
+                                                     .purged_end = purged_end,
+                                                     .purged_epoch = follow->partition->role.leader_epoch});
 }
 
 bool fetch_state_wants_producers(const struct fetch_state *follow)
@@ -527,8 +556,10 @@ bool fetch_state_wants_producers(const struct fetch_state *follow)
 static void fetch_state_adopt_producers(struct fetch_state *follow, struct bytes producers)
 {
     struct partition *partition = follow->partition;
-    const struct replica_cut cut = {.offset = partition_log_end_offset(partition->log),
-                                    .restart = partition_log_lacks_producers(partition->log),
+    const bool empty = partition_log_lacks_producers(partition->log);
+    const struct replica_cut cut = {.reason = empty ? DISCARD_DELETED : DISCARD_NOTHING,
+                                    .offset = partition_log_end_offset(partition->log),
+                                    .restart = empty,
                                     .producers = producers};
 
     fetch_state_pause(follow);
@@ -537,7 +568,7 @@ static void fetch_state_adopt_producers(struct fetch_state *follow, struct bytes
     }
 }
 
-/* Handles a response for a log that is damaged, or was when the request was sent: replica_repair.h. */
+/* Handles a response for a log whose repair is due, or was when the request was sent: replica_repair.h. */
 static void fetch_state_repair(struct fetch_state *follow, const struct fetch_response_responses_partitions *result)
 {
     struct partition *partition = follow->partition;
@@ -549,16 +580,16 @@ static void fetch_state_repair(struct fetch_state *follow, const struct fetch_re
         fetch_state_move_start(follow);
     }
     if (follow->repair_offset < 0 || follow->fetch_epoch != follow->leader_epoch ||
-        !partition_log_damage(partition->log, NULL) ||
+        result->error_code != ERROR_NONE || !partition_log_damage(partition->log, NULL) ||
         partition_log_repair_offset(partition->log) < follow->repair_offset ||
         !replica_repair_may_discard(partition, (enum source_verdict)result->source_verdict)) {
         fetch_state_pause(follow);
         return;
     }
-    follow->pause_ms = 0;
     follow->inner_start = 0;
     follow->takeover.active = false; /* the records that it was to save are discarded too */
-    follow->cut = (struct replica_cut){.offset = partition_log_repair_offset(partition->log), .repair = true};
+    follow->cut =
+        (struct replica_cut){.reason = DISCARD_DAMAGED, .offset = partition_log_repair_offset(partition->log)};
     follow->state = FETCH_STATE_TRUNCATING;
     fetch_state_truncate_now(follow);
 }
@@ -592,7 +623,7 @@ void fetch_state_on_response(struct fetch_state *follow, const struct fetch_resp
         fetch_state_continue(follow);
         return;
     }
-    if (follow->repair_offset >= 0 || partition_log_damage(partition->log, NULL)) {
+    if (follow->repair_offset >= 0 || replica_repair_is_due(partition)) {
         fetch_state_repair(follow, result);
         return;
     }
@@ -621,10 +652,9 @@ void fetch_state_on_response(struct fetch_state *follow, const struct fetch_resp
         return;
     }
     /* Not before the leader sends records: it may have the same loss, which a copy of its log would no longer show. */
-    if (result->records.size > 0 && partition_lost_compacted_marker(partition) &&
-        may_copy_again(partition, partition_log_end_offset(partition->log), result->high_watermark)) {
+    if (result->records.size > 0 && partition_lost_compacted_marker(partition)) {
         follow->fetcher->must_restart = true; /* a response that repeats these records must not begin the empty log */
-        fetch_state_truncate(follow, partition_log_start_offset(partition->log), true);
+        fetch_state_refetch_compacted(follow);
         return;
     }
     if (result->records.size > 0) {
@@ -662,7 +692,7 @@ int64_t fetch_state_offset(struct fetch_state *follow)
     const int64_t end = partition_log_end_offset(log);
 
     partition_log_drop_empty_epoch(log); /* one in which this node led but appended nothing */
-    follow->repair_offset = partition_log_damage(log, NULL) ? partition_log_repair_offset(log) : -1;
+    follow->repair_offset = replica_repair_is_due(partition) ? partition_log_repair_offset(log) : -1;
     if (partition_log_head_is_doubtful(log) || follow->repair_offset >= 0) {
         /* A probe for the leader's log start offset or verdict. Any higher fetch offset would acknowledge the records
          * that may be missing here, and let the leader commit them. */
@@ -767,9 +797,9 @@ static void fetch_state_on_change(struct partition_wait *reader, enum status sta
         follow->state = FETCH_STATE_IDLE;
     } else if (follow->state == FETCH_STATE_REQUESTED && follow->fetcher != NULL && follow->partition->log != NULL &&
                (partition_log_start_offset(follow->partition->log) > follow->sent_start ||
-                (follow->repair_offset < 0 && partition_log_damage(follow->partition->log, NULL)))) {
+                (follow->repair_offset < 0 && replica_repair_is_due(follow->partition)))) {
         /* Retention has advanced the log start offset. Report it, so that the leader does not redirect consumers to
-         * this replica for deleted records. Or the log is damaged, and must not wait for new records. */
+         * this replica for deleted records. Or a repair is due, and must not wait for new records. */
         fetcher_add_due(follow);
     }
 }

@@ -13,6 +13,7 @@ millrace_library(partition_log
         segment/time_index.c segment/txn_index.c wal/shared_wal.c wal/wal_format.c wal/wal_pins.c
         wal/wal_checkpointer.c wal/wal_file.c wal/wal_witness.c wal/wal_writer.c
         directory/space_reserve.c
+        directory/tail_directory.c
         log_damage.c log_read_check.c log_start_mark.c recovery/recovery_damage.c segment/device_reader.c
         recovery/recovery_copies.c
         log_lost_markers.c segment/segment_damage.c segment/segment_sizes.c segment/segment_verify.c

@@ -238,7 +238,7 @@ static enum status copy_whole(const struct log_copy *copy, const char *name)
     if (status != STATUS_OK) {
         return status == STATUS_NOT_FOUND ? STATUS_OK : status;
     }
-    status = segment_copy_bytes(file.from, file.to, &position, UINT64_MAX);
+    status = segment_copy_bytes(file.from, file.to, &position, UINT64_MAX, 0);
     if (status == STATUS_IO && is_dispensable(name) && is_unreadable(file.from, position)) {
         status = file_size(file.from, &position);
     }
@@ -295,7 +295,7 @@ static enum status copy_segment(const struct log_copy *copy, struct copied *segm
     if (status != STATUS_OK) {
         return status;
     }
-    status = segment_copy_bytes(file.from, file.to, &position, end);
+    status = segment_copy_bytes(file.from, file.to, &position, end, 0);
     segment->suspect = status == STATUS_IO || (status == STATUS_OK && position < end);
     segment->copied = (uint32_t)position;
     if (status == STATUS_OK && position < end) {

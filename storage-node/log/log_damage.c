@@ -92,11 +92,13 @@ bool partition_log_damage(const struct partition_log *log, struct log_damage *da
     return sum.ranges > 0;
 }
 
-bool partition_log_is_damaged_below(const struct partition_log *log, int64_t offset)
+bool partition_log_truncation_meets_damage(const struct partition_log *log, int64_t offset)
 {
-    struct log_damage damage;
+    const int64_t base_offset = log->segments[log_segment_at(log, offset)]->base_offset;
+    const int64_t from = base_offset < offset ? base_offset : offset - 1;
+    const struct damaged_range *range = log_damage_from(log, from > log->log_start ? from : log->log_start);
 
-    return partition_log_damage(log, &damage) && damage.from < offset;
+    return offset > log->log_start && range != NULL && range->from < offset;
 }
 
 bool partition_log_doubts_producers(const struct partition_log *log)

@@ -28,10 +28,10 @@ struct log_damage {
 
 /* Whether the log has known damage. Fills `damage` if so, unless that is NULL. Constant time for an intact log. */
 bool partition_log_damage(const struct partition_log *log, struct log_damage *damage);
-/* Whether a truncation to `offset` has to wait for a repair, because records below it are damaged. It would rebuild the
- * producer state without them, and also remove a damaged range that reaches `offset`. */
-bool partition_log_is_damaged_below(const struct partition_log *log, int64_t offset);
-/* Whether the producer state may lack batches, because the log was opened with damage and still has some. */
+/* Whether a truncation to `offset` has to wait for a repair, because it would rebuild the producer state from a
+ * damaged segment, or leave damage at the log's end. */
+bool partition_log_truncation_meets_damage(const struct partition_log *log, int64_t offset);
+/* Whether the producer state may lack batches, because the log was opened or truncated with damage and has some. */
 bool partition_log_doubts_producers(const struct partition_log *log);
 /* The offset to which a damaged log must be truncated before it fetches the records again. */
 int64_t partition_log_repair_offset(const struct partition_log *log);

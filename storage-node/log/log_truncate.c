@@ -9,6 +9,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/env/disk.h"
+#include "storage-node/log/directory/tail_directory.h"
 #include "storage-node/log/directory/text_fields.h"
 #include "storage-node/log/segment/first_mark.h"
 
@@ -159,6 +160,7 @@ static enum status log_set_end(struct partition_log *log, int64_t offset)
     log_due_cut(log, offset);
     log_forget_positions(log);
     log_transactions_cut(log, offset);
+    log->integrity.opened_damaged |= log_damage_from(log, log->log_start) != NULL; /* the snapshot may be missing */
     return log_load_producers(log, offset);
 }
 
@@ -380,6 +382,28 @@ enum status partition_log_cut(struct partition_log *log, int64_t offset, bool re
     status = log_leave_suspects(log, status);
     log_destroy_cache(log);
     log->cut.now_ms = 0;
+    return status;
+}
+
+enum status partition_log_set_aside(struct partition_log *log, int64_t offset, struct tail_directory *aside)
+{
+    const int64_t from = offset > log->log_start ? offset : log->log_start;
+    struct cut_place cut;
+
+    ASSERT(log->env == NULL && from < log->log_end);
+    log->files.cache = file_cache_create(log->files.disk, CUT_OPEN_MAX);
+    enum status status = log_find_cut(log, from, &cut);
+    const struct segment *first = log->segments[cut.segment];
+    const struct segment_tail tail = {first->base_offset, cut.offset, cut.position, first->size};
+
+    status = status == STATUS_OK ? tail_directory_copy(aside, &log->files, tail) : status;
+    status = status == STATUS_OK ? log_begin_cut(log) : status;
+    /* The newest segment goes first, so that a crash leaves no hole. */
+    for (size_t i = log->segment_count - 1; i > cut.segment && status == STATUS_OK; i--) {
+        status = tail_directory_move(aside, &log->files, log->segments[i]->base_offset);
+    }
+    status = log_leave_suspects(log, status);
+    log_destroy_cache(log);
     return status;
 }
 

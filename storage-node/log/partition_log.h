@@ -38,6 +38,7 @@ struct partition_log;
 struct log_journal_entry;
 struct producer_room;
 struct shared_wal;
+struct tail_directory;
 struct txn_index_entry;
 
 struct partition_log_options {
@@ -65,6 +66,8 @@ struct partition_log_options {
     /* What the log journal says of the log, if it was stopped `clean` or is `kept`; NULL: nothing. Borrowed for
      * the call. */
     const struct log_journal_entry *producers;
+    /* Receives the intact batches that recovery cuts off after a bad one. Borrowed for the call; may be NULL. */
+    struct tail_directory *aside;
 };
 
 /* Opens or creates, recovering what a crash left: segments at or behind the recovery point are scanned batch by batch,
@@ -284,6 +287,9 @@ int64_t partition_log_checkpoint(struct partition_log *log, uint64_t number, uin
 /* On a worker, of a detached log: partition_log_truncate, or partition_log_restart if `restart`. If that went well the
  * log can be attached again; otherwise it can only be closed, and opened anew. */
 MUST_USE enum status partition_log_cut(struct partition_log *log, int64_t offset, bool restart, int64_t now_ms);
+/* The first step of a partition_log_cut that saves the records from `offset` on, of which there must be some. The cut
+ * must follow. After a failure, such as NO_SPACE, the log can only be closed and opened again; no record is lost. */
+MUST_USE enum status partition_log_set_aside(struct partition_log *log, int64_t offset, struct tail_directory *aside);
 /* A leader's epoch that has no records is forgotten: the log is to follow another leader, whose epochs count. */
 void partition_log_drop_empty_epoch(struct partition_log *log);
 

@@ -92,6 +92,7 @@ static void replication_on_image(struct shard *shard)
     }
     if (replica_fetchers_set_image(shard->fetchers, shard->image)) {
         shard->replicas.unregistered = false;
+        replica_set_review_recovered_tails(&shard->replicas);
     }
 }
 

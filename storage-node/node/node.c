@@ -382,6 +382,7 @@ void shard_create_replicas(struct shard *shard)
         .no_end_markers = !config_boolean(config, "log.end.marker.enable"),
         .isr_proposed = shard_isr_proposed,
         .records_lost = shard_records_lost,
+        .set_aside = shard_records_set_aside,
         .resign = shard_replica_resigns,
         .remote_producers = shard_remote_producers,
         .take_over = shard_replica_takes_over,

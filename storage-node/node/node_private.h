@@ -76,7 +76,7 @@ struct node {
     struct rpc_gate gate;
     struct env_timer checkpoint_timer;
     bool checkpointing;
-    bool set_aside_listed; /* `strays` includes all that were renamed for the operator */
+    _Atomic bool set_aside_listed; /* `strays` includes all that were set aside; any shard clears it */
     bool restore_judged;   /* missed_restore.c: this process has set aside what has missed the restore */
     uint64_t checkpoints;        /* that were begun */
     uint64_t checkpoint_written; /* the last one that was written to all directories; 0: none yet */
@@ -130,7 +130,7 @@ void node_publish_end(struct node *node);
 void shard_isr_proposed(void *context, struct partition *partition, const struct isr_member *isr, size_t count);
 
 /* A replica has lost records, as in struct replica_set_options. */
-void shard_records_lost(void *context, struct partition *partition);
+void shard_records_lost(void *context, struct partition *partition, bool refusable);
 void node_note_outdated(void *context, struct uuid directory_id); /* for the controller link; `context` is the node */
 void node_abandon_incarnation(void *context); /* likewise; it ends the process */
 /* ... is open, and may have another try where it lies. */
@@ -162,6 +162,8 @@ void node_keep_stray(struct node *node, const char *path);
 void node_judge_strays(struct node *node);
 /* Reports the kept directories, and forgets those that the operator has removed. May read the disk. */
 void node_report_strays(struct node *node, struct problems *problems);
+/* The callback `set_aside` of a shard's replica set. */
+void shard_records_set_aside(void *context);
 /* Frees node->strays. */
 void node_drop_strays(struct node *node);
 /* A partition waits for the name of this directory, which is not its own. If the node has caught up with the metadata

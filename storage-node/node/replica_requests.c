@@ -140,7 +140,7 @@ struct replica_report {
     uint16_t directory;
     uint16_t source; /* of a move */
     int64_t known_end; /* of a loss: the end offset that the log should have had */
-    bool lost;  /* the replica has lost records */
+    struct uuid loss;  /* DIRECTORY_LOST or DIRECTORY_DISCARD; zero: the replica keeps its records */
     bool moved; /* the replica has just moved to `directory` */
     bool twice; /* after a move, the old copy may still be in `source` */
     bool noted; /* in the outcome of a loss: the controllers have recorded it */
@@ -162,7 +162,8 @@ static void node_report_replica(struct replica_report *report)
     struct node *node = report->node;
     const struct topic_image *topic = image_topic_by_id(node->image, report->topic_id);
     struct partition_image row;
-    const bool dated = report->lost && topic != NULL && topic_image_partition(topic, report->partition, &row);
+    const bool lost = !uuid_is_zero(report->loss);
+    const bool dated = lost && topic != NULL && topic_image_partition(topic, report->partition, &row);
 
     if (report->moved && topic != NULL) {
         directories_move(node->service.directories, topic_image_name(topic), report->partition, report->directory);
@@ -172,8 +173,7 @@ static void node_report_replica(struct replica_report *report)
     }
     if (node->place_reports != NULL) {
         directory_assignments_add(node->place_reports, report->topic_id, report->partition,
-                                  report->lost ? DIRECTORY_LOST
-                                               : directories_id(node->service.directories, report->directory),
+                                  lost ? report->loss : directories_id(node->service.directories, report->directory),
                                   dated ? row.leader_epoch : -1);
     }
     memory_free(report);
@@ -215,7 +215,7 @@ void node_tell_losses(struct node *node)
     while ((link = list_take_first(&node->losses)) != NULL) {
         struct replica_report *report = LIST_ENTRY(link, struct replica_report, link);
 
-        if (report->lost && !node->stop_round_started) {
+        if (!uuid_is_zero(report->loss) && !node->stop_round_started) {
             report->message.deliver = shard_confirm_loss;
             env_post(report->shard->env, &report->message);
         } else {
@@ -239,9 +239,11 @@ static void shard_report(struct shard *shard, const struct partition *partition,
     env_post(report->node->env, &report->message);
 }
 
-void shard_records_lost(void *context, struct partition *partition)
+void shard_records_lost(void *context, struct partition *partition, bool refusable)
 {
-    shard_report(context, partition, (struct replica_report){.lost = true, .known_end = partition->high_watermark});
+    shard_report(context, partition,
+                 (struct replica_report){.loss = refusable ? DIRECTORY_DISCARD : DIRECTORY_LOST,
+                                         .known_end = partition->high_watermark});
 }
 
 void shard_tell_place(struct shard *shard, const struct partition *partition)

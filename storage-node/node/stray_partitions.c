@@ -19,6 +19,7 @@
 #include "storage-node/log/directory/log_directory.h"
 #include "storage-node/log/directory/partition_directory.h"
 #include "storage-node/log/directory/partition_metadata.h"
+#include "storage-node/log/directory/tail_directory.h"
 #include "storage-node/node/node_private.h"
 #include "wire/broker_heartbeat.h"
 
@@ -403,15 +404,20 @@ void node_judge_strays(struct node *node)
     }
 }
 
+static bool has_ending(const char *name, const char *ending)
+{
+    const size_t size = strlen(name);
+
+    return size > strlen(ending) && strcmp(name + size - strlen(ending), ending) == 0;
+}
+
 static void scan_set_aside(void *context, const struct log_directory_entry *entry)
 {
     const struct stray_scan *scan = context;
-    const size_t size = strlen(entry->name);
-    const size_t ending = strlen(PARTITION_DIRECTORY_STRAY);
     char path[DISK_PATH_MAX];
     struct stray *stray;
 
-    if (size <= ending || strcmp(entry->name + size - ending, PARTITION_DIRECTORY_STRAY) != 0 ||
+    if (!has_ending(entry->name, PARTITION_DIRECTORY_STRAY) ||
         snprintf(path, sizeof(path), "%s/%s", scan->log_directory, entry->name) >= (int)sizeof(path)) {
         return;
     }
@@ -427,6 +433,7 @@ static void list_set_aside(struct node *node)
 {
     struct stray_scan scan = {.node = node};
 
+    node->set_aside_listed = true; /* first, because a shard may add a directory during the scan */
     for (struct list *link = node->strays.next, *next; link != &node->strays; link = next) {
         next = link->next;
         if (LIST_ENTRY(link, struct stray, link)->set_aside) {
@@ -439,7 +446,11 @@ static void list_set_aside(struct node *node)
             (void)!log_directory_list(node->env->disk, scan.log_directory, scan_set_aside, &scan);
         }
     }
-    node->set_aside_listed = true;
+}
+
+void shard_records_set_aside(void *context)
+{
+    node_of_shard(context)->set_aside_listed = false;
 }
 
 static bool stray_exists(const struct node *node, const struct stray *stray)
@@ -461,7 +472,7 @@ void node_report_strays(struct node *node, struct problems *problems)
     struct stray_count {
         size_t count;
         const char *example;
-    } unknown = {0}, nameless = {0};
+    } unknown = {0}, nameless = {0}, tails = {0};
 
     if (!node->set_aside_listed) {
         list_set_aside(node);
@@ -470,6 +481,7 @@ void node_report_strays(struct node *node, struct problems *problems)
         struct stray *stray = LIST_ENTRY(link, struct stray, link);
         struct stray_count *kind = stray_lacks_metadata(node, stray) ? &unknown : &nameless;
 
+        kind = has_ending(stray->path, TAIL_DIRECTORY_ENDING) ? &tails : kind;
         next = link->next;
         if (stray_name_claimed(node, stray)) {
             stray_drop(stray);
@@ -495,6 +507,12 @@ void node_report_strays(struct node *node, struct problems *problems)
                      "the node has set aside %zu partition%s, such as %s: remove the "
                      "directories if other replicas have the records",
                      nameless.count, nameless.count == 1 ? "" : "s", nameless.example);
+    }
+    if (tails.count > 0) {
+        problems_add(problems, PROBLEM_NOTICE, "records_set_aside",
+                     "records that may have been acknowledged are not served, and were set aside in %zu director%s, "
+                     "such as %s: read them with `millrace log dump --records DIRECTORY/*.log`, then remove it",
+                     tails.count, tails.count == 1 ? "y" : "ies", tails.example);
     }
 }
 

@@ -7,6 +7,7 @@ millrace_library(replica
         set/replica_shutdown.c set/replica_topics.c set/replica_unopened.c set/replica_wal.c set/replica_walk.c
         set/replica_repair.c set/replica_writes.c
         remote_log.c
+        discard_rules.c set/replica_discard.c
     LINK partition_log topic_config trace env base
         tier store metadata
         peer)

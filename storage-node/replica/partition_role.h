@@ -2,6 +2,7 @@
 #ifndef REPLICA_PARTITION_ROLE_H
 #define REPLICA_PARTITION_ROLE_H
 
+#include "common/base/ids.h"
 #include "common/metadata/log_starts.h"
 
 #include <stdbool.h>
@@ -30,6 +31,7 @@ struct partition_role {
     int32_t leader_id;    /* -1: no leader */
     int32_t leader_epoch;
     int32_t partition_epoch;
+    int32_t unclean_epoch; /* see image_unclean_epoch */
     /* Both counts are at most PARTITION_REPLICAS_MAX, and replica_count includes this node. If both are 0, this node
      * has the only replica. */
     int16_t replica_count;
@@ -41,5 +43,16 @@ struct partition_role {
     const int32_t *replicas;
     const int32_t *isr;
 };
+
+/* Whether node `id` is in the ISR or the ELR. False for an only replica, whose lists are empty. */
+static inline bool role_is_electable(const struct partition_role *role, int32_t id)
+{
+    for (int16_t i = 0; i < role->replica_count; i++) {
+        if (role->replicas[i] == id && (role->eligible >> i & 1U) != 0) {
+            return true;
+        }
+    }
+    return ids_have(role->isr, role->isr_count, id);
+}
 
 #endif

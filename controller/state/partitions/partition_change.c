@@ -1,5 +1,6 @@
 /* See partition_change.h. */
 #include "common/base/ids.h"
+#include "common/metadata/log_starts.h"
 #include "controller/state/partitions/partition_change.h"
 
 
@@ -94,6 +95,26 @@ bool partition_loses_needed_copy(const struct partition_image *partition, const 
         kept += complete && !ids_have(dropped, dropped_count, id) ? 1 : 0;
     }
     return loses && kept < rules->min_isr && kept < next->replica_count - dropped_count;
+}
+
+bool partition_needs_copy(const struct partition_image *partition, const struct partition_rules *rules, int32_t id)
+{
+    struct partition_next next;
+    bool replaceable = false;
+
+    if (partition->leader < 0 || partition->leader == id) {
+        return true;
+    }
+    partition_next_init(&next, partition);
+    for (int16_t i = 0; i < next.replica_count; i++) {
+        replaceable |= (rules->active >> i & 1) != 0 && !ids_have(next.isr, next.isr_count, next.replicas[i]) &&
+                       !ids_have(next.elr, next.elr_count, next.replicas[i]);
+    }
+    /* An eligible replica is a copy, but writes need replicas that are in sync. */
+    if (ids_have(next.isr, next.isr_count, id)) {
+        return next.isr_count <= rules->min_isr && next.isr_count < next.replica_count;
+    }
+    return replaceable && partition_loses_needed_copy(partition, rules, &next, &id, 1);
 }
 
 /* Drops the removed replicas of a complete reassignment, keeping the `active` bits and the directories aligned. */
@@ -298,6 +319,11 @@ bool partition_change_add(const struct decision *decision, struct uuid topic, in
                           const struct partition_image *partition, const struct partition_next *next)
 {
     const size_t before = decision->records->count;
+
+    if (next->unclean && next->replica_count > 1) {
+        record_list_add_unclean_epoch(decision->records, decision->arena, (struct topic_partition){topic, index},
+                                      partition->leader_epoch + 1);
+    }
     struct partition_change_record *record = record_list_add(decision->records, METADATA_PARTITION_CHANGE_RECORD);
 
     record->topic_id = topic;

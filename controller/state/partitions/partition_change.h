@@ -81,4 +81,8 @@ bool partition_loses_needed_copy(const struct partition_image *partition, const 
  * guess: if no replica is eligible, the longest log is elected once all have reported (election.c). */
 void partition_next_distrust(struct partition_next *next, int32_t id);
 
+/* Whether replica `id` must keep records that it asks to discard and fetch again. A needed copy is given up only if
+ * its replica has left the ISR and no running one can replace it, because writes resume in no other way. */
+bool partition_needs_copy(const struct partition_image *partition, const struct partition_rules *rules, int32_t id);
+
 #endif

@@ -95,6 +95,25 @@ static enum kafka_error assign_one(const struct decision *decision, const struct
     return ERROR_NONE;
 }
 
+static bool discard_is_refused(const struct decision *decision, int32_t broker_id, const struct topic_image *topic,
+                               int32_t index)
+{
+    struct partition_rules rules = election_rules(decision, topic);
+    struct partition_image partition;
+    struct partition_next next;
+
+    if (!topic_image_partition(topic, index, &partition)) {
+        return false;
+    }
+    partition_next_init(&next, &partition);
+    /* A replica that has just discarded its own records is about to return, although its directory counts as lost. */
+    for (int16_t i = 0; i < next.replica_count; i++) {
+        next.directories[i] = uuid_equal(next.directories[i], DIRECTORY_LOST) ? UUID_ZERO : next.directories[i];
+    }
+    rules.active = election_active(decision->image, NULL, &next);
+    return partition_needs_copy(&partition, &rules, broker_id);
+}
+
 /* Takes a replica that cannot open its log out of the ISR, as if its node were fenced: it has lost nothing, so below
  * min.insync.replicas it stays an eligible leader replica. Nothing changes unless the partition has a cleanly elected
  * leader afterwards, because the log may open at any moment. */
@@ -238,6 +257,8 @@ static const enum repeat *assign_topic(const struct decision *decision, const st
             error = take_over_one(decision, broker->id, topic, index, epoch);
         } else if (resigns) {
             error = resign_one(decision, broker->id, topic, index, epoch);
+        } else if (wanted->partitions[i].refusable && discard_is_refused(decision, broker->id, topic, index)) {
+            error = ERROR_NOT_ENOUGH_REPLICAS;
         } else {
             error = assign_one(decision, broker, directory, topic, index);
         }

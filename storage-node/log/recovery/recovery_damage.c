@@ -1,5 +1,6 @@
 /* The checks of an open that tell damage from what a crash leaves. Damage is recorded and not truncated, because the
  * records after it may be the only copy. */
+#include "storage-node/log/directory/tail_directory.h"
 #include "storage-node/log/recovery/recovery.h"
 #include "storage-node/log/segment/first_mark.h"
 #include "storage-node/log/segment/segment_sizes.h"
@@ -225,35 +226,46 @@ enum status recovery_verify(struct recovery *recovery, struct segment *segment, 
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-static void note_intact(void *found, const struct batch_header *header, uint32_t position)
+static void note_intact(void *context, const struct batch_header *header, uint32_t position)
 {
-    (void)header;
-    (void)position;
-    *(bool *)found = true;
+    struct segment_tail *tail = context;
+
+    if (position < tail->position) {
+        tail->offset = header->base_offset;
+        tail->position = position;
+    }
 }
 
 void recovery_judge_cut(struct recovery *recovery, const struct segment *segment, uint32_t position)
 {
     struct partition_log *log = recovery->log;
+    struct segment_tail tail = {.base_offset = segment->base_offset, .position = segment->size, .size = segment->size};
     struct segment_verify verify = {.base_offset = segment->base_offset,
                                     .end_offset = SEGMENT_END_UNKNOWN,
                                     .size = segment->size,
                                     .intact = note_intact,
-                                    .context = &log->tail_doubtful,
+                                    .context = &tail,
                                     .position = position,
                                     .next_offset = position > 0 ? segment->end_offset : segment->base_offset};
     enum status status = STATUS_OK;
 
     /* In the other classes a power failure makes the replica ineligible anyway. */
-    if (log->tail_doubtful || log->config.durability != DURABILITY_FSYNC) {
+    if (log->config.durability != DURABILITY_FSYNC) {
         return;
     }
-    while (status == STATUS_OK && !log->tail_doubtful) {
+    while (status == STATUS_OK && tail.position == tail.size) {
         status = segment_verify(&log->files, &verify, 1);
     }
     segment_damage_clear(&verify.found);
-    if (log->tail_doubtful) {
-        (void)!log_file_write(&log->files, DOUBT_FILE_NAME, ""); /* otherwise only this process knows */
+    if (tail.position == tail.size) {
+        return;
+    }
+    log->tail_doubtful = true;
+    (void)!log_file_write(&log->files, DOUBT_FILE_NAME, ""); /* otherwise only this process knows */
+    if (recovery->options->aside != NULL) {
+        /* A torn write is far likelier than damage, so a full disk does not stop the recovery. */
+        recovery->options->aside->incomplete |=
+            tail_directory_copy(recovery->options->aside, &log->files, tail) != STATUS_OK;
     }
 }
 

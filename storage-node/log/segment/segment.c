@@ -677,7 +677,7 @@ enum status segment_truncate(struct log_files *files, struct segment *segment, u
     return status == STATUS_OK ? segment_walk_tail(files, segment, start) : status;
 }
 
-enum status segment_copy_bytes(struct file *from, struct file *to, uint64_t *position, uint64_t end)
+enum status segment_copy_bytes(struct file *from, struct file *to, uint64_t *position, uint64_t end, uint64_t shift)
 {
     uint8_t *buffer = memory_alloc(COPY_BUFFER_SIZE);
     enum status status = STATUS_OK;
@@ -693,7 +693,7 @@ enum status segment_copy_bytes(struct file *from, struct file *to, uint64_t *pos
         if (status == STATUS_OK) {
             const struct bytes part = {buffer, got};
 
-            status = file_write(to, *position, &part, 1);
+            status = file_write(to, *position - shift, &part, 1);
             *position += status == STATUS_OK ? got : 0;
         }
     }
@@ -715,7 +715,7 @@ static enum status segment_copy_prefix(struct log_files *files, struct segment *
     if (status != STATUS_OK) {
         return status;
     }
-    status = segment_copy_bytes(from, to, &position, size);
+    status = segment_copy_bytes(from, to, &position, size, 0);
     if (status == STATUS_OK) {
         status = position < size ? STATUS_TRUNCATED : file_sync(to);
     }

@@ -132,8 +132,10 @@ MUST_USE enum status segment_find_from(struct log_files *files, struct segment *
 MUST_USE enum status segment_truncate(struct log_files *files, struct segment *segment, uint32_t position,
                                       int64_t offset);
 /* Copies [*position, end) to the same position of `to`; stops at the end of `from`. *position advances only over what
- * was written, so the copy can resume there after an error. Blocking. */
-MUST_USE enum status segment_copy_bytes(struct file *from, struct file *to, uint64_t *position, uint64_t end);
+ * was written, so the copy can resume there after an error. Blocking.
+ * In `to`, each byte lies `shift` bytes earlier. */
+MUST_USE enum status segment_copy_bytes(struct file *from, struct file *to, uint64_t *position, uint64_t end,
+                                        uint64_t shift);
 /* Replaces the .log with a synced copy of its first `size` bytes; descriptors that are open keep the old contents.
  * Blocking. segment_truncate must follow, and the directory is not synced. On failure the .log is unchanged. */
 MUST_USE enum status segment_replace_with_prefix(struct log_files *files, struct segment *segment, uint32_t size);

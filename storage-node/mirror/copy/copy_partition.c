@@ -354,7 +354,9 @@ static void copy_follow_start(struct copy *copy, int64_t start)
 static void copy_cut(struct copy *copy, const struct copy_plan *plan, const struct copy_log *log)
 {
     struct partition *partition = copy->partition;
-    const struct replica_cut cut = {.offset = plan->offset, .restart = plan->action == COPY_RESTART};
+    const struct replica_cut cut = {.reason = plan->offset > log->end ? DISCARD_DELETED : DISCARD_REVERSED,
+                                    .offset = plan->offset,
+                                    .restart = plan->action == COPY_RESTART};
     const bool overtaken = cut.restart && cut.offset > log->end && log->end > 0;
     /* Including an upload that is in flight. A new leader's high watermark may be below the remote end. */
     const int64_t uploaded_end = log->high_watermark > log->remote_end ? log->high_watermark : log->remote_end;
@@ -363,7 +365,7 @@ static void copy_cut(struct copy *copy, const struct copy_plan *plan, const stru
         !copy_delete_before(partition, uploaded_end)) {
         return;
     }
-    if (!cut.restart && partition_log_is_damaged_below(partition->log, cut.offset)) {
+    if (replica_discard_action(partition, &cut) == DISCARD_REPAIR_FIRST) {
         copy_pause(copy, "the log is damaged, and the reversal waits for an intact replica");
         return;
     }

@@ -81,7 +81,7 @@ static uint32_t replica_set_care_for(struct partition *partition, int64_t now_ms
         partition_flush(partition);
     }
     if (partition->state == PARTITION_ONLINE && partition_log_stale(partition->log)) {
-        (void)replica_set_cut(partition->set, partition, &(struct replica_cut){.renew = true});
+        (void)replica_set_cut(partition->set, partition, &(struct replica_cut){.reason = DISCARD_NOTHING});
         cost += WORK_COST;
     }
     if (partition->state == PARTITION_ONLINE) {
@@ -138,7 +138,9 @@ static void replica_set_restart_at_remote_end(struct replica_set *set, struct pa
     const struct tier_pointer *pointer = &partition->role.remote->pointer;
     const int64_t end = partition_log_end_offset(partition->log);
     const bool restart = remote_log_contradicts(partition->role.remote, partition->log);
-    struct replica_cut cut = {.offset = restart ? pointer->end_offset : end, .restart = restart};
+    struct replica_cut cut = {.reason = restart ? DISCARD_DIVERGED : DISCARD_NOTHING,
+                              .offset = restart ? pointer->end_offset : end,
+                              .restart = restart};
     const bool blank = partition_log_is_blank(partition->log) ||
                        (end == cut.offset && partition_log_start_offset(partition->log) == end);
     struct buffer producers = {0};

@@ -2,12 +2,14 @@
 #include "storage-node/replica/set/replica_set.h"
 
 #include "common/base/assert.h"
+#include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/env/disk.h"
 #include "common/metadata/topic_partition.h"
 #include "common/trace/trace.h"
 #include "storage-node/log/directory/log_journal.h"
 #include "storage-node/log/directory/partition_metadata.h"
+#include "storage-node/log/directory/tail_directory.h"
 #include "storage-node/log/earlier_producers.h"
 #include "storage-node/log/log_copy.h"
 
@@ -20,6 +22,7 @@
 #define OPEN_TRIES_SOON ((int)(REPLICA_NAME_LATE_NS / OPEN_RETRY_NS))
 #define OPEN_RETRY_LATER_NS NS_PER_SECOND
 #define OPEN_TRIES_MAX (OPEN_TRIES_SOON + 600)
+#define NOT_REOPENED INT32_MIN
 
 /* An open, cut or remove job; owns its strings. */
 struct replica_job {
@@ -29,6 +32,8 @@ struct replica_job {
     struct partition *partition; /* of an open */
     struct partition_log *log; /* opened; or, before its work is done, to be cut */
     struct replica_cut cut;
+    enum discard_action action;  /* for `cut` */
+    struct tail_directory aside; /* what the cut or the recovery has saved */
     struct buffer adopted; /* a copy of cut.producers */
     enum status moved;   /* what came of cut.copy */
     enum status settled; /* of retiring the old directory after a move */
@@ -49,7 +54,7 @@ struct replica_job {
     bool excused;      /* the class allows the loss that `known_end` stands for, so it is not damage */
     bool noted;        /* ... and if it has not, the controllers know */
     bool admitted;     /* ... and so do we, who have the metadata that says so */
-    int32_t source_epoch; /* of a repair: the epoch of the leader that has verified its copy */
+    int32_t source_epoch; /* the leader epoch when the job took an open log, or NOT_REOPENED */
 };
 
 /* Holds the log directory around a partition's, before the first write below it: a stop will ask about all since then.
@@ -143,6 +148,26 @@ static void replica_job_reopen(struct replica_job *job)
     job->status = job->status == STATUS_OK ? partition_log_open(job->disk, &job->options, &job->log) : job->status;
 }
 
+/* Whether the log still has the records whose loss the job reports to the controllers. */
+static bool replica_job_announces_cut(const struct replica_job *job)
+{
+    return job->action == DISCARD_REPORT_LOSS || job->action == DISCARD_ASK;
+}
+
+static enum status replica_job_cut(struct replica_job *job)
+{
+    const struct replica_cut *cut = &job->cut;
+    enum status status =
+        job->action == DISCARD_SET_ASIDE ? partition_log_set_aside(job->log, cut->offset, &job->aside) : STATUS_OK;
+
+    status = status == STATUS_OK ? partition_log_cut(job->log, cut->offset, cut->restart, job->options.now_ms) : status;
+    if (status == STATUS_OK) {
+        ASSERT(partition_log_end_offset(job->log) <= cut->offset);
+        job->known_end = 0; /* a batch that contains the offset is cut whole */
+    }
+    return status;
+}
+
 /* A log that could not be cut is opened anew, as it lies there by now: its next fetch tells whether it must be cut. */
 static void replica_cut_work(struct replica_job *job)
 {
@@ -155,11 +180,11 @@ static void replica_cut_work(struct replica_job *job)
     }
     if (job->cut.reindex) {
         job->status = partition_log_reindex(job->log);
-    } else if (job->cut.renew || job->cut.copy != NULL) {
+    } else if (job->cut.reason == DISCARD_NOTHING && job->adopted.size == 0) {
         replica_job_reopen(job);
         return;
     } else {
-        job->status = partition_log_cut(job->log, job->cut.offset, job->cut.restart, job->options.now_ms);
+        job->status = replica_job_cut(job);
     }
     if (job->status == STATUS_CORRUPT || (job->cut.reindex && job->status != STATUS_OK && job->status != STATUS_IO)) {
         replica_job_reopen(job); /* which verifies what the work has met */
@@ -340,13 +365,15 @@ static bool replica_open_lacks(struct replica_job *job)
     }
     /* For checkpoints: the next start has to find it too, if nobody has heard of it by then. */
     partition->lacks = true;
-    partition->high_watermark = job->known_end;
+    if (job->source_epoch == NOT_REOPENED) {
+        partition->high_watermark = job->known_end;
+    }
     if (set->stopping) {
         replica_job_drop_log(job, STATUS_CLOSED);
         return false;
     }
     partition->opening.gap = job;
-    set->options.records_lost(set->options.context, partition);
+    set->options.records_lost(set->options.context, partition, false);
     return true;
 }
 
@@ -365,6 +392,20 @@ static void replica_job_end_move(struct replica_job *job)
     job->cut.copy = NULL; /* an open may have to be tried again */
 }
 
+static void replica_job_report_aside(struct replica_job *job)
+{
+    if (job->aside.incomplete) {
+        trace_warn("records_not_set_aside", T_TEXT("path", job->path));
+    }
+    if (job->aside.path != NULL && job->action == DISCARD_SET_ASIDE) {
+        replica_set_report_aside(job->set, job->aside.path, "they may be committed, and the leader does not have them");
+        memory_free(job->aside.path);
+    } else if (job->aside.path != NULL) {
+        replica_set_add_recovered_tail(job->partition, job->aside.path);
+    }
+    job->aside = (struct tail_directory){.now_ms = job->aside.now_ms};
+}
+
 static void replica_open_done(struct env_job *base)
 {
     struct replica_job *job = CONTAINER_OF(base, struct replica_job, job);
@@ -372,6 +413,7 @@ static void replica_open_done(struct env_job *base)
     struct partition *partition = job->partition;
 
     set->loading--;
+    replica_job_report_aside(job);
     if (job->cut.copy != NULL) {
         replica_job_end_move(job);
     }
@@ -416,23 +458,48 @@ static void replica_open_done(struct env_job *base)
     replica_job_free(job);
 }
 
+/* Hands the log to a worker. The checkpoints must not claim the records that it discards. */
+static void replica_job_start_cut(struct replica_job *job)
+{
+    struct partition *partition = job->partition;
+    const struct replica_cut *cut = &job->cut;
+
+    if (cut->reason != DISCARD_NOTHING) {
+        job->known_end = cut->restart ? 0 : int64_min(job->known_end, cut->offset);
+        job->options.assigned_end = 0;
+        partition->recovery_point = cut->restart ? cut->offset : int64_min(partition->recovery_point, cut->offset);
+    }
+    if (cut->restart) {
+        partition->log_start_offset = cut->offset;
+        partition->high_watermark = int64_min(partition->high_watermark, cut->offset);
+    }
+    job->options.recovery_point = partition->recovery_point;
+    job->options.log_start_offset = partition->log_start_offset;
+    env_submit_to(job->set->env, ENV_LANE_SYNC, replica_drive(partition->directory), &job->job);
+}
+
 /* What follows when the log of a partition that waits for the controllers may be used, or is not needed any more. */
 static void replica_gap_end(struct partition *partition)
 {
     struct replica_job *job = partition->opening.gap;
 
     partition->opening.gap = NULL;
-    partition->lacks = partition->set->stopping && !job->cut.repair;
+    partition->lacks = partition->set->stopping && !replica_job_announces_cut(job);
     partition->set->loading++;
     job->admitted = true;
-    /* The records are discarded only while the replica that has verified its copy still leads. */
-    if (job->cut.repair && job->noted && job->source_epoch == partition->role.leader_epoch &&
+    /* The records are discarded only while the replica that has them still leads. */
+    if (replica_job_announces_cut(job) && job->noted && job->source_epoch == partition->role.leader_epoch &&
         partition->state == PARTITION_LOADING && !partition->set->stopping) {
         ASSERT(partition->role.lost && !partition->role.leader);
-        trace_warn("replica_repair_started", T_TEXT("path", job->path), T_INT("from", job->cut.offset),
-                   T_INT("leader", partition->role.leader_id));
-        replica_repair_note_loss(partition, job->cut.offset, partition->high_watermark);
-        env_submit_to(partition->set->env, ENV_LANE_SYNC, replica_drive(partition->directory), &job->job);
+        if (job->cut.reason == DISCARD_DAMAGED) {
+            trace_warn("replica_repair_started", T_TEXT("path", job->path), T_INT("from", job->cut.offset),
+                       T_INT("leader", partition->role.leader_id));
+            replica_repair_note_loss(partition, job->cut.offset, partition->high_watermark);
+        } else {
+            trace_info("replica_copies_again", T_TEXT("path", job->path),
+                       T_TEXT("why", discard_reason_name(job->cut.reason)));
+        }
+        replica_job_start_cut(job);
         return;
     }
     replica_open_done(&job->job);
@@ -441,7 +508,7 @@ static void replica_gap_end(struct partition *partition)
 void replica_set_abandon_gap(struct partition *partition)
 {
     if (partition->opening.gap != NULL) {
-        if (!partition->opening.gap->cut.repair) {
+        if (!replica_job_announces_cut(partition->opening.gap)) {
             replica_job_drop_log(partition->opening.gap, STATUS_CLOSED);
         }
         replica_gap_end(partition);
@@ -534,6 +601,7 @@ static struct replica_job *replica_job_create(struct replica_set *set, struct pa
     set->loading++;
     replica_unopened_begin(partition);
     job->set = set;
+    job->source_epoch = NOT_REOPENED;
     job->disk = set->env->disk;
     job->partition = partition;
     job->path = memory_copy_text(options->path, strlen(options->path));
@@ -553,6 +621,8 @@ static struct replica_job *replica_job_create(struct replica_set *set, struct pa
     if (partition->role.replica_count <= 1 && !partition->role.mirror.active && !options->log->tiered) {
         job->options.assigned_end = job->known_end;
     }
+    job->aside.now_ms = job->options.now_ms;
+    job->options.aside = &job->aside;
     job->options.directory = job->path;
     job->options.topic = string_of(job->topic);
     if (options->producers != NULL) {
@@ -662,9 +732,16 @@ bool replica_set_cut(struct replica_set *set, struct partition *partition, const
     struct replica_job *job;
 
     ASSERT(partition->state == PARTITION_ONLINE);
-    ASSERT(cut->renew || cut->copy != NULL || !partition->role.leader || partition->role.mirror.active);
+    ASSERT(cut->reason == DISCARD_NOTHING || !partition->role.leader || partition->role.mirror.active);
+    ASSERT(cut->reason == DISCARD_NOTHING ? !cut->restart : cut->copy == NULL && !cut->reindex);
     partition_flush(partition);
-    if (!cut->renew && cut->copy == NULL) {
+    const enum discard_action action =
+        partition->state == PARTITION_ONLINE ? replica_discard_action(partition, cut) : DISCARD_WAIT;
+
+    if (action == DISCARD_WAIT || action == DISCARD_REPAIR_FIRST) {
+        return false;
+    }
+    if (cut->reason != DISCARD_NOTHING) {
         partition_fail_appends(partition, APPENDS_ALL, cut->restart ? INT64_MIN : cut->offset, STATUS_NOT_LEADER);
     }
     if (partition_log_cancel_compaction(log, cut->restart ? 0 : cut->offset) || partition->progress.syncing ||
@@ -676,31 +753,25 @@ bool replica_set_cut(struct replica_set *set, struct partition *partition, const
     if (cut->copy == NULL) {
         replica_move_again(partition);
     }
-    if (!cut->renew && cut->copy == NULL && (cut->restart || partition->recovery_point > cut->offset)) {
-        partition->recovery_point = cut->offset;
-    }
-    if (cut->restart) {
-        partition->log_start_offset = cut->offset;
-        partition->high_watermark = partition->high_watermark < cut->offset ? partition->high_watermark : cut->offset;
-    }
-    job = replica_job_take_log(partition, (struct replica_options){.recovery_point = partition->recovery_point,
-                                                                   .log_start_offset = partition->log_start_offset,
-                                                                   .kept = true});
+    /* A log that is opened again may turn out shorter. That is a loss, as it is at a start. */
+    job = replica_job_take_log(partition,
+                               (struct replica_options){.known_end = partition_kept_end(partition), .kept = true});
     partition_log_detach(log);
     job->log = log;
+    job->action = action;
+    job->source_epoch = partition->role.leader_epoch;
     job->cut = *cut;
     job->cut.producers = BYTES_NULL;
     if (cut->producers.size > 0) {
         buffer_append(&job->adopted, cut->producers.data, cut->producers.size);
     }
-    if (cut->repair) {
-        job->source_epoch = partition->role.leader_epoch;
+    if (replica_job_announces_cut(job)) {
         set->loading--; /* until replica_gap_end */
         partition->opening.gap = job;
-        set->options.records_lost(set->options.context, partition);
-        return true;
+        set->options.records_lost(set->options.context, partition, action == DISCARD_ASK);
+    } else {
+        replica_job_start_cut(job);
     }
-    env_submit_to(set->env, ENV_LANE_SYNC, replica_drive(partition->directory), &job->job);
     return true;
 }
 

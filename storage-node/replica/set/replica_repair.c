@@ -14,6 +14,9 @@
 #define REINDEX_RETRY_NS (2 * NS_PER_MS)
 /* Read errors may pass, so damage that is not repaired is verified again, after pauses that double up to this. */
 #define RECHECK_MAX_NS (3600 * NS_PER_SECOND)
+/* Two damaged followers may leave the ISR together and find that it needs them. A random delay up to this separates
+ * their next attempts. */
+#define LEAVE_DELAY_MAX_NS (3 * NS_PER_SECOND)
 
 /* A replica that is damaged or being repaired. */
 struct replica_repair {
@@ -24,6 +27,9 @@ struct replica_repair {
     bool copying;             /* records were discarded or lost, and the replica has not been in the ISR since */
     bool lost;                /* see REPAIR_LOST */
     int32_t damaged_leader_epoch; /* in which the leader's own copy was last found damaged; -1: none */
+    int32_t verdict_epoch;        /* in which the leader has last answered; -1: none */
+    int32_t demanded_epoch;       /* of replica_repair_demand; -1: none */
+    uint64_t leave_ns;            /* the replica keeps following at least until then */
     int32_t leaderless_epoch;     /* in which the loss left the partition without a leader; 0: it did not */
     int64_t committed_end;        /* the replica had committed records below this offset before the loss */
     uint64_t recheck_ns;          /* when the first damaged segment is verified again */
@@ -90,13 +96,16 @@ static void source_end(struct partition *partition)
     }
 }
 
-/* Only one replica of a partition is without its records at a time. */
+/* Only one replica of a partition is without its records at a time. An eligible one goes last, because the controllers
+ * may need its copy until the other is in sync. */
 static bool source_is_taken(const struct repair_source *source, int32_t follower_id)
 {
     const struct partition *partition = source->partition;
 
     return source->follower_id != follower_id && !repair_in_isr(partition, source->follower_id) &&
-           followers_is_connected(partition->followers, source->follower_id);
+           followers_is_connected(partition->followers, source->follower_id) &&
+           (role_is_electable(&partition->role, follower_id) ||
+            !role_is_electable(&partition->role, source->follower_id));
 }
 
 enum source_verdict replica_repair_ask_leader(struct partition *partition, int32_t follower_id, int64_t from)
@@ -157,7 +166,7 @@ static void repair_reindex(void *context)
     struct replica_set *set = partition->set;
     const bool waits = partition->state == PARTITION_ONLINE && !set->stopping &&
                        partition_log_needs_reindex(partition->log) &&
-                       !replica_set_cut(set, partition, &(struct replica_cut){.renew = true, .reindex = true});
+                       !replica_set_cut(set, partition, &(struct replica_cut){.reindex = true});
 
     replica_hold_batches(partition, waits);
     if (waits) {
@@ -172,7 +181,8 @@ static struct replica_repair *repair_of(struct partition *partition)
     if (partition->repair.own == NULL) {
         struct replica_repair *repair = memory_alloc(sizeof(*repair));
 
-        *repair = (struct replica_repair){.partition = partition, .damaged_leader_epoch = -1};
+        *repair = (struct replica_repair){
+            .partition = partition, .damaged_leader_epoch = -1, .verdict_epoch = -1, .demanded_epoch = -1};
         env_timer_init(&repair->reindex_timer, repair_reindex, repair);
         list_append(&set->repairs, &repair->link);
         partition->repair.own = repair;
@@ -208,6 +218,41 @@ static bool repair_has_successor(const struct replica_repair *repair)
            (partition->role.has_eligible && repair->damage.to > partition->high_watermark);
 }
 
+/* Whether writes go on without this replica, or no waiting would achieve that. */
+static bool repair_isr_can_spare(const struct partition *partition)
+{
+    const struct partition_role *role = &partition->role;
+    const int32_t others = role->isr_count - (repair_in_isr(partition, partition->host->node_id) ? 1 : 0);
+
+    return others >= partition->topic->config.min_insync_replicas || others >= role->replica_count - 1;
+}
+
+bool replica_repair_is_due(const struct partition *partition)
+{
+    const struct replica_repair *repair = partition->repair.own;
+    const int32_t epoch = partition->role.leader_epoch;
+    struct log_damage damage;
+
+    if (!partition_log_damage(partition->log, &damage)) {
+        return false;
+    }
+    /* Without an intact last batch the log cannot be compared with the leader's. */
+    if (repair == NULL || damage.to >= partition_log_end_offset(partition->log) || repair->demanded_epoch == epoch) {
+        return true;
+    }
+    /* A damaged leader resigns to any replica that joins the ISR, so two damaged ones would take turns for ever. */
+    if (!repair_in_isr(partition, partition->host->node_id) &&
+        (repair->verdict_epoch != epoch || repair->damaged_leader_epoch == epoch)) {
+        return true;
+    }
+    return repair_isr_can_spare(partition) && env_now_ns(partition->set->env) >= repair->leave_ns;
+}
+
+void replica_repair_demand(struct partition *partition)
+{
+    repair_of(partition)->demanded_epoch = partition->role.leader_epoch;
+}
+
 static void repair_note_damage(struct replica_repair *repair, const struct log_damage *damage)
 {
     struct partition *partition = repair->partition;
@@ -230,11 +275,10 @@ static void repair_note_damage(struct replica_repair *repair, const struct log_d
     }
     set->repair_counts.found += repair->damaged || repair->copying ? 0 : 1;
     repair->damage = *damage;
-    if (!repair->damaged) {
-        repair->damaged = true;
-        partition_tell_readers(partition); /* its fetcher turns to the leader */
-    }
-    if (set->options.resign != NULL && repair_in_isr(partition, set->options.node_id) && repair_has_successor(repair)) {
+    repair->damaged = true;
+    partition_tell_readers(partition); /* its fetcher turns to the leader when the repair is due */
+    if (set->options.resign != NULL && repair_in_isr(partition, set->options.node_id) && repair_has_successor(repair) &&
+        (partition->role.leader || replica_repair_is_due(partition))) {
         set->options.resign(set->options.context, partition);
     }
 }
@@ -359,8 +403,11 @@ bool replica_repair_may_discard(struct partition *partition, enum source_verdict
     struct replica_repair *repair = repair_of(partition);
 
     repair->damaged_leader_epoch = verdict == SOURCE_DAMAGED ? partition->role.leader_epoch : -1;
-    /* A role that still shows an earlier loss would be mistaken for the controllers' record of this one. */
-    return verdict == SOURCE_INTACT && !partition->role.lost && !repair_in_isr(partition, partition->host->node_id);
+    repair->verdict_epoch = partition->role.leader_epoch;
+    if (!repair_isr_can_spare(partition)) {
+        repair->leave_ns = env_now_ns(partition->set->env) + (env_random(partition->set->env) % LEAVE_DELAY_MAX_NS);
+    }
+    return verdict == SOURCE_INTACT && replica_repair_is_due(partition);
 }
 
 static enum repair_state repair_state_of(const struct replica_repair *repair)

@@ -1,8 +1,8 @@
 /* What a replica does about damage to its log (docs/decisions/0071-damage.md):
  *
- *   1. It leaves the ISR and the leadership, if another replica can lead.
+ *   1. It gives up the leadership if another replica can lead. It keeps following until the ISR can spare it.
  *   2. As a follower, it asks the leader to verify its own copy of the records from the damaged segment on.
- *   3. It reports lost records to the controllers, so that it is no eligible leader replica either.
+ *   3. It asks the controllers to record a loss, so that it is no eligible leader replica either (discard_rules.h).
  *   4. It truncates its log at the damaged segment, fetches the records again and rejoins the ISR.
  *
  * Without an intact leader the replica stops before step 3, and so discards nothing. */
@@ -15,7 +15,7 @@ struct partition;
 struct replica_set;
 
 enum repair_state {
-    REPAIR_WAITING,   /* the log is damaged; another replica leads or is about to, and is asked to verify its copy */
+    REPAIR_WAITING,   /* the log is damaged; the ISR cannot spare the replica yet, or the leader verifies its copy */
     REPAIR_NO_SOURCE, /* the log is damaged, and no intact replica is available */
     REPAIR_COPYING,   /* the replica fetches its damaged or lost records again, and is not in the ISR yet */
     /* The replica has lost the end of its log, and no other had it. Reported until the node restarts. */
@@ -49,6 +49,10 @@ enum source_verdict { SOURCE_NOT_YET = 0, SOURCE_INTACT = 1, SOURCE_DAMAGED = 2 
 /* On an online leader: begins or continues to verify the records from `from` on for a damaged follower,
  * which repeats the question. SOURCE_INTACT is returned once for each verification. */
 enum source_verdict replica_repair_ask_leader(struct partition *partition, int32_t follower_id, int64_t from);
+/* On an online follower: whether its log is damaged, and its fetches ask for the leader's verdict (step 2). */
+bool replica_repair_is_due(const struct partition *partition);
+/* On a damaged follower that cannot follow its present leader without a repair. */
+void replica_repair_demand(struct partition *partition);
 /* On a damaged follower: whether the verdict of its current leader lets it go on to step 3. */
 bool replica_repair_may_discard(struct partition *partition, enum source_verdict verdict);
 

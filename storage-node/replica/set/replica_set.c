@@ -46,6 +46,7 @@ void replica_set_init(struct replica_set *set, const struct replica_set_options 
     list_init(&set->all);
     list_init(&set->walks);
     list_init(&set->repairs);
+    list_init(&set->recovered_tails);
     env_timer_init(&set->stop_timer, replica_set_give_up, set);
     replica_set_init_writes(set);
     replica_set_init_care(set);
@@ -67,6 +68,7 @@ void replica_set_deinit(struct replica_set *set)
 
     ASSERT(set->stopping);
     ASSERT(!replica_set_works(set));
+    replica_set_review_recovered_tails(set);
     while ((partition = map_next(&set->partitions, &at)) != NULL) {
         if (partition->log != NULL) {
             partition_log_close(partition->log);

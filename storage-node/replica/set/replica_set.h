@@ -12,6 +12,7 @@
 #include "storage-node/log/compaction/compaction.h"
 #include "storage-node/log/producers/producer_state.h"
 #include "storage-node/log/segment/file_cache.h"
+#include "storage-node/replica/discard_rules.h"
 #include "storage-node/replica/partition.h"
 #include "storage-node/replica/set/replica_repair.h"
 #include "storage-node/replica/set/replica_walk.h"
@@ -56,8 +57,11 @@ struct replica_set_options {
     /* A partition was closed while it waited for the directory `path`, which is still there. May be NULL. */
     void (*name_abandoned)(void *context, const char *path);
     /* The log of `partition` lacks records that it had (D13 of the design): the controllers have to know before it is
-     * online, which it is after replica_set_loss_told. NULL: nobody can be told. */
-    void (*records_lost)(void *context, struct partition *partition);
+     * online, which it is after replica_set_loss_told. With `refusable`, the log still has the records and asks to
+     * discard them. NULL: nobody can be told. */
+    void (*records_lost)(void *context, struct partition *partition, bool refusable);
+    /* A log directory has gained a directory of tail_directory.h. May be NULL. */
+    void (*set_aside)(void *context);
     /* The log of `partition` is damaged or not open, so it should leave the ISR in its present leader epoch. Repeated
      * while that holds. Must not change the set. NULL: nobody can be told. */
     void (*resign)(void *context, struct partition *partition);
@@ -130,6 +134,7 @@ struct replica_set {
     struct env_timer unopened_timer;
     struct list repairs; /* replica_repair.c, with its counters */
     struct repair_counts repair_counts;
+    struct list recovered_tails; /* replica_discard.c */
     struct map removals; /* replica_directories.c: by path, directories that workers delete */
     size_t moving;       /* replica_move.c: its jobs */
     size_t reserving;                                          /* replica_reserve.c: its jobs */
@@ -194,7 +199,7 @@ struct partition *replica_set_find(const struct replica_set *set, struct uuid to
  * PARTITION_LOADING until that one has left its directory. */
 struct partition *replica_set_open(struct replica_set *set, const struct replica_options *options);
 /* The controllers' answer to options.records_lost. `noted`: the partition comes online when its role says so too. Else
- * there is nobody who has more: it does now. */
+ * there is nobody who has more, or the controllers refuse the cut: it does now. */
 void replica_set_loss_told(struct replica_set *set, struct partition *partition, bool noted);
 /* For the stop: a partition that waits for that answer goes offline. */
 void replica_set_abandon_gap(struct partition *partition);
@@ -205,20 +210,27 @@ enum status replica_set_hold(struct replica_set *set, uint16_t directory, const 
 void replica_set_look_at_gap(struct partition *partition);
 /* Where the log of a follower is to end, since its leader's is another one from there on; or to begin anew. */
 struct replica_cut {
+    enum discard_reason reason; /* DISCARD_NOTHING alone closes the log and opens it again, a leader's too */
     int64_t offset;
     bool restart;
     int64_t purged_end; /* with `restart`: inherited from the leader of `purged_epoch` (replica_purge.h); 0: none */
     int32_t purged_epoch;
     /* For the log to adopt or recall (earlier_producers.h); size 0: none. Borrowed for the call. */
     struct bytes producers;
-    bool renew; /* nothing is cut: the log is closed and opened anew, a leader's too */
-    bool reindex; /* with `renew`: rebuilding its damaged indexes is enough */
-    bool repair;  /* committed records are discarded, so the controllers must first record a loss */
-    struct log_copy *copy; /* not NULL: nothing is cut, the log goes to where this was made; a leader's too */
+    bool reindex;          /* with DISCARD_NOTHING: rebuilding the log's damaged indexes is enough */
+    struct log_copy *copy; /* with DISCARD_NOTHING: the log moves to where this was made; or NULL */
 };
-/* Has a worker do that to the log of an online partition, which is loading meanwhile. False: something of the log is
- * under way, try again in a moment. */
+/* Has a worker do that to the log of an online partition, which is loading meanwhile. If the controllers refuse, it
+ * comes back unchanged. False: the log is busy or replica_discard_action says to wait; try again later. */
 bool replica_set_cut(struct replica_set *set, struct partition *partition, const struct replica_cut *cut);
+/* replica_discard.c. What replica_set_cut would do to the online partition. */
+enum discard_action replica_discard_action(const struct partition *partition, const struct replica_cut *cut);
+/* Logs that records were set aside in the directory `path`, and has `status` show it. */
+void replica_set_report_aside(struct replica_set *set, const char *path, const char *why);
+/* Takes over `path`, in which the recovery of the partition has set records aside. */
+void replica_set_add_recovered_tail(const struct partition *partition, char *path);
+/* Deletes those of these directories that are redundant, and reports the others. Call when `unregistered` ends. */
+void replica_set_review_recovered_tails(struct replica_set *set);
 /* Takes the partition out: waiters end, the log closes as soon as no sync is in flight. If `remove`, its directory is
  * retired and its files are removed on a worker. */
 void replica_set_close(struct replica_set *set, struct partition *partition, bool remove);

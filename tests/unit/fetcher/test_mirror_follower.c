@@ -16,8 +16,27 @@ static void respond_with(struct buffer *records, int64_t high_watermark)
     buffer_clear(records);
 }
 
+/* Answers for the controllers if the follower asks to discard its log, which must be whole until then. */
+static void answer_request(bool granted)
+{
+    world_sleep(&leader.fixture->world, 15 * NS_PER_MS);
+    if (leader.fixture->records_lost == 0) {
+        assert_true(partition_log_end_offset(follower()->log) > 0);
+        return;
+    }
+    struct partition_role role = follower()->role;
+
+    assert_true(leader.fixture->loss_refusable);
+    role.lost = granted;
+    partition_set_role(follower(), &role);
+    replica_set_loss_told(&leader.fixture->set, follower(), granted);
+    world_run(&leader.fixture->world);
+    while (take()) {
+    }
+}
+
 /* The reversal has left a transaction without its marker. Returns the fetch offset after the leader's next batch. */
-static int64_t offset_after_reversal(int64_t compacted_end, bool active, int64_t high_watermark)
+static int64_t offset_after_reversal(int64_t compacted_end, bool active, bool granted)
 {
     const struct space open = batch_make(&(struct batch_recipe){.records = 2, .producer_id = 7, .transactional = true});
     struct partition_role role = role_under(LEADER_ID, EPOCH);
@@ -35,7 +54,8 @@ static int64_t offset_after_reversal(int64_t compacted_end, bool active, int64_t
     respond_with(&records, CUT_OFFSET); /* a leader that has stopped sends nothing */
     assert_int_equal(partition_log_end_offset(follower()->log), CUT_OFFSET);
     add_batch(&records, CUT_OFFSET, EPOCH, 1);
-    respond_with(&records, high_watermark);
+    respond_with(&records, CUT_OFFSET);
+    answer_request(granted);
     buffer_deinit(&records);
     return named()->fetch_offset;
 }
@@ -43,7 +63,7 @@ static int64_t offset_after_reversal(int64_t compacted_end, bool active, int64_t
 static void a_log_that_has_compacted_the_transaction_is_copied_again(void **state)
 {
     (void)state;
-    assert_int_equal(offset_after_reversal(CUT_OFFSET, true, CUT_OFFSET), 0);
+    assert_int_equal(offset_after_reversal(CUT_OFFSET, true, true), 0);
     assert_int_equal(leader.request->session_id, 0);
     assert_false(partition_lost_compacted_marker(follower()));
 }
@@ -51,19 +71,19 @@ static void a_log_that_has_compacted_the_transaction_is_copied_again(void **stat
 static void a_log_that_is_compacted_up_to_the_transaction_is_kept(void **state)
 {
     (void)state;
-    assert_int_equal(offset_after_reversal(TRANSACTION_OFFSET, true, CUT_OFFSET), CUT_OFFSET + 1);
+    assert_int_equal(offset_after_reversal(TRANSACTION_OFFSET, true, true), CUT_OFFSET + 1);
 }
 
-static void an_in_sync_log_is_kept_after_the_promotion(void **state)
+static void a_log_that_the_controllers_need_is_kept(void **state)
 {
     (void)state;
-    assert_int_equal(offset_after_reversal(CUT_OFFSET, false, CUT_OFFSET), CUT_OFFSET + 1);
+    assert_int_equal(offset_after_reversal(CUT_OFFSET, true, false), CUT_OFFSET);
 }
 
-static void a_lagging_log_is_copied_again_after_the_promotion(void **state)
+static void a_log_is_copied_again_after_the_promotion(void **state)
 {
     (void)state;
-    assert_int_equal(offset_after_reversal(CUT_OFFSET, false, CUT_OFFSET + 1), 0);
+    assert_int_equal(offset_after_reversal(CUT_OFFSET, false, true), 0);
 }
 
 static void take_over(void *context, struct partition *partition)
@@ -116,6 +136,7 @@ static int64_t end_after_promotion(struct history history)
                         .diverging_end = 3,
                         .offers_takeover = true,
                         .restarted = history.restarted});
+    answer_request(!history.in_sync && !history.eligible);
     return partition_log_end_offset(follower()->log);
 }
 
@@ -169,20 +190,20 @@ static void discarded_records_are_truncated_without_a_cut_epoch(void **state)
     assert_int_equal(end_after_promotion((struct history){.restarted = true, .cut = 3, .cut_end = 5}), 3);
 }
 
-static void an_in_sync_log_is_only_truncated(void **state)
+static void an_in_sync_log_awaits_consent(void **state)
 {
     const struct history history = {.in_sync = true, .cut_epoch = EPOCH + 1, .cut = 3, .compacted = 5};
 
     (void)state;
-    assert_int_equal(end_after_promotion(history), 3);
+    assert_int_equal(end_after_promotion(history), 5);
 }
 
-static void an_eligible_log_is_only_truncated(void **state)
+static void an_eligible_log_awaits_consent(void **state)
 {
     const struct history history = {.eligible = true, .cut_epoch = EPOCH + 1, .cut = 3, .compacted = 5};
 
     (void)state;
-    assert_int_equal(end_after_promotion(history), 3);
+    assert_int_equal(end_after_promotion(history), 5);
 }
 
 int main(void)
@@ -204,16 +225,16 @@ int main(void)
                                         teardown_follower),
         cmocka_unit_test_setup_teardown(records_that_a_failover_has_saved_from_the_cut_are_kept, setup_follower,
                                         teardown_follower),
-        cmocka_unit_test_setup_teardown(an_in_sync_log_is_kept_after_the_promotion, setup_follower,
+        cmocka_unit_test_setup_teardown(a_log_that_the_controllers_need_is_kept, setup_follower,
                                         teardown_follower),
-        cmocka_unit_test_setup_teardown(a_lagging_log_is_copied_again_after_the_promotion, setup_follower,
+        cmocka_unit_test_setup_teardown(a_log_is_copied_again_after_the_promotion, setup_follower,
                                         teardown_follower),
         cmocka_unit_test_setup_teardown(discarded_records_are_truncated_for_an_empty_leader, setup_follower,
                                         teardown_follower),
         cmocka_unit_test_setup_teardown(discarded_records_are_truncated_without_a_cut_epoch, setup_follower,
                                         teardown_follower),
-        cmocka_unit_test_setup_teardown(an_in_sync_log_is_only_truncated, setup_follower, teardown_follower),
-        cmocka_unit_test_setup_teardown(an_eligible_log_is_only_truncated, setup_follower, teardown_follower),
+        cmocka_unit_test_setup_teardown(an_in_sync_log_awaits_consent, setup_follower, teardown_follower),
+        cmocka_unit_test_setup_teardown(an_eligible_log_awaits_consent, setup_follower, teardown_follower),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

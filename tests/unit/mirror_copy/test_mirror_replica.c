@@ -186,7 +186,7 @@ static void a_retry_across_the_promotion_is_recognized_unless_its_id_may_be_ours
     assert_int_equal(produce(fixture, partition, make(HIGH_ID, 0, false)), APPEND_DUPLICATE);
     assert_int_equal(produce(fixture, partition, make(LOW_ID, 0, false)), APPEND_OK);
     /* Recovery rebuilds the window from the copied and the new batches alike. */
-    assert_true(replica_set_cut(&fixture->set, partition, &(struct replica_cut){.renew = true}));
+    assert_true(replica_set_cut(&fixture->set, partition, &(struct replica_cut){.reason = DISCARD_NOTHING}));
     world_run(&fixture->world);
     assert_int_equal(produce(fixture, partition, make(LOW_ID, 0, false)), APPEND_DUPLICATE);
     assert_int_equal(produce(fixture, partition, make(LOW_ID, 2, false)), APPEND_OK);
@@ -218,7 +218,8 @@ static void what_a_follower_had_beyond_a_cut_commits_nothing(void **state)
     lead(partition, 2000, (struct mirror_role){.active = true, .cut_epoch = 1500, .cut_offset = 2}, 2);
     hear(partition, 4);
     assert_true(partition_has_doomed_tail(partition));
-    assert_true(replica_set_cut(&fixture->set, partition, &(struct replica_cut){.offset = 2}));
+    assert_true(replica_set_cut(&fixture->set, partition,
+                                &(struct replica_cut){.reason = DISCARD_REVERSED, .offset = 2}));
     world_run(&fixture->world);
     assert_false(partition_has_doomed_tail(partition));
     copy(fixture, partition, make(0, 0, false), 1500);

@@ -1,5 +1,7 @@
 millrace_test(test_followers SOURCES test_followers.c LINK replica)
 millrace_test(test_replica_set SOURCES test_replica_set.c LINK test_replicas)
+millrace_test(test_discard_rules SOURCES test_discard_rules.c LINK replica)
+millrace_test(test_replica_discard SOURCES test_replica_discard.c LINK test_replicas)
 millrace_test(test_replica_gap SOURCES test_replica_gap.c LINK test_replicas)
 millrace_test(test_replica_join SOURCES test_replica_join.c LINK test_replicas)
 millrace_test(test_replica_compaction SOURCES test_replica_compaction.c LINK test_replicas)

@@ -104,7 +104,7 @@ static void a_watch_is_woken_when_a_loss_ends_the_leadership(void **state)
 
     watch(fixture, partition, &waiting, INT64_MAX);
     memory_disk_contents(&fixture->disk, "/data/events-3/00000000000000000000.log")->size = 0;
-    assert_true(replica_set_cut(&fixture->set, partition, &(struct replica_cut){.renew = true}));
+    assert_true(replica_set_cut(&fixture->set, partition, &(struct replica_cut){.reason = DISCARD_NOTHING}));
     world_run(&fixture->world);
     assert_non_null(partition->opening.gap);
     assert_false(waiting.woken);

@@ -56,7 +56,7 @@ static void who_goes_while_a_worker_has_the_log_is_looked_at_later(void **state)
 
     assert_true(partition_heard(partition, &first));
     fixture->world.hold_jobs = true;
-    assert_true(replica_set_cut(&fixture->set, partition, &(struct replica_cut){.renew = true}));
+    assert_true(replica_set_cut(&fixture->set, partition, &(struct replica_cut){.reason = DISCARD_NOTHING}));
     assert_int_equal(partition->state, PARTITION_LOADING);
     partition_follower_gone(partition, 1, first.source);
     world_sleep(&fixture->world, NS_PER_SECOND);

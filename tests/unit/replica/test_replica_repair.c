@@ -85,7 +85,7 @@ static struct partition *report_loss(struct fixture *fixture)
     assert_int_equal(state_of(fixture), REPAIR_NO_SOURCE);
     assert_false(replica_repair_may_discard(partition, SOURCE_NOT_YET));
     assert_true(replica_repair_may_discard(partition, SOURCE_INTACT));
-    assert_true(replica_set_cut(&fixture->set, partition, &(struct replica_cut){.repair = true}));
+    assert_true(replica_set_cut(&fixture->set, partition, &(struct replica_cut){.reason = DISCARD_DAMAGED}));
     assert_int_equal(fixture->records_lost, 1);
     replica_set_loss_told(&fixture->set, partition, true);
     assert_int_equal(state_of(fixture), REPAIR_WAITING);
@@ -102,6 +102,47 @@ static void a_damaged_leader_resigns_only_to_another_replica(void **state)
     set_role(partition, 0, 2, false);
     assert_int_equal(state_of(*state), REPAIR_WAITING);
     assert_true(resignations > 0);
+}
+
+/* Follows node 1. The ISR has the nodes from `first` to `last`. Returns whether the repair is due. */
+static bool is_due_with_isr(struct fixture *fixture, int first, int last)
+{
+    struct partition *partition = partition_of(fixture, 1);
+    struct partition_role role = partition->role;
+
+    role.isr = NODES + first;
+    role.isr_count = (int16_t)(last - first + 1);
+    partition_set_role(partition, &role);
+    resignations = 0;
+    world_sleep(&fixture->world, 5 * NS_PER_SECOND);
+    return replica_repair_is_due(partition);
+}
+
+static void a_damaged_follower_keeps_following_while_the_isr_needs_it(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition = damaged_leader(fixture);
+    struct wait wait;
+
+    append(fixture, partition, &wait, 1, false, NULL);
+    world_run(&fixture->world);
+    partition->topic->config.min_insync_replicas = 2;
+    set_role(partition, 1, 1, false);
+    assert_false(is_due_with_isr(fixture, 0, 1));
+    assert_int_equal(resignations, 0);
+    assert_true(is_due_with_isr(fixture, 0, 2));
+    assert_true(resignations > 0);
+    /* From outside the ISR, it joins only a leader that is not damaged too. */
+    assert_true(is_due_with_isr(fixture, 1, 1));
+    assert_false(replica_repair_may_discard(partition, SOURCE_DAMAGED));
+    assert_true(is_due_with_isr(fixture, 1, 1));
+    assert_false(replica_repair_may_discard(partition, SOURCE_INTACT));
+    assert_false(is_due_with_isr(fixture, 1, 1));
+    /* It can truncate a later segment, but not up to the damage. */
+    assert_false(partition_log_truncation_meets_damage(partition->log, 4));
+    assert_true(partition_log_truncation_meets_damage(partition->log, 2));
+    replica_repair_demand(partition);
+    assert_true(replica_repair_may_discard(partition, SOURCE_INTACT));
 }
 
 static void records_are_discarded_once_the_metadata_shows_the_loss(void **state)
@@ -236,6 +277,7 @@ int main(void)
 {
     static const struct CMUnitTest tests[] = {
         TEST(a_damaged_leader_resigns_only_to_another_replica),
+        TEST(a_damaged_follower_keeps_following_while_the_isr_needs_it),
         TEST(records_are_discarded_once_the_metadata_shows_the_loss),
         TEST(records_stay_if_the_verified_leader_is_replaced_meanwhile),
         TEST(only_committed_records_count_as_lost_after_an_election),

@@ -51,7 +51,7 @@ static void a_new_log_that_restarts_waits_for_its_name(void **state)
     partition_set_role(partition_of(fixture, 1), &(struct partition_role){.leader_id = 2, .leader_epoch = 9,
                                                                           .partition_epoch = 9});
     assert_true(replica_set_cut(&fixture->set, partition_of(fixture, 1),
-                                &(struct replica_cut){.offset = 153, .restart = true}));
+                                &(struct replica_cut){.reason = DISCARD_DELETED, .offset = 153, .restart = true}));
     world_run(&fixture->world);
     assert_int_equal(fixture->names_taken_early, 1);
     assert_int_equal(disk_remove_directory(&fixture->disk.disk, "/data/events-3"), STATUS_OK);

@@ -62,13 +62,13 @@ static void only_an_epoch_below_a_durable_one_is_outdated(void **state)
     assert_false(restart(fixture, first));
 }
 
-static int16_t take_over(struct fixture *fixture, int32_t node, int32_t leader_epoch)
+static int16_t report(struct fixture *fixture, struct uuid kind, int32_t node, int32_t leader_epoch)
 {
-    struct assign_replicas_to_dirs_request_directories_topics_partitions partition = {.leader_epoch = leader_epoch};
+    struct assign_replicas_to_dirs_request_directories_topics_partitions partition = {
+        .leader_epoch = leader_epoch, .refusable = uuid_equal(kind, DIRECTORY_LOST)};
     struct assign_replicas_to_dirs_request_directories_topics topic = {
         .topic_id = topic_image_id(image_topic_at(fixture->image, 0)), .partitions = &partition, .partitions_count = 1};
-    struct assign_replicas_to_dirs_request_directories directory = {
-        .id = DIRECTORY_TAKEOVER, .topics = &topic, .topics_count = 1};
+    struct assign_replicas_to_dirs_request_directories directory = {.id = kind, .topics = &topic, .topics_count = 1};
     const struct assign_replicas_to_dirs_request request = {.broker_id = node,
                                                             .broker_epoch = image_broker(fixture->image, node)->epoch,
                                                             .directories = &directory,
@@ -92,17 +92,40 @@ static void a_takeover_is_a_clean_election_in_the_named_epoch(void **state)
     (void)heartbeat(fixture, outsider, true, false);
     release_eligible(fixture, "a");
     (void)heartbeat(fixture, outsider, false, false);
-    assert_int_equal(take_over(fixture, outsider, 0), ERROR_ELIGIBLE_LEADERS_NOT_AVAILABLE);
-    assert_int_equal(take_over(fixture, member, 1), ERROR_FENCED_LEADER_EPOCH);
-    assert_int_equal(take_over(fixture, member, 0), ERROR_NONE);
+    assert_int_equal(report(fixture, DIRECTORY_TAKEOVER, outsider, 0), ERROR_ELIGIBLE_LEADERS_NOT_AVAILABLE);
+    assert_int_equal(report(fixture, DIRECTORY_TAKEOVER, member, 1), ERROR_FENCED_LEADER_EPOCH);
+    assert_int_equal(report(fixture, DIRECTORY_TAKEOVER, member, 0), ERROR_NONE);
     assert_int_equal(partition_of(fixture, "a", 0).leader, member);
     assert_int_equal(partition_of(fixture, "a", 0).isr_count, 1); /* the former leader has to catch up first */
+}
+
+static void a_needed_copy_is_not_discarded(void **state)
+{
+    struct fixture *fixture = *state;
+
+    fixture_configure(fixture, "min.insync.replicas=2", NULL);
+    start_nodes(fixture, 3);
+    must_create_replicated(fixture, "a", 1, 3);
+    const int32_t leader = partition_of(fixture, "a", 0).leader;
+    const int32_t first = partition_of(fixture, "a", 0).replicas[1];
+    const int32_t second = partition_of(fixture, "a", 0).replicas[2];
+
+    assert_int_equal(report(fixture, DIRECTORY_LOST, leader, 0), ERROR_NOT_ENOUGH_REPLICAS);
+    assert_int_equal(report(fixture, DIRECTORY_LOST, first, 0), ERROR_NONE);
+    assert_int_equal(report(fixture, DIRECTORY_LOST, first, 0), ERROR_NONE); /* a retry */
+    assert_int_equal(report(fixture, DIRECTORY_LOST, second, 0), ERROR_NOT_ENOUGH_REPLICAS);
+    assert_int_equal(report(fixture, DIRECTORY_RESIGNED, second, 0), ERROR_NONE);
+    assert_int_equal(report(fixture, DIRECTORY_LOST, second, 0), ERROR_NOT_ENOUGH_REPLICAS);
+    /* Once the first is down, only the second can bring the ISR back to its minimum. */
+    (void)heartbeat(fixture, first, true, false);
+    assert_int_equal(report(fixture, DIRECTORY_LOST, second, 0), ERROR_NONE);
 }
 
 int run_lost_tail_tests(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(only_an_epoch_below_a_durable_one_is_outdated, fixture_setup, fixture_teardown),
+        cmocka_unit_test_setup_teardown(a_needed_copy_is_not_discarded, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(a_takeover_is_a_clean_election_in_the_named_epoch, fixture_setup,
                                         fixture_teardown),
     };

@@ -298,7 +298,7 @@ static void a_truncation_keeps_the_intact_records_of_a_damaged_segment(void **st
         scrub(world, 1 << 20);
         world->log_start = CASES[i].start;
         assert_int_equal(partition_log_delete_before(world->log, CASES[i].start, RECORDS), STATUS_OK);
-        assert_int_equal(partition_log_is_damaged_below(world->log, CASES[i].offset),
+        assert_int_equal(partition_log_truncation_meets_damage(world->log, CASES[i].offset),
                          damaged >= CASES[i].start && damaged < CASES[i].offset);
         assert_int_equal(partition_log_truncate(world->log, CASES[i].offset), STATUS_OK);
         assert_int_equal(partition_log_damage(world->log, NULL), damaged >= CASES[i].start && damaged < CASES[i].end);

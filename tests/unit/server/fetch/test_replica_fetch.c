@@ -513,7 +513,8 @@ static void what_the_next_leader_has_is_acknowledged(void **state)
     follow(fixture, 0, 6);
     produce(fixture, 0, -1);
     assert_false(produced(fixture, &error));
-    assert_true(replica_set_cut(partition->set, partition, &(struct replica_cut){.offset = 1}));
+    assert_true(replica_set_cut(partition->set, partition,
+                                &(struct replica_cut){.reason = DISCARD_REVERSED, .offset = 1}));
     world_run(&fixture->box.world);
     peer_greet(&next, &fixture->box.world, API_PRODUCE, 13);
     next_leader_stores(fixture, &next);
@@ -534,7 +535,8 @@ static void a_truncated_batch_that_a_follower_was_sent_is_not_relayed(void **sta
     assert_true(answered(fixture));
     follow(fixture, 0, 2);
     assert_false(produced(fixture, &error));
-    assert_true(replica_set_cut(partition->set, partition, &(struct replica_cut){.offset = 0}));
+    assert_true(replica_set_cut(partition->set, partition,
+                                &(struct replica_cut){.reason = DISCARD_REVERSED, .offset = 0}));
     world_run(&fixture->box.world);
     assert_true(produced(fixture, &error));
     assert_int_equal(error, ERROR_NOT_LEADER_OR_FOLLOWER);
@@ -549,7 +551,7 @@ static void a_produce_may_time_out_while_a_worker_has_the_log(void **state)
     produce(fixture, 0, -1);
     assert_false(produced(fixture, &error));
     fixture->box.world.hold_jobs = true;
-    assert_true(replica_set_cut(partition->set, partition, &(struct replica_cut){.renew = true}));
+    assert_true(replica_set_cut(partition->set, partition, &(struct replica_cut){.reason = DISCARD_NOTHING}));
     world_sleep(&fixture->box.world, 6 * NS_PER_SECOND);
     assert_true(produced(fixture, &error));
     assert_int_equal(error, ERROR_REQUEST_TIMED_OUT);

@@ -77,7 +77,7 @@ static void a_refusal_outlives_the_reopening_of_the_log(void **state)
 
     store(fixture, 0);
     refuse_for_lack_of_replicas(fixture, 0);
-    assert_true(replica_set_cut(partition->set, partition, &(struct replica_cut){.renew = true}));
+    assert_true(replica_set_cut(partition->set, partition, &(struct replica_cut){.reason = DISCARD_NOTHING}));
     world_run(&fixture->box.world);
     expect_recovery(fixture, 0, ERROR_NOT_ENOUGH_REPLICAS);
 }

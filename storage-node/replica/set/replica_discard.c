@@ -1,0 +1,91 @@
+/* Applies discard_rules.h to a partition, and reports the records that its log has set aside. */
+#include "common/base/integers.h"
+#include "common/base/memory.h"
+#include "common/trace/trace.h"
+#include "storage-node/replica/set/replica_set.h"
+
+/* What a recovery has set aside while the node's roles were not current yet. */
+struct recovered_tail {
+    struct list link; /* in the set's `recovered_tails` */
+    struct topic_partition partition;
+    char *path;
+};
+
+static bool another_is_electable(const struct partition *partition)
+{
+    const struct partition_role *role = &partition->role;
+
+    for (int16_t i = 0; i < role->replica_count; i++) {
+        if (role->replicas[i] != partition->host->node_id && role_is_electable(role, role->replicas[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* After a crash the high watermark is that of an old checkpoint. A cleanly elected leader has all committed records, so
+ * that matters only for records from before an unclean election. A mirror's epochs are those of its source. */
+static int64_t possibly_committed_end(const struct partition *partition)
+{
+    int64_t end = -1;
+    int32_t epoch;
+
+    if (partition->role.unclean_epoch > 0 && !partition->role.mirror.active) {
+        partition_log_epoch_end(partition->log, partition->role.unclean_epoch - 1, &epoch, &end);
+    }
+    return int64_max(end, partition->high_watermark);
+}
+
+enum discard_action replica_discard_action(const struct partition *partition, const struct replica_cut *cut)
+{
+    const enum replica_standing standing =
+        role_is_electable(&partition->role, partition->host->node_id) ? STANDING_ELECTABLE : STANDING_OUTSIDE;
+
+    ASSERT(partition->state == PARTITION_ONLINE);
+    return discard_decide(&(struct discard_request){
+        .reason = cut->reason,
+        .offset = cut->offset,
+        .standing = partition->role.lost ? STANDING_LOST : standing,
+        .start = partition_log_start_offset(partition->log),
+        .end = partition_log_end_offset(partition->log),
+        .committed_end = possibly_committed_end(partition),
+        .meets_damage = !cut->restart && partition_log_truncation_meets_damage(partition->log, cut->offset)});
+}
+
+void replica_set_report_aside(struct replica_set *set, const char *path, const char *why)
+{
+    trace_warn("records_set_aside", T_TEXT("path", path), T_TEXT("why", why));
+    if (set->options.set_aside != NULL) {
+        set->options.set_aside(set->options.context);
+    }
+}
+
+void replica_set_add_recovered_tail(const struct partition *partition, char *path)
+{
+    struct recovered_tail *tail = memory_alloc(sizeof(*tail));
+
+    tail->partition = (struct topic_partition){partition->topic->id, partition->index};
+    tail->path = path;
+    list_append(&partition->set->recovered_tails, &tail->link);
+    if (!partition->set->unregistered) {
+        replica_set_review_recovered_tails(partition->set);
+    }
+}
+
+/* This runs before any follower can have joined the recovered log, so another electable replica has all that was
+ * committed before the crash. The tail is then redundant, or the remains of an ordinary torn write. */
+void replica_set_review_recovered_tails(struct replica_set *set)
+{
+    while (!list_empty(&set->recovered_tails)) {
+        struct recovered_tail *tail = LIST_ENTRY(list_take_first(&set->recovered_tails), struct recovered_tail, link);
+        const struct partition *partition = replica_set_find(set, tail->partition.topic_id, tail->partition.index);
+
+        if (partition != NULL && !set->stopping && another_is_electable(partition)) {
+            replica_set_remove_directory(set, tail->path);
+        } else {
+            replica_set_report_aside(set, tail->path, "they follow a batch that was torn by the crash, or is damaged");
+        }
+        memory_free(tail->path);
+        memory_free(tail);
+    }
+}
