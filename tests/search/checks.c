@@ -45,7 +45,13 @@ const char *check_records(struct model *model)
             return "the leader serves clients without a committed record";
         }
     }
-    return held ? NULL : "a committed record is on no replica";
+    if (!held) {
+        return "a committed record is on no replica";
+    }
+    if (model->shared.misstep == MISSTEP_SET_ASIDE) {
+        return "a follower sets committed records aside";
+    }
+    return model->shared.misstep == MISSTEP_REPAIR_STOPS_WRITES ? "a repair stops the writes" : NULL;
 }
 
 static bool serves(struct model *model)

@@ -44,6 +44,9 @@ struct replica {
     uint8_t padding[6]; /* to whole words */
 };
 
+/* What a step has done wrong, if the state after it does not show that. */
+enum misstep { MISSTEP_NONE, MISSTEP_SET_ASIDE, MISSTEP_REPAIR_STOPS_WRITES };
+
 struct model {
     struct replica replicas[REPLICAS];
     struct shared {
@@ -55,7 +58,8 @@ struct model {
         uint8_t min_isr;
         uint8_t writes_left;
         uint8_t faults_left; /* lost tails and damaged logs */
-        uint8_t padding[5];
+        uint8_t misstep;     /* enum misstep */
+        uint8_t padding[4];
     } shared;
 };
 

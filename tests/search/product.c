@@ -176,14 +176,19 @@ static void store_tail(struct replica *replica)
 
 /* --- the rules --- */
 
+static struct partition_rules rules_of(const struct model *model, struct change change)
+{
+    return (struct partition_rules){.active = change.candidates,
+                                    .lost = change.lost != 0 ? __builtin_ctz(change.lost) : NOBODY,
+                                    .longest = NOBODY,
+                                    .min_isr = model->shared.min_isr,
+                                    .eligible = true,
+                                    .until_released = !change.proposed};
+}
+
 bool product_change(struct model *model, struct change change)
 {
-    const struct partition_rules rules = {.active = change.candidates,
-                                          .lost = NOBODY,
-                                          .longest = NOBODY,
-                                          .min_isr = model->shared.min_isr,
-                                          .eligible = true,
-                                          .until_released = !change.proposed};
+    const struct partition_rules rules = rules_of(model, change);
     static struct partition_next next;
 
     load_metadata(model);
@@ -199,6 +204,24 @@ bool product_change(struct model *model, struct change change)
         }
     }
     return next.new_leader;
+}
+
+bool product_needs_copy(const struct model *model, int id)
+{
+    const struct partition_rules rules = rules_of(model, (struct change){.candidates = model_running(model)});
+
+    load_metadata(model);
+    return partition_needs_copy(&view.row, &rules, id);
+}
+
+enum discard_action product_discard(const struct replica *replica, enum discard_reason reason, int offset)
+{
+    return discard_decide(
+        &(struct discard_request){.reason = reason,
+                                  .offset = offset,
+                                  .standing = replica->membership == OUTSIDE ? STANDING_OUTSIDE : STANDING_ELECTABLE,
+                                  .end = replica->log.end,
+                                  .committed_end = replica->high_watermark});
 }
 
 unsigned product_propose(struct model *model, bool idle)

@@ -3,11 +3,13 @@
 #ifndef SEARCH_PRODUCT_H
 #define SEARCH_PRODUCT_H
 
+#include "storage-node/replica/discard_rules.h"
 #include "tests/search/model.h"
 
 struct change {
     unsigned isr;        /* as the cause of the change wants it */
     unsigned candidates; /* that may lead */
+    unsigned lost;       /* at most one replica, which gives up its records */
     bool proposed;       /* by the leader */
 };
 
@@ -21,6 +23,11 @@ struct divergence {
 
 /* partition_change.c. Returns whether a new leader epoch begins. */
 bool product_change(struct model *model, struct change change);
+/* Whether the controllers refuse to let the replica discard its records. */
+bool product_needs_copy(const struct model *model, int id);
+
+/* discard_rules.c. What the replica does in order to truncate its log to `offset`. */
+enum discard_action product_discard(const struct replica *replica, enum discard_reason reason, int offset);
 
 /* followers.c. The ISR that the leader proposes, or 0. `idle`: the present one has lasted for a long time. */
 unsigned product_propose(struct model *model, bool idle);

@@ -138,6 +138,50 @@ static bool expire(struct model *model, int id)
 
 /* --- a follower --- */
 
+/* As replica_set_cut and the controllers' answer. False: the log stays as it is. */
+static bool discard(struct model *model, int id, enum discard_reason reason, int offset)
+{
+    struct replica *replica = &model->replicas[id];
+    const enum discard_action action = product_discard(replica, reason, offset);
+
+    if (action == DISCARD_WAIT || action == DISCARD_REPAIR_FIRST ||
+        (action == DISCARD_ASK && product_needs_copy(model, id))) {
+        return false;
+    }
+    if (action == DISCARD_ASK || action == DISCARD_REPORT_LOSS) {
+        change_partition(model, (struct change){.isr = model_members(model, IN_SYNC),
+                                                .candidates = model_running(model),
+                                                .lost = 1U << id});
+        replica->left_behind = true;
+    } else if (action == DISCARD_SET_ASIDE) {
+        model->shared.misstep = MISSTEP_SET_ASIDE;
+    }
+    truncate_log(replica, offset);
+    return true;
+}
+
+/* Its first record is damaged, so it wants to fetch the whole log again. A waiting leader is no source for that. */
+static bool repair(struct model *model, int id)
+{
+    struct replica *replica = &model->replicas[id];
+
+    if (model->shared.faults_left == 0 || replica->log.end == 0 || model->shared.tail_wait != TAIL_WAIT_NONE) {
+        return false;
+    }
+    const bool writable = product_accepts_writes(model);
+
+    if (!discard(model, id, DISCARD_DAMAGED, 0)) {
+        return false;
+    }
+    model->shared.faults_left--;
+    replica->following = (struct following){0};
+    replica->fetch = (struct last_fetch){0};
+    if (writable && !product_accepts_writes(model)) {
+        model->shared.misstep = MISSTEP_REPAIR_STOPS_WRITES;
+    }
+    return true;
+}
+
 /* The end of the records whose epoch is at most `*epoch`, which becomes that of the last of them. */
 static int epoch_end(const struct partition_log *log, int *epoch)
 {
@@ -197,7 +241,7 @@ static bool fetch(struct model *model, int id)
     }
     if (divergence.cut < log->end) {
         if (!product_keeps_tail(model, id, divergence)) {
-            truncate_log(replica, divergence.cut);
+            (void)discard(model, id, DISCARD_DIVERGED, divergence.cut);
         }
         return true;
     }
@@ -277,6 +321,7 @@ static const struct {
     [STEP_APPEND] = {LEADER, append, "appends a record"},
     [STEP_FETCH] = {FOLLOWER, fetch, "fetches"},
     [STEP_FETCH_UNANSWERED] = {FOLLOWER, send_fetch, "fetches, but gets no response"},
+    [STEP_REPAIR] = {FOLLOWER, repair, "discards its damaged log"},
     [STEP_PROPOSE] = {LEADER, propose, "proposes an ISR"},
     [STEP_PROPOSE_IDLE] = {LEADER, propose_idle, "proposes an ISR after idling"},
     [STEP_TAKE_OVER] = {FOLLOWER, take_over, "takes over"},
