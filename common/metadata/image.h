@@ -24,6 +24,8 @@
 #define DIRECTORY_RESIGNED ((struct uuid){{[15] = 99}})
 /* Likewise: the replica has records that the leader may have lost, and leads if it is in the ISR or the ELR. */
 #define DIRECTORY_TAKEOVER ((struct uuid){{[15] = 98}})
+/* Likewise: the leader has stopped waiting for replicas that may have more records, so its epoch counts as unclean. */
+#define DIRECTORY_UNCLEAN ((struct uuid){{[15] = 96}})
 
 struct image;
 

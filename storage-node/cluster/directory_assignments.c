@@ -56,7 +56,8 @@ static bool assignment_is(const void *value, const void *key)
 
 static bool is_election(struct uuid directory)
 {
-    return uuid_equal(directory, DIRECTORY_RESIGNED) || uuid_equal(directory, DIRECTORY_TAKEOVER);
+    return uuid_equal(directory, DIRECTORY_RESIGNED) || uuid_equal(directory, DIRECTORY_TAKEOVER) ||
+           uuid_equal(directory, DIRECTORY_UNCLEAN);
 }
 
 static struct uuid directory_on_wire(const struct assignment *report)

@@ -130,6 +130,7 @@ void node_publish_end(struct node *node);
 void shard_isr_proposed(void *context, struct partition *partition, const struct isr_member *isr, size_t count);
 
 /* A replica has lost records, as in struct replica_set_options. */
+void shard_wait_expired(void *context, struct partition *partition);
 void shard_records_lost(void *context, struct partition *partition, bool refusable);
 void node_note_outdated(void *context, struct uuid directory_id); /* for the controller link; `context` is the node */
 void node_abandon_incarnation(void *context); /* likewise; it ends the process */
@@ -151,6 +152,9 @@ void node_tell_losses(struct node *node);
 
 /* Whether the connection comes from where another node of the cluster is reached: it may be a follower's. */
 bool node_expects(const struct node *node, const struct net_accepted *accepted);
+
+/* directory_failure.c: the callback `directory_failed` of a shard's replica set. */
+void shard_directory_failed(void *context, uint16_t directory, enum status status);
 
 /* stray_partitions.c: when the node has caught up with the metadata. */
 void node_remove_strays(struct node *node);

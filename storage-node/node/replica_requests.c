@@ -261,7 +261,7 @@ void shard_replica_moved(void *context, struct partition *partition, uint16_t so
 struct resignation {
     struct env_message message;
     struct node *node;
-    struct uuid kind; /* DIRECTORY_RESIGNED, or DIRECTORY_TAKEOVER to make the leader resign */
+    struct uuid kind; /* DIRECTORY_RESIGNED, DIRECTORY_TAKEOVER or DIRECTORY_UNCLEAN */
     struct uuid topic_id;
     int32_t partition;
     int32_t leader_epoch;
@@ -301,6 +301,11 @@ void shard_replica_resigns(void *context, struct partition *partition)
 void shard_replica_takes_over(void *context, struct partition *partition)
 {
     shard_request_election(context, partition, DIRECTORY_TAKEOVER);
+}
+
+void shard_wait_expired(void *context, struct partition *partition)
+{
+    shard_request_election(context, partition, DIRECTORY_UNCLEAN);
 }
 
 /* --- log end offsets of leaderless partitions --- */

@@ -104,9 +104,10 @@ struct load_queue {
 /* What the partitions of a shard share, and how they request work from set/, which lies above them and fills this. */
 struct partition_host {
     struct env *env;
-    int32_t node_id; /* this and the next three are as in struct replica_set_options */
+    int32_t node_id; /* this and the next four are as in struct replica_set_options */
     uint64_t replica_lag_ns;
     void (*isr_proposed)(void *context, struct partition *partition, const struct isr_member *isr, size_t count);
+    void (*wait_expired)(void *context, struct partition *partition);
     void *context;
     const bool *stopping;
     void (*mark_dirty)(struct partition *partition, bool bulk); /* set/replica_set.h describes these six */

@@ -30,11 +30,8 @@ void partition_tail_recovered(struct partition *partition)
 void partition_tail_note_role(struct partition *partition)
 {
     const struct partition_role *role = &partition->role;
-    bool electable = tail_is_in_isr(partition);
+    const bool electable = role_is_electable(role, partition->host->node_id);
 
-    for (int16_t i = 0; i < role->replica_count; i++) {
-        electable = electable || (role->replicas[i] == partition->host->node_id && (role->eligible >> i & 1U) != 0);
-    }
     /* Any other replica leads only after it has caught up, or by an election that accepts a loss. The only replica has
      * nobody to wait for, and a mirror copies a lost tail from its source again. */
     if (partition_tail_is_in_doubt(partition) && (!electable || role->mirror.active)) {
@@ -124,6 +121,9 @@ static void tail_await_followers(struct partition *partition)
     followers->tail_wait = tail_wait_for(partition, waited_ns);
     if (followers->tail_wait == TAIL_WAIT_NONE) {
         partition->tail.state = TAIL_TRUSTED;
+        if (partition->host->wait_expired != NULL && tail_wait_for(partition, 0) != TAIL_WAIT_NONE) {
+            partition->host->wait_expired(partition->host->context, partition);
+        }
     } else if (waited_ns >= FIRST_FETCH_NS && partition->tail.state != TAIL_AWAITED) {
         /* After a power failure every leader waits for a moment, which is not worth a line for each. */
         partition->tail.state = TAIL_AWAITED;

@@ -18,7 +18,7 @@ static const struct {
     const char *name;
     const char *outlook;
 } REPAIR_TEXTS[REPAIR_STATE_COUNT] = {
-    [REPAIR_WAITING] = {"replica_damaged", "waiting for repair from another replica"},
+    [REPAIR_WAITING] = {"replica_damaged", "waiting for repair from another replica, once enough others are in sync"},
     [REPAIR_NO_SOURCE] = {"no_intact_replica", "with no intact replica available"},
     [REPAIR_COPYING] = {"replica_repairing", "being copied again from the leader"},
     [REPAIR_LOST] = {"records_lost", "and no other replica has them (reported until the node restarts)"},

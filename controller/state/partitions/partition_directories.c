@@ -2,6 +2,7 @@
 #include "controller/state/partitions/partition_table.h"
 
 #include "common/base/ids.h"
+#include "common/metadata/log_starts.h"
 #include "common/metadata/removals.h"
 #include "common/metadata/restore.h"
 #include "common/tier/tier.h"
@@ -193,6 +194,25 @@ static enum kafka_error take_over_one(const struct decision *decision, int32_t b
     return ERROR_NONE;
 }
 
+/* The report counts even if the leader has changed since, because its successor has the same log. */
+static enum kafka_error mark_unclean(const struct decision *decision, const struct topic_image *topic, int32_t index,
+                                     int32_t leader_epoch)
+{
+    const struct topic_partition key = {topic_image_id(topic), index};
+    struct partition_image partition;
+
+    if (!topic_image_partition(topic, index, &partition)) {
+        return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+    }
+    if (leader_epoch > partition.leader_epoch) {
+        return ERROR_UNKNOWN_LEADER_EPOCH;
+    }
+    if (leader_epoch > image_unclean_epoch(decision->image, key)) {
+        record_list_add_unclean_epoch(decision->records, decision->arena, key, leader_epoch);
+    }
+    return ERROR_NONE;
+}
+
 /* Finds partitions that the request lists more than once: a replica can be in only one directory. */
 static const enum repeat *find_repeats(const struct decision *decision,
                                        const struct assign_replicas_to_dirs_request *request)
@@ -231,6 +251,7 @@ static const enum repeat *assign_topic(const struct decision *decision, const st
     const struct topic_image *topic = image_topic_by_id(decision->image, wanted->topic_id);
     const bool resigns = uuid_equal(directory, DIRECTORY_RESIGNED);
     const bool takes_over = uuid_equal(directory, DIRECTORY_TAKEOVER);
+    const bool unclean = uuid_equal(directory, DIRECTORY_UNCLEAN);
 
     assign_replicas_to_dirs_response_directories_topics_init(row);
     row->topic_id = wanted->topic_id;
@@ -245,7 +266,7 @@ static const enum repeat *assign_topic(const struct decision *decision, const st
         if (*repeats++ != REPEAT_NONE) {
             error = ERROR_INVALID_REQUEST;
         } else if (!has_directory(broker, directory) && !uuid_equal(directory, DIRECTORY_LOST) && !resigns &&
-                   !takes_over) {
+                   !takes_over && !unclean) {
             error = ERROR_LOG_DIR_NOT_FOUND;
         } else if (topic == NULL) {
             error = ERROR_UNKNOWN_TOPIC_ID;
@@ -253,6 +274,8 @@ static const enum repeat *assign_topic(const struct decision *decision, const st
             /* The loss was that of a replica which a reassignment has removed since. The node's new replica may be the
              * only one in sync. */
             error = ERROR_FENCED_LEADER_EPOCH;
+        } else if (unclean) {
+            error = mark_unclean(decision, topic, index, epoch);
         } else if (takes_over) {
             error = take_over_one(decision, broker->id, topic, index, epoch);
         } else if (resigns) {

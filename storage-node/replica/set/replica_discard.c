@@ -62,13 +62,14 @@ void replica_set_report_aside(struct replica_set *set, const char *path, const c
 
 void replica_set_add_recovered_tail(const struct partition *partition, char *path)
 {
+    struct replica_set *set = partition->set;
     struct recovered_tail *tail = memory_alloc(sizeof(*tail));
 
     tail->partition = (struct topic_partition){partition->topic->id, partition->index};
     tail->path = path;
-    list_append(&partition->set->recovered_tails, &tail->link);
-    if (!partition->set->unregistered) {
-        replica_set_review_recovered_tails(partition->set);
+    list_append(&set->recovered_tails, &tail->link);
+    if (!set->unregistered) {
+        replica_set_review_recovered_tails(set);
     }
 }
 

@@ -69,6 +69,8 @@ struct replica_set_options {
     bool (*remote_producers)(void *context, const struct partition *partition, struct buffer *out);
     /* Asks the controllers to elect this follower (fetcher/takeover.h). The request may be dropped. May be NULL. */
     void (*take_over)(void *context, struct partition *partition);
+    /* This leader serves although no complete replica has confirmed its log after a power failure. May be NULL. */
+    void (*wait_expired)(void *context, struct partition *partition);
     /* The partition lies in another log directory now. Unless `retired`, its old copy may still be in log directory
      * `source`. May be NULL. */
     void (*moved)(void *context, struct partition *partition, uint16_t source, bool retired);

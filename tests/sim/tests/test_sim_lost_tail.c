@@ -1,6 +1,7 @@
 /* The replicas of a partition return after an outage: the last leader without the tail of its log, or not all. */
 #include "common/batch/record_batch.h"
 #include "common/rpc/offline_partitions.h"
+#include "storage-node/log/directory/tail_directory.h"
 #include "storage-node/log/recovery/wal_replay.h"
 #include "storage-node/replica/set/replica_repair.h"
 #include "storage-node/server/admin/waiting_leaders.h"
@@ -631,6 +632,33 @@ static void a_follower_does_not_wait_to_replace_committed_records(void **state)
     expect_whole(rig);
 }
 
+static void count_tail(void *count, const char *name, enum disk_kind kind)
+{
+    *(int *)count += kind == DISK_DIRECTORY && strstr(name, TAIL_DIRECTORY_ENDING) != NULL;
+}
+
+/* After the power failure, the late replicas do not know that their records are committed. */
+static void records_that_arrive_after_the_wait_are_set_aside(void **state)
+{
+    struct rig *rig = return_with_same_epoch(POWER_CUT, MINIMUMS[0]);
+
+    (void)state;
+    outwait(rig);
+    rig->end -= BATCHES;
+    produce(rig, -1);
+    restart_leader(rig, KILL);
+    produce(rig, -1);
+    for (enum role role = ELIGIBLE; role <= OUTSIDER; role++) {
+        int count = 0;
+
+        start(rig, role);
+        assert_int_equal(disk_list(sim_disk(rig->nodes[role]), "/data/a", count_tail, &count), STATUS_OK);
+        assert_int_equal(disk_list(sim_disk(rig->nodes[role]), "/data/b", count_tail, &count), STATUS_OK);
+        assert_int_equal(count, 1);
+    }
+    expect_whole(rig);
+}
+
 static void note_wal(void *found, const char *name, enum disk_kind kind)
 {
     uint64_t id;
@@ -832,6 +860,7 @@ int main(void)
         cmocka_unit_test(the_longest_log_leads_if_the_last_eligible_one_has_lost_records),
         cmocka_unit_test(a_follower_that_cannot_take_over_waits_for_an_eligible_one),
         cmocka_unit_test(that_wait_ends),
+        cmocka_unit_test(records_that_arrive_after_the_wait_are_set_aside),
         cmocka_unit_test(records_that_the_leader_has_committed_since_are_kept),
         cmocka_unit_test(a_follower_does_not_wait_to_replace_committed_records),
         cmocka_unit_test(a_node_without_its_write_ahead_log_does_not_lead),

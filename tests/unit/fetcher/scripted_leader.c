@@ -35,6 +35,22 @@ void follow_under(int32_t leader_id, int32_t epoch)
     world_run(&leader.fixture->world);
 }
 
+bool answer_loss(bool granted)
+{
+    world_sleep(&leader.fixture->world, 15 * NS_PER_MS);
+    if (follower()->opening.gap == NULL) {
+        return false;
+    }
+    struct partition_role role = follower()->role;
+
+    assert_true(granted || leader.fixture->loss_refusable);
+    role.lost = granted;
+    partition_set_role(follower(), &role);
+    replica_set_loss_told(&leader.fixture->set, follower(), granted);
+    world_run(&leader.fixture->world);
+    return true;
+}
+
 void answer(int16_t key, const void *body)
 {
     struct buffer frames;

@@ -66,6 +66,8 @@ void tell(const struct told *told);
 void add_batch(struct buffer *out, int64_t base_offset, int32_t epoch, int32_t records);
 /* Two batches up to offset 5, kept and committed up to 3. */
 void tell_five(void);
+/* Answers for the controllers if the follower announces that it will discard its log. Returns whether it has. */
+bool answer_loss(bool granted);
 /* Every node listens. */
 void on_connect(struct world *world, struct fake_stream *stream);
 int setup_follower(void **state);

@@ -16,25 +16,6 @@ static void respond_with(struct buffer *records, int64_t high_watermark)
     buffer_clear(records);
 }
 
-/* Answers for the controllers if the follower asks to discard its log, which must be whole until then. */
-static void answer_request(bool granted)
-{
-    world_sleep(&leader.fixture->world, 15 * NS_PER_MS);
-    if (leader.fixture->records_lost == 0) {
-        assert_true(partition_log_end_offset(follower()->log) > 0);
-        return;
-    }
-    struct partition_role role = follower()->role;
-
-    assert_true(leader.fixture->loss_refusable);
-    role.lost = granted;
-    partition_set_role(follower(), &role);
-    replica_set_loss_told(&leader.fixture->set, follower(), granted);
-    world_run(&leader.fixture->world);
-    while (take()) {
-    }
-}
-
 /* The reversal has left a transaction without its marker. Returns the fetch offset after the leader's next batch. */
 static int64_t offset_after_reversal(int64_t compacted_end, bool active, bool granted)
 {
@@ -55,7 +36,9 @@ static int64_t offset_after_reversal(int64_t compacted_end, bool active, bool gr
     assert_int_equal(partition_log_end_offset(follower()->log), CUT_OFFSET);
     add_batch(&records, CUT_OFFSET, EPOCH, 1);
     respond_with(&records, CUT_OFFSET);
-    answer_request(granted);
+    assert_int_equal(answer_loss(granted), compacted_end > TRANSACTION_OFFSET);
+    while (take()) {
+    }
     buffer_deinit(&records);
     return named()->fetch_offset;
 }
@@ -136,7 +119,7 @@ static int64_t end_after_promotion(struct history history)
                         .diverging_end = 3,
                         .offers_takeover = true,
                         .restarted = history.restarted});
-    answer_request(!history.in_sync && !history.eligible);
+    assert_int_equal(answer_loss(!history.in_sync && !history.eligible), history.compacted > 0);
     return partition_log_end_offset(follower()->log);
 }
 

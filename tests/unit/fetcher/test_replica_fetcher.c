@@ -328,6 +328,7 @@ static void who_may_lack_the_first_records_is_not_in_sync_before_he_knows(void *
         }
         assert_int_equal(named()->fetch_offset, 0);
         tell(&(struct told){.high_watermark = end, .log_start = start, .records = buffer_bytes(&records)});
+        assert_false(answer_loss(true)); /* the replica set's node is outside the ISR */
         while (take()) {
         }
         assert_int_equal(named()->fetch_offset, start == 102 ? 104 : start);
@@ -366,8 +367,10 @@ static void a_probe_below_the_leaders_start_discards_no_records(void **state)
 
 static void a_probe_that_finds_the_head_missing_restarts_the_log(void **state)
 {
+    follower()->host->node_id = OWN_ID; /* which is in the ISR */
     recover_with_a_doubtful_head(*state);
     tell(&(struct told){.error = ERROR_OFFSET_OUT_OF_RANGE, .log_start = 90});
+    assert_true(answer_loss(true));
     assert_int_equal(last_fetch_offset(), 90);
 }
 

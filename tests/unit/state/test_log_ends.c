@@ -168,7 +168,7 @@ static void an_unclean_election_waits_for_the_replicas_and_takes_the_longest(voi
     log_ends_note(&ends, image_topic_id(fixture), 0, partition.leader_epoch, &(struct log_end){1, 0, 10, 0});
     assert_int_equal(elect_again(fixture, &ends, 2), 0);
     log_ends_note(&ends, image_topic_id(fixture), 0, partition.leader_epoch, &(struct log_end){2, 0, 11, 0});
-    assert_int_equal(elect_again(fixture, &ends, 3), 1);
+    assert_int_equal(elect_again(fixture, &ends, 3), 2); /* the election, and its unclean epoch */
     partition = partition_of(fixture, "a", 0);
     assert_int_equal(partition.leader, 2);
     assert_int_equal(partition.isr_count, 1);
@@ -184,7 +184,7 @@ static void without_an_answer_the_first_replica_leads_after_a_while(void **state
     leave_without_leader(fixture);
     log_ends_init(&ends);
     assert_int_equal(elect_again(fixture, &ends, 1), 0);
-    assert_int_equal(elect_again(fixture, &ends, 1 + LOG_ENDS_WAIT_NS), 1);
+    assert_int_equal(elect_again(fixture, &ends, 1 + LOG_ENDS_WAIT_NS), 2);
     assert_true(partition_of(fixture, "a", 0).leader >= 0);
     log_ends_deinit(&ends);
 }
