@@ -928,8 +928,9 @@ const struct command command_table[] = {
      "Each log directory is read at log.scrub.max.bytes.per.second. The command needs Alter on the cluster.\n"
      "The exit code is 1 if a node does not take part or, with --wait, if damage remains.",
      log_scrub_options, NULL, log_scrub_command},
-    {"log salvage", "PARTITION-DIRECTORY", 1, 1, "Give up the damaged records of a partition's only copy",
-     "Stop the node first. The command lists the offsets that will be lost, and keeps the original files.",
+    {"log salvage", "LOG-DIRECTORY...", 1, ARGUMENTS_ANY, "Give up the damaged records that no replica has",
+     "Name directories of log.dirs, or single partitions in them. Stop the node first. The command lists the\n"
+     "offsets that will be lost, asks once, and keeps the original files.",
      log_salvage_options, NULL, log_salvage_command},
     {"top", "[TOPIC]", 0, 1, "Show the busiest partitions with their heaviest keys and clients",
      "Rates are averages over the last 4 to 9 seconds. Shares are estimated from a sample of the produced\n"

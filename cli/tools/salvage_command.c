@@ -1,6 +1,8 @@
 /* millrace log salvage: see storage-node/log/offline/log_salvage.h. */
 #include "cli/client/confirm.h"
 #include "cli/tools/tools_commands.h"
+#include "common/base/list.h"
+#include "common/base/memory.h"
 #include "common/runtime/runtime.h"
 #include "storage-node/log/directory/log_directory.h"
 #include "storage-node/log/offline/log_salvage.h"
@@ -81,107 +83,248 @@ static void describe_json(struct json_writer *json, const struct log_salvage *sa
     json_end_array(json);
 }
 
-/* Not confirm, whose question names a cluster. */
-static bool is_confirmed(const struct cli *cli, const char *directory)
+struct salvage_target {
+    struct list link;
+    struct log_inspection log;
+    struct log_salvage salvage;
+};
+
+struct salvage_lock {
+    struct list link;
+    struct file *file;
+    char directory[DISK_PATH_MAX];
+};
+
+struct salvage_run {
+    struct cli *cli;
+    struct disk *disk;
+    struct list locks;
+    struct list targets;
+    const char *listed; /* the log directory whose partitions are being planned */
+    size_t damaged;     /* how many targets need changes */
+    bool several;       /* the arguments are not one partition, so only damaged ones become targets */
+    bool failed;        /* a partition is left as it was */
+};
+
+static void target_free(struct salvage_target *target)
 {
+    if (target->salvage.log != NULL) {
+        log_salvage_deinit(&target->salvage);
+    }
+    log_inspection_deinit(&target->log);
+    memory_free(target);
+}
+
+/* False after an error message. */
+static bool target_plan(const struct salvage_run *run, struct salvage_target *target, const char *directory)
+{
+    enum status status = log_inspection_init(&target->log, run->disk, directory);
+
+    if (status == STATUS_OK && !target->log.settled) {
+        cli_error("%s needs recovery by its node first, as after a crash", directory);
+        cli_hint("start the node, stop it cleanly, and run the command again");
+        return false;
+    }
+    status = status == STATUS_OK ? log_salvage_plan(&target->salvage, &target->log) : status;
+    if (status != STATUS_OK) {
+        cli_error("cannot read %s: %s", directory, status_text(status));
+        return false;
+    }
+    if (run->several && target->salvage.needed) {
+        cli_note("%s:", directory);
+    }
+    announce(&target->salvage);
+    if (target->salvage.needed && target->log.replicated && !arguments_has(&run->cli->arguments, "force")) {
+        cli_error("nothing was changed: the partition has other replicas, and a salvaged one is never repaired");
+        cli_hint("start all nodes, then: millrace log scrub --wait; add --force only if no replica has these records");
+        return false;
+    }
+    return true;
+}
+
+static void salvage_add_partition(struct salvage_run *run, const char *directory)
+{
+    LIST_EACH(link, &run->targets)
+    {
+        if (strcmp(LIST_ENTRY(link, struct salvage_target, link)->log.files.directory, directory) == 0) {
+            return;
+        }
+    }
+    struct salvage_target *target = memory_alloc_zero(1, sizeof(*target));
+    const bool planned = target_plan(run, target, directory);
+
+    run->failed |= !planned;
+    if (planned && (target->salvage.needed || !run->several)) {
+        run->damaged += target->salvage.needed;
+        list_append(&run->targets, &target->link);
+    } else {
+        target_free(target);
+    }
+}
+
+static void salvage_add_entry(void *context, const struct log_directory_entry *entry)
+{
+    struct salvage_run *run = context;
+    char path[DISK_PATH_MAX];
+
+    if (entry->item == LOG_DIRECTORY_PARTITION && path_join(run->listed, entry->name, path) == STATUS_OK) {
+        salvage_add_partition(run, path);
+    }
+}
+
+static bool salvage_lock_once(struct salvage_run *run, const char *directory)
+{
+    LIST_EACH(link, &run->locks)
+    {
+        if (strcmp(LIST_ENTRY(link, struct salvage_lock, link)->directory, directory) == 0) {
+            return true;
+        }
+    }
+    struct salvage_lock *lock = memory_alloc_zero(1, sizeof(*lock));
+    const enum status status = log_directory_lock(run->disk, directory, &lock->file);
+
+    list_append(&run->locks, &lock->link);
+    if (status != STATUS_OK) {
+        cli_error("cannot lock %s: %s", directory, status_text(status));
+        cli_hint("stop the node that uses this log directory");
+        return false;
+    }
+    memcpy(lock->directory, directory, strlen(directory) + 1);
+    return true;
+}
+
+/* Plans the salvage of a partition, or of all in a log directory. False: the argument cannot be used. */
+static bool salvage_add_argument(struct salvage_run *run, const char *given)
+{
+    char directory[PATH_MAX];
+    struct log_directory_meta meta;
+    struct log_inspection log; /* only to find the lock: a node may change the files until that is held */
+    struct stat found;
+    bool usable = false;
+
+    if (realpath(given, directory) == NULL || stat(directory, &found) != 0) {
+        cli_error("cannot read %s: %s", given, status_text(status_from_errno(errno)));
+        return false;
+    }
+    if (log_inspection_init(&log, run->disk, directory) != STATUS_OK ||
+        (!log.is_partition && log_directory_meta_read(run->disk, directory, &meta) != STATUS_OK)) {
+        cli_error("%s is not a readable partition directory or log directory", given);
+        cli_hint("specify a directory of log.dirs, or a TOPIC-N in it");
+    } else if (found.st_uid != geteuid()) {
+        cli_error("%s belongs to another user, who could not write the new files", given);
+        cli_hint("run the command as the node's user");
+    } else {
+        usable = salvage_lock_once(run, log.is_partition ? log.log_directory : directory);
+    }
+    if (usable && log.is_partition) {
+        salvage_add_partition(run, directory);
+    } else if (usable) {
+        run->several = true;
+        run->listed = directory;
+        usable = log_directory_list(run->disk, directory, salvage_add_entry, run) == STATUS_OK;
+        run->listed = NULL;
+        if (!usable) {
+            cli_error("cannot list %s", given);
+        }
+    }
+    log_inspection_deinit(&log);
+    return usable;
+}
+
+/* Not confirm, whose question names a cluster. */
+static bool is_confirmed(const struct salvage_run *run)
+{
+    const struct cli *cli = run->cli;
+
     if (!arguments_has(&cli->arguments, "yes") && !confirm_will_ask(cli)) {
         cli_error("nothing was changed: cannot ask for confirmation without a terminal");
         cli_hint("add --yes, unless another replica may still have these records");
         return false;
     }
-    return confirm_if_asked(cli, "give up the damaged records of %s, even if another replica has them", directory);
+    const struct salvage_target *first = LIST_ENTRY(run->targets.next, struct salvage_target, link);
+
+    return confirm_if_asked(cli, "give up the damaged records of %s, even if another replica has them",
+                            run->damaged > 1 ? "these partitions" : first->log.files.directory);
 }
 
-static int carry_out(struct cli *cli, struct log_salvage *salvage)
+/* Fills the output, which is printed once the plans have been carried out. */
+static void salvage_describe(const struct salvage_run *run)
 {
-    const char *directory = salvage->log->files.directory;
+    struct json_writer *json = run->cli->json ? cli_json_begin(run->cli) : NULL;
 
-    announce(salvage);
-    if (salvage->needed && salvage->log->replicated && !arguments_has(&cli->arguments, "force")) {
-        cli_error("nothing was changed: the partition has other replicas, and a salvaged one is never repaired");
-        cli_hint("start all nodes, then: millrace log scrub --wait; add --force only if no replica has these records");
-        return EXIT_FAILED;
+    if (json != NULL && run->several) {
+        json_name(json, "partitions");
+        json_begin_array(json);
     }
-    if (salvage->needed && !is_confirmed(cli, directory)) {
-        return EXIT_FAILED;
-    }
-    if (cli->json) {
-        describe_json(cli_json_begin(cli), salvage);
-    } else {
-        buffer_append_format(&cli->text, "%s: %s\n", directory,
-                             salvage->needed ? "salvaged; replaced segments are kept as *.log" SALVAGE_ORIGINAL "N"
-                                             : "no damage found; nothing was changed");
-    }
-    const enum status status = salvage->needed ? log_salvage_apply(salvage) : STATUS_OK;
+    LIST_EACH(link, &run->targets)
+    {
+        const struct log_salvage *salvage = &LIST_ENTRY(link, struct salvage_target, link)->salvage;
 
-    if (status != STATUS_OK) {
-        cli_error("cannot salvage %s: %s", directory, status_text(status));
-        cli_hint("remove the cause, and run the command again before you start the node");
-        return EXIT_FAILED;
+        if (json == NULL) {
+            buffer_append_format(&run->cli->text, "%s: %s\n", salvage->log->files.directory,
+                                 salvage->needed ? "salvaged; replaced segments are kept as *.log" SALVAGE_ORIGINAL "N"
+                                                 : "no damage found; nothing was changed");
+        } else if (run->several) {
+            json_begin_object(json);
+            describe_json(json, salvage);
+            json_end_object(json);
+        } else {
+            describe_json(json, salvage);
+        }
     }
-    if (cli->json) {
-        cli_json_end(cli);
-    } else {
-        (void)cli_print(buffer_bytes(&cli->text));
+    if (json != NULL && run->several) {
+        json_end_array(json);
+    } else if (list_empty(&run->targets)) {
+        buffer_append_format(&run->cli->text, "no damage found; nothing was changed\n");
     }
-    return EXIT_DONE;
 }
 
-static int salvage_locked(struct cli *cli, struct disk *disk, const char *directory)
+static int carry_out(struct salvage_run *run)
 {
-    struct log_inspection log;
-    struct log_salvage salvage;
-    enum status status = log_inspection_init(&log, disk, directory);
-    int code = EXIT_FAILED;
+    if (run->damaged > 0 ? !is_confirmed(run) : run->failed) {
+        return EXIT_FAILED;
+    }
+    salvage_describe(run);
+    LIST_EACH(link, &run->targets)
+    {
+        struct log_salvage *salvage = &LIST_ENTRY(link, struct salvage_target, link)->salvage;
+        const enum status status = salvage->needed ? log_salvage_apply(salvage) : STATUS_OK;
 
-    if (status == STATUS_OK && !log.settled) {
-        cli_error("%s needs recovery by its node first, as after a crash", directory);
-        cli_hint("start the node, stop it cleanly, and run the command again");
-    } else if (status == STATUS_OK) {
-        status = log_salvage_plan(&salvage, &log);
-        code = status == STATUS_OK ? carry_out(cli, &salvage) : code;
-        log_salvage_deinit(&salvage);
+        if (status != STATUS_OK) {
+            cli_error("cannot salvage %s: %s", salvage->log->files.directory, status_text(status));
+            cli_hint("remove the cause, and run the command again before you start the node");
+            return EXIT_FAILED;
+        }
     }
-    if (status != STATUS_OK) {
-        cli_error("cannot read %s: %s", directory, status_text(status));
+    if (run->cli->json) {
+        cli_json_end(run->cli);
+    } else {
+        (void)cli_print(buffer_bytes(&run->cli->text));
     }
-    log_inspection_deinit(&log);
-    return code;
+    return run->failed ? EXIT_FAILED : EXIT_DONE;
 }
 
 int log_salvage_command(struct cli *cli)
 {
-    const char *given = cli->arguments.values[0];
-    char directory[PATH_MAX];
-    struct log_inspection log; /* only to find the lock: a node may change the files until that is held */
-    struct file *lock = NULL;
-    struct stat found;
-    int code = EXIT_FAILED;
+    struct salvage_run run = {.cli = cli, .disk = runtime_disk_create(), .several = cli->arguments.value_count > 1};
+    bool usable = true;
 
-    if (realpath(given, directory) == NULL || stat(directory, &found) != 0) {
-        cli_error("cannot read %s: %s", given, status_text(status_from_errno(errno)));
-        return code;
+    list_init(&run.locks);
+    list_init(&run.targets);
+    for (int i = 0; i < cli->arguments.value_count && usable; i++) {
+        usable = salvage_add_argument(&run, cli->arguments.values[i]);
     }
-    struct disk *disk = runtime_disk_create();
+    const int code = usable ? carry_out(&run) : EXIT_FAILED;
 
-    if (log_inspection_init(&log, disk, directory) != STATUS_OK || !log.is_partition) {
-        cli_error("%s is not a readable partition directory", given);
-        cli_hint("specify LOG-DIRECTORY/TOPIC-N, which has a partition.metadata");
-    } else if (found.st_uid != geteuid()) {
-        cli_error("%s belongs to another user, who could not write the new files", given);
-        cli_hint("run the command as the node's user");
-    } else {
-        const enum status status = log_directory_lock(disk, log.log_directory, &lock);
-
-        if (status == STATUS_OK) {
-            code = salvage_locked(cli, disk, directory);
-        } else {
-            cli_error("cannot lock %s: %s", log.log_directory, status_text(status));
-            cli_hint("stop the node that uses this log directory");
-        }
+    while (!list_empty(&run.targets)) {
+        target_free(LIST_ENTRY(list_take_first(&run.targets), struct salvage_target, link));
     }
-    file_unref(lock);
-    log_inspection_deinit(&log);
-    runtime_disk_destroy(disk);
+    while (!list_empty(&run.locks)) {
+        struct salvage_lock *lock = LIST_ENTRY(list_take_first(&run.locks), struct salvage_lock, link);
+
+        file_unref(lock->file);
+        memory_free(lock);
+    }
+    runtime_disk_destroy(run.disk);
     return code;
 }
