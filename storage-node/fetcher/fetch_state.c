@@ -12,6 +12,7 @@
 #include "storage-node/log/compacted_end.h"
 #include "storage-node/log/earlier_producers.h"
 #include "storage-node/replica/partition_read.h"
+#include "storage-node/replica/shared_loss.h"
 #include "wire/fetch.h"
 
 #define FETCH_STATE_PAUSE_MIN_MS 10
@@ -578,6 +579,7 @@ static void fetch_state_repair(struct fetch_state *follow, const struct fetch_re
         partition_log_keep_producers(partition->log, result->tiered);
         follow->leader_start = result->log_start_offset;
         fetch_state_move_start(follow);
+        shared_loss_follow_head(partition, follow->leader_start);
     }
     if (follow->repair_offset < 0 || follow->fetch_epoch != follow->leader_epoch ||
         result->error_code != ERROR_NONE || !partition_log_damage(partition->log, NULL) ||

@@ -10,6 +10,7 @@
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/fetcher/replica_fetcher_private.h"
+#include "storage-node/log/lost_records.h"
 #include "storage-node/log/producers/producer_snapshot.h"
 #include "wire/fetch.h"
 
@@ -304,7 +305,9 @@ static void fetch_add_partition(struct fetch_state *follow, struct fetch_request
     if (follow->sent_start == partition_log_end_offset(follow->partition->log)) {
         follow->sent_start = partition->fetch_offset; /* an empty log starts at its fetch offset */
     }
-    partition->log_start_offset = follow->sent_start;
+    /* The leader gives up first records once every replica has reported that it lacks them. */
+    partition->log_start_offset =
+        follow->repair_offset >= 0 ? partition_log_first_present(follow->partition->log) : follow->sent_start;
     partition->matched_offset = takeover_matched_offset(follow);
     partition->cannot_write = follow->cannot_write;
     partition->bad_batch = follow->bad_batch;

@@ -15,7 +15,7 @@ millrace_library(partition_log
         directory/space_reserve.c
         directory/tail_directory.c
         log_damage.c log_read_check.c log_start_mark.c recovery/recovery_damage.c segment/device_reader.c
-        recovery/recovery_copies.c
+        lost_records.c recovery/recovery_copies.c
         log_lost_markers.c segment/segment_damage.c segment/segment_sizes.c segment/segment_verify.c
         log_lost_files.c segment/first_mark.c
         earlier_producers.c log_due.c due/due_run.c due/due_scan.c

@@ -244,6 +244,7 @@ static bool check_record(const struct check_job *job, struct segment *segment)
     const uint32_t end = verify->position == segment->size ? UINT32_MAX : verify->position;
     /* The batches of an outdated segment are intact, so no verification can refute that damage. */
     const bool outdated = segment->damage.count > 0 && segment->damage.ranges[0].kind == DAMAGE_OUTDATED;
+    const bool was_intact = log_damage_from(log, log->log_start) == NULL;
     bool changed = !outdated && segment_damage_update(&segment->damage, &verify->found, job->check->position, end);
 
     if (job->foreign && !outdated) {
@@ -253,6 +254,9 @@ static bool check_record(const struct check_job *job, struct segment *segment)
     if (changed) {
         (void)log_recreate_directory(log);
         log_note_damage(log, segment);
+    }
+    if (changed && was_intact) {
+        log->integrity.present_end = 0; /* files are rarely deleted alone, so maintenance looks for all of them */
     }
     if (verify->index_wrong || (changed && segment->aborted.state == TXN_INDEX_PARTIAL)) {
         log->integrity.met_damage = true;

@@ -51,9 +51,6 @@ struct partition_log_options {
     struct log_config config;
     int64_t recovery_point;   /* from recovery-point-offset-checkpoint: below it everything is synced. 0 if unknown */
     int64_t log_start_offset; /* from log-start-offset-checkpoint, 0 if none */
-    /* Of an only copy: the offsets below were assigned, and are damage if they are gone. Consumers that are past them
-     * would skip new records with the same offsets. 0: the log may end earlier. */
-    int64_t assigned_end;
     bool clean;               /* the directory was shut down cleanly: nothing to scan */
     bool kept;                /* else: what was written is there, durable or not; only the writing process has died */
     bool taken;               /* a directory that does not say whose it is, empty or not, is somebody else's: EXISTS */

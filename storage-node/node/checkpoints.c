@@ -90,6 +90,9 @@ static int64_t checkpoint_high_watermark(const struct partition *partition)
     const bool empty = partition->state == PARTITION_ONLINE &&
                        partition_log_start_offset(partition->log) == partition_log_end_offset(partition->log);
 
+    if (partition->lost_end > 0) {
+        return partition->lost_end; /* the next start must not reuse the lost offsets either */
+    }
     return role->replica_count <= 1 || (empty && !ids_have(role->isr, role->isr_count, partition->host->node_id))
                ? 0
                : partition->high_watermark;

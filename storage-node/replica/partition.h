@@ -215,6 +215,7 @@ struct partition {
     struct list active_link;     /* set/replica_care.c: in a list of logs that need maintenance soon */
     struct list compaction_link; /* set/replica_compaction.c: in the queue of logs to compact */
     int64_t last_record_epochs;  /* set/replica_last_record.c: nothing is left to do in the leader epochs below */
+    int64_t lost_end;            /* shared_loss.c: see shared_loss_set_end */
     struct replica_move *move;   /* set/replica_move.c: to another log directory; NULL: none */
     bool held;                   /* set/replica_move.c: its log is about to leave the loop, so new batches wait */
     bool shut;                   /* set/replica_shutdown.c: its files have everything that was in memory */

@@ -91,6 +91,8 @@ static void append_choices(struct buffer *text, const struct damaged_replica *re
 void damage_list_report(const struct damage_list *list, enum repair_state state, struct problems *problems)
 {
     const struct damaged_replica *first = list->first;
+    /* Records that are given up leave nothing to do. */
+    const enum problem_severity severity = state == REPAIR_LOST ? PROBLEM_NOTICE : PROBLEM_UNHEALTHY;
     struct buffer text;
 
     if (list->count == 0) {
@@ -105,7 +107,7 @@ void damage_list_report(const struct damage_list *list, enum repair_state state,
         buffer_append_format(&text, " once there is one: bring back all replicas, or accept a possible loss by setting "
                                     "unclean.leader.election.enable=true on the topic");
     }
-    problems_add(problems, PROBLEM_UNHEALTHY, REPAIR_TEXTS[state].name, "%s-%d is damaged: %s records at %.*s",
+    problems_add(problems, severity, REPAIR_TEXTS[state].name, "%s-%d is damaged: %s records at %.*s",
                  first->topic, first->partition, damage_kind_name(first->damage.kind), (int)text.size,
                  (const char *)text.data);
     buffer_clear(&text);
@@ -116,8 +118,11 @@ void damage_list_report(const struct damage_list *list, enum repair_state state,
     if (list->count > DAMAGE_NAMED_MAX) {
         buffer_append_format(&text, " and %d more", list->count - DAMAGE_NAMED_MAX);
     }
+    if (list->count > 1 && state == REPAIR_NO_SOURCE && text.size < PROBLEM_MESSAGE_MAX / 2) {
+        buffer_append_format(&text, " (for all of a log directory: millrace log salvage %s)", first->directory);
+    }
     if (list->count > 1) {
-        problems_add(problems, PROBLEM_UNHEALTHY, REPAIR_TEXTS[state].name, "also damaged, %s: %.*s",
+        problems_add(problems, severity, REPAIR_TEXTS[state].name, "also damaged, %s: %.*s",
                      REPAIR_TEXTS[state].outlook, (int)text.size, (const char *)text.data);
     }
     buffer_deinit(&text);
@@ -169,7 +174,7 @@ static void visit_shard(struct rpc_request *request)
         return;
     }
     for (int state = 0; state < REPAIR_STATE_COUNT; state++) {
-        integrity->damaged += visit->lists[state].count;
+        integrity->damaged += state != REPAIR_LOST ? visit->lists[state].count : 0;
         damage_list_report(&visit->lists[state], (enum repair_state)state, &problems);
     }
     integrity->repairing = visit->lists[REPAIR_WAITING].count + visit->lists[REPAIR_COPYING].count;

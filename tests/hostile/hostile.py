@@ -17,7 +17,7 @@ PARTS = {'peers': 'peers', 'wide': 'peers_wide', 'disk': 'full_disk',
          'moves': 'moves',
          'pauses': 'pauses', 'clocks': 'clocks', 'dead': 'dead_disks',
          'lost': 'lost_records', 'dirs': 'log_dirs', 'faults': 'faults', 'power': 'power_cuts',
-         'damage': 'damage'}
+         'damage': 'damage', 'files': 'operator_files'}
 
 
 def memory_directory():

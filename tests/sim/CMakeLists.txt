@@ -23,6 +23,8 @@ foreach(name cluster coordinator isr leaderless lost_metadata lost_tail restore_
     millrace_test(test_sim_${name} SOURCES tests/test_sim_${name}.c LINK test_fixtures sim_cluster sim LABEL sim)
 endforeach()
 
+millrace_test(test_sim_operator_files SOURCES tests/test_sim_operator_files.c
+    LINK test_fixtures sim_cluster sim LABEL sim)
 millrace_test(test_sim_many_loops SOURCES tests/test_sim_many_loops.c LINK test_fixtures sim_cluster sim LABEL sim)
 millrace_test(test_sim_client SOURCES tests/test_sim_client.c LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 millrace_test(test_sim_scale SOURCES tests/test_sim_scale.c LINK test_fixtures sim_cluster kafka_client sim LABEL sim)

@@ -186,7 +186,6 @@ static void coordinators_try_load(struct coordinators *set, struct uuid topic_id
     coordinator->partition = partition;
     coordinator->references = 1;
     coordinator->machine = set->kind->create(set->context);
-    coordinator->load_end = partition_log_end_offset(partition->log);
     coordinator->role.done = coordinator_woken;
     list_init(&coordinator->role.link);
     list_init(&coordinator->writes);

@@ -6,6 +6,7 @@
 #include "common/env/disk.h"
 #include "common/trace/trace.h"
 #include "storage-node/coordinator/runtime/coordinator_private.h"
+#include "storage-node/replica/shared_loss.h"
 
 /* Bytes of the log per job. */
 #define PART_SIZE THRESHOLD("coordinator.load_bytes", (size_t)1024 * 1024, 1, 2000)
@@ -202,10 +203,13 @@ void coordinator_load(struct coordinator *coordinator)
     enum status status;
     int64_t start;
 
-    if (partition->log == NULL) {
-        /* A worker has the log while it moves to another log directory. */
+    if (partition->log == NULL || shared_loss_is_pending(partition)) {
+        /* A worker has the log while it moves to another log directory, or abort markers are still to come. */
         env_timer_start(coordinator->set->env, &coordinator->timer, LOG_AWAY_NS);
         return;
+    }
+    if (coordinator->loaded == 0) {
+        coordinator->load_end = partition_log_end_offset(partition->log);
     }
     start = partition_start_offset(partition);
     coordinator->loaded = coordinator->loaded < start ? start : coordinator->loaded;

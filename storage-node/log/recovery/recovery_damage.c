@@ -45,10 +45,6 @@ enum status recovery_check_head(struct recovery *recovery)
     const int64_t start = recovery->options->log_start_offset;
     const int64_t expected = mark > start ? mark : start;
 
-    if (recovery->segments.count == 0 && log->made.identity && !recovery->cutting &&
-        segment_gap_is_damage(expected, recovery->options->assigned_end)) {
-        return recovery_add_empty(recovery, expected);
-    }
     if (mark == OFFSET_NONE) {
         return STATUS_OK;
     }
@@ -309,15 +305,11 @@ void recovery_note_batch(struct recovery *recovery, const struct segment *segmen
 static int64_t recovery_true_end(const struct recovery *recovery)
 {
     const struct partition_log *log = recovery->log;
-    const int64_t assigned_end = recovery->options->assigned_end;
 
     if (recovery->unflipped_end > log_active(log)->base_offset && recovery->unflipped_end < log->log_end) {
         return recovery->unflipped_end;
     }
-    return log->made.segment && !recovery->cutting && assigned_end > log->log_end &&
-                   segment_gap_is_damage(log_active(log)->base_offset, assigned_end)
-               ? assigned_end
-               : log->log_end;
+    return log->log_end;
 }
 
 bool recovery_add_suspects(struct recovery *recovery, enum status status)

@@ -3,6 +3,7 @@
 
 #include "common/trace/trace.h"
 #include "storage-node/replica/remote_log.h"
+#include "storage-node/replica/shared_loss.h"
 
 /* Partitions with recent appends are looked at this often: time-based rolls, interval flushes, files to remove. */
 #define CARE_INTERVAL_NS NS_PER_SECOND
@@ -162,6 +163,18 @@ static void replica_set_restart_at_remote_end(struct replica_set *set, struct pa
                T_INT("partition", partition->index), T_INT("end", end), T_INT("remote_end", cut.offset));
 }
 
+static void replica_set_skip_lost(struct partition *partition)
+{
+    const int64_t start = partition_log_start_offset(partition->log);
+    const int64_t first = partition_start_offset(partition);
+
+    /* The store may still have the records of a tiered partition. */
+    if (shared_loss_skip_head(partition) && partition_start_offset(partition) > first) {
+        replica_repair_note_skipped(partition, start);
+    }
+    shared_loss_skip_end(partition);
+}
+
 /* False: nothing more is to be done soon, the rare check of all partitions is enough. */
 static bool replica_set_needs_care(struct replica_set *set, struct partition *partition)
 {
@@ -175,6 +188,10 @@ static bool replica_set_needs_care(struct replica_set *set, struct partition *pa
         return true;
     }
     busy = set->unregistered ? partition->progress.adopting : !partition_adopt_copy(partition);
+    if (partition->state == PARTITION_ONLINE && partition->role.leader && !set->unregistered) {
+        replica_set_skip_lost(partition);
+    }
+    busy |= shared_loss_is_pending(partition);
     if (partition->state != PARTITION_ONLINE) {
         return false;
     }

@@ -12,6 +12,7 @@
 #include "storage-node/log/directory/tail_directory.h"
 #include "storage-node/log/earlier_producers.h"
 #include "storage-node/log/log_copy.h"
+#include "storage-node/replica/shared_loss.h"
 
 #include <stdio.h>
 
@@ -304,7 +305,6 @@ static void replica_open_later(struct replica_job *job)
     if (job->status == STATUS_EXISTS) {
         /* The name is still another topic's: so is what the checkpoints said of it. */
         job->options.recovery_point = 0;
-        job->options.assigned_end = 0;
         job->options.log_start_offset = 0;
         job->options.clean = false;
         job->options.producers = NULL;
@@ -359,6 +359,10 @@ static bool replica_open_lacks(struct replica_job *job)
     if (!job->excused) {
         trace_error("records_lost", T_TEXT("path", job->path), T_INT("end", end), T_INT("had", job->known_end));
         replica_repair_note_loss(partition, end, job->known_end);
+    }
+    /* Without a directory, an end of 1 only says that the log had records. */
+    if (end < job->known_end && (job->known_end > 1 || partition_log_made(job->log))) {
+        shared_loss_set_end(partition, job->known_end);
     }
     if (partition->role.replica_count <= 1 || set->options.records_lost == NULL) {
         return false;
@@ -466,7 +470,6 @@ static void replica_job_start_cut(struct replica_job *job)
 
     if (cut->reason != DISCARD_NOTHING) {
         job->known_end = cut->restart ? 0 : int64_min(job->known_end, cut->offset);
-        job->options.assigned_end = 0;
         partition->recovery_point = cut->restart ? cut->offset : int64_min(partition->recovery_point, cut->offset);
     }
     if (cut->restart) {
@@ -617,10 +620,6 @@ static struct replica_job *replica_job_create(struct replica_set *set, struct pa
         job->options.config.durability = DURABILITY_MEMORY;
     }
     job->options.mirrored = partition->role.mirror.active || partition->role.mirror.first_own_epoch > 0;
-    /* A mirror copies a lost end again, and the store may have that of a tiered log. */
-    if (partition->role.replica_count <= 1 && !partition->role.mirror.active && !options->log->tiered) {
-        job->options.assigned_end = job->known_end;
-    }
     job->aside.now_ms = job->options.now_ms;
     job->options.aside = &job->aside;
     job->options.directory = job->path;

@@ -32,6 +32,8 @@ struct replica_repair {
     uint64_t leave_ns;            /* the replica keeps following at least until then */
     int32_t leaderless_epoch;     /* in which the loss left the partition without a leader; 0: it did not */
     int64_t committed_end;        /* the replica had committed records below this offset before the loss */
+    int64_t skipped_from;         /* it has moved the log start over these offsets, which every replica lacked */
+    int64_t skipped_to;           /* 0: it has not */
     uint64_t recheck_ns;          /* when the first damaged segment is verified again */
     uint64_t recheck_pause_ns;
     struct env_timer reindex_timer;
@@ -326,7 +328,7 @@ static void repair_note_intact(struct replica_repair *repair)
         repair->copying = false;
     }
     repair->damaged = false;
-    if (!repair->copying && !repair->lost && !env_timer_active(&repair->reindex_timer)) {
+    if (!repair->copying && !repair->lost && repair->skipped_to == 0 && !env_timer_active(&repair->reindex_timer)) {
         repair_free(partition);
     }
 }
@@ -377,6 +379,15 @@ void replica_repair_note_loss(struct partition *partition, int64_t end, int64_t 
     repair->committed_end = known_end > repair->committed_end ? known_end : repair->committed_end;
     repair->copying = partition->role.replica_count > 1;
     repair->lost = !repair->copying;
+}
+
+void replica_repair_note_skipped(struct partition *partition, int64_t from)
+{
+    struct replica_repair *repair = repair_of(partition);
+    const int64_t to = partition_log_start_offset(partition->log);
+
+    repair->skipped_from = repair->skipped_to == from ? repair->skipped_from : from;
+    repair->skipped_to = to;
 }
 
 void replica_set_note_outdated(struct replica_set *set, uint64_t directories)
@@ -436,6 +447,11 @@ void replica_set_each_repair(const struct replica_set *set,
         if (repair->damaged || repair->copying || repair->lost) {
             each(context, repair->partition,
                  &(struct repair_report){.state = repair_state_of(repair), .damage = repair->damage});
+        } else if (repair->skipped_to > 0) {
+            const struct log_damage skipped = {
+                .from = repair->skipped_from, .to = repair->skipped_to, .ranges = 1, .kind = DAMAGE_MISSING};
+
+            each(context, repair->partition, &(struct repair_report){.state = REPAIR_LOST, .damage = skipped});
         }
     }
 }

@@ -18,7 +18,7 @@ enum repair_state {
     REPAIR_WAITING,   /* the log is damaged; the ISR cannot spare the replica yet, or the leader verifies its copy */
     REPAIR_NO_SOURCE, /* the log is damaged, and no intact replica is available */
     REPAIR_COPYING,   /* the replica fetches its damaged or lost records again, and is not in the ISR yet */
-    /* The replica has lost the end of its log, and no other had it. Reported until the node restarts. */
+    /* The replica has lost the start or the end of its log, and no other had it. Reported until the node restarts. */
     REPAIR_LOST,
 };
 
@@ -62,6 +62,8 @@ bool replica_repair_review(struct partition *partition);
 void replica_repair_on_damage(void *context);
 /* The replica has lost or is discarding the records from `end` on, and had those below `known_end`. */
 void replica_repair_note_loss(struct partition *partition, int64_t end, int64_t known_end);
+/* The leader has given up the records between `from` and its log start offset. */
+void replica_repair_note_skipped(struct partition *partition, int64_t from);
 /* The partition is closed, or the set stops. */
 void replica_repair_end(struct partition *partition);
 

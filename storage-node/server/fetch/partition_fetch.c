@@ -9,6 +9,7 @@
 #include "storage-node/log/segment/backfill.h"
 #include "storage-node/replica/followers.h"
 #include "storage-node/replica/remote_log.h"
+#include "storage-node/replica/shared_loss.h"
 #include "wire/fetch.h"
 
 #include <stdlib.h>
@@ -216,7 +217,8 @@ static enum read_status read_check(const struct partition_fetch *read, struct re
         return READ_REJECTED;
     }
     if (read->isolation != READ_REPLICA &&
-        (partition_lags_store(read->partition, read->position->offset) || partition_awaits_tail(read->partition))) {
+        (partition_lags_store(read->partition, read->position->offset) || partition_awaits_tail(read->partition) ||
+         shared_loss_is_pending(read->partition))) {
         result->error = ERROR_NOT_LEADER_OR_FOLLOWER;
         return READ_REJECTED;
     }

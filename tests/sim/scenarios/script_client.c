@@ -488,9 +488,12 @@ static bool consume_batches(struct errand *errand, struct bytes rest)
         record_iterator_init(&iterator, &header,
                              bytes_of(batch.data + RECORD_BATCH_HEADER_SIZE, batch.size - RECORD_BATCH_HEADER_SIZE));
         while (record_next(&iterator, &record) == STATUS_OK) {
-            if (record.offset >= errand->offset) {
+            if (record.offset >= errand->offset && !header.control) {
                 consume_record(errand, &record);
             }
+        }
+        if (batch_last_offset(&header) >= errand->offset) {
+            errand->offset = batch_last_offset(&header) + 1; /* the batch may be empty */
         }
     }
     return true;

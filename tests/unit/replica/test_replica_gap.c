@@ -158,9 +158,12 @@ static void an_only_copy_does_not_assign_its_lost_offsets_again(void **state)
     for (int64_t from = 2; from >= 0; from -= 2) {
         const struct partition *partition = open_known(fixture, 5, 1);
 
-        assert_int_equal(partition_log_end_offset(partition->log), 5);
-        assert_true(partition_log_damage(partition->log, &damage));
-        assert_int_equal(damage.from, from);
+        assert_int_equal(partition_log_end_offset(partition->log), from);
+        assert_false(partition_end_is_known(partition));
+        world_sleep(&fixture->world, 2 * NS_PER_SECOND);
+        assert_true(partition_end_is_known(partition));
+        assert_int_equal(partition->high_watermark, 5);
+        assert_false(partition_log_damage(partition->log, &damage));
         stop_set(fixture);
         start_set(fixture);
         assert_int_equal(disk_remove(&fixture->disk.disk, "/data/events-3/00000000000000000000.log"), STATUS_OK);

@@ -311,7 +311,8 @@ static void damage_on_any_shard_is_found_and_named(void **state)
                    "events --partition 2 --before 20), or stop the node and give up the damaged records (millrace log "
                    "salvage /a/events-2)");
     assert_message(rig, response.problems[1].message,
-                   "also damaged, with no intact replica available: events-3 at offsets 290 to 299");
+                   "also damaged, with no intact replica available: events-3 at offsets 290 to 299 (for all of a log "
+                   "directory: millrace log salvage /a)");
 }
 
 static void thousands_of_replicas_make_two_whole_messages(void **state)
@@ -334,7 +335,7 @@ static void thousands_of_replicas_make_two_whole_messages(void **state)
         for (int i = 0; i < 2; i++) {
             const char *text = arena_format(&rig->arena, "%.*s", STRING_ARGS(response.problems[i].message)).data;
 
-            assert_int_equal(response.problems[i].severity, PROBLEM_UNHEALTHY);
+            assert_int_equal(response.problems[i].severity, repair == REPAIR_LOST ? PROBLEM_NOTICE : PROBLEM_UNHEALTHY);
             assert_true(strlen(text) < PROBLEM_MESSAGE_MAX);
             assert_null(strstr(text, "trim"));
             assert_non_null(strstr(text, i == 0 ? "x-0 is damaged" : "and 4996 more"));

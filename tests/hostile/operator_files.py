@@ -1,0 +1,121 @@
+"""What operators do to the files of Kafka: delete old segments, restore a backup of a running node, and start over."""
+import json
+import pathlib
+import shutil
+
+import batch
+import topics
+from cluster import wait_until
+from damage import find
+from damage_client import VICTIM, Client, DamagedCluster, kill
+from ledgers import TRANSACTIONAL
+from processes import Cluster
+from suite import HANG_SECONDS, expect
+
+
+def old_segments_deleted_everywhere(suite, running):
+    with DamagedCluster(suite, f'old-segments-{running}') as cluster:
+        client = Client(cluster)
+        client.create({'three': {}})
+        client.create({'one': {}}, replicas=[VICTIM])
+        client.write_segments(client.ids, 5)
+        starts = {topic: int(find(cluster.files, f'{topic}-0/*.log')[2].stem) for topic in client.ids}
+        for node in () if running else cluster.nodes:
+            node.stop()
+        for node, count in zip(cluster.nodes, (3, 4, 2), strict=True):
+            for topic in client.ids:
+                for path in find(node.directory, f'{topic}-0/*.log')[:count]:
+                    path.unlink()
+        if running:
+            cluster.scrub()
+        else:
+            for node in cluster.nodes:
+                node.start()
+            cluster.wait_ready()
+        for topic, start in starts.items():
+            client.retry('the new start', lambda topic=topic, start=start: (
+                client.lead(topic), expect('the start', start, client.fetch(topic, start)['log_start_offset'])))
+            client.write([topic])
+            client.retry('the rest', client.read, topic, start)
+        cluster.await_healthy()
+        expect('a report', True, 'no other replica has them' in cluster.millrace('status').stdout)
+
+
+def backup_of_a_running_node(suite, hole):
+    """The segment is copied during a transaction, and the checkpoints after its abort. With `hole`, it is as a replay
+    leaves it if the copy of the write-ahead log has only the last batch."""
+    with DamagedCluster(suite, f'live-backup-{hole}') as cluster:
+        client = Client(cluster)
+        client.create({'one': {}}, replicas=[VICTIM])
+        client.write(['one'])
+        producer = client.retry('a producer', client.new_producer, 'writer')
+        data = batch.build([b'<aborted 0>'], client.time_ms, *producer, sequence=0, attributes=TRANSACTIONAL)
+        client.retry('a write', client.produce, ['one'], data, 'writer')
+        (segment,) = find(cluster.files, 'one-0/*.log')
+        copied, kept = segment.read_bytes(), len(client.committed['one'])
+        client.retry('the abort', client.end_transaction, producer, False)
+        client.retry('the marker', client.new_producer, 'writer')
+        client.write(['one'], ['plain'] * 4)
+        last_offset, last_batch = client.last_batches['one'][-1]
+        cluster.victim.stop()
+        whole = segment.read_bytes()
+        segment.write_bytes(copied.ljust(len(whole) - len(last_batch), b'\0') + whole[-len(last_batch):]
+                            if hole else copied)
+        for name in '.kafka_cleanshutdown', '.millrace_life':
+            (cluster.files / name).unlink(missing_ok=True)
+        del client.committed['one'][kept:]
+        cluster.victim.start()
+        client.write(['one'], ['committed', 'plain'])
+        expect('the first new offset', last_offset + 1, client.committed['one'][kept][0])
+        client.retry('the records', client.read, 'one')
+        kill(cluster.victim)
+        cluster.victim.start()
+        client.retry('the records after a crash', client.read, 'one')
+        cluster.await_healthy()
+
+
+def one_salvage_for_all_partitions(suite):
+    with DamagedCluster(suite, 'salvage-all') as cluster:
+        client, damaged = Client(cluster), ['first', 'second']
+        client.create({topic: {} for topic in (*damaged, 'whole')}, replicas=[VICTIM])
+        client.write_segments(client.ids, 3)
+        cluster.victim.stop()
+        for topic in damaged:
+            _, middle, last = find(cluster.files, f'{topic}-0/*.log')
+            middle.unlink()
+            client.committed[topic] = [record for record in client.committed[topic]
+                                       if not int(middle.stem) <= record[0] < int(last.stem)]
+        cluster.victim.start()
+        wait_until('the advice', HANG_SECONDS, lambda: f'salvage {cluster.files})' in cluster.millrace('status').stdout)
+        cluster.victim.stop()
+        expect('the exit code without consent', 1, cluster.millrace('log', 'salvage', cluster.files).returncode)
+        done = cluster.millrace('log', 'salvage', cluster.files, cluster.files / 'first-0', '--yes', '-o', 'json')
+        expect('the salvaged partitions', [f'{topic}-0' for topic in damaged],
+               sorted(pathlib.Path(row['directory']).name for row in json.loads(done.stdout)['partitions']))
+        cluster.victim.start()
+        for topic in client.ids:
+            client.retry('the rest', client.read, topic)
+        cluster.await_healthy()
+
+
+def starting_over_with_a_wildcard(suite):
+    cluster = Cluster(suite, 'wildcard', 3, 3)
+    try:
+        for _ in range(2):
+            cluster.start()
+            topics.create(cluster, 'again')
+            for server in cluster.nodes + cluster.controller_servers:
+                server.stop()
+                for path in find(server.directory, '[!.]*'):
+                    (shutil.rmtree if path.is_dir() else pathlib.Path.unlink)(path)
+    finally:
+        cluster.stop()
+
+
+def run(suite):
+    suite.test('old segments deleted on stopped nodes', old_segments_deleted_everywhere, suite, False)
+    suite.test('old segments deleted on running nodes', old_segments_deleted_everywhere, suite, True)
+    suite.test('a backup with later checkpoints', backup_of_a_running_node, suite, False)
+    suite.test('a backup with a later write-ahead log', backup_of_a_running_node, suite, True)
+    suite.test('one salvage for all partitions', one_salvage_for_all_partitions, suite)
+    suite.test('starting over with a wildcard', starting_over_with_a_wildcard, suite)
