@@ -468,12 +468,25 @@ static void fetch_state_append(struct fetch_state *follow, struct bytes records,
 
 /* --- responses --- */
 
+/* Whether the log may have missed a reversal's cut. It has no epoch that would show the divergence, and would never
+ * get the records that the leader has copied below its start. */
+static bool fetch_state_is_empty_beyond_cut(const struct fetch_state *follow)
+{
+    const struct mirror_role *mirror = &follow->partition->role.mirror;
+    const int64_t end = partition_log_end_offset(follow->partition->log);
+
+    return end > mirror->cut_offset && end <= mirror->cut_end && follow->leader_start >= 0 &&
+           follow->leader_start < end && partition_log_start_offset(follow->partition->log) == end;
+}
+
 /* Handles the response to a probe for the leader's log start offset; its records are ignored. */
 static void fetch_state_check_head(struct fetch_state *follow)
 {
     struct partition_log *log = follow->partition->log;
 
     if (follow->leader_start >= 0 && follow->leader_start < partition_log_start_offset(log)) {
+        /* A response that repeats the records from this log's end must not begin the empty log. */
+        follow->fetcher->must_restart |= follow->sent_offset > 0;
         fetch_state_refetch(
             follow, (struct replica_cut){.reason = DISCARD_HEAD_LOST, .offset = follow->leader_start, .restart = true});
         return;
@@ -644,7 +657,7 @@ void fetch_state_on_response(struct fetch_state *follow, const struct fetch_resp
         fetch_state_adopt_producers(follow, result->producers);
         return;
     }
-    if (partition_log_head_is_doubtful(partition->log)) {
+    if (partition_log_head_is_doubtful(partition->log) || fetch_state_is_empty_beyond_cut(follow)) {
         fetch_state_check_head(follow);
         return;
     }

@@ -26,7 +26,8 @@ enum discard_action discard_decide(const struct discard_request *request)
     case DISCARD_HEAD_LOST:
     case DISCARD_PURGED:
         /* Such a replica cannot be joining the ISR, so outdated metadata errs on the safe side. */
-        return from < request->end && request->standing == STANDING_ELECTABLE ? DISCARD_REPORT_LOSS : DISCARD_CUT;
+        return request->offset < request->end && request->standing == STANDING_ELECTABLE ? DISCARD_REPORT_LOSS
+                                                                                         : DISCARD_CUT;
     case DISCARD_DAMAGED:
     case DISCARD_COMPACTED:
         /* Such a replica may have joined the ISR since the last metadata, so it always asks. The record of an earlier

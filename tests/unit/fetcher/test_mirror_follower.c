@@ -3,6 +3,7 @@
 
 #include "common/base/memory.h"
 #include "common/metadata/features.h"
+#include "common/wire/error.h"
 #include "storage-node/log/log_state.h"
 
 #define TRANSACTION_OFFSET 3
@@ -67,6 +68,22 @@ static void a_log_is_copied_again_after_the_promotion(void **state)
 {
     (void)state;
     assert_int_equal(offset_after_reversal(CUT_OFFSET, false, true), 0);
+}
+
+static void an_empty_log_that_has_missed_the_cut_restarts(void **state)
+{
+    struct partition_role role = role_under(LEADER_ID, EPOCH);
+
+    (void)state;
+    tell(&(struct told){.error = ERROR_OFFSET_OUT_OF_RANGE, .log_start = 8});
+    while (take()) {
+    }
+    role.mirror = (struct mirror_role){.active = true, .cut_epoch = EPOCH, .cut_offset = CUT_OFFSET, .cut_end = 8};
+    follower()->host->node_id = OWN_ID;
+    partition_set_role(follower(), &role);
+    tell(&(struct told){.high_watermark = 8, .log_start = CUT_OFFSET});
+    assert_true(answer_loss(true));
+    assert_int_equal(partition_log_end_offset(follower()->log), CUT_OFFSET);
 }
 
 static void take_over(void *context, struct partition *partition)
@@ -192,6 +209,8 @@ static void an_eligible_log_awaits_consent(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(an_empty_log_that_has_missed_the_cut_restarts, setup_follower,
+                                        teardown_follower),
         cmocka_unit_test_setup_teardown(a_log_that_has_compacted_the_transaction_is_copied_again, setup_follower,
                                         teardown_follower),
         cmocka_unit_test_setup_teardown(a_log_that_is_compacted_up_to_the_transaction_is_kept, setup_follower,

@@ -37,7 +37,8 @@ static void check_request(const struct discard_request *request, unsigned *actio
 
     *actions |= 1U << action;
     /* G1 */
-    assert_true(reports || !(fetches_again && removes && request->standing == STANDING_ELECTABLE));
+    assert_true(reports || !(fetches_again && request->offset < request->end &&
+                             request->standing == STANDING_ELECTABLE));
     assert_int_equal(action == DISCARD_ASK || action == DISCARD_WAIT, complete);
     assert_false(reports && request->standing == STANDING_LOST);
     /* G2 and G3 */
