@@ -226,6 +226,8 @@ def failover(team):
     primary.run('mirror', 'promote', standby.name, '--yes')
     workload.start(primary)
     follow(standby, primary)
+    for site in team.sites:
+        site.run('store', 'backup')  # a reversal shortens logs, which must not stop their backups
 
 
 def new_topics(team):

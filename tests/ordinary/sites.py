@@ -12,9 +12,9 @@ from processes import BIN, Cluster
 from stores import clean_environment
 from suite import HANG_SECONDS, Failure, command
 
-# Periodic work happens within seconds instead of minutes or days. Replication and failover keep their defaults.
-SHARED_SETTINGS = {'default.replication.factor': 3, 'min.insync.replicas': 2, 'remote.backup.interval.ms': 20_000,
-                   'remote.backup.topic.interval.ms': 20_000}
+# Periodic work happens at least once a minute. Replication and failover keep their defaults.
+SHARED_SETTINGS = {'default.replication.factor': 3, 'min.insync.replicas': 2, 'remote.backup.interval.ms': 60_000,
+                   'remote.backup.topic.interval.ms': 60_000}
 NODE_SETTINGS = {'num.loops': 2, 'log.roll.ms': 20_000, 'log.wal.file.bytes': 4 << 20,
                  'offsets.topic.num.partitions': 3, 'transaction.state.log.num.partitions': 2,
                  'share.coordinator.state.topic.num.partitions': 2, 'remote.upload.interval.ms': 10_000,
