@@ -25,13 +25,19 @@ static bool others_have_it(const struct partition_image *partition, int32_t id)
            partition->elr_count > (ids_have(partition->elr, partition->elr_count, id) ? 1 : 0);
 }
 
+/* Such a replica can be elected without any setting, even while eligible replicas are only absent. */
+static bool is_last_known_leader(const struct partition_image *partition, int32_t id)
+{
+    return partition->last_known_elr_count == 1 && partition->last_known_elr[0] == id;
+}
+
 /* A replica that has reported lost records may be assigned a directory again if that alone cannot make it the leader.
  * An unclean election can then choose it; otherwise a partition whose replicas have all lost records would never get a
  * leader. */
 static bool stays_ineligible(const struct partition_image *partition, struct uuid directory, int32_t id)
 {
     return uuid_equal(directory, DIRECTORY_LOST) && !ids_have(partition->isr, partition->isr_count, id) &&
-           !(partition->last_known_elr_count == 1 && partition->last_known_elr[0] == id);
+           !is_last_known_leader(partition, id);
 }
 
 /* After a restore the longest log leads, so an empty replica harms nobody. Its disk may have been replaced in the
@@ -76,7 +82,8 @@ static enum kafka_error assign_one(const struct decision *decision, const struct
     }
     /* If the replica's previous directory is no longer registered, its disk was replaced and it starts empty. */
     lost = reported_lost || (!uuid_is_zero(next.directories[at]) && !has_directory(broker, next.directories[at]));
-    if (lost && !reported_lost && !others_have_it(&partition, broker_id) &&
+    if (lost && !reported_lost &&
+        (!others_have_it(&partition, broker_id) || is_last_known_leader(&partition, broker_id)) &&
         !logs_decide(decision, topic, index, &partition) &&
         !stays_ineligible(&partition, next.directories[at], broker_id)) {
         return ERROR_KAFKA_STORAGE_ERROR; /* an empty replica must not lead: the old disk may return */

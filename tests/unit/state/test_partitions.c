@@ -497,6 +497,21 @@ static void nobody_leads_with_nothing_where_his_old_disk_has_the_records(void **
     assert_int_equal(partition_of(fixture, "a", 0).leader, -1);
 }
 
+static void a_last_leader_on_a_new_disk_waits_for_an_eligible_replica(void **state)
+{
+    struct fixture *fixture = *state;
+
+    start_nodes(fixture, 3);
+    must_create_replicated(fixture, "a", 1, 3);
+    heartbeat(fixture, 2, true, false);
+    heartbeat(fixture, 3, true, false);
+    assert_int_equal(place_on_another_disk(fixture, "a", 1), ERROR_KAFKA_STORAGE_ERROR);
+    assert_int_equal(partition_of(fixture, "a", 0).leader, -1);
+    heartbeat(fixture, 2, false, false);
+    assert_int_equal(place(fixture, "a", uuid_of(201)), ERROR_NONE);
+    assert_int_equal(partition_of(fixture, "a", 0).leader, 2);
+}
+
 /* A directory of the partition is gone from a disk that is there. */
 static void who_has_lost_records_leads_no_more(void **state)
 {
@@ -655,6 +670,8 @@ int run_partition_tests(void)
                                         fixture_teardown),
         cmocka_unit_test_setup_teardown(an_unknown_kind_of_election_is_refused, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(who_begins_on_another_disk_has_to_catch_up_first, fixture_setup,
+                                        fixture_teardown),
+        cmocka_unit_test_setup_teardown(a_last_leader_on_a_new_disk_waits_for_an_eligible_replica, fixture_setup,
                                         fixture_teardown),
         cmocka_unit_test_setup_teardown(nobody_leads_with_nothing_where_his_old_disk_has_the_records, fixture_setup,
                                         fixture_teardown),
