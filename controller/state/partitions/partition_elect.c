@@ -1,6 +1,7 @@
 /* Decides ElectLeaders requests and the periodic election of preferred leaders; see partition_table.h. */
 #include "controller/state/partitions/partition_table.h"
 
+#include "common/metadata/restore.h"
 #include "controller/state/partitions/election.h"
 #include "controller/state/repeats.h"
 
@@ -29,6 +30,10 @@ static enum kafka_error elect_one(const struct electing *electing, const struct 
     if (preferred ? partition.leader == partition.replicas[0] : partition.leader >= 0) {
         return ERROR_ELECTION_NOT_NEEDED;
     }
+    /* A download may be incomplete, and only restore_elect raises the leader epoch above those in the logs. */
+    if (!preferred && image_partition_awaits_restore(decision->image, &partition)) {
+        return ERROR_ELIGIBLE_LEADERS_NOT_AVAILABLE;
+    }
     partition_next_init(&next, &partition);
     rules.active = election_active(decision->image, NULL, &next);
     rules.election = electing->election;
@@ -50,7 +55,7 @@ static struct string text_of(enum kafka_error error)
     case ERROR_PREFERRED_LEADER_NOT_AVAILABLE:
         return STRING("The preferred leader is not in sync, or its node is unavailable.");
     case ERROR_ELIGIBLE_LEADERS_NOT_AVAILABLE:
-        return STRING("No replica of the partition is on an available node.");
+        return STRING("No replica of the partition is on an available node, or it is still being restored.");
     case ERROR_INVALID_REQUEST:
         return STRING("The request contains this partition more than once.");
     default:

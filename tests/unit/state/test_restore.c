@@ -7,6 +7,7 @@
 #include "controller/state/partitions/partition_walk.h"
 #include "controller/state/restore.h"
 #include "wire/assign_replicas_to_dirs.h"
+#include "wire/elect_leaders.h"
 
 #define NEW_DISK uuid_of(201)
 
@@ -108,6 +109,19 @@ static void a_restore_keeps_the_reports_of_all_partitions(void **state)
     log_ends_deinit(&ends);
 }
 
+static void a_requested_election_does_not_end_a_restore(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct elect_leaders_request request = {.election_type = 1, .topic_partitions_count = -1};
+    struct elect_leaders_response response;
+
+    restore(fixture, 3, false);
+    partition_table_elect(decide(fixture), &request, &response);
+    assert_int_equal(fixture->records.count, 0);
+    assert_int_equal(response.replica_election_results[0].partition_result[0].error_code,
+                     ERROR_ELIGIBLE_LEADERS_NOT_AVAILABLE);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_setup, fixture_teardown)
 
 int run_restore_tests(void)
@@ -116,6 +130,7 @@ int run_restore_tests(void)
         TEST(a_replica_on_a_new_disk_takes_part_in_the_election),
         TEST(a_sole_replica_leads_in_an_epoch_beyond_its_log),
         TEST(a_restore_keeps_the_reports_of_all_partitions),
+        TEST(a_requested_election_does_not_end_a_restore),
     };
 
     return cmocka_run_group_tests_name("restore", tests, NULL, NULL);
