@@ -20,7 +20,7 @@ _Static_assert(METADATA_REPLICAS_MAX <= PARTITION_REPLICAS_MAX, "a role must hol
 
 #define COMPARED_AT_ONCE THRESHOLD("metadata.compared_per_turn", 4096, 1, 8)
 
-enum change_kind { CHANGE_REMOVED, CHANGE_PARTITIONS, CHANGE_REMOTE, CHANGE_CONFIG, CHANGE_ALL_CONFIGS };
+enum change_kind { CHANGE_REMOVED, CHANGE_PARTITIONS, CHANGE_ROLE, CHANGE_CONFIG, CHANGE_ALL_CONFIGS };
 
 /* Something that is to be looked at, from `next` up to `end`: partitions of a topic, or topics of the image. */
 struct change {
@@ -309,8 +309,9 @@ static void reconcile_partition(struct reconciler *reconciler, const struct topi
     }
 }
 
-/* Repeats the role of a replica whose remote log has changed. One that comes or goes has a change of its own. */
-static void reconcile_remote_changed(struct reconciler *reconciler, const struct topic_image *topic, int32_t partition)
+/* Repeats the role of a replica whose remote log or unclean epoch has changed. One that comes or goes has a change of
+ * its own. */
+static void reconcile_role_changed(struct reconciler *reconciler, const struct topic_image *topic, int32_t partition)
 {
     struct partition_image row;
 
@@ -369,8 +370,8 @@ static void reconcile_one(struct reconciler *reconciler, struct change *change)
     case CHANGE_PARTITIONS:
         reconcile_partition(reconciler, change->topic, (int32_t)at);
         break;
-    case CHANGE_REMOTE:
-        reconcile_remote_changed(reconciler, change->topic, (int32_t)at);
+    case CHANGE_ROLE:
+        reconcile_role_changed(reconciler, change->topic, (int32_t)at);
         break;
     case CHANGE_CONFIG:
         reconcile_configure(reconciler, change->topic);
@@ -465,14 +466,16 @@ static void note_config(void *context, enum config_resource type, struct string 
             note_change(reconciler, CHANGE_CONFIG, topic, 0, 1);
         }
         if (topic != NULL && before != NULL && tier_is_enabled(before, resource) != tier_is_enabled(after, resource)) {
-            note_change(reconciler, CHANGE_REMOTE, topic, 0, (size_t)topic_image_partition_count(topic));
+            note_change(reconciler, CHANGE_ROLE, topic, 0, (size_t)topic_image_partition_count(topic));
         }
     } else if (tier_resource_partition(type, resource, &partition) ||
                (type == CONFIG_BROKER && log_start_resource_partition(resource, &partition))) {
         const struct topic_image *topic = image_topic_by_id(after, partition.topic_id);
 
-        if (topic != NULL && partition.index >= 0 && tier_was_used(after, partition.topic_id)) {
-            note_change(reconciler, CHANGE_REMOTE, topic, (size_t)partition.index, (size_t)partition.index + 1);
+        if (topic != NULL && partition.index >= 0 &&
+            (tier_was_used(after, partition.topic_id) ||
+             (before != NULL && image_unclean_epoch(before, partition) != image_unclean_epoch(after, partition)))) {
+            note_change(reconciler, CHANGE_ROLE, topic, (size_t)partition.index, (size_t)partition.index + 1);
         }
     } else if (type == CONFIG_BROKER && reconcile_concerns_us(reconciler, resource)) {
         /* A default for all topics may have changed. */

@@ -464,6 +464,20 @@ static void a_role_says_where_an_undeleted_copy_ends(void **state)
     assert_int_equal(action_of(fixture, 1, 0, REPLICA_ROLE)->role.mirror.producer_ids_end, 1000);
 }
 
+/* The end of a leader's wait changes nothing else about the partition. */
+static void a_new_unclean_epoch_reaches_an_open_replica(void **state)
+{
+    struct fixture *fixture = *state;
+
+    maker_add_topic(&fixture->maker, "mine", 1, 2, NODE);
+    go_on(fixture);
+    record_list_add_unclean_epoch(&fixture->maker.records, &fixture->arena,
+                                  (struct topic_partition){maker_topic_id(1), 1}, 3);
+    go_on(fixture);
+    assert_int_equal(count_all(fixture), 1);
+    assert_int_equal(action_of(fixture, 1, 1, REPLICA_ROLE)->role.unclean_epoch, 3);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -485,6 +499,7 @@ int main(void)
         TEST(a_place_that_the_controllers_have_not_chosen_is_told_to_them),
         TEST(partitions_without_a_working_directory_are_not_opened),
         TEST(a_role_says_where_an_undeleted_copy_ends),
+        TEST(a_new_unclean_epoch_reaches_an_open_replica),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
