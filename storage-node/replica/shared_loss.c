@@ -6,6 +6,7 @@
 #include "common/trace/trace.h"
 #include "storage-node/log/lost_records.h"
 #include "storage-node/log/markers.h"
+#include "storage-node/replica/remote_log.h"
 
 #define LOSS_ABORTS_PER_WRITE 64
 
@@ -46,17 +47,19 @@ static bool loss_move_start(struct partition *partition, int64_t offset)
     return moved;
 }
 
-bool shared_loss_skip_head(struct partition *partition)
+int64_t shared_loss_skip_head(struct partition *partition)
 {
-    const int64_t start = partition_log_start_offset(partition->log);
+    const struct remote_log *remote = partition_remote(partition);
+    const int64_t lost =
+        int64_max(partition_log_start_offset(partition->log), remote != NULL ? remote->pointer.end_offset : 0);
     const int64_t first = shared_loss_first_offset(partition->followers, partition_log_first_present(partition->log));
 
     ASSERT(partition->role.leader && (partition->followers != NULL || partition->role.replica_count <= 1));
-    if (partition_log_checks_suspect(partition->log) || !loss_move_start(partition, first)) {
-        return false;
+    if (partition_log_checks_suspect(partition->log) || !loss_move_start(partition, first) || first <= lost) {
+        return -1;
     }
-    loss_report(partition, start, first);
-    return true;
+    loss_report(partition, lost, first);
+    return lost;
 }
 
 void shared_loss_follow_head(struct partition *partition, int64_t leader_start)

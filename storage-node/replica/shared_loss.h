@@ -8,8 +8,8 @@
  * 0 unless all followers are fetching. `followers` is NULL for an only replica. */
 int64_t shared_loss_first_offset(const struct followers *followers, int64_t first_present);
 /* On an online leader whose role is current: moves the log start offset past the records that every replica lacks.
- * Returns whether it has moved. */
-bool shared_loss_skip_head(struct partition *partition);
+ * Returns the first of those offsets that tiered storage lacks too, or -1 if none was given up. */
+int64_t shared_loss_skip_head(struct partition *partition);
 /* On an online follower: adopts the leader's log start offset, as far as the records below it are missing here. */
 void shared_loss_follow_head(struct partition *partition, int64_t leader_start);
 

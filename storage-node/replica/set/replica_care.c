@@ -165,12 +165,10 @@ static void replica_set_restart_at_remote_end(struct replica_set *set, struct pa
 
 static void replica_set_skip_lost(struct partition *partition)
 {
-    const int64_t start = partition_log_start_offset(partition->log);
-    const int64_t first = partition_start_offset(partition);
+    const int64_t lost = shared_loss_skip_head(partition);
 
-    /* The store may still have the records of a tiered partition. */
-    if (shared_loss_skip_head(partition) && partition_start_offset(partition) > first) {
-        replica_repair_note_skipped(partition, start);
+    if (lost >= 0) {
+        replica_repair_note_skipped(partition, lost);
     }
     shared_loss_skip_end(partition);
 }

@@ -3,6 +3,7 @@
 
 #include "common/base/memory.h"
 #include "storage-node/replica/partition_read.h"
+#include "storage-node/replica/remote_log.h"
 
 static const int32_t NODES[] = {0, 1, 2};
 static int resignations;
@@ -271,6 +272,33 @@ static void a_follower_that_returns_much_later_gets_a_new_verification(void **st
     assert_int_equal(ask(fixture, partition, 1), SOURCE_DAMAGED);
 }
 
+static void deleted_segments_are_reported_unless_they_were_uploaded(void **state)
+{
+    static const char *const PATHS[] = {"/data/events-3/00000000000000000000.log",
+                                        "/data/events-3/00000000000000000002.log"};
+    const struct remote_log remote = {
+        .enabled = true, .manifest = {"manifest"}, .pointer = {.end_offset = 2, .last_epoch = -1}};
+    struct fixture *fixture = *state;
+    struct wait wait;
+
+    fixture->log.segment_bytes = 150; /* one batch */
+    struct partition *partition = open_leader(fixture);
+    struct partition_role role = partition->role;
+
+    for (size_t i = 0; i < 3; i++) {
+        append(fixture, partition, &wait, i, true, NULL);
+        world_run(&fixture->world);
+    }
+    role.remote = &remote;
+    partition_set_role(partition, &role);
+    for (int64_t i = 0; i < 2; i++) {
+        assert_int_equal(disk_remove(&fixture->disk.disk, PATHS[i]), STATUS_OK);
+        partition_log_suspect(partition->log, 2 * i);
+        assert_int_equal(state_of(fixture), i == 0 ? -1 : REPAIR_LOST);
+        assert_int_equal(partition_log_start_offset(partition->log), 2 * (i + 1));
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -286,6 +314,7 @@ int main(void)
         TEST(a_leader_verifies_its_copy_for_one_follower_at_a_time),
         TEST(a_refused_follower_does_not_hold_up_the_repair_of_another),
         TEST(a_follower_that_returns_much_later_gets_a_new_verification),
+        TEST(deleted_segments_are_reported_unless_they_were_uploaded),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
