@@ -20,8 +20,8 @@ struct copy_upload {
     int32_t leader_epoch;
     bool erase; /* remove the partition's copies instead */
     bool accepts_loss; /* go on despite `lacks_records` */
-    /* Called once, never inside copy_upload_start. CLOSED: the shard stops, or has lost the leadership. Otherwise
-     * `task.call.problem` explains a failure. */
+    /* Called once, never inside copy_upload_start. CLOSED: the shard stops, has lost the leadership, or has truncated
+     * the log. Otherwise `task.call.problem` explains a failure. */
     void (*done)(struct copy_upload *upload, enum status status);
     /* Called after a transient failure of the store, likewise explained, which the copy outlasts. */
     void (*delayed)(struct copy_upload *upload);
@@ -35,7 +35,7 @@ struct copy_upload {
     struct buffer inherited; /* of struct store_name: the folders of former ids and clusters that may be erased */
     struct store_location location;
     struct manifest previous; /* the newest complete copy; empty if there is none */
-    int32_t previous_epoch;   /* of its writer; -1 without one */
+    int32_t previous_epoch;   /* of its writer; -1 without one, or if its records may have been replaced */
     struct manifest next;
     int64_t purged_end; /* of the log, when `next` was begun */
     struct cold_reads cold;
@@ -43,6 +43,7 @@ struct copy_upload {
     struct object_entry entry; /* ... this object */
     bool damaged;              /* the slice has bad bytes, or cannot be read */
     bool last;                 /* the slice reaches the high watermark */
+    bool before_cut;           /* the log had records that a reversal discards, when `next` was begun */
     bool in_grace;             /* of a takeover: see struct tier_ownership */
     struct store_name name;    /* of `next` */
 };

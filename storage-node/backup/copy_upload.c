@@ -207,7 +207,7 @@ static const struct partition *upload_partition(const struct copy_upload *upload
 
     return partition != NULL && partition->state == PARTITION_ONLINE && partition->role.leader &&
                    partition->role.leader_epoch == upload->leader_epoch && !upload->shard->backups->stopping &&
-                   tier_store(upload->shard) != NULL
+                   tier_store(upload->shard) != NULL && (!upload->before_cut || partition_has_doomed_tail(partition))
                ? partition
                : NULL;
 }
@@ -315,12 +315,18 @@ static void upload_note_last_epoch(struct manifest *copy, const struct partition
     }
 }
 
-/* Whether the log ends before the copy does, or a later leader has used the copy's last offset again. An earlier epoch
- * shows nothing: a replica that has fetched a compacted log does not know where each epoch began. */
-static bool log_lacks_records_of(const struct partition_log *log, const struct manifest *copy)
+/* Whether the copy ends with records that the operator has given up by reversing a mirror. */
+static bool copy_ends_beyond_cut(const struct manifest *copy, const struct mirror_role *mirror)
 {
-    const int64_t last = copy->end_offset - 1;
-    const int32_t epoch = manifest_epoch_of(copy, last);
+    return copy->end_offset > mirror->cut_offset && copy->end_offset <= mirror->cut_end &&
+           manifest_epoch_of(copy, copy->end_offset - 1) < mirror->cut_epoch;
+}
+
+/* Whether the log lacks the copy's offset `last`, or a later leader has used it again. An earlier epoch shows nothing:
+ * a replica that has fetched a compacted log does not know where each epoch began. */
+static bool log_lacks_records_of(const struct partition_log *log, const struct manifest *copy, int64_t last)
+{
+    const int32_t epoch = manifest_epoch_of(copy, copy->end_offset - 1);
 
     return copy->objects.count > 0 && last >= partition_log_start_offset(log) &&
            (last >= partition_log_end_offset(log) || (epoch >= 0 && partition_log_epoch_of(log, last) > epoch));
@@ -377,8 +383,15 @@ static void upload_begun(struct store_task *task, enum status status)
         upload_end(task, partition == NULL ? STATUS_CLOSED : status);
         return;
     }
-    upload->lacks_records =
-        log_lacks_records_of(partition->log, &upload->previous) && !copy_is_of_former_owner(upload, partition->log);
+    int64_t needed_end = upload->previous.end_offset;
+
+    if (copy_ends_beyond_cut(&upload->previous, &partition->role.mirror)) {
+        needed_end = partition->role.mirror.cut_offset;
+        upload->previous_epoch = -1; /* the cut replaces records within one leader epoch */
+    }
+    upload->before_cut = partition_has_doomed_tail(partition);
+    upload->lacks_records = log_lacks_records_of(partition->log, &upload->previous, needed_end - 1) &&
+                            !copy_is_of_former_owner(upload, partition->log);
     if (upload->lacks_records && !upload->accepts_loss) {
         upload_end(task, store_fail(&task->call, STATUS_TRUNCATED,
                                     "the log has lost records that its copy has, up to offset %lld, so no new copy is "
