@@ -152,6 +152,46 @@ def a_failback_discards_uploaded_records(stack):
     expect('the records in the store', second.records('events'), first.records('events'))
 
 
+def backups_go_on_after_a_failback(stack):
+    """The last backup has discarded records. One log grows beyond them again, and the other does not."""
+    first, second = Site(stack).up('--tiered'), Site(stack).up()
+    topics = ('busy', 'idle')
+    second.link('old', first.port)
+    for topic in topics:
+        first.run(f'topic create {topic} -p 1 -c remote.backup.enable=true')
+        first.fill(topic, 0, 10)
+        second.run(f'mirror add old {topic}')
+        second.await_copy(first, topic)
+    second.run('mirror failover old --yes')
+    for topic in topics:
+        first.fill(topic, 10, 3)
+    first.run('store backup')
+    second.fill('busy', 100, 6)
+    first.link('back', second.port)
+    first.run('mirror reverse back --yes')
+    first.run('mirror promote back')
+    first.run('store backup')
+    for topic in topics:
+        first.run(f'topic delete {topic} --yes')
+        first.run(f'topic undelete {topic}')
+        first.await_copy(second, topic)
+
+
+def a_reversal_names_old_records_that_it_cannot_copy_back(stack):
+    first, second = mirrored_pair(stack, 'orders', 'whole')
+    second.run('mirror failover old --yes')
+    first.run('topic trim orders --before 4 --yes')
+    first.link('back', second.port)
+    notices = first.run('mirror reverse back --details').stderr
+    expect_in('the notice', 'orders: the other cluster still has old records', notices)
+    expect('such notices', 1, notices.count('old records'))
+    first.run('topic delete orders --yes')
+    first.run('mirror add back *')
+    first.run('mirror promote back')
+    second.run('mirror reverse old')
+    expect('records', [10, 10], [len(site.records('orders')) for site in (first, second)])
+
+
 def a_rebuilt_primary_is_followed(stack):
     lost, standby = mirrored_pair(stack, 'orders')
     lost.run('dev down')
@@ -171,7 +211,8 @@ def a_rebuilt_primary_is_followed(stack):
 TESTS = (records_that_neither_side_has_are_no_loss, a_shared_acl_is_no_loss_and_notices_share_a_line,
          a_group_that_was_tried_on_the_standby_is_a_loss, overrides_follow_the_source_until_they_are_set_here,
          writers_keep_retrying_after_a_promotion_has_timed_out, a_failback_discards_uploaded_records,
-         a_producer_skips_only_the_batches_that_a_failover_has_lost, a_rebuilt_primary_is_followed)
+         a_producer_skips_only_the_batches_that_a_failover_has_lost, a_rebuilt_primary_is_followed,
+         backups_go_on_after_a_failback, a_reversal_names_old_records_that_it_cannot_copy_back)
 
 
 def run(suite):

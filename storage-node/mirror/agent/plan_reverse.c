@@ -1,6 +1,7 @@
 /* The task that plans a reversal. It runs in the former source, whose link leads to the Millrace cluster that has
  * promoted its topics. Each log is cut where that cluster's own records begin. */
 #include "common/base/assert.h"
+#include "common/base/integers.h"
 #include "common/metadata/acls.h"
 #include "common/wire/error.h"
 #include "storage-node/mirror/agent/agent_rules.h"
@@ -88,6 +89,7 @@ static void plan_topic(struct round *round, const struct mirror_topic_view *thei
         row->cuts[i].index = i;
         row->cuts[i].cut_offset = theirs->partitions[i].live.own_offset;
         row->cuts[i].start_offset = agent_uncopied_below(theirs->stored, &theirs->partitions[i]); /* for measure_head */
+        row->cuts[i].cut_end = theirs->partitions[i].live.start_offset; /* for note_missing_head */
         round->query.partitions[round->query.count++] = (struct partition_offsets){.topic = name, .partition = i};
     }
 }
@@ -143,6 +145,18 @@ static void measure_head(struct round *round, struct string topic, struct mirror
     }
 }
 
+/* A log cannot grow at its start. This is no loss, because the same retention also leaves two clusters with different
+ * starts, as their segments differ. */
+static void note_missing_head(struct round *round, struct string topic, int64_t their_start, int64_t start)
+{
+    if (their_start >= 0 && their_start < start) {
+        findings_add(&round->findings, FINDING_NOTICE, "head_missing", topic,
+                     "the other cluster still has old records that were deleted here; they are not copied back, and a "
+                     "later reversal deletes them there; to keep them, delete the topic here and run millrace mirror "
+                     "add");
+    }
+}
+
 static void measure_cuts(struct round *round)
 {
     const struct partition_offsets *end = round->query.partitions;
@@ -152,6 +166,7 @@ static void measure_cuts(struct round *round)
 
         for (int32_t k = 0; k < row->cuts_count; k++, end++) {
             struct mirror_partition *cut = &row->cuts[k];
+            const int64_t their_start = cut->cut_end;
             struct mirror_partition stored;
 
             ASSERT(end->partition == k && string_equal(end->topic, row->name));
@@ -166,6 +181,7 @@ static void measure_cuts(struct round *round)
                 row->refusal = STRING("a partition has no leader here; try again");
             } else {
                 measure_head(round, row->name, cut, end->start);
+                note_missing_head(round, row->name, their_start, int64_min(end->start, cut->cut_offset));
             }
         }
     }

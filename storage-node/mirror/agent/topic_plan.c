@@ -198,6 +198,18 @@ static void plan_initial_settings(struct planner *planner)
 
 /* --- overrides --- */
 
+/* Another registry's topic does not count, because it has other schema ids than the source's producers send. */
+static bool link_brings_schemas(const struct topic_plan_input *input)
+{
+    const struct string name = STRING("_schemas");
+    struct mirror_topic mirror;
+
+    if (image_topic_by_name(input->image, name) == NULL) {
+        return mirror_link_selects_topic(input->link, name) != NULL;
+    }
+    return mirror_topic_find(input->image, name, &mirror) && string_equal(mirror.link, input->link->name);
+}
+
 /* Whether this cluster has what the setting needs. Otherwise the controller would refuse the whole mirror, or the
  * promoted topic would refuse all records. */
 static bool override_applies(const struct planner *planner, struct string key, struct string value)
@@ -208,8 +220,7 @@ static bool override_applies(const struct planner *planner, struct string key, s
         return !planner->plan.tiered && !uuid_is_zero(tier_store_id(input->image));
     }
     if (string_starts_with(key, STRING("confluent.")) && string_is(value, "true")) {
-        return (image_topic_by_name(input->image, STRING("_schemas")) != NULL ||
-                mirror_link_selects_topic(input->link, STRING("_schemas")) != NULL) &&
+        return link_brings_schemas(input) &&
                image_feature(input->image, STRING(FEATURE_METADATA_VERSION)) >= METADATA_VERSION_WITH_SCHEMA_VALIDATION;
     }
     return planner->plan.tiered || !string_starts_with(key, STRING("local.retention."));
@@ -222,12 +233,15 @@ static void plan_override(struct planner *planner, const char *name)
     const struct string key = string_of(name);
     const struct describe_configs_response_results_configs setting = agent_source_setting(input->settings, name);
     const struct string here = image_config(input->image, CONFIG_TOPIC, input->topic->name, key);
-    const bool inherits = planner->plan.tiered && mirror_config_is_initial(key) &&
-                          string_is(agent_source_setting(input->settings, TIERED).value, "true");
+    const bool source_tiered = string_is(agent_source_setting(input->settings, TIERED).value, "true");
+    const bool inherits = source_tiered && planner->plan.tiered && mirror_config_is_initial(key);
     const bool is_set = inherits ? setting.config_source != TOPIC_CONFIG_FROM_DEFAULT
                                  : setting.config_source == TOPIC_CONFIG_FROM_TOPIC;
     struct config_value wanted = {.text = STRING("")};
 
+    if (source_tiered && string_is(key, "remote.backup.enable")) {
+        return; /* tiering has replaced the source's backups, but not those of an existing mirror */
+    }
     if (is_set &&
         !(parse_setting(planner, key, setting.value, &wanted) && override_applies(planner, key, wanted.text))) {
         return; /* compare_setting reports it */
@@ -328,6 +342,15 @@ static void compare_setting(const struct planner *planner, const struct describe
     }
     struct loss loss = setting_loss("setting_not_copied", row->name, &source, &here);
 
+    /* One loss for the cluster, or each new topic would need another acceptance. */
+    if (loss.size > 0 && !overridden && string_is(row->name, "remote.backup.enable") &&
+        !tier_backup_is_default(planner->input->image)) {
+        loss.name = "default_differs";
+        report_difference(planner, loss,
+                          STRING("the source backs up its topics by default, and this cluster does not; with a store, "
+                                 "run millrace config set cluster log.remote.backup.enable=true"));
+        return;
+    }
     if (loss.size > 0) {
         loss.topic = planner->input->topic->name;
         loss.subject = arena_format(planner->arena, "%.*s/%.*s", STRING_ARGS(loss.topic), STRING_ARGS(row->name));

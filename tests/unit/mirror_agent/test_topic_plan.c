@@ -8,6 +8,7 @@
 
 #include "common/base/memory.h"
 #include "common/config/node_config.h"
+#include "common/metadata/features.h"
 #include "common/mirror/stored.h"
 #include "common/tier/stored.h"
 #include "common/wire/error.h"
@@ -221,9 +222,56 @@ static void a_reversed_topic_loses_nothing_by_keeping_its_replicas(void **state)
     assert_int_equal(loss_of(fixture, "fewer_replicas"), 0);
 }
 
+static void a_missing_default_for_backups_is_one_loss(void **state)
+{
+    struct fixture *fixture = *state;
+
+    (void)plan_with(fixture, "remote.backup.enable", "true", TOPIC_CONFIG_FROM_BROKER_DEFAULT);
+    assert_int_equal(loss_of(fixture, "default_differs"), 1);
+    assert_int_equal(loss_of(fixture, "setting_not_copied"), ABSENT);
+    configure(fixture, "reported", "log.remote.backup.enable", "true");
+    (void)plan_with(fixture, "remote.backup.enable", "true", TOPIC_CONFIG_FROM_BROKER_DEFAULT);
+    assert_int_equal(fixture->findings.count, 0);
+}
+
+static void validation_is_copied_only_with_the_schemas_of_the_source(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct mirror_topic schemas = {.name = STRING("_schemas"), .link = STRING("old"), .state = MIRROR_COPYING};
+    struct feature_level_record *version = record_list_add(&fixture->maker.records, METADATA_FEATURE_LEVEL_RECORD);
+
+    fixture->link = (struct mirror_link){.name = schemas.link, .overrides = true};
+    version->name = STRING(FEATURE_METADATA_VERSION);
+    version->feature_level = METADATA_VERSION_WITH_SCHEMA_VALIDATION;
+    maker_add_topic(&fixture->maker, "_schemas", 1, 1, 1);
+    maker_apply(&fixture->maker);
+    assert_int_equal(plan_with(fixture, "confluent.value.schema.validation", "true", OWN).changes.count, 0);
+    assert_int_equal(loss_of(fixture, "setting_not_copied"), 1);
+    mirror_topic_store(&fixture->maker.records, fixture->maker.image, &schemas);
+    maker_apply(&fixture->maker);
+    assert_int_equal(plan_with(fixture, "confluent.value.schema.validation", "true", OWN).changes.count, 1);
+}
+
+static void a_mirror_keeps_its_backups_when_its_source_becomes_tiered(void **state)
+{
+    struct fixture *fixture = *state;
+
+    fixture->link.overrides = true;
+    maker_add_topic(&fixture->maker, "t", 1, 1, 1);
+    maker_add_config(&fixture->maker, CONFIG_TOPIC, "t", "remote.backup.enable", "true");
+    mirror_override_store(&fixture->maker.records, fixture->maker.image, STRING("t"), STRING("remote.backup.enable"),
+                          STRING("true"));
+    maker_apply(&fixture->maker);
+    assert_int_equal(plan_with(fixture, "remote.storage.enable", "true", OWN).changes.count, 0);
+    assert_int_equal(plan_with(fixture, "remote.storage.enable", "false", OWN).changes.count, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_mirror_keeps_its_backups_when_its_source_becomes_tiered, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_missing_default_for_backups_is_one_loss, setup, teardown),
+        cmocka_unit_test_setup_teardown(validation_is_copied_only_with_the_schemas_of_the_source, setup, teardown),
         cmocka_unit_test_setup_teardown(a_reversed_topic_loses_nothing_by_keeping_its_replicas, setup, teardown),
         cmocka_unit_test_setup_teardown(an_override_is_copied_only_where_it_has_a_meaning, setup, teardown),
         cmocka_unit_test_setup_teardown(a_mirror_has_the_replicas_of_its_source_where_nodes_allow, setup, teardown),
