@@ -344,6 +344,7 @@ static struct tier_report backup_totals(const struct tier_status *status)
             total.uncovered_topics = report->uncovered_topics;
         }
         total.backup_stored += report->backup_stored;
+        total.backup_held_back += report->backup_held_back;
         total.backup_pending += report->backup_pending;
         total.backup_working |= report->backup_working;
         total.obstacle = total.obstacle.data != NULL ? total.obstacle : report->obstacle;
@@ -362,6 +363,7 @@ static void backup_print_result(const struct store_run *run, const struct tier_r
         json_member_bool(json, "metadata_stored", has_metadata);
         json_member_number(json, "partitions", total->backup_partitions);
         json_member_number(json, "partitions_stored", total->backup_stored);
+        json_member_number(json, "partitions_held_back", total->backup_held_back);
         json_member_number(json, "topics_not_covered", total->uncovered_topics);
         cli_json_end(run->cli);
     } else if (complete) {
@@ -371,6 +373,11 @@ static void backup_print_result(const struct store_run *run, const struct tier_r
     if (total->uncovered_topics > 0) {
         cli_note("warning: %" PRId32 " topic%s neither remote.backup.enable nor remote.storage.enable, and would be "
                  "restored empty", total->uncovered_topics, total->uncovered_topics == 1 ? " has" : "s have");
+    }
+    if (total->backup_held_back > 0) {
+        cli_note("warning: the backup lacks records of %" PRId32 " tiered partition%s, which an open transaction, "
+                 "remote.copy.lag.ms or remote.log.copy.disable holds back",
+                 total->backup_held_back, total->backup_held_back == 1 ? "" : "s");
     }
     if (!complete) {
         cli_error("the backup is incomplete: %" PRId32 " of %" PRId32 " partitions are stored, %s the metadata",

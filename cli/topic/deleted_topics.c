@@ -396,7 +396,8 @@ static bool await_erasure(struct session *session, struct string name, struct uu
             cli_error("the records of %.*s are still in the store: %.*s", STRING_ARGS(name),
                       STRING_ARGS(report != NULL && report->obstacle.data != NULL ? report->obstacle
                                                                                   : STRING("no node has erased them")));
-            cli_hint("the cluster erases them as soon as it can; see millrace status, and repeat this to wait again");
+            cli_hint("the cluster erases them as soon as it can, and lists the topic until then: "
+                     "millrace topic ls --deleted");
         } else if (state == TIER_ERASURE_UNKNOWN) {
             cli_note("records stay in the store as long as their topic is listed: millrace topic ls --deleted");
         }

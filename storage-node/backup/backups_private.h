@@ -25,6 +25,8 @@ struct copy_upload {
     void (*done)(struct copy_upload *upload, enum status status);
     /* Called after a transient failure of the store, likewise explained, which the copy outlasts. */
     void (*delayed)(struct copy_upload *upload);
+    /* Called when the object that begins at `offset` is in the store. */
+    void (*advanced)(struct copy_upload *upload, int64_t offset);
 
     bool running;
     struct store_task task;
@@ -67,6 +69,7 @@ struct copy_schedule {
     int32_t partition_at;
     uint64_t pass;
     int64_t request; /* the offset of the last request for a backup that `image` has or had */
+    uint64_t gained_ns; /* when a leader's first copy of a partition last advanced; 0: never */
     struct copy_target *current; /* of `upload` */
     struct copy_upload upload;
     _Atomic uint32_t failing; /* targets */

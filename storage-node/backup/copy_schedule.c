@@ -111,6 +111,18 @@ static void schedule_note_failure(struct copy_upload *upload)
     target_set_failing(schedule, schedule->current, true);
 }
 
+/* A leader's first copy covers the whole log, which may take many intervals, and the other partitions wait for it.
+ * Records that have arrived meanwhile do not count, or a copy that is slower than the producers would never be late. */
+static void schedule_note_advance(struct copy_upload *upload, int64_t offset)
+{
+    struct copy_schedule *schedule = CONTAINER_OF(upload, struct copy_schedule, upload);
+    const struct copy_target *target = schedule->current;
+
+    if (!target->stored && target->backoff_ns == 0 && offset < target->extent.end) {
+        schedule->gained_ns = env_now_ns(upload->shard->env);
+    }
+}
+
 static uint64_t schedule_pause_ns(const struct copy_schedule *schedule)
 {
     return schedule->interval_ns / 4 < PASS_PAUSE_MAX_NS ? schedule->interval_ns / 4 : PASS_PAUSE_MAX_NS;
@@ -202,7 +214,8 @@ static bool schedule_visit(struct copy_schedule *schedule, const struct partitio
                                             .erase = erase,
                                             .accepts_loss = target_accepts_loss(target, shard, partition->topic->name),
                                             .done = schedule_copied,
-                                            .delayed = schedule_note_failure};
+                                            .delayed = schedule_note_failure,
+                                            .advanced = schedule_note_advance};
     copy_upload_start(&schedule->upload);
     return true;
 }
@@ -336,6 +349,8 @@ void copy_schedule_measure(const struct copy_schedule *schedule, struct backups_
     const uint64_t now_ns = env_now_ns(schedule->backups->shard->env);
     const struct copy_target *target;
     size_t at = 0;
+    const int64_t limit_ms = tier_overdue_ms((int64_t)(schedule->interval_ns / NS_PER_MS));
+    const bool catching_up = (int64_t)((now_ns - schedule->gained_ns) / NS_PER_MS) <= limit_ms;
 
     while ((target = map_next(&schedule->targets, &at)) != NULL) {
         const int64_t age_ms = (int64_t)((now_ns - target->whole_ns) / NS_PER_MS);
@@ -343,7 +358,7 @@ void copy_schedule_measure(const struct copy_schedule *schedule, struct backups_
         if (!target->erase) {
             status->copy_age_ms = age_ms > status->copy_age_ms ? age_ms : status->copy_age_ms;
             status->unconfirmed += !target->stored || target->failing;
-            status->overdue |= age_ms > tier_overdue_ms((int64_t)(schedule->interval_ns / NS_PER_MS));
+            status->overdue |= age_ms > limit_ms && (target->backoff_ns > 0 || !catching_up);
         }
     }
 }

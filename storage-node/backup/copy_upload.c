@@ -268,6 +268,7 @@ static void upload_object_done(struct store_task *task, enum status status)
     }
     upload->next.end_offset = upload->entry.base_offset; /* it differs only if the first batch begins below the start */
     manifest_append(&upload->next, &upload->entry);
+    upload->advanced(upload, upload->entry.base_offset);
     upload_continue(upload);
 }
 

@@ -81,6 +81,25 @@ static void leader_measure(struct tier_leader *leader, int64_t from)
     file_unref(slice.file);
 }
 
+/* Uploads gain when a late backlog reaches a new minimum, or when the last inherited record is uploaded. Neither can
+ * go on for ever, so uploads that are slower than the producers still become overdue. */
+static void leader_watch_backlog(struct tier_leader *leader)
+{
+    struct tier *tier = leader->tier;
+    const int64_t bytes = tier_leader_pending_bytes(leader);
+    const bool inherited = tier_leader_pending_from(leader) < leader->inherited_end;
+    bool gained = leader->backlog_inherited && !inherited;
+
+    if (tier_leader_pending_age_ms(leader, false) <= (int64_t)(tier->settings.upload_ns / NS_PER_MS)) {
+        leader->least_backlog = INT64_MAX;
+    } else if (bytes >= 0 && bytes < leader->least_backlog) {
+        gained |= leader->least_backlog < INT64_MAX;
+        leader->least_backlog = bytes;
+    }
+    leader->backlog_inherited = inherited;
+    tier->gained_ns = gained ? env_now_ns(tier->env) : tier->gained_ns;
+}
+
 void tier_leader_observe(struct tier_leader *leader)
 {
     struct partition *partition = leader->partition;
@@ -106,11 +125,13 @@ void tier_leader_observe(struct tier_leader *leader)
         partition_end_is_known(partition)) {
         leader->backup_request = request;
         leader->backup_end = leader->eligible_end;
+        leader->backup_held = leader->eligible_end < partition->high_watermark;
     }
     arrivals_note(&leader->arrivals, leader->eligible_end, env_now_ns(leader->tier->env));
     if (leader->measured_from != from && !leader->cold_wait) {
         leader_measure(leader, from);
     }
+    leader_watch_backlog(leader);
 }
 
 int64_t tier_leader_pending_bytes(const struct tier_leader *leader)

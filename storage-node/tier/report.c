@@ -159,6 +159,7 @@ struct backup_progress tier_report_backup(const struct partition *partition, int
     }
     return (struct backup_progress){
         .stored = leader->backup_request >= request && tier_leader_pending_from(leader) >= leader->backup_end,
+        .held_back = leader->backup_held,
         .working = leader->work != NULL || env_timer_active(&leader->tier->throttle_timer),
         .error = leader->error};
 }

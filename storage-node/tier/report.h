@@ -24,6 +24,7 @@ enum tier_erasure tier_report_erasure(const struct shard *shard, struct uuid top
 /* How far a leader has carried out a request for a backup (common/tier/backup_state.h). */
 struct backup_progress {
     bool stored;
+    bool held_back; /* `stored` leaves out committed records that may not be uploaded yet */
     bool working;
     const char *error; /* borrowed for the turn; NULL: none */
 };

@@ -180,15 +180,13 @@ enum status sweep_topic(struct sweep *sweep, struct store *store, struct store_c
     bool may_delete;
 
     for (size_t i = 0; status == STATUS_OK && sweep_location(sweep, i, &location, &may_delete); i++) {
-        const struct store_name folder = store_folder_of_topic(&location);
+        for (int copy = 0; copy <= 1 && status == STATUS_OK; copy++) {
+            location.copy = copy == 1;
+            const struct store_name folder = store_folder_of_topic(&location);
 
-        if (!may_delete) {
-            status = store_list(store, call, folder.text, NULL, sweep_note_former, sweep);
-            continue;
+            status = may_delete ? sweep_folder(sweep, store, call, folder, all)
+                                : store_list(store, call, folder.text, NULL, sweep_note_former, sweep);
         }
-        location.copy = true;
-        status = sweep_folder(sweep, store, call, folder, all);
-        status = status == STATUS_OK ? sweep_folder(sweep, store, call, store_folder_of_topic(&location), all) : status;
     }
     return status;
 }

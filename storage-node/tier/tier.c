@@ -296,6 +296,8 @@ bool tier_partition_progress(const struct shard *shard, const struct partition *
         return false;
     }
     const int64_t limit_ms = tier_overdue_ms((int64_t)(shard->tier->settings.upload_ns / NS_PER_MS));
+    const bool catching_up = shard->tier->gained_ns > 0 &&
+                             (int64_t)((env_now_ns(shard->env) - shard->tier->gained_ns) / NS_PER_MS) <= limit_ms;
 
     *progress = (struct tier_progress){.pending_bytes = -1, .pending_age_ms = -1};
     progress->error = tier_store_problem(shard);
@@ -311,6 +313,7 @@ bool tier_partition_progress(const struct shard *shard, const struct partition *
         /* Old records are not overdue while a topic that has just been tiered is catching up, nor because the
          * first attempt after a long stop has failed. */
         progress->overdue = tier_leader_pending_age_ms(leader, progress->error != NULL) > limit_ms &&
+                            (progress->error != NULL || !catching_up) &&
                             env_now_ns(shard->env) - shard->tier->created_ns > TIER_OVERDUE_MARGIN_MS * NS_PER_MS;
     }
     return true;

@@ -69,7 +69,7 @@ struct tier_progress {
      * before the present leader counts from its timestamp. Records of open transactions, and those within
      * remote.copy.lag.*, may not be uploaded yet. */
     int64_t pending_age_ms;
-    bool overdue;      /* that is longer than remote.upload.interval.ms by as much again, and by at least a minute */
+    bool overdue;      /* that is longer than tier_overdue_ms, and the shard is not catching up */
     const char *error; /* why the partition's last work failed; NULL: it did not. Borrowed like tier_store_problem. */
 };
 

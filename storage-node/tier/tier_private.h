@@ -29,6 +29,7 @@ struct tier {
     struct env *env;
     bool stopping;
     uint64_t created_ns;
+    uint64_t gained_ns; /* when uploads last gained on a leader's backlog; 0: never */
     struct tier_settings {
         uint64_t object_bytes;
         uint64_t upload_ns;
@@ -126,6 +127,9 @@ struct tier_leader {
     int64_t inherited_ms;     /* the timestamp of the first of them that is not uploaded; -1: unknown */
     int64_t backup_request;   /* the offset of the last request for a backup that it has seen, ... */
     int64_t backup_end;       /* ... and `eligible_end` at that time */
+    bool backup_held;         /* committed records lay beyond that */
+    bool backlog_inherited;   /* records below `inherited_end` are pending */
+    int64_t least_backlog;    /* the fewest pending bytes since its uploads have been late */
     int64_t measured_from;    /* the offset from which `measured_bytes` were written; -1: not measured */
     uint64_t measured_bytes;
     uint64_t measured_appended; /* partition->bytes_appended at that time */

@@ -172,6 +172,17 @@ class BackedUp(Undelete):
             expect_in(topic, 'last', self.run('consume', topic, '--from', 'beginning', '--exit'))
         expect('topics that are not covered', 1, self.json('store', 'backup')['topics_not_covered'])
 
+    def a_purge_fails_while_the_old_cluster_has_a_copy(self):
+        self.run('config', 'unset', 'cluster', 'log.deletion.paused')
+        await_equal('the remedy is shown', True, lambda: 'remote.old.cluster.gone' in self.refusal(
+            'topic', 'delete', 'newest', '--purge', '--yes', '--timeout', '2s'))
+
+    def a_backup_reports_records_that_are_held_back(self):
+        self.run('topic', 'create', 'held', '-c', 'remote.storage.enable=true', '-c', 'remote.log.copy.disable=true')
+        expect('partitions', 0, self.json('store', 'backup')['partitions_held_back'])
+        self.run('produce', 'held', input='one\n')
+        expect_in('the warning', 'lacks records of 1 tiered partition', self.attempt('store', 'backup').stderr)
+
 
 def run(suite):
     with Bucket() as bucket:
@@ -181,7 +192,9 @@ def run(suite):
                          cluster.the_default_covers_every_topic_without_a_setting,
                          cluster.a_refusal_of_one_role_fails_doctor_and_a_backup,
                          cluster.a_purge_succeeds_only_when_the_objects_are_gone,
-                         cluster.a_moved_directory_needs_no_claim, cluster.a_restore_has_all_that_preceded_the_backup):
+                         cluster.a_moved_directory_needs_no_claim, cluster.a_restore_has_all_that_preceded_the_backup,
+                         cluster.a_purge_fails_while_the_old_cluster_has_a_copy,
+                         cluster.a_backup_reports_records_that_are_held_back):
                 if not suite.test(step.__name__.replace('_', ' '), step):
                     break
         finally:

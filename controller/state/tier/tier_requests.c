@@ -8,7 +8,7 @@ static const char *request_refusal(const struct image *image, enum tier_operatio
     const bool repair = operation == TIER_REPAIR || operation == TIER_FORCE_REPAIR;
 
     if (uuid_is_zero(tier_store_id(image))) {
-        return "The cluster has no store.";
+        return "The cluster has no store, or no controller could write to it yet; run `millrace doctor`.";
     }
     if (repair && !tier_has_claims(image)) {
         return "A repair needs " FEATURE_STORE " 1. Upgrade all servers, then run `millrace upgrade`.";

@@ -80,7 +80,10 @@ static void add_waiting(struct rpc_request *request)
         rpc_request_run_on(request, next->env, add_waiting);
         return;
     }
-    rpc_request_run_on(request, next->env, uuid_is_zero(tier_store_id(shard->image)) ? add_node_state : add_unreadable);
+    /* A store that has never worked has no id, but its backups become overdue. */
+    const bool has_store = shard->service->store != NULL || !uuid_is_zero(tier_store_id(shard->image));
+
+    rpc_request_run_on(request, next->env, has_store ? add_unreadable : add_node_state);
 }
 
 /* Like add_connections. */

@@ -202,6 +202,7 @@ static void backup_visit_partition(struct shard *shard, struct scatter *scatter,
     }
     if (progress.stored) {
         report->backup_stored++;
+        report->backup_held_back += progress.held_back;
     } else {
         report->backup_working |= progress.working && progress.error == NULL;
         backup_note_pending(scatter->request, item->wanted, index, progress.error);

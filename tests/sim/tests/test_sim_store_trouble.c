@@ -1,6 +1,7 @@
 /* Nodes whose store is damaged, down or slow: what they report, and how long a purge takes. */
 #include "common/rpc/problems.h"
 #include "common/store/inventory.h"
+#include "storage-node/backup/backups.h"
 #include "tests/sim/tests/tiering_rig.h"
 #include "tests/sim/tier/twin.h"
 #include "wire/describe_cluster.h"
@@ -402,6 +403,19 @@ static void a_controller_that_cannot_reach_the_store_makes_backups_overdue(void 
     assert_false(reports_overdue());
 }
 
+static void a_store_that_has_never_worked_makes_backups_overdue(void **state)
+{
+    (void)state;
+    set_up_site_with(1, true);
+    send_records(1);
+    assert_false(reports_overdue());
+    wait_ns(21 * MINUTE_NS);
+    assert_true(reports_overdue());
+    set_store_down(false);
+    wait_ns(3 * MINUTE_NS);
+    assert_false(reports_overdue());
+}
+
 static void a_leader_that_cannot_upload_is_overdue(void **state)
 {
     (void)state;
@@ -412,6 +426,24 @@ static void a_leader_that_cannot_upload_is_overdue(void **state)
     set_store_down(false);
     wait_ns(2 * MINUTE_NS);
     assert_false(reports_overdue());
+}
+
+static void a_backlog_is_overdue_only_if_it_does_not_shrink(void **state)
+{
+    (void)state;
+    send_records(2000);
+    configure(CONFIG_BROKER, "remote.log.manager.copy.max.bytes.per.second", "2000");
+    configure(CONFIG_TOPIC, "remote.storage.enable", "true");
+    for (int i = 0; i < 9; i++) {
+        wait_ns(10 * NS_PER_SECOND);
+        assert_false(reports_overdue());
+    }
+    assert_in_range(pointer().end_offset, 1, 1999);
+    for (int i = 0; i < 18; i++) {
+        send_records(200);
+        wait_ns(10 * NS_PER_SECOND);
+    }
+    assert_true(reports_overdue());
 }
 
 static void a_cluster_that_was_off_overnight_is_not_overdue(void **state)
@@ -463,7 +495,31 @@ static void copies_follow_the_default_and_outlast_it(void **state)
     assert_true(reports_overdue());
 }
 
-int main(void)
+static void read_backups(void *status)
+{
+    *(struct backups_status *)status = backups_status(leader_shard()->backups);
+}
+
+static void a_long_first_copy_is_not_overdue(void **state)
+{
+    struct backups_status status;
+
+    (void)state;
+    for (int i = 0; i < 100; i++) {
+        send_records(1);
+        wait_ns(NS_PER_SECOND); /* each gets a segment, and so an object */
+    }
+    configure(CONFIG_TOPIC, "remote.backup.enable", "true");
+    sim_store_faults_set(site.store, &(struct sim_store_faults){.slow_per_million = 1000000, .slow_ns = 4 * MINUTE_NS});
+    wait_ns(125 * MINUTE_NS);
+    sim_process_run(node(leader_index()), leader_shard()->index, read_backups, &status);
+    assert_true(status.copy_age_ms > (int64_t)(120 * MINUTE_NS / NS_PER_MS));
+    assert_false(status.overdue);
+    set_store_down(false);
+    wait_ns(5 * MINUTE_NS);
+}
+
+int main(int count, char **arguments)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_node_is_unhealthy_while_it_cannot_read_an_object, set_up, tear_down),
@@ -483,11 +539,17 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_large_purge_takes_few_requests_and_holds_up_no_other, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_controller_that_cannot_reach_the_store_makes_backups_overdue, set_up,
                                         tear_down),
+        cmocka_unit_test_teardown(a_store_that_has_never_worked_makes_backups_overdue, tear_down),
         cmocka_unit_test_setup_teardown(a_leader_that_cannot_upload_is_overdue, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_backlog_is_overdue_only_if_it_does_not_shrink, set_up_local, tear_down),
         cmocka_unit_test_setup_teardown(a_cluster_that_was_off_overnight_is_not_overdue, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_guest_is_unhealthy, set_up, tear_down),
         cmocka_unit_test_setup_teardown(copies_follow_the_default_and_outlast_it, set_up_local, tear_down),
+        cmocka_unit_test_setup_teardown(a_long_first_copy_is_not_overdue, set_up_local, tear_down),
     };
 
+    if (count > 1) {
+        cmocka_set_test_filter(arguments[1]);
+    }
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

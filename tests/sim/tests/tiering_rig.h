@@ -89,8 +89,14 @@ static inline bool is_serving(void *context)
     return cluster_is_ready(site.cluster) && !uuid_is_zero(tier_store_id(peek_image(site.cluster)));
 }
 
+static inline bool site_is_ready(void *context)
+{
+    (void)context;
+    return cluster_is_ready(site.cluster);
+}
+
 /* The topic is not tiered yet. Only the first controller votes. */
-static inline void set_up_site(unsigned controllers)
+static inline void set_up_site_with(unsigned controllers, bool store_denies)
 {
     struct create_topics_request_topics topic = {.name = STRING(TOPIC), .num_partitions = 1, .replication_factor = 3};
     const struct create_topics_request request = {.topics = &topic, .topics_count = 1, .timeout_ms = PATIENCE_MS};
@@ -106,11 +112,17 @@ static inline void set_up_site(unsigned controllers)
     site.rig.scene.hosts[0] = sim_process_name(cluster_node(site.cluster, 0));
     site.rig.program = (struct sim_program){.start = rig_start, .context = &site.rig};
     site.rig.topic = STRING(TOPIC);
+    sim_store_faults_set(site.store, &(struct sim_store_faults){.denied = store_denies});
     cluster_start(site.cluster);
-    assert_true(sim_run_until(site.world, is_serving, NULL, PATIENCE_MS * NS_PER_MS));
+    assert_true(sim_run_until(site.world, store_denies ? site_is_ready : is_serving, NULL, PATIENCE_MS * NS_PER_MS));
     site.rig.process = test_process(site.world, "client", 1, &site.rig.program);
     ask(&site.rig, to_any_node(), API_CREATE_TOPICS, 7, &request, create_topics_error);
     site.id = topic_image_id(image_topic_by_name(peek_image(site.cluster), STRING(TOPIC)));
+}
+
+static inline void set_up_site(unsigned controllers)
+{
+    set_up_site_with(controllers, false);
 }
 
 static inline int set_up_local(void **state)
