@@ -56,6 +56,10 @@ static int print_outcome(struct cli *cli, const struct server *server, enum elec
         cli_note("elected %s leader for %" PRId64 " partition%s%s", kind == ELECT_PREFERRED ? "the preferred" : "a",
                  outcome.elected, outcome.elected == 1 ? "" : "s",
                  outcome.elected == 0 && outcome.failed == 0 ? ": no election was needed" : "");
+        if (kind == ELECT_UNCLEAN && outcome.elected > 0) {
+            cli_note("a partition commits records only once min.insync.replicas are in sync: see millrace topic "
+                     "describe TOPIC");
+        }
     }
     return outcome.failed == 0 ? EXIT_DONE : EXIT_FAILED;
 }

@@ -26,6 +26,7 @@ struct offline_group {
     int32_t node;   /* that has the obstacle */
     bool complete;  /* its replica is known to have all committed records */
     bool available; /* another replica could be elected uncleanly */
+    bool absent;    /* the node of a replica is down */
     struct string topic; /* of the first partition */
     int32_t index;
     int32_t count;
@@ -58,6 +59,7 @@ static struct offline_group offline_explain(const struct image *image, const str
                                  : ids_have(row->last_known_elr, row->last_known_elr_count, id);
 
         group.available |= obstacle == OBSTACLE_NONE;
+        group.absent |= obstacle == OBSTACLE_NODE_DOWN;
         if (awaited && (obstacle > group.obstacle || (obstacle == group.obstacle && id < group.node))) {
             group.obstacle = obstacle;
             group.node = id;
@@ -74,7 +76,8 @@ static bool offline_count(struct offline_group *groups, const struct offline_gro
             *group = *partition;
         }
         if (group->obstacle == partition->obstacle && group->node == partition->node &&
-            group->complete == partition->complete && group->available == partition->available) {
+            group->complete == partition->complete && group->available == partition->available &&
+            group->absent == partition->absent) {
             group->count++;
             return true;
         }
@@ -87,7 +90,7 @@ static void offline_report(struct problems *problems, const struct offline_group
     struct arena *arena = problems->arena;
     const char *verb = group->count == 1 ? "has" : arena_format(arena, "and %d more have", group->count - 1).data;
     const char *cause = "the election is still in progress: wait";
-    const char *choice = "if no replica can return, delete the topic: millrace topic delete TOPIC";
+    const char *choice = ", or if no replica can return, delete the topic: millrace topic delete TOPIC";
 
     if (group->obstacle != OBSTACLE_NONE) {
         const char *role = group->complete ? "had all committed records" : "may have had the newest records";
@@ -96,9 +99,11 @@ static void offline_report(struct problems *problems, const struct offline_group
                              OBSTACLE_TEXTS[group->obstacle].remedy).data;
     }
     if (group->available) {
-        choice = "accept a possible loss of records: millrace leader elect";
+        choice = ", or accept a possible loss of records: millrace leader elect";
+    } else if (group->absent) {
+        choice = group->obstacle == OBSTACLE_NODE_DOWN ? "" : ", or start the node of another replica";
     }
-    problems_add(problems, PROBLEM_UNHEALTHY, "partition_offline", "%.*s-%d %s no leader, because %s, or %s",
+    problems_add(problems, PROBLEM_UNHEALTHY, "partition_offline", "%.*s-%d %s no leader, because %s%s",
                  STRING_ARGS(group->topic), group->index, verb, cause, choice);
 }
 

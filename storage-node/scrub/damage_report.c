@@ -104,8 +104,8 @@ void damage_list_report(const struct damage_list *list, enum repair_state state,
     if (state == REPAIR_NO_SOURCE) {
         append_choices(&text, first);
     } else if (state == REPAIR_COPYING && first->leaderless) {
-        buffer_append_format(&text, " once there is one: bring back all replicas, or accept a possible loss by setting "
-                                    "unclean.leader.election.enable=true on the topic");
+        buffer_append_format(&text, " once there is one: bring back all replicas, or accept a possible loss: "
+                                    "millrace leader elect");
     }
     problems_add(problems, severity, REPAIR_TEXTS[state].name, "%s-%d is damaged: %s records at %.*s",
                  first->topic, first->partition, damage_kind_name(first->damage.kind), (int)text.size,

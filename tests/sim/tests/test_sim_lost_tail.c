@@ -834,7 +834,7 @@ static void an_offline_partition_is_explained(void **state)
 
     (void)state;
     end_all(rig, STOP);
-    expect_problem(rig, LEADER, "is down: start it, or if no replica can return");
+    expect_problem(rig, LEADER, "is down: start it");
     start(rig, OUTSIDER);
     expect_problem(rig, LEADER, "millrace leader elect");
     return_with_new_disk(rig);
