@@ -206,7 +206,7 @@ void format_print(const struct format *format, const struct placed_record *place
     }
 }
 
-static void write_headers(struct json_writer *json, const struct record *record)
+void format_json_headers(struct json_writer *json, const struct record *record)
 {
     struct bytes rest = record->headers;
     struct record_header header;
@@ -289,7 +289,7 @@ void format_print_json(const struct placed_record *placed, struct buffer *out)
     }
     if (record->header_count > 0) {
         json_name(&json, "headers");
-        write_headers(&json, record);
+        format_json_headers(&json, record);
     }
     write_part(&json, placed, RECORD_KEY);
     write_part(&json, placed, RECORD_VALUE);
@@ -450,7 +450,7 @@ void format_print_csv(struct csv_form *form, const struct placed_record *placed,
     buffer_init(&headers);
     if (record->header_count > 0) {
         json_writer_init(&json, &headers);
-        write_headers(&json, record);
+        format_json_headers(&json, record);
     }
     print_cell(form, bytes_of(headers.data, headers.size), out);
     buffer_deinit(&headers);

@@ -11,6 +11,7 @@
 #include "common/base/buffer.h"
 #include "common/base/status.h"
 #include "common/batch/consumer.h"
+#include "common/json/json.h"
 #include "common/schema/codec/columns.h"
 
 struct format_step {
@@ -51,6 +52,8 @@ void format_print(const struct format *format, const struct placed_record *place
  * are known, id, guid, name and in_header. Any other part keeps its bytes, so that produce_json.h reads every line back
  * without loss; what is known of it is in key_decoded, key_schema_id and key_error, or those of the value. */
 void format_print_json(const struct placed_record *placed, struct buffer *out);
+/* Writes the record's headers as they appear in that envelope: ["name", value, ...]. */
+void format_json_headers(struct json_writer *json, const struct record *record);
 
 struct csv_form {
     struct columns columns; /* follow the key; they need decoded records */

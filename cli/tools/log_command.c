@@ -7,8 +7,10 @@
 #include "common/runtime/runtime.h"
 #include "storage-node/log/directory/epoch_cache.h"
 #include "storage-node/log/directory/partition_metadata.h"
+#include "storage-node/log/directory/tail_directory.h"
 #include "storage-node/log/offline/log_inspection.h"
 
+#include <fnmatch.h>
 #include <glob.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -72,6 +74,10 @@ static void dump_records(struct walk *walk, const struct segment_batch *batch)
             json_bytes(json, record.key);
             json_name(json, "value");
             json_bytes(json, record.value);
+            if (record.header_count > 0) {
+                json_name(json, "headers");
+                format_json_headers(json, &record);
+            }
             if (marker != NULL) {
                 json_member_text(json, "marker", marker);
             }
@@ -88,6 +94,11 @@ static void dump_records(struct walk *walk, const struct segment_batch *batch)
         buffer_append_format(&walk->cli->text, "  value ");
         json_writer_init(&line, &walk->cli->text);
         json_bytes(&line, record.value);
+        if (record.header_count > 0) {
+            buffer_append_format(&walk->cli->text, "  headers ");
+            json_writer_init(&line, &walk->cli->text);
+            format_json_headers(&line, &record);
+        }
         buffer_append_format(&walk->cli->text, "%s%s\n", marker != NULL ? "  marker " : "",
                              marker != NULL ? marker : "");
         flush_if_large(walk);
@@ -207,6 +218,9 @@ static enum status verify_segment(struct walk *walk)
         return STATUS_END;
     }
     *slash = '\0';
+    if (fnmatch("*" TAIL_DIRECTORY_ENDING, directory, 0) == 0) {
+        return STATUS_END; /* records that were set aside have no transaction index */
+    }
     if (log->segments.count == 0 || strcmp(log->files.directory, directory) != 0) {
         log_inspection_deinit(log);
         status = log_inspection_init(log, walk->disk, directory);

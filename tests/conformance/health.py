@@ -10,6 +10,7 @@ import resource
 import subprocess
 import tempfile
 
+import unclean_election
 import wire
 from cluster import MILLRACE, UP_SECONDS, Cluster, wait_until
 from ports import cluster_port, free_port
@@ -275,7 +276,9 @@ class Health:
 def run(suite):
     for test in (check_reports_all_problems, check_names_keys_without_effect, check_opens_key_files,
                  loops_fit_the_open_file_limit, default_http_ports_do_not_collide, quorum_asks_for_a_majority,
-                 nodes_at_one_address_are_unhealthy, commands_ask_the_servers_side_by_side):
+                 nodes_at_one_address_are_unhealthy, commands_ask_the_servers_side_by_side,
+                 unclean_election.records_lost_to_an_election_can_be_produced_again,
+                 unclean_election.records_set_aside_need_no_transaction_index):
         suite.test(test.__name__, test)
     with tempfile.TemporaryDirectory(prefix='health-', dir=BUILD) as folder:
         health = Health(folder)
