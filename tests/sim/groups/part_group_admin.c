@@ -486,6 +486,10 @@ static bool expiry_with_member(struct group_admin *admin)
         return false;
     }
     clocks_advance(admin->scene, 10);
+    /* Only a classic member chooses its session timeout. A slow join can use up the session of another member. */
+    if (admin->member_type != CLASSIC && !member_move(admin, true)) {
+        return false;
+    }
     return admin_finds(admin, EXPIRING_OFFSET, -1, EXPIRY_NS, "with a member that subscribes to the first topic") &&
            member_move(admin, false);
 }
