@@ -587,6 +587,36 @@ static enum status recovery_fit_epochs(struct recovery *recovery)
     return status;
 }
 
+static bool recovery_found_abort(void *found, const struct txn_index_entry *entry)
+{
+    (void)entry;
+    *(bool *)found = true;
+    return false;
+}
+
+/* In a file copy of a running node, the active segment can be newer than both its aborted transaction index and the
+ * checksum of that. Entries are only appended, so the index is complete if it has the last abort that was replayed. */
+static void recovery_check_last_abort(struct partition_log *log)
+{
+    const struct completed_transaction *completed = log->transactions.completed;
+    struct txn_index *index = &log_active(log)->aborted;
+    size_t end = log->transactions.count;
+    bool found = false;
+
+    while (end > 0 && !completed[end - 1].aborted) {
+        end--;
+    }
+    if (end == 0 || completed[end - 1].marker_offset < index->base_offset || index->state != TXN_INDEX_INTACT) {
+        return;
+    }
+    if (index->count == 0 ||
+        txn_index_walk(&log->files, index, 0, completed[end - 1].marker_offset, recovery_found_abort, &found) !=
+            STATUS_OK ||
+        !found) {
+        index->state = TXN_INDEX_DAMAGED;
+    }
+}
+
 /* Rebuilds the producer state, and the aborted transaction indexes of the segments that were walked. */
 static enum status recovery_producers(struct recovery *recovery)
 {
@@ -609,6 +639,9 @@ static enum status recovery_producers(struct recovery *recovery)
     }
     for (size_t i = recovery->first_walked; i < log->segment_count && status == STATUS_OK; i++) {
         status = log_renew_aborted(log, log->segments[i]);
+    }
+    if (status == STATUS_OK && recovery->first_walked >= log->segment_count) {
+        recovery_check_last_abort(log);
     }
     status = status == STATUS_OK ? log_reindex(log) : status;
     if (!recovery->options->clean) {

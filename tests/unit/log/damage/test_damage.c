@@ -563,6 +563,18 @@ static void a_scrub_checks_an_index_without_a_checksum_against_the_markers(void 
     assert_false(partition_log_needs_reindex(world->log));
 }
 
+static void a_copy_whose_index_is_older_than_its_last_abort_is_reindexed(void **state)
+{
+    struct world *world = *state;
+
+    fill_with_abort(world, 3, 1);
+    stop(world, STOP_KILL);
+    remove_part(world, 4, SEGMENT_TXN_CHECK);
+    remove_part(world, 4, SEGMENT_TXN_INDEX);
+    start_as_leader(world, STOP_KILL);
+    assert_int_equal(aborts_in(world, 0, 4), 1);
+}
+
 static void a_transaction_whose_marker_is_lost_does_not_count_as_committed(void **state)
 {
     struct world *world = *state;
@@ -683,6 +695,7 @@ int main(void)
         TEST(an_outdated_checksum_after_a_crash_raises_no_alarm),
         TEST(a_damaged_transaction_index_is_rebuilt),
         TEST(a_scrub_checks_an_index_without_a_checksum_against_the_markers),
+        TEST(a_copy_whose_index_is_older_than_its_last_abort_is_reindexed),
         TEST(a_transaction_whose_marker_is_lost_does_not_count_as_committed),
         TEST(a_segment_that_is_put_back_gets_its_transaction_index_again),
         TEST(a_lost_marker_does_not_open_its_transaction_again),
