@@ -178,14 +178,16 @@ static const struct image *monitor_image(void *context)
 static void console_look(void *context, struct loop_view *view)
 {
     struct controller_monitor *monitor = context;
+    const struct machine *machine = controller_machine(monitor->controller);
     struct quorum_status quorum;
 
     controller_quorum_status(monitor->controller, &quorum);
-    console_set_members(monitor->console, machine_members(controller_machine(monitor->controller)));
+    console_set_members(monitor->console, machine_members(machine));
     view->image = quorum.has_caught_up ? image_ref(controller_image(monitor->controller)) : NULL;
     view->active = quorum.leader_id;
     view->epoch = (int64_t)quorum.term;
-    view->stored = quorum_commands_end(controller_machine(monitor->controller)->quorum);
+    /* The console outlives the quorum during a shutdown. */
+    view->stored = machine->quorum != NULL ? quorum_commands_end(machine->quorum) : 0;
     view->applied = quorum.applied_index;
 }
 
