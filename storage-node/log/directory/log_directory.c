@@ -260,13 +260,23 @@ enum status log_directory_clean_remove(struct disk *disk, const char *directory)
     return status == STATUS_OK ? disk_sync_directory(disk, directory) : status;
 }
 
+/* A restored backup lacks later writes, as after a power failure. The directory may be a mount point that a restore
+ * leaves in place, so a file that is written only once stands for it. */
+static enum status directory_life(struct disk *disk, const char *directory, char life[DISK_LIFE_MAX])
+{
+    char path[DISK_PATH_MAX];
+    const enum status status = path_join(directory, META_NAME, path);
+
+    return status == STATUS_OK ? disk_life(disk, path, life) : status;
+}
+
 bool log_directory_life_goes_on(struct disk *disk, const char *directory)
 {
     char life[DISK_LIFE_MAX];
     struct buffer text;
     bool same;
 
-    if (disk_life(disk, directory, life) != STATUS_OK) {
+    if (directory_life(disk, directory, life) != STATUS_OK) {
         return false;
     }
     buffer_init(&text);
@@ -279,7 +289,7 @@ bool log_directory_life_goes_on(struct disk *disk, const char *directory)
 enum status log_directory_life_write(struct disk *disk, const char *directory)
 {
     char life[DISK_LIFE_MAX];
-    enum status status = disk_life(disk, directory, life);
+    enum status status = directory_life(disk, directory, life);
 
     if (status == STATUS_OK) {
         status = small_file_write(disk, directory, LIFE_NAME, life);
