@@ -4,7 +4,7 @@ set(rules controller/state/partitions/partition_change.c storage-node/fetcher/ta
 list(TRANSFORM rules PREPEND ${CMAKE_SOURCE_DIR}/)
 millrace_program(test_replication_search SOURCES absent.c checks.c main.c product.c steps.c ${rules}
     LINK wire base)
-target_compile_options(test_replication_search PRIVATE -ffunction-sections -Wno-unused-parameter)
+target_compile_options(test_replication_search PRIVATE -ffunction-sections)
 target_link_options(test_replication_search PRIVATE LINKER:--gc-sections)
 
 add_test(NAME replication_search_small COMMAND test_replication_search small)

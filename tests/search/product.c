@@ -23,7 +23,7 @@ static struct {
 
 /* --- what the rule files call --- */
 
-int64_t partition_log_start_offset(const struct partition_log *log)
+int64_t partition_log_start_offset(const struct partition_log *log UNUSED)
 {
     return 0;
 }
@@ -43,23 +43,24 @@ int32_t partition_log_latest_epoch(const struct partition_log *log)
     return partition_log_epoch_of(log, log->end - 1);
 }
 
-const struct topic_image *image_topic_by_id(const struct image *image, struct uuid id)
+const struct topic_image *image_topic_by_id(const struct image *image UNUSED, struct uuid id UNUSED)
 {
     return (const void *)&view;
 }
 
-bool topic_image_partition(const struct topic_image *topic, int32_t index, struct partition_image *partition)
+bool topic_image_partition(const struct topic_image *topic UNUSED, int32_t index UNUSED,
+                           struct partition_image *partition)
 {
     *partition = view.row;
     return true;
 }
 
-static uint64_t fixed_time(struct env *env)
+static uint64_t fixed_time(struct env *env UNUSED)
 {
     return NOW_NS;
 }
 
-static void request_takeover(void *context, struct partition *partition)
+static void request_takeover(void *context UNUSED, struct partition *partition)
 {
     CONTAINER_OF(partition->log, struct replica, log)->following.wants_to_lead = true;
 }

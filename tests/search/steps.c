@@ -115,17 +115,17 @@ static bool commit_proposal(struct model *model, unsigned isr)
     return true;
 }
 
-static bool propose(struct model *model, int id)
+static bool propose(struct model *model, int id UNUSED)
 {
     return commit_proposal(model, product_propose(model, false));
 }
 
-static bool propose_idle(struct model *model, int id)
+static bool propose_idle(struct model *model, int id UNUSED)
 {
     return commit_proposal(model, product_propose(model, true));
 }
 
-static bool expire(struct model *model, int id)
+static bool expire(struct model *model, int id UNUSED)
 {
     bool waits = model->shared.tail_wait != TAIL_WAIT_NONE;
 
