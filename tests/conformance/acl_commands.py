@@ -376,7 +376,8 @@ def tiering_by_rights(teams):
     def her_probes():
         output = subprocess.run([MILLRACE, '--profile', 'tina', 'doctor', '-o', 'json'], capture_output=True,
                                 check=False, **teams.options()).stdout
-        return [each['severity'] for each in json.loads(output)['findings'] if each['check'] == 'store']
+        return [(each['severity'], 'only with Alter' in each['message'])
+                for each in json.loads(output)['findings'] if each['check'] == 'store']
 
     teams.run('topic create archive --config remote.storage.enable=true')
     teams.run('produce archive', text='one\n')
@@ -390,7 +391,7 @@ def tiering_by_rights(teams):
     teams.run('acl add tina Describe cluster')
     wait_until('sizes', HANG_SECONDS, lambda: her_figures()[0])
     await_equal('sizes of deleted topics', [0], her_deleted_sizes)
-    wait_until('probes that are denied', HANG_SECONDS, lambda: her_probes() == ['unchecked'] * 2)
+    await_equal('denied probes of two nodes and the controller', [('unchecked', True)] * 3, her_probes)
 
 
 def files(teams):
