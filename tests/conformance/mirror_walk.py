@@ -138,6 +138,7 @@ def move_a_group_and_return(pair, page):
     expect('payments on the mirror', numbers(4, 6), pair.target.consume(PAYMENTS, RETURNING_GROUP, 3))
     page.run('--to-source', -1)
     expect('payments back on Kafka', numbers(7, 9), pair.source.consume(PAYMENTS, RETURNING_GROUP, 3))
+    await_equal('offsets that are copied again', [9], lambda: pair.target.committed(RETURNING_GROUP, PAYMENTS))
 
 
 def check_results(pair, before, after, reader):
