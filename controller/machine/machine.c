@@ -173,6 +173,7 @@ static void *on_freeze(void *context)
     struct frozen_image *frozen = memory_alloc_zero(1, sizeof(*frozen));
 
     *frozen = (struct frozen_image){image_ref(machine->image), env_wall_ms(machine->env)};
+    metadata_log_note_snapshot(&machine->log);
     return frozen;
 }
 

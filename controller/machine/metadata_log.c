@@ -5,7 +5,7 @@
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 
-#define METADATA_BLOCK_SIZE THRESHOLD("metadata.block_bytes", (size_t)256 * 1024, 1, 2000)
+#define METADATA_BLOCK_SIZE THRESHOLD("metadata.block_bytes", (size_t)64 * 1024, 1, 2000)
 
 void metadata_log_init(struct metadata_log *log, size_t bytes_max)
 {
@@ -49,6 +49,7 @@ void metadata_log_reset(struct metadata_log *log, int64_t offset)
     }
     log->start_offset = offset;
     log->end_offset = offset;
+    log->snapshot_offset = offset;
 }
 
 void metadata_log_deinit(struct metadata_log *log)
@@ -99,6 +100,19 @@ static struct metadata_block *block_of(const struct metadata_log *log, int64_t o
         link = link->previous;
     }
     return LIST_ENTRY(link, struct metadata_block, link);
+}
+
+void metadata_log_note_snapshot(struct metadata_log *log)
+{
+    if (log->snapshot_offset > log->start_offset) {
+        /* A node that has replayed up to that snapshot registers with the checksum of its last batch. */
+        const struct metadata_block *kept = block_of(log, log->snapshot_offset - 1);
+
+        while (oldest_block(log) != kept) {
+            drop_oldest(log);
+        }
+    }
+    log->snapshot_offset = log->end_offset;
 }
 
 /* The last mark of `block` at or before `offset`. */

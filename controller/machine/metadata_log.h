@@ -36,7 +36,8 @@ struct metadata_log {
     size_t bytes;     /* capacities of the blocks in the list */
     size_t bytes_max; /* the oldest blocks go above it; the newest always stays */
     int64_t start_offset;
-    int64_t end_offset; /* of the next batch */
+    int64_t end_offset;      /* of the next batch */
+    int64_t snapshot_offset; /* `end_offset` at the last snapshot */
 };
 
 void metadata_log_init(struct metadata_log *log, size_t bytes_max);
@@ -45,6 +46,9 @@ void metadata_log_deinit(struct metadata_log *log);
 void metadata_log_reset(struct metadata_log *log, int64_t offset);
 /* Copies the batch, which begins at end_offset and ends before `end_offset`. */
 void metadata_log_append(struct metadata_log *log, struct bytes batch, int64_t end_offset, uint64_t index);
+/* Call when a snapshot is taken. Drops the blocks that the previous snapshot covers, as the quorum does with its
+ * entries, so that memory follows the rate of changes and not the uptime. */
+void metadata_log_note_snapshot(struct metadata_log *log);
 
 /* Whole batches from the one that holds `offset` on, in one block: at least one, further ones while all fit into
  * `bytes_max`. Null if `offset` is not in [start_offset, end_offset). `*block` gets a reference to be given back. */

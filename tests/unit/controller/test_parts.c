@@ -250,6 +250,22 @@ static void old_batches_go_but_not_under_a_reader(void **state)
     metadata_log_deinit(&log);
 }
 
+static void the_log_reaches_back_to_the_previous_snapshot(void **state)
+{
+    struct metadata_log log;
+
+    (void)state;
+    metadata_log_init(&log, 64 << 20);
+    metadata_log_note_snapshot(&log);
+    for (int64_t previous = 0; previous < 20000; previous += 2000) {
+        fill_log(&log, previous, 1000);
+        metadata_log_note_snapshot(&log);
+        assert_true(previous == 0 || log.start_offset < previous);
+        assert_true(log.start_offset > previous - 2000);
+    }
+    metadata_log_deinit(&log);
+}
+
 static void an_index_of_the_quorum_is_an_end_of_the_log(void **state)
 {
     struct metadata_log log;
@@ -717,6 +733,7 @@ int main(void)
         cmocka_unit_test(the_log_is_read_from_any_offset),
         cmocka_unit_test(a_first_batch_larger_than_asked_for_is_given_all_the_same),
         cmocka_unit_test(old_batches_go_but_not_under_a_reader),
+        cmocka_unit_test(the_log_reaches_back_to_the_previous_snapshot),
         cmocka_unit_test(an_index_of_the_quorum_is_an_end_of_the_log),
         TEST(who_needs_a_snapshot_waits_until_a_worker_has_made_it),
         TEST(a_batch_decided_elsewhere_is_passed_over),
