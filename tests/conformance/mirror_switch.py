@@ -192,6 +192,16 @@ def a_reversal_names_old_records_that_it_cannot_copy_back(stack):
     expect('records', [10, 10], [len(site.records('orders')) for site in (first, second)])
 
 
+def a_reversal_names_old_records_that_it_deletes(stack):
+    first, second = mirrored_pair(stack, 'orders', 'whole')
+    second.run('mirror failover old --yes')
+    second.run('topic trim orders --before 4 --yes')
+    first.link('back', second.port)
+    notices = first.run('mirror reverse back --dry-run --details').stderr
+    expect_in('the notice', 'orders: its oldest records are deleted', notices)
+    expect('such notices', 1, notices.count('oldest records'))
+
+
 def a_rebuilt_primary_is_followed(stack):
     lost, standby = mirrored_pair(stack, 'orders')
     lost.run('dev down')
@@ -212,7 +222,8 @@ TESTS = (records_that_neither_side_has_are_no_loss, a_shared_acl_is_no_loss_and_
          a_group_that_was_tried_on_the_standby_is_a_loss, overrides_follow_the_source_until_they_are_set_here,
          writers_keep_retrying_after_a_promotion_has_timed_out, a_failback_discards_uploaded_records,
          a_producer_skips_only_the_batches_that_a_failover_has_lost, a_rebuilt_primary_is_followed,
-         backups_go_on_after_a_failback, a_reversal_names_old_records_that_it_cannot_copy_back)
+         backups_go_on_after_a_failback, a_reversal_names_old_records_that_it_cannot_copy_back,
+         a_reversal_names_old_records_that_it_deletes)
 
 
 def run(suite):

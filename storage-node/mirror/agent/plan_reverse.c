@@ -89,7 +89,7 @@ static void plan_topic(struct round *round, const struct mirror_topic_view *thei
         row->cuts[i].index = i;
         row->cuts[i].cut_offset = theirs->partitions[i].live.own_offset;
         row->cuts[i].start_offset = agent_uncopied_below(theirs->stored, &theirs->partitions[i]); /* for measure_head */
-        row->cuts[i].cut_end = theirs->partitions[i].live.start_offset; /* for note_missing_head */
+        row->cuts[i].cut_end = theirs->partitions[i].live.start_offset; /* for note_other_start */
         round->query.partitions[round->query.count++] = (struct partition_offsets){.topic = name, .partition = i};
     }
 }
@@ -145,15 +145,20 @@ static void measure_head(struct round *round, struct string topic, struct mirror
     }
 }
 
-/* A log cannot grow at its start. This is no loss, because the same retention also leaves two clusters with different
- * starts, as their segments differ. */
-static void note_missing_head(struct round *round, struct string topic, int64_t their_start, int64_t start)
+/* A log cannot grow at its start, and a mirror's start follows its source's. Neither counts as a loss, because the same
+ * retention also leaves two clusters with different starts, as their segments differ. */
+static void note_other_start(struct round *round, struct string topic, int64_t their_start,
+                             const struct mirror_partition *cut)
 {
-    if (their_start >= 0 && their_start < start) {
+    if (their_start >= 0 && their_start < int64_min(cut->start_offset, cut->cut_offset)) {
         findings_add(&round->findings, FINDING_NOTICE, "head_missing", topic,
                      "the other cluster still has old records that were deleted here; they are not copied back, and a "
                      "later reversal deletes them there; to keep them, delete the topic here and run millrace mirror "
                      "add");
+    } else if (cut->start_offset + cut->lost_records < int64_min(their_start, cut->cut_offset)) {
+        findings_add(&round->findings, FINDING_NOTICE, "head_follows", topic,
+                     "its oldest records are deleted, because the other cluster has deleted them; export them first if "
+                     "you still need them");
     }
 }
 
@@ -181,7 +186,7 @@ static void measure_cuts(struct round *round)
                 row->refusal = STRING("a partition has no leader here; try again");
             } else {
                 measure_head(round, row->name, cut, end->start);
-                note_missing_head(round, row->name, their_start, int64_min(end->start, cut->cut_offset));
+                note_other_start(round, row->name, their_start, cut);
             }
         }
     }
