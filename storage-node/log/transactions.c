@@ -207,6 +207,16 @@ bool partition_log_fences_producer(const struct partition_log *log, int64_t prod
     return producer_state_check_epoch(&log->producers, &header) == APPEND_STALE_EPOCH;
 }
 
+bool partition_log_superseded_transaction(const struct partition_log *log, struct bytes batch,
+                                          struct transaction_marker *marker)
+{
+    struct batch_header header;
+
+    return log->producers.first_open != NULL && batch_header_read(batch, &header) == STATUS_OK &&
+           producer_state_superseded_transaction(&log->producers, &header, marker) &&
+           !partition_log_doubts_producers(log);
+}
+
 size_t partition_log_copied_transactions(const struct partition_log *log, int64_t copied_end,
                                          struct transaction_marker *markers, size_t capacity)
 {

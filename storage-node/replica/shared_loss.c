@@ -84,6 +84,23 @@ static bool loss_abort_open(struct partition *partition)
     return count == 0;
 }
 
+/* A coordinator begins a transaction only when the markers of the previous one are committed. So this log has lost
+ * one without a trace, and perhaps records too, as in a backup of a running node or an unclean election. */
+bool shared_loss_abort_superseded(struct partition *partition, struct bytes batch)
+{
+    struct transaction_marker marker;
+
+    if (!partition_log_superseded_transaction(partition->log, batch, &marker)) {
+        return true;
+    }
+    if (partition->held || !partition_write_markers(partition, &marker, 1)) {
+        return false;
+    }
+    trace_warn("transaction_marker_lost", T_TEXT("topic", partition->topic->name),
+               T_INT("partition", partition->index), T_INT("producer_id", marker.producer_id));
+    return true;
+}
+
 /* The no-op marker shows every replica that the leader epoch begins before the gap, and not after it. */
 static void loss_write_gap(struct partition *partition)
 {

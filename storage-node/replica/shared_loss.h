@@ -23,5 +23,8 @@ static inline bool shared_loss_is_pending(const struct partition *partition)
 /* On an online leader whose role is current: aborts the open transactions, whose markers may be lost, and leaves the
  * lost offsets unused. Call it again while that is pending, as on a full disk. The partition may go offline. */
 void shared_loss_skip_end(struct partition *partition);
+/* On a leader that is about to append a client's verified `batch`: aborts the producer's previous transaction if its
+ * marker is lost. False if that marker cannot be written now; the batch must then be refused. */
+bool shared_loss_abort_superseded(struct partition *partition, struct bytes batch);
 
 #endif

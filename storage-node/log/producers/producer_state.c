@@ -483,6 +483,22 @@ bool producer_state_in_transaction(const struct producer_state *state, int64_t p
     return producer != NULL && producer->txn_first_offset != OFFSET_NONE && producer->epoch == producer_epoch;
 }
 
+bool producer_state_superseded_transaction(const struct producer_state *state, const struct batch_header *header,
+                                           struct transaction_marker *marker)
+{
+    const struct producer *producer =
+        header->transactional && !header->control ? producer_find(state, header->producer_id) : NULL;
+
+    if (producer == NULL || producer->txn_first_offset == OFFSET_NONE || producer->epoch == PRODUCER_EPOCH_NONE ||
+        producer->epoch >= header->producer_epoch) {
+        return false;
+    }
+    *marker = (struct transaction_marker){.producer_id = producer->id,
+                                          .producer_epoch = producer->epoch,
+                                          .coordinator_epoch = producer->coordinator_epoch};
+    return true;
+}
+
 int64_t producer_state_first_open(const struct producer_state *state)
 {
     return state->first_open != NULL ? state->first_open->txn_first_offset : OFFSET_NONE;
