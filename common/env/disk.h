@@ -75,6 +75,7 @@ struct disk_ops {
     enum status (*hold)(struct disk *disk, const char *path, struct file **directory);
     enum status (*file_system)(struct disk *disk, const char *path, struct file_system *found); /* NULL: memory */
     enum status (*life)(struct disk *disk, const char *path, char text[DISK_LIFE_MAX]);
+    uint64_t (*file_identity)(struct disk *disk, const char *path); /* NULL: always 0 */
     uint64_t (*clock_ns)(struct disk *disk); /* NULL: no call ever waits */
     uint64_t (*sleeps)(struct disk *disk);   /* NULL: nobody counts */
     uint64_t (*device_reads)(struct disk *disk); /* NULL: nobody counts */
@@ -191,6 +192,13 @@ MUST_USE enum status disk_hold(struct disk *disk, const char *path, struct file 
 MUST_USE static inline enum status disk_life(struct disk *disk, const char *path, char text[DISK_LIFE_MAX])
 {
     return disk->ops->life(disk, path, text);
+}
+
+/* A number that a rename or a change of owner keeps and a copy does not. 0 if the file is missing, or if the file
+ * system has no birth times. */
+static inline uint64_t disk_file_identity(struct disk *disk, const char *path)
+{
+    return disk->ops->file_identity != NULL ? disk->ops->file_identity(disk, path) : 0;
 }
 
 /* A clock that goes on within a turn of a loop: what a call took of it, the system may have had its caller wait for the

@@ -7,6 +7,7 @@
 #include "common/env/disk.h"
 #include "common/trace/trace.h"
 #include "storage-node/log/directory/checkpoint.h"
+#include "storage-node/log/directory/log_directory.h"
 #include "storage-node/node/node_private.h"
 
 #include <stdio.h>
@@ -190,6 +191,7 @@ static enum status checkpoint_write_directory(struct checkpoint *checkpoint, siz
         snprintf(path, sizeof(path), "%s/%s", directory_path, CHECKPOINT_OWNERS);
         status = checkpoint_draft_write_owners(&all->owners, disk, path);
     }
+    log_directory_renew_seal(disk, directory_path);
     return status;
 }
 

@@ -2,15 +2,26 @@
 import json
 import pathlib
 import shutil
+import signal
 
 import batch
 import topics
 from cluster import wait_until
 from damage import find
 from damage_client import VICTIM, Client, DamagedCluster, kill
+from freezing import freeze
 from ledgers import TRANSACTIONAL
 from processes import Cluster
 from suite import HANG_SECONDS, expect
+
+
+def back_up(cluster):
+    """Copies the running victim's files as they are at one moment, and returns the copy's path."""
+    backup = cluster.files.with_suffix('.backup')
+    freeze(cluster.victim.process.pid)
+    shutil.copytree(cluster.files, backup, ignore=shutil.ignore_patterns('.millrace_reserve.*'))
+    cluster.victim.signal(signal.SIGCONT)
+    return backup
 
 
 def old_segments_deleted_everywhere(suite, running):
@@ -74,6 +85,51 @@ def backup_of_a_running_node(suite, hole):
         cluster.await_healthy()
 
 
+def backup_with_a_later_coordinator(suite):
+    """The partition and the checkpoints are copied during a transaction, and the coordinator's log after its abort."""
+    with DamagedCluster(suite, 'later-coordinator') as cluster:
+        client = Client(cluster)
+        client.create({'__transaction_state': {'cleanup.policy': 'compact'}}, replicas=[1])
+        client.create({'one': {}}, replicas=[VICTIM])
+        client.write(['one'])
+        producer = client.retry('a producer', client.new_producer, 'writer')
+        data = batch.build([b'<aborted 0>'], client.time_ms, *producer, sequence=0, attributes=TRANSACTIONAL)
+        client.retry('a write', client.produce, ['one'], data, 'writer')
+        backup = back_up(cluster)
+        client.retry('the abort', client.end_transaction, producer, False)
+        client.retry('the marker', client.new_producer, 'writer')
+        kill(cluster.victim)
+        shutil.rmtree(cluster.files)
+        backup.rename(cluster.files)
+        cluster.victim.start()
+        client.write(['one'], ['committed', 'plain'])
+        client.retry('the records', client.read, 'one')
+        expect('a warning', True, bool(cluster.victim.says('transaction_marker_lost')))
+
+
+def backup_copied_over_the_files(suite):
+    """The restored leader starts while the only complete replica is down, and must wait for it."""
+    cluster = DamagedCluster(suite, 'copied-over')
+    cluster.victim.settings |= {'log.flush.offset.checkpoint.interval.ms': 200, 'replica.lag.time.max.ms': 600_000}
+    with cluster:
+        client = Client(cluster)
+        client.create({'two': {}}, replicas=[VICTIM, 2])
+        client.write(['two'], ['plain'])
+        checkpoint = cluster.files / 'recovery-point-offset-checkpoint'
+        wait_until('a checkpoint', HANG_SECONDS, checkpoint.exists)
+        backup = back_up(cluster)
+        client.write(['two'], ['plain'] * 3, size=100_000)  # too large for the write-ahead log
+        times = set()
+        wait_until('two more checkpoints', HANG_SECONDS,
+                   lambda: times.add(checkpoint.stat().st_mtime_ns) or len(times) > 2)
+        kill(cluster.victim, cluster.nodes[1])
+        shutil.copytree(backup, cluster.files, dirs_exist_ok=True)
+        cluster.victim.start()
+        wait_until('the wait', HANG_SECONDS, lambda: cluster.victim.says('leader_awaits_replicas'))
+        cluster.nodes[1].start()
+        client.retry('the records', client.check_topic, 'two')
+
+
 def one_salvage_for_all_partitions(suite):
     with DamagedCluster(suite, 'salvage-all') as cluster:
         client, damaged = Client(cluster), ['first', 'second']
@@ -117,5 +173,7 @@ def run(suite):
     suite.test('old segments deleted on running nodes', old_segments_deleted_everywhere, suite, True)
     suite.test('a backup with later checkpoints', backup_of_a_running_node, suite, False)
     suite.test('a backup with a later write-ahead log', backup_of_a_running_node, suite, True)
+    suite.test('a backup with a later transaction coordinator', backup_with_a_later_coordinator, suite)
+    suite.test('a backup that is copied over the files', backup_copied_over_the_files, suite)
     suite.test('one salvage for all partitions', one_salvage_for_all_partitions, suite)
     suite.test('starting over with a wildcard', starting_over_with_a_wildcard, suite)

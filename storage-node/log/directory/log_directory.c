@@ -19,6 +19,10 @@
 #define LOCK_NAME ".lock"
 #define CLEAN_NAME ".kafka_cleanshutdown"
 #define LIFE_NAME ".millrace_life"
+/* Not hidden, so that a copy of the directory by a shell wildcard includes it. */
+#define SEAL_NAME "millrace.seal"
+#define SEAL_DRAFT_NAME SEAL_NAME ".tmp"
+#define SEAL_TEXT_MAX 17
 #define EPOCH_NAME ".millrace_epoch"
 #define REGISTRATION_NAME ".millrace_registration"
 /* A disk that has just failed a sync may fail this too, and work again later. */
@@ -260,38 +264,72 @@ enum status log_directory_clean_remove(struct disk *disk, const char *directory)
     return status == STATUS_OK ? disk_sync_directory(disk, directory) : status;
 }
 
-/* A restored backup lacks later writes, as after a power failure. The directory may be a mount point that a restore
- * leaves in place, so a file that is written only once stands for it. */
-static enum status directory_life(struct disk *disk, const char *directory, char life[DISK_LIFE_MAX])
+static bool small_file_is(struct disk *disk, const char *directory, const char *name, const char *expected)
+{
+    struct buffer text;
+    bool same;
+
+    buffer_init(&text);
+    same = small_file_read(disk, directory, name, &text) == STATUS_OK &&
+           string_is(text_trim((struct string){(const char *)text.data, text.size}), expected);
+    buffer_deinit(&text);
+    return same;
+}
+
+/* The contents of a seal are the identity of its own file. False if that has none. */
+static bool seal_text(struct disk *disk, const char *path, char text[SEAL_TEXT_MAX])
+{
+    const uint64_t identity = disk_file_identity(disk, path);
+
+    snprintf(text, SEAL_TEXT_MAX, "%016" PRIx64, identity);
+    return identity != 0;
+}
+
+static bool seal_is_broken(struct disk *disk, const char *directory)
 {
     char path[DISK_PATH_MAX];
-    const enum status status = path_join(directory, META_NAME, path);
+    char text[SEAL_TEXT_MAX];
 
-    return status == STATUS_OK ? disk_life(disk, path, life) : status;
+    return path_join(directory, SEAL_NAME, path) == STATUS_OK && seal_text(disk, path, text) &&
+           !small_file_is(disk, directory, SEAL_NAME, text);
+}
+
+static void seal_write(struct disk *disk, const char *directory)
+{
+    char draft[DISK_PATH_MAX];
+    char path[DISK_PATH_MAX];
+    char text[SEAL_TEXT_MAX];
+
+    if (disk_file_identity(disk, directory) != 0 && path_join(directory, SEAL_DRAFT_NAME, draft) == STATUS_OK &&
+        path_join(directory, SEAL_NAME, path) == STATUS_OK &&
+        small_file_write(disk, directory, SEAL_DRAFT_NAME, "") == STATUS_OK && seal_text(disk, draft, text) &&
+        small_file_write(disk, directory, SEAL_DRAFT_NAME, text) == STATUS_OK) {
+        (void)!disk_rename(disk, draft, path);
+    }
+}
+
+void log_directory_renew_seal(struct disk *disk, const char *directory)
+{
+    if (!seal_is_broken(disk, directory)) {
+        seal_write(disk, directory);
+    }
 }
 
 bool log_directory_life_goes_on(struct disk *disk, const char *directory)
 {
     char life[DISK_LIFE_MAX];
-    struct buffer text;
-    bool same;
 
-    if (directory_life(disk, directory, life) != STATUS_OK) {
-        return false;
-    }
-    buffer_init(&text);
-    same = small_file_read(disk, directory, LIFE_NAME, &text) == STATUS_OK &&
-           string_is(text_trim((struct string){(const char *)text.data, text.size}), life);
-    buffer_deinit(&text);
-    return same;
+    return disk_life(disk, directory, life) == STATUS_OK && small_file_is(disk, directory, LIFE_NAME, life) &&
+           !seal_is_broken(disk, directory);
 }
 
 enum status log_directory_life_write(struct disk *disk, const char *directory)
 {
     char life[DISK_LIFE_MAX];
-    enum status status = directory_life(disk, directory, life);
+    enum status status = disk_life(disk, directory, life);
 
     if (status == STATUS_OK) {
+        seal_write(disk, directory);
         status = small_file_write(disk, directory, LIFE_NAME, life);
     }
     return status == STATUS_UNSUPPORTED ? STATUS_OK : status;

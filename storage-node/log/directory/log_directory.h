@@ -4,6 +4,7 @@
  *     meta.properties           cluster, node and directory id
  *     .kafka_cleanshutdown      there only between a clean stop and the next start
  *     .millrace_life            the life of the disk's cache in which every partition here was opened, or made
+ *     millrace.seal             tells these files from a restored backup
  *     .millrace_epoch           the broker epoch of the node that has written here last
  *     *-checkpoint              checkpoint.h
  *     TOPIC-N/                  partitions
@@ -52,6 +53,9 @@ MUST_USE enum status log_directory_clean_remove(struct disk *disk, const char *d
 bool log_directory_life_goes_on(struct disk *disk, const char *directory);
 /* Says that from now on it is so. Needs no sync: a power cut ends the life that it names. */
 MUST_USE enum status log_directory_life_write(struct disk *disk, const char *directory);
+/* Replaces the seal, a file that names its own inode. If an earlier backup is then copied over the directory,
+ * log_directory_life_goes_on is false. A broken seal stays until log_directory_life_write. Failures are ignored. */
+void log_directory_renew_seal(struct disk *disk, const char *directory);
 
 /* The broker epoch in which a node has used the directory last; -1: nobody knows. The write is durable but not atomic:
  * after a crash in between, the epoch is the old one, the new one or unknown. */

@@ -660,12 +660,11 @@ static void a_disk_lives_until_it_is_mounted_again(void **state)
     assert_string_not_equal(lives[0], lives[1]);
 }
 
-static void a_replaced_file_has_another_life(void **state)
+static void a_replaced_file_has_another_identity(void **state)
 {
     struct place *place = *state;
     char paths[2][DISK_PATH_MAX];
-    char lives[2][DISK_LIFE_MAX];
-    char replaced[DISK_LIFE_MAX];
+    uint64_t identities[2];
     struct statx facts = {0};
 
     for (size_t i = 0; i < ARRAY_COUNT(paths); i++) {
@@ -673,15 +672,15 @@ static void a_replaced_file_has_another_life(void **state)
 
         file_unref(place_create_file(place, name));
         assert_true(snprintf(paths[i], sizeof(paths[i]), "%s/%s", place->directory, name) < DISK_PATH_MAX);
-        assert_int_equal(disk_life(place->disk, paths[i], lives[i]), STATUS_OK);
+        identities[i] = disk_file_identity(place->disk, paths[i]);
     }
     if (statx(AT_FDCWD, paths[0], 0, STATX_BTIME, &facts) != 0 || (facts.stx_mask & STATX_BTIME) == 0) {
         skip();
     }
     assert_int_equal(rename(paths[1], paths[0]), 0);
-    assert_int_equal(disk_life(place->disk, paths[0], replaced), STATUS_OK);
-    assert_string_not_equal(replaced, lives[0]);
-    assert_string_equal(replaced, lives[1]);
+    assert_int_not_equal(identities[0], identities[1]);
+    assert_int_equal(disk_file_identity(place->disk, paths[0]), identities[1]);
+    assert_int_equal(disk_file_identity(place->disk, paths[1]), 0);
 }
 
 /* Writes two aligned blocks to a new file with FILE_DIRECT, and reads them back through the page cache. */
@@ -780,7 +779,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_file_is_replaced_as_a_whole, place_open, place_close),
         cmocka_unit_test_setup_teardown(a_lock_excludes_others_until_it_is_released, place_open, place_close),
         cmocka_unit_test_setup_teardown(a_disk_lives_until_it_is_mounted_again, place_open, place_close),
-        cmocka_unit_test_setup_teardown(a_replaced_file_has_another_life, place_open, place_close),
+        cmocka_unit_test_setup_teardown(a_replaced_file_has_another_identity, place_open, place_close),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
