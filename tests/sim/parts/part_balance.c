@@ -366,7 +366,13 @@ static bool lose_half(struct balance_part *part)
 static bool set(struct balance_part *part, int setting, const char *value)
 {
     part->wanted[setting] = value;
-    return scene_wait(part->scene, is_set, part, "a setting of the balancer is changed");
+    const bool changed = scene_wait(part->scene, is_set, part, "a setting of the balancer is changed");
+    const struct image *image = peek_image(part->scene->cluster);
+
+    if (image != NULL) {
+        harm_look(&part->harm, image); /* the next pause may begin before the periodic look */
+    }
+    return changed;
 }
 
 /* Each node has one nearly full directory, and most have two. */
