@@ -21,6 +21,7 @@ struct refusal {
     struct list link;
     struct producer_batch_id first; /* the one with the lowest sequence */
     int32_t last_sequence;          /* the highest base sequence */
+    int32_t latest_sequence;        /* of the batch that was held back most recently */
     int16_t error;                  /* for the batches behind them */
     int refusals_left;              /* batches to refuse regardless of `hold_ns`: a pause can delay them for long */
     uint64_t noted_ns;
@@ -220,9 +221,12 @@ int16_t refused_batches_check(struct refused_batches *refused, const struct prod
         }
         return ERROR_NONE;
     }
-    if (refusal->refusals_left == 0 && now_ns >= refusal->hold_ns) {
+    /* The log takes any batch as an unknown producer's first, so the hold ends only where a round of retries begins. */
+    if (refusal->refusals_left == 0 && now_ns >= refusal->hold_ns &&
+        (known || !sequence_precedes(refusal->latest_sequence, batch->base_sequence))) {
         return ERROR_NONE;
     }
+    refusal->latest_sequence = batch->base_sequence;
     refusal->refusals_left -= refusal->refusals_left > 0 ? 1 : 0;
     refusal_include(refusal, batch->base_sequence);
     return refusal->error;

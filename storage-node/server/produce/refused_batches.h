@@ -54,7 +54,8 @@ static inline bool refused_batches_empty(const struct refused_batches *refused, 
  * know the producer. `unsure`: the preceding batch may have been refused without a note in this table.
  *
  * A producer may give up a refused batch. The batches behind it are therefore passed to the log again once five of them
- * were refused and ten seconds have passed since the last note. */
+ * were refused and ten seconds have passed since the last note. An unknown producer's are passed from the first
+ * one that it retries then. */
 int16_t refused_batches_check(struct refused_batches *refused, const struct producer_batch_id *batch,
                               int32_t next_sequence, bool unsure, uint64_t now_ns);
 

@@ -189,6 +189,28 @@ static void the_retry_of_a_stored_batch_ends_its_refusal(void **state)
     refused_batches_deinit(&refused);
 }
 
+/* The refused batch went to another cluster, and the producer returns after a failover with several in flight. */
+static void an_outdated_refusal_lets_no_batch_overtake(void **state)
+{
+    (void)state;
+    for (int32_t window = 1; window <= PRODUCER_WINDOW; window++) {
+        for (uint64_t now_ns = HOLD_NS - 20; now_ns <= HOLD_NS; now_ns++) {
+            struct producer_batch_id batch = {.producer_id = PRODUCER};
+            struct refused_batches refused;
+            int32_t sent = 0;
+
+            refused_batches_init(&refused);
+            refused_batches_note(&refused, &batch, ERROR_NOT_ENOUGH_REPLICAS, 0);
+            do {
+                assert_true(sent < 30);
+                batch.base_sequence = 100 + (sent++ % window);
+            } while (refused_batches_check(&refused, &batch, -1, false, now_ns + (uint64_t)sent) != ERROR_NONE);
+            assert_int_equal(batch.base_sequence, 100);
+            refused_batches_deinit(&refused);
+        }
+    }
+}
+
 static void a_full_table_forgets_no_refusal_in_silence(void **state)
 {
     struct producer_batch_id batch = {.base_sequence = 1};
@@ -237,6 +259,7 @@ int main(void)
         TEST(a_batch_that_was_given_up_leaves_a_real_gap),
         cmocka_unit_test(a_new_epoch_is_awaited_at_sequence_zero),
         cmocka_unit_test(the_retry_of_a_stored_batch_ends_its_refusal),
+        cmocka_unit_test(an_outdated_refusal_lets_no_batch_overtake),
         cmocka_unit_test(a_full_table_forgets_no_refusal_in_silence),
         cmocka_unit_test(an_unrouted_refusal_outlasts_a_long_pause),
     };
