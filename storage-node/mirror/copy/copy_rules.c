@@ -7,6 +7,8 @@
 
 /* A batch can be damaged in transit by a source that truncates the file from which it is being sent. */
 #define BAD_BATCH_TRIES 3
+/* A source can take a minute to notice damage in its page cache. It then hands over to an intact replica. */
+#define CORRUPT_BATCH_NS (UINT64_C(120000) * NS_PER_MS)
 /* A partition that is not being fetched asks for the source's end this often, so that its lag stays known. */
 #define CONTACT_NS (UINT64_C(10000) * NS_PER_MS)
 /* A partition is drained only while the last look at the source's end is this recent. */
@@ -602,6 +604,17 @@ static void verify_by_batch(struct copy_rules *rules, const struct copy_log *log
 
 /* --- fetch responses --- */
 
+/* Counts a bad batch of the last response. Returns whether fetching it again is hopeless. */
+static bool bad_batch_is_final(struct copy_fetching *fetching, enum batch_error error)
+{
+    if (fetching->bad_batches++ == 0) {
+        fetching->first_bad_ns = fetching->active_ns;
+    }
+    return fetching->bad_batches >= BAD_BATCH_TRIES &&
+           (error == BATCH_ERROR_OLD_MAGIC || error == BATCH_ERROR_TOO_LARGE ||
+            fetching->active_ns - fetching->first_bad_ns >= CORRUPT_BATCH_NS);
+}
+
 /* The header of the response's next batch, if that is whole and valid. */
 static bool peek_batch(struct copy_rules *rules, const struct copy_log *log, const struct copy_response *response,
                        struct batch_header *header)
@@ -617,7 +630,7 @@ static bool peek_batch(struct copy_rules *rules, const struct copy_log *log, con
     limits.size_max = log->batch_bytes_max;
     const enum batch_error error = batch_validate(batch, &limits, header);
 
-    if (error != BATCH_ERROR_NONE && ++rules->fetching.bad_batches >= BAD_BATCH_TRIES) {
+    if (error != BATCH_ERROR_NONE && bad_batch_is_final(&rules->fetching, error)) {
         copy_rules_stop(rules, error == BATCH_ERROR_OLD_MAGIC ? MIRROR_STOP_OLD_FORMAT : MIRROR_STOP_BAD_BATCH,
                         int64_max(log->end, response->offset), batch_error_text(error));
     }

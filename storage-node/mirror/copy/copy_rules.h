@@ -129,6 +129,7 @@ struct copy_rules {
         uint64_t deferred_ns; /* no stall causes a fetch alone before this time */
         int64_t gap_end;     /* a lone fetch has found no batch between the log's end and this offset */
         int32_t bad_batches; /* in a row */
+        uint64_t first_bad_ns; /* when the first of them arrived */
     } fetching;
     struct copy_progress {
         struct copy_point mark;     /* an end of the source that is not committed here yet */

@@ -92,10 +92,12 @@ static void a_bad_batch_is_fetched_again_and_then_stops_the_partition(void **sta
     struct scene *scene = *state;
 
     copy_ten(scene);
-    for (int i = 0; i < 3; i++) {
+    for (int seconds = 0; seconds <= 120; seconds += 10) {
+        assert_false(copy_rules_stopped(&scene->rules)); /* the source may still repair it */
         add_batch(scene, 10, 12, 3, 1);
         scene->records.data[scene->records.size - 1] ^= 1;
         assert_false(respond(scene, 12));
+        pass_ms(scene, 10000);
     }
     assert_stops(scene, MIRROR_STOP_BAD_BATCH, 10);
 }
