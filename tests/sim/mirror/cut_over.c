@@ -109,7 +109,8 @@ static void promotion_begin(struct cut_over *cut)
 
     trial->jobs.finishing = true;
     (void)links_mend(&trial->links, true);
-    cut->report.accepted = &trial->links.accepted[cut->site]; /* until a check is complete */
+    cut->report.accepted = &trial->links.accepted[cut->site];
+    cut->report.checked = false;
     (void)links_compare(&trial->links, &cut->report);
     if (pair->plan.acls && pair_chance(pair, 2)) {
         (void)deeds_change_acls(trial);

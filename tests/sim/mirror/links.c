@@ -366,7 +366,7 @@ bool links_compare(struct links *links, struct model_report *report)
     const bool passed = mirror_differences_pass(&list) && mirror_promotion_of(view) == MIRROR_PROMOTION_DONE;
 
     if (list.state == MIRROR_COMPARISON_CURRENT && mirror_count_in_state(view, MIRROR_PROMOTED) == 0) {
-        report->accepted = NULL;
+        report->checked = true;
     }
     model_list(report, &list);
     links_accept(links, site, &list);

@@ -358,6 +358,7 @@ static void expect_listed(const struct model *model, const struct model_report *
         snprintf(situation, sizeof(situation), "mirror: %s lists %s", report->command, model_kinds[kind].text);
         sim_reached(model->pair->world, situation);
     } else if (kind < MODEL_SETTING || report->accepted == NULL ||
+               (report->checked && !report_lists(report, MODEL_TOPIC, subject, 0)) ||
                !report_lists(report->accepted, kind, subject, loss)) {
         sim_fail(model->pair->world, "M19: %s succeeds, and does not list a difference in %s: %s, of size %" PRId64,
                  report->command, model_kinds[kind].text, subject, loss);

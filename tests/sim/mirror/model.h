@@ -62,9 +62,10 @@ struct model_report {
     } listed[MODEL_ROWS_MAX];
     size_t listed_count;
     uint64_t until_ns[MODEL_KINDS];
-    /* For a promotion that was requested without a complete check: what the operator has accepted, which does not hold
-     * it back. It counts as listed from MODEL_SETTING on, because no later check compares those kinds. Else NULL. */
+    /* For a promotion, else NULL: what the operator has accepted, which does not hold it back. No later check compares
+     * the kinds from MODEL_SETTING on, so those count as listed unless a complete check has seen the topic's mirror. */
     const struct model_report *accepted;
+    bool checked;
 };
 
 /* Looks at the sites several times a second from now on, while `active`. */
