@@ -99,6 +99,7 @@ struct load_queue {
     struct partition *partition;
     struct list watches;  /* of struct partition_wait, in the order in which they came */
     struct env_step step; /* tells them that it is online, a part of them in each turn */
+    bool calling;         /* a waiter's callback is running, and the next waiter must not overtake it */
 };
 
 /* What the partitions of a shard share, and how they request work from set/, which lies above them and fills this. */

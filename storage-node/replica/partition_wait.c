@@ -149,10 +149,12 @@ static void load_queue_tell(struct env_step *step)
         const uint32_t cost = append_cost(watch->bytes);
 
         list_remove(&watch->link);
+        queue->calling = true;
         watch->done(watch, STATUS_OK);
         if (partition->waits.loads != queue) {
             return; /* the waiter has changed the partition, which has ended the queue */
         }
+        queue->calling = false;
         if (!list_empty(&queue->watches) && env_step_spend(queue->partition->host->env, step, cost)) {
             return;
         }
@@ -209,8 +211,10 @@ void partition_end_loads(struct partition *partition)
 
 void partition_tell_loaded(struct partition *partition)
 {
-    if (partition->waits.loads != NULL && list_empty(&partition->waits.loads->step.link)) {
-        load_queue_tell(&partition->waits.loads->step);
+    struct load_queue *queue = partition->waits.loads;
+
+    if (queue != NULL && !queue->calling && list_empty(&queue->step.link)) {
+        load_queue_tell(&queue->step);
     }
 }
 

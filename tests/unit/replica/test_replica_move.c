@@ -147,6 +147,43 @@ static void batches_that_wait_for_a_cancelled_move_resume(void **state)
     assert_false(partition_is_awaited(partition));
 }
 
+struct parked_batch {
+    struct partition_wait wait;
+    struct partition *partition;
+    int finished; /* its place among the finished batches, from 1 */
+};
+
+/* A batch can flush the log before it is appended, which notifies the waiters again. */
+static void notify_and_finish(struct partition_wait *wait, enum status status)
+{
+    static int count;
+    struct parked_batch *batch = CONTAINER_OF(wait, struct parked_batch, wait);
+
+    (void)status;
+    partition_tell_loaded(batch->partition);
+    batch->finished = ++count;
+}
+
+static void waiting_batches_resume_one_after_the_other(void **state)
+{
+    static struct parked_batch batches[3];
+    struct fixture *fixture = *state;
+    struct partition *partition = begin(fixture);
+
+    partition->held = true;
+    for (size_t i = 0; i < ARRAY_COUNT(batches); i++) {
+        batches[i] = (struct parked_batch){{.event = WAIT_LOADED, .done = notify_and_finish}, partition, 0};
+        partition_wait(partition, &batches[i].wait);
+    }
+    partition->held = false;
+    partition_tell_loaded(partition);
+    world_run(&fixture->world);
+    for (size_t i = 0; i < ARRAY_COUNT(batches); i++) {
+        assert_int_equal(batches[i].finished, i + 1);
+    }
+    assert_false(partition_is_awaited(partition));
+}
+
 /* The other replica is removed from the partition while a worker has the log. */
 static void an_append_that_is_committed_during_a_move_is_acknowledged(void **state)
 {
@@ -392,6 +429,7 @@ int main(void)
         TEST(batches_that_come_meanwhile_wait),
         TEST(a_move_resumes_when_its_throttle_is_removed),
         TEST(batches_that_wait_for_a_cancelled_move_resume),
+        TEST(waiting_batches_resume_one_after_the_other),
         TEST(an_append_that_is_committed_during_a_move_is_acknowledged),
         TEST(a_watch_is_woken_when_the_leadership_ends_during_a_move),
         TEST(what_nobody_wrote_to_moves_too),
