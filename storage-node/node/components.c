@@ -91,8 +91,7 @@ static void replication_on_image(struct shard *shard)
         replica_set_each_wal(&shard->replicas, shared_wal_use_witnesses);
     }
     if (replica_fetchers_set_image(shard->fetchers, shard->image)) {
-        shard->replicas.unregistered = false;
-        replica_set_review_recovered_tails(&shard->replicas);
+        replica_set_note_registered(&shard->replicas);
     }
 }
 

@@ -110,7 +110,8 @@ struct partition_host {
     void (*isr_proposed)(void *context, struct partition *partition, const struct isr_member *isr, size_t count);
     void (*wait_expired)(void *context, struct partition *partition);
     void *context;
-    const bool *stopping;
+    const bool *stopping; /* these two point into the replica set */
+    const bool *unregistered;
     void (*mark_dirty)(struct partition *partition, bool bulk); /* set/replica_set.h describes these six */
     bool (*begin_sync)(struct partition *partition);
     void (*end_sync)(struct partition *partition);

@@ -31,7 +31,7 @@ void replica_set_init(struct replica_set *set, const struct replica_set_options 
     *set = (struct replica_set){.options = *options, .env = options->env};
     set->host = (struct partition_host){
         .env = set->env, .node_id = options->node_id, .replica_lag_ns = options->replica_lag_ns,
-        .wait_expired = options->wait_expired,
+        .wait_expired = options->wait_expired, .unregistered = &set->unregistered,
         .isr_proposed = options->isr_proposed, .context = options->context, .stopping = &set->stopping,
         .mark_dirty = replica_set_mark_dirty, .begin_sync = replica_set_begin_sync, .end_sync = replica_set_end_sync,
         .activate = replica_set_activate, .reopen = replica_set_reopen, .role_changed_in_gap = replica_set_look_at_gap};
@@ -147,6 +147,24 @@ void replica_set_detach(struct replica_set *set)
 
         if (partition->log != NULL) {
             partition_log_detach(partition->log);
+        }
+    }
+}
+
+void replica_set_note_registered(struct replica_set *set)
+{
+    if (!set->unregistered) {
+        return;
+    }
+    set->unregistered = false;
+    replica_set_review_recovered_tails(set);
+    LIST_EACH(link, &set->all)
+    {
+        struct partition *partition = LIST_ENTRY(link, struct partition, set_link);
+
+        if (!set->stopping && partition->state == PARTITION_ONLINE && partition->followers != NULL &&
+            partition->high_watermark < partition_log_end_offset(partition->log)) {
+            replica_set_mark_dirty(partition, true);
         }
     }
 }

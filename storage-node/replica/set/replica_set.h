@@ -298,6 +298,9 @@ void replica_set_shutdown(struct replica_set *set);
 /* After that: whether all that was opened in this directory was shut well. */
 bool replica_set_left_clean(const struct replica_set *set, uint16_t directory);
 
+/* Ends `unregistered`, and resumes what has waited for that. Call it once the partitions have their current roles. */
+void replica_set_note_registered(struct replica_set *set);
+
 /* replica_writes.c. The partition's log is to be written: at the end of this turn, or, as one of a `bulk`, soon. */
 void replica_set_mark_dirty(struct partition *partition, bool bulk);
 /* Whether the partition's log may be synced now; if not, partition_advance is called when it may. */

@@ -163,9 +163,25 @@ static void recover_flipped_bit(struct fixture *fixture, int16_t isr_count)
 
     assert_int_equal(partition_log_end_offset(partition->log), 0);
     partition_set_role(partition, &current);
-    fixture->set.unregistered = false;
-    replica_set_review_recovered_tails(&fixture->set);
+    replica_set_note_registered(&fixture->set);
     world_run(&fixture->world);
+}
+
+static void a_restarted_leader_commits_only_after_its_registration(void **state)
+{
+    struct fixture *fixture = *state;
+
+    (void)write_log(fixture);
+    stop_set(fixture);
+    start_set(fixture);
+    fixture->set.unregistered = true;
+    struct partition *partition = recover(fixture, role_of(0, 1));
+
+    partition_advance(partition);
+    assert_int_equal(partition->high_watermark, 0);
+    replica_set_note_registered(&fixture->set);
+    world_run(&fixture->world);
+    assert_int_equal(partition->high_watermark, END);
 }
 
 static void recovery_saves_the_intact_batches_of_the_only_copy(void **state)
@@ -217,6 +233,7 @@ int main(void)
         TEST(committed_records_that_the_leader_lacks_are_set_aside),
         TEST(an_empty_leader_deletes_no_record),
         TEST(a_crashed_follower_saves_its_tail_only_after_an_unclean_election),
+        TEST(a_restarted_leader_commits_only_after_its_registration),
         TEST(recovery_saves_the_intact_batches_of_the_only_copy),
         TEST(recovery_keeps_nothing_that_another_replica_has),
         TEST(a_refused_replica_keeps_its_log),
