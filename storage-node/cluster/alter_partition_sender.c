@@ -2,8 +2,10 @@
 #include "storage-node/cluster/alter_partition_sender.h"
 
 #include "common/base/assert.h"
+#include "common/base/map.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
+#include "common/metadata/topic_partition.h"
 #include "common/rpc/client/channel.h"
 #include "common/rpc/server/auth/access.h"
 #include "common/trace/trace.h"
@@ -172,12 +174,41 @@ static void sender_fill(struct alter_partition_sender *sender, struct arena *are
     }
 }
 
+static bool proposals_share_partition(const void *value, const void *key)
+{
+    const struct isr_proposal *first = value;
+    const struct isr_proposal *second = key;
+
+    return first->partition == second->partition && uuid_equal(first->topic_id, second->topic_id);
+}
+
+/* Moves the proposals of the next request to `sent`, and returns their number. New metadata can bring a partition's
+ * next proposal while the last one still waits, and the controller would refuse both if they came in one request. */
+static uint32_t sender_take_waiting(struct alter_partition_sender *sender)
+{
+    struct map taken;
+    uint32_t count = 0;
+
+    map_init(&taken);
+    for (; count < SENDER_AT_ONCE && !list_empty(&sender->waiting); count++) {
+        struct isr_proposal *proposal = LIST_ENTRY(sender->waiting.next, struct isr_proposal, link);
+        const uint64_t hash = topic_partition_hash(proposal->topic_id, proposal->partition);
+
+        if (map_find(&taken, hash, proposals_share_partition, proposal) != NULL) {
+            break;
+        }
+        map_insert(&taken, hash, proposal);
+        list_append(&sender->sent, list_take_first(&sender->waiting));
+    }
+    map_deinit(&taken);
+    return count;
+}
+
 static void sender_send(void *context)
 {
     struct alter_partition_sender *sender = context;
     struct alter_partition_request request;
     struct arena arena;
-    uint32_t count = 0;
 
     if (sender->calling || list_empty(&sender->waiting)) {
         return;
@@ -186,10 +217,8 @@ static void sender_send(void *context)
         rpc_channel_connect(&sender->channel);
         return;
     }
-    while (count < SENDER_AT_ONCE && !list_empty(&sender->waiting)) {
-        list_append(&sender->sent, list_take_first(&sender->waiting));
-        count++;
-    }
+    const uint32_t count = sender_take_waiting(sender);
+
     arena_init(&arena, SIZE_MAX / 2);
     alter_partition_request_init(&request);
     request.broker_id = sender->node_id;

@@ -167,6 +167,29 @@ static void a_proposal_is_not_handed_to_a_closing_connection(void **state)
     assert_int_equal(fixture->done, 2);
 }
 
+static void two_proposals_for_a_partition_go_in_separate_requests(void **state)
+{
+    struct fixture *fixture = *state;
+    struct alter_partition_response response;
+    struct alter_partition_request request;
+
+    fixture->report = (struct isr_proposal){.done = report_done, .partition = 4, .partition_epoch = 1};
+    fixture->second = (struct isr_proposal){.done = second_done, .partition = 4, .partition_epoch = 2};
+    alter_partition_sender_add(fixture->reports, &fixture->report);
+    alter_partition_sender_add(fixture->reports, &fixture->second);
+    world_run(&fixture->world);
+    peer_greet(&fixture->controller, &fixture->world, API_ALTER_PARTITION, VERSION);
+    for (int32_t epoch = 1; epoch <= 2; epoch++) {
+        alter_partition_request_init(&request);
+        assert_true(peer_take(&fixture->controller, &request));
+        assert_int_equal(request.topics[0].partitions_count, 1);
+        assert_int_equal(request.topics[0].partitions[0].partition_epoch, epoch);
+        alter_partition_response_init(&response);
+        peer_answer(&fixture->controller, &response);
+    }
+    assert_int_equal(fixture->done, 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -174,6 +197,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_deposed_controller_refuses_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(a_completed_reassignment_is_no_refusal, setup, teardown),
         cmocka_unit_test_setup_teardown(a_proposal_is_not_handed_to_a_closing_connection, setup, teardown),
+        cmocka_unit_test_setup_teardown(two_proposals_for_a_partition_go_in_separate_requests, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
