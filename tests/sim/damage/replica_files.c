@@ -320,12 +320,29 @@ static bool has_intact_sizes(const struct file_damage *damage)
     return intact;
 }
 
+/* Whether the older directory of this name was another replica's, for example of a deleted topic. */
+static bool older_is_foreign(const struct file_damage *damage)
+{
+    char path[DISK_PATH_MAX];
+
+    if (path_join(damage->directory, "partition.metadata", path) != STATUS_OK) {
+        return false;
+    }
+    const struct sim_inode *older = names_resolve(damage->older, path);
+    const struct sim_inode *present = names_resolve(disk_root(damage->node->disk), path);
+
+    return older != NULL && present != NULL && older->written_ms != present->written_ms;
+}
+
 static bool target_revert(struct target *target, const struct file_damage *damage)
 {
     const struct sim_inode *older = names_resolve(damage->older, target->path);
 
     if (older == NULL || (target->inode != NULL && older->written_ms == target->inode->written_ms)) {
         return false;
+    }
+    if (damage->file <= REPLICA_ACTIVE_SEGMENT && older_is_foreign(damage)) {
+        return false; /* its segment is no version of this file */
     }
     if (damage->eligible && (damage->file == REPLICA_DIRECTORY ||
                              (older->cached.size >= target->noticed && target->noticed < target->inode->cached.size))) {
