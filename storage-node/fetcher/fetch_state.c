@@ -740,6 +740,7 @@ static void fetch_state_continue(struct fetch_state *follow)
         return;
     }
     if (partition->state == PARTITION_LOADING) {
+        ASSERT(list_empty(&follow->load.link));
         follow->state = FETCH_STATE_LOADING;
         follow->load = (struct partition_wait){.event = WAIT_LOADED, .done = fetch_state_loaded};
         partition_wait(partition, &follow->load);

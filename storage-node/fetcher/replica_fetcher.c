@@ -376,8 +376,12 @@ static void fetch_add_partitions(struct replica_fetcher *fetcher, struct arena *
     for (size_t i = 0; i < due; i++) {
         struct fetch_state *follow = LIST_ENTRY(list_take_first(&fetcher->due), struct fetch_state, link);
 
-        follow->state = FETCH_STATE_REQUESTED;
         list_append(&fetcher->others, &follow->link);
+        /* One response can make a partition due, by moving its log start offset, and then pause or truncate it. */
+        if (follow->state != FETCH_STATE_DUE) {
+            continue;
+        }
+        follow->state = FETCH_STATE_REQUESTED;
         if (follow->partition->log != NULL && fetch_state_may_list(follow)) {
             fetch_add_partition(follow, fetch_add_entry(request, &next, follow->partition));
         } else {

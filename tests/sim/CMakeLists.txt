@@ -65,6 +65,7 @@ else()
     sim_seeds(search steady 1..60)
     sim_seeds(search mirror 1..40)
     sim_seeds(search tier 1..40 41..80)
+    sim_seeds(search tier 812000698..812000698) # one response makes a damaged follower due, and pauses it
 endif()
 
 # Scenarios as they are written down, and three that must be found wrong, with their place.
