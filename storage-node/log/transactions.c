@@ -7,6 +7,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/batch/control_record.h"
+#include "storage-node/log/log_damage.h"
 #include "storage-node/log/markers.h"
 
 /* A marker that is written now ended this transaction. */
