@@ -303,6 +303,8 @@ producer.begin_transaction()
 producer.produce('ledger', 'entry')
 producer.send_offsets_to_transaction([TopicPartition('ledger', 0, 1)], consumer.consumer_group_metadata())
 producer.commit_transaction()
+producer.close()
+consumer.close()
 '''
     teams.run('acl add ivan consumer topic:ledger group:ivan')
     command([clients.venv_python(), '-c', program], HANG_SECONDS)

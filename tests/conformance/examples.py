@@ -22,6 +22,21 @@ for partition in range(3):
     producer.produce(sys.argv[1], 'aborted', partition=partition)
 producer.flush()
 producer.abort_transaction()
+producer.close()
+"""
+# Runs a Python program, and exits with 3 if it leaves a client open. The client's threads would race with OpenSSL's
+# exit handler, which crashes only a few runs in a hundred. A joined thread can stay in /proc for a moment.
+WITH_THREAD_CHECK = f"""
+import os, runpy, sys, time
+try:
+    runpy.run_path(sys.argv.pop(1), run_name='__main__')
+finally:
+    deadline = time.monotonic() + {HANG_SECONDS / 4}
+    while len(os.listdir('/proc/self/task')) > 1:
+        if time.monotonic() > deadline:
+            print('client threads are still running', file=sys.stderr, flush=True)
+            os._exit(3)
+        time.sleep(0.01)
 """
 
 
@@ -54,7 +69,7 @@ def go():
 
 def python():
     expect_versions('confluent-kafka==.*', 'python/requirements.txt', '\n'.join(clients.REQUIREMENTS))
-    return [clients.venv_python(), '-B', os.path.join(EXAMPLES, 'python', 'client.py')]
+    return [clients.venv_python(), '-Bc', WITH_THREAD_CHECK, os.path.join(EXAMPLES, 'python', 'client.py')]
 
 
 class Example:

@@ -7,12 +7,21 @@ from typing import Any
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Message, Producer
 
+# Callbacks only collect errors. An exception from a callback would also interrupt close().
+failures: list[KafkaError] = []
+
+
+def raise_first_failure() -> None:
+    if failures:
+        raise KafkaException(failures[0])
+
 
 def check_connection(error: KafkaError) -> None:
     """librdkafka would retry a wrong password or certificate for ever. Only the text tells them from a lost node."""
     if error.fatal() or "Authentication failed" in error.str() or "certificate verify failed" in error.str():
-        raise KafkaException(error)
-    print(error.str(), file=sys.stderr)
+        failures.append(error)
+    else:
+        print(error.str(), file=sys.stderr)
 
 
 def connection() -> dict[str, Any]:
@@ -31,23 +40,31 @@ def connection() -> dict[str, Any]:
 
 
 def check_delivery(error: KafkaError | None, _message: Message) -> None:
-    """Runs inside poll(), which passes the exception on."""
     if error:
-        raise KafkaException(error)
+        failures.append(error)
 
 
 def produce(topic: str) -> None:
     producer = Producer(connection() | {"acks": "all", "enable.idempotence": True})
-    for line in sys.stdin.buffer:
-        while True:
-            try:
-                producer.produce(topic, line.removesuffix(b"\n"), on_delivery=check_delivery)
-                break
-            except BufferError:  # the queue is full: wait for deliveries
-                producer.poll(1)
-        producer.poll(0)
-    while len(producer):  # flush() would keep waiting after a callback has raised an exception
-        producer.poll(0.1)
+
+    def poll(seconds: float) -> None:
+        producer.poll(seconds)
+        raise_first_failure()
+
+    try:
+        for line in sys.stdin.buffer:
+            while True:
+                try:
+                    producer.produce(topic, line.removesuffix(b"\n"), on_delivery=check_delivery)
+                    break
+                except BufferError:  # the queue is full: wait for deliveries
+                    poll(1)
+            poll(0)
+        while len(producer):  # flush() would keep waiting after a failure
+            poll(0.1)
+    finally:
+        producer.purge()  # after a failure, close() would wait for the undelivered records
+        producer.close()  # a client thread that still uses TLS can crash the process as it exits
 
 
 def consume(topic: str, group: str) -> None:
@@ -65,6 +82,7 @@ def consume(topic: str, group: str) -> None:
         consumer.subscribe([topic])
         while not stop.is_set():
             message = consumer.poll(0.5)
+            raise_first_failure()
             if message is None:
                 continue
             if message.error():
