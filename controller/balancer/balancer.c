@@ -78,11 +78,16 @@ void balancer_assess(struct balancer *balancer)
                                   env_now_ns(machine->env));
     if (allowed_goals(balancer) != term->allowed || term->verdict.dead != before.dead ||
         term->verdict.signature != before.signature) {
+        if (before.dead > 0 && term->verdict.dead == before.dead && allowed_goals(balancer) != 0) {
+            /* Only the steps are dropped. The status keeps naming the unhealed partitions until the next survey. */
+            term->plan.count = 0;
+        } else {
+            drop_plan(&term->plan);
+        }
         term->allowed = allowed_goals(balancer);
         term->surveyed_ns = 0;
         term->evening = 0;
         memset(term->uneven_ns, 0, sizeof(term->uneven_ns));
-        drop_plan(&term->plan);
     }
 }
 
@@ -156,6 +161,7 @@ static void take_survey(struct balancer *balancer)
         }
     }
     term->racks = survey->racks;
+    survey->plan.goals = survey->goals;
     if (survey->preview) {
         drop_plan(&term->preview);
         term->preview = survey->plan;

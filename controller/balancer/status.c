@@ -90,6 +90,9 @@ static const char *unhealed_state(const struct balancer *balancer, char summary[
     const size_t *unhealed = balancer->term.plan.outcome.unhealed;
     int obstacle = 0;
 
+    if (balancer->term.plan.goals == 0) {
+        return say(summary, "waiting", "planning how to replace the replicas of dead nodes");
+    }
     while (obstacle < BALANCE_OBSTACLES && unhealed[obstacle] == 0) {
         obstacle++;
     }
@@ -135,6 +138,7 @@ static const char *resting_state(const struct balancer *balancer, char summary[B
 {
     const struct balancer_term *term = &balancer->term;
     const unsigned uneven = term->plan.outcome.uneven;
+    const bool surveyed = term->plan.goals != 0 && (term->evening & ~term->plan.goals) == 0;
 
     if (term->verdict.hold == HOLD_NODE_DOWN) {
         return say(summary, "waiting", "node %d is in maintenance", term->verdict.node);
@@ -143,7 +147,7 @@ static const char *resting_state(const struct balancer *balancer, char summary[B
         return say(summary, "idle", "no replica is on a dead node");
     }
     /* A plan that had steps describes the nodes as they were before those steps. */
-    if (term->verdict.hold == HOLD_STARTING || term->surveyed_ns == 0 || term->plan.outcome.planned != 0) {
+    if (term->verdict.hold == HOLD_STARTING || !surveyed || term->plan.outcome.planned != 0) {
         return say(summary, "waiting", "collecting the nodes' load");
     }
     if (term->plan.manual > 0) {
@@ -444,8 +448,8 @@ void balancer_describe(struct balancer *balancer, enum balancer_view view, struc
         answer->steps = arena_need(arena, STEPS_SHOWN_MAX, sizeof(*answer->steps));
         list_nodes(&term->roster, machine_newest(balancer->machine), arena, answer);
     }
-    /* While the balancer is off, paused or held up, it does not find out what it could heal. */
-    if (view != BALANCER_VIEW_SUMMARY && (preview || term->verdict.dead == 0 || term->allowed != 0)) {
+    /* While the balancer is off, paused, held up or making its first plan, it does not know what it could heal. */
+    if (view != BALANCER_VIEW_SUMMARY && (term->verdict.dead == 0 || plan->goals != 0)) {
         list_unhealed(plan, machine_newest(balancer->machine), arena, answer);
     }
     tally_steps(&tally, plan, !preview);

@@ -46,6 +46,7 @@ struct survey_step {
 struct survey_plan {
     struct survey_step *steps; /* the most urgent first; for memory_free */
     size_t count;
+    unsigned goals;                 /* the BALANCE_GOAL bits that were planned for; nothing is known about others */
     bool truncated;                 /* planning stopped at the limit */
     size_t manual;                  /* reassignments in progress that are not the balancer's */
     size_t cooling;                 /* partitions that were reassigned within balance.cooldown.ms */

@@ -4,6 +4,7 @@ import json
 import os
 import subprocess
 import tempfile
+import time
 
 import batch
 import clients
@@ -163,7 +164,35 @@ class Fleet:
                [node['load_bytes_per_second'] for node in self.balancer()['nodes'] if node['id'] > 3])
 
 
+def blocked_healing_is_never_reported_as_progress():
+    """The balancer plans when a node counts as dead, and again after four heal delays."""
+    with tempfile.TemporaryDirectory(prefix='balance-', dir=BUILD) as folder:
+        fleet = Fleet(folder)
+
+        def report():
+            status = fleet.balancer()
+            return status['state'], status['unhealed_total']
+
+        def is_blocked():
+            state, _ = report()
+            expect('whether healing is reported without a spare node', False, state == 'healing')
+            return state == 'blocked'
+
+        try:
+            command([MILLRACE, 'dev', 'up', '--dir', fleet.cluster.directory, '--controllers', '1', '--nodes', '3',
+                     '--port', str(cluster_port()), '--set-controller', 'balance.heal.delay.ms=1s'], UP_SECONDS)
+            topics.create(fleet.cluster, 'orders', 2, REPLICAS)
+            fleet.cluster.kill('node', 3)
+            wait_until('a blocked balancer', HANG_SECONDS, is_blocked)
+            overdue = time.monotonic() + 4
+            while time.monotonic() < overdue:
+                expect('state and unhealed partitions', ('blocked', 2), report())
+        finally:
+            fleet.cluster.dev('down')
+
+
 def run(suite):
+    suite.test('blocked_healing_is_never_reported_as_progress', blocked_healing_is_never_reported_as_progress)
     with tempfile.TemporaryDirectory(prefix='balance-', dir=BUILD) as folder:
         fleet = Fleet(folder)
         try:
