@@ -139,7 +139,8 @@ def default_http_ports_do_not_collide():
         done
         "$0" -b localhost status --wait --timeout 60 >&2
         "$0" -b localhost generate prometheus -o json"""
-    isolated = ['unshare', '--map-root-user', '--net', '--pid', '--kill-child']
+    # LeakSanitizer finds its process in /proc by its id, so the PID namespace needs its own /proc.
+    isolated = ['unshare', '--map-root-user', '--net', '--pid', '--mount-proc', '--kill-child']
     if subprocess.run([*isolated, 'ip', 'link'], capture_output=True, check=False).returncode != 0:
         raise Skip('network namespaces are not available')
     for order, ports in ((('node', 'controller'), ['9644', '9645']), (('controller', 'node'), ['9646', '9644'])):
@@ -148,9 +149,8 @@ def default_http_ports_do_not_collide():
                               ('controller', 'CONTROLLER://localhost:9093\nmetadata.log.dir')):
                 pathlib.Path(folder, f'{role}.properties').write_text(
                     f'node.id=1\ncontroller.quorum.voters=1@localhost:9093\nlisteners={own}={role}\n')
-            done = subprocess.run([*isolated, 'sh', '-ec', script, os.path.abspath(MILLRACE), *order], cwd=folder,
-                                  capture_output=True, text=True, timeout=SECONDS, check=False)
-            expect(f'ports of node and controller ({done.stderr})', ports, re.findall(r':(96\d\d)"', done.stdout))
+            printed = command([*isolated, 'sh', '-ec', script, os.path.abspath(MILLRACE), *order], SECONDS, cwd=folder)
+            expect('ports of node and controller', ports, re.findall(r':(96\d\d)"', printed))
 
 
 def quorum_asks_for_a_majority():
