@@ -65,6 +65,31 @@ async function produce(tab, cluster) {
     assert.equal(read, 'ada|{"name": "Ada"}|origin=console,x=a=b\nada|NULL|\n');
 }
 
+/** A toast appears within a frame of the moment at which the previous one expires. */
+async function toastStays(tab) {
+    const { clock } = tab.page;
+    await clock.install({ time: 0 });
+    await clock.pauseAt(Date.now());
+    await tab.go("topics/customers");
+    await eventually(async () => {
+        await clock.runFor(50);
+        assert.ok(await tab.button("Empty").isVisible());
+    });
+    const toast = tab.page.locator(".toast");
+    const show = () => tab.button("Empty").dispatchEvent("click");
+    await show();
+    const lifeMs = 4000 + 40 * (await toast.textContent()).length;
+    for (const laterMs of [-1, 4, 8, 12, 16]) {
+        await clock.runFor(lifeMs + laterMs);
+        await show();
+        await clock.runFor(lifeMs - 1);
+        assert.equal(await toast.count(), 1);
+        await clock.runFor(100);
+        assert.equal(await toast.count(), 0);
+        await show();
+    }
+}
+
 async function queueLife(tab, cluster) {
     await cluster.run("queue create chores -p 1");
     await cluster.run("produce chores", lines(10, String));
@@ -214,6 +239,7 @@ async function quotas(tab, cluster) {
 export const changeTests = {
     "create, grow, alter and delete a topic": inTab(world, topicLife),
     "produce a message and a tombstone": inTab(world, produce),
+    "a toast outlasts the timer of the previous one": inTab(world, toastStays),
     "reset offsets after a preview, and delete the group": inTab(world, resetAndDelete),
     "the balancer shows its steps with their reasons": inTab(quickBalancer, balancerSteps),
     "a queue shows its counts, is reset and deleted": inTab(world, queueLife),

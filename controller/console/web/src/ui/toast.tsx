@@ -1,5 +1,5 @@
 // A short message about what just happened, which screen readers announce.
-import { useEffect, useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
 import { Emitter } from "../api/emitter";
 import { Icon } from "./icon";
 import type { Tone } from "./status";
@@ -16,11 +16,15 @@ export const toast = (text: string, tone: Tone = "good") => toasts.emit({ text, 
 
 export function Toasts() {
     const [shown, show] = useState<Toast | null>(null);
-    useEffect(() => toasts.listen(show), []);
-    useEffect(() => {
-        const timer = setTimeout(() => show(null), 4000 + 40 * Math.min(250, shown?.text.length ?? 0));
-        return () => clearTimeout(timer);
-    }, [shown]);
+    // The listener replaces the timer. An effect would do so a frame later, when the old one may have hidden the toast.
+    useLayoutEffect(() => {
+        let timer: number | undefined;
+        return toasts.listen((next) => {
+            clearTimeout(timer);
+            timer = setTimeout(() => show(null), 4000 + 40 * Math.min(250, next.text.length));
+            show(next);
+        });
+    }, []);
     return (
         <div class="toasts" role="status">
             {shown && (
