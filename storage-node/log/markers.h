@@ -22,9 +22,9 @@ int64_t partition_log_last_marker(const struct partition_log *log, int64_t produ
 int64_t partition_log_producer_offset(const struct partition_log *log, int64_t producer_id);
 /* Whether the log has seen a later epoch of the producer. */
 bool partition_log_fences_producer(const struct partition_log *log, int64_t producer_id, int16_t producer_epoch);
-/* Whether `batch` begins a transaction while its producer has one open in an earlier epoch. Then fills in an abort
- * marker for that one, without a timestamp. False while damage may hide markers. */
-bool partition_log_superseded_transaction(const struct partition_log *log, struct bytes batch,
+/* Whether the producer has a transaction open in an epoch below `epoch`. Then fills in an abort marker for that one,
+ * without a timestamp. False while damage may hide markers. */
+bool partition_log_superseded_transaction(const struct partition_log *log, int64_t producer_id, int32_t epoch,
                                           struct transaction_marker *marker);
 
 /* For a promoted mirror, whose records below `copied_end` come from another cluster. No coordinator ends the

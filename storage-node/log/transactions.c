@@ -208,13 +208,10 @@ bool partition_log_fences_producer(const struct partition_log *log, int64_t prod
     return producer_state_check_epoch(&log->producers, &header) == APPEND_STALE_EPOCH;
 }
 
-bool partition_log_superseded_transaction(const struct partition_log *log, struct bytes batch,
+bool partition_log_superseded_transaction(const struct partition_log *log, int64_t producer_id, int32_t epoch,
                                           struct transaction_marker *marker)
 {
-    struct batch_header header;
-
-    return log->producers.first_open != NULL && batch_header_read(batch, &header) == STATUS_OK &&
-           producer_state_superseded_transaction(&log->producers, &header, marker) &&
+    return producer_state_superseded_transaction(&log->producers, producer_id, epoch, marker) &&
            !partition_log_doubts_producers(log);
 }
 

@@ -86,19 +86,28 @@ static bool loss_abort_open(struct partition *partition)
 
 /* A coordinator begins a transaction only when the markers of the previous one are committed. So this log has lost
  * one without a trace, and perhaps records too, as in a backup of a running node or an unclean election. */
+bool shared_loss_find_superseded(const struct partition *partition, int64_t producer_id, int32_t epoch,
+                                 struct transaction_marker *marker)
+{
+    if (!partition_log_superseded_transaction(partition->log, producer_id, epoch, marker)) {
+        return false;
+    }
+    marker->timestamp = env_wall_ms(partition->host->env);
+    trace_warn("transaction_marker_lost", T_TEXT("topic", partition->topic->name),
+               T_INT("partition", partition->index), T_INT("producer_id", producer_id));
+    return true;
+}
+
 bool shared_loss_abort_superseded(struct partition *partition, struct bytes batch)
 {
     struct transaction_marker marker;
+    struct batch_header header;
 
-    if (!partition_log_superseded_transaction(partition->log, batch, &marker)) {
+    if (batch_header_read(batch, &header) != STATUS_OK || !header.transactional || header.control ||
+        !shared_loss_find_superseded(partition, header.producer_id, header.producer_epoch, &marker)) {
         return true;
     }
-    if (partition->held || !partition_write_markers(partition, &marker, 1)) {
-        return false;
-    }
-    trace_warn("transaction_marker_lost", T_TEXT("topic", partition->topic->name),
-               T_INT("partition", partition->index), T_INT("producer_id", marker.producer_id));
-    return true;
+    return !partition->held && partition_write_markers(partition, &marker, 1);
 }
 
 /* The no-op marker shows every replica that the leader epoch begins before the gap, and not after it. */

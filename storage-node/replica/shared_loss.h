@@ -23,6 +23,10 @@ static inline bool shared_loss_is_pending(const struct partition *partition)
 /* On an online leader whose role is current: aborts the open transactions, whose markers may be lost, and leaves the
  * lost offsets unused. Call it again while that is pending, as on a full disk. The partition may go offline. */
 void shared_loss_skip_end(struct partition *partition);
+/* On a leader that has learned from the coordinator of a transaction in `epoch`: whether one of an earlier epoch is
+ * still open here. Then logs that, and fills in the abort marker that the caller must write first. */
+bool shared_loss_find_superseded(const struct partition *partition, int64_t producer_id, int32_t epoch,
+                                 struct transaction_marker *marker);
 /* On a leader that is about to append a client's verified `batch`: aborts the producer's previous transaction if its
  * marker is lost. False if that marker cannot be written now; the batch must then be refused. */
 bool shared_loss_abort_superseded(struct partition *partition, struct bytes batch);

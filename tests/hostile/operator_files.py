@@ -85,9 +85,44 @@ def backup_of_a_running_node(suite, hole):
         cluster.await_healthy()
 
 
-def backup_with_a_later_coordinator(suite):
+def restore(cluster, backup):
+    kill(cluster.victim)
+    shutil.rmtree(cluster.files)
+    backup.rename(cluster.files)
+    cluster.victim.start()
+
+
+def backup_with_aborted_offsets(suite):
+    """The next transaction commits another topic's offset, which must not commit the aborted one too."""
+    cluster = DamagedCluster(suite, 'aborted-offsets')
+    for node in cluster.nodes:
+        node.settings['offsets.topic.replication.factor'] = 1
+    with cluster:
+        client = Client(cluster)
+        client.create({'__transaction_state': {'cleanup.policy': 'compact'}}, replicas=[1])
+        client.create({'__consumer_offsets': {'cleanup.policy': 'compact'}, 'one': {}, 'two': {}}, replicas=[VICTIM])
+
+        def send_offset(topic):
+            producer = client.retry('a producer', client.new_producer, 'writer')
+            client.retry('an offset', lambda: client.commit_offset(
+                'TxnOffsetCommit', 5, 'readers', topic, 7, transactional_id='writer', producer_id=producer[0],
+                producer_epoch=producer[1]))
+            return producer
+
+        producer = send_offset('one')
+        backup = back_up(cluster)
+        client.retry('the abort', client.end_transaction, producer, False)
+        client.retry('the marker', client.new_producer, 'writer')
+        restore(cluster, backup)
+        client.retry('the commit', client.end_transaction, send_offset('two'), True)
+        client.retry('the marker', client.new_producer, 'writer')
+        expect('the offsets', [-1, 7],
+               [client.retry('an offset', client.committed_offset, 'readers', topic) for topic in ('one', 'two')])
+
+
+def backup_with_a_later_coordinator(suite, next_is_open):
     """The partition and the checkpoints are copied during a transaction, and the coordinator's log after its abort."""
-    with DamagedCluster(suite, 'later-coordinator') as cluster:
+    with DamagedCluster(suite, f'later-coordinator-{next_is_open}') as cluster:
         client = Client(cluster)
         client.create({'__transaction_state': {'cleanup.policy': 'compact'}}, replicas=[1])
         client.create({'one': {}}, replicas=[VICTIM])
@@ -97,11 +132,13 @@ def backup_with_a_later_coordinator(suite):
         client.retry('a write', client.produce, ['one'], data, 'writer')
         backup = back_up(cluster)
         client.retry('the abort', client.end_transaction, producer, False)
-        client.retry('the marker', client.new_producer, 'writer')
-        kill(cluster.victim)
-        shutil.rmtree(cluster.files)
-        backup.rename(cluster.files)
-        cluster.victim.start()
+        producer = client.retry('the marker', client.new_producer, 'writer')
+        if next_is_open:
+            data = batch.build([b'<lost 0>'], client.time_ms, *producer, sequence=0, attributes=TRANSACTIONAL)
+            client.retry('a write', client.produce, ['one'], data, 'writer')
+        restore(cluster, backup)
+        if next_is_open:
+            client.retry('the commit', client.end_transaction, producer, True)
         client.write(['one'], ['committed', 'plain'])
         client.retry('the records', client.read, 'one')
         expect('a warning', True, bool(cluster.victim.says('transaction_marker_lost')))
@@ -173,7 +210,9 @@ def run(suite):
     suite.test('old segments deleted on running nodes', old_segments_deleted_everywhere, suite, True)
     suite.test('a backup with later checkpoints', backup_of_a_running_node, suite, False)
     suite.test('a backup with a later write-ahead log', backup_of_a_running_node, suite, True)
-    suite.test('a backup with a later transaction coordinator', backup_with_a_later_coordinator, suite)
+    suite.test('a backup with a later transaction coordinator', backup_with_a_later_coordinator, suite, False)
+    suite.test('a backup and the commit of a later transaction', backup_with_a_later_coordinator, suite, True)
+    suite.test('a backup with the offsets of an aborted transaction', backup_with_aborted_offsets, suite)
     suite.test('a backup that is copied over the files', backup_copied_over_the_files, suite)
     suite.test('one salvage for all partitions', one_salvage_for_all_partitions, suite)
     suite.test('starting over with a wildcard', starting_over_with_a_wildcard, suite)

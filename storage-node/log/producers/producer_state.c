@@ -483,14 +483,13 @@ bool producer_state_in_transaction(const struct producer_state *state, int64_t p
     return producer != NULL && producer->txn_first_offset != OFFSET_NONE && producer->epoch == producer_epoch;
 }
 
-bool producer_state_superseded_transaction(const struct producer_state *state, const struct batch_header *header,
+bool producer_state_superseded_transaction(const struct producer_state *state, int64_t producer_id, int32_t epoch,
                                            struct transaction_marker *marker)
 {
-    const struct producer *producer =
-        header->transactional && !header->control ? producer_find(state, header->producer_id) : NULL;
+    const struct producer *producer = state->first_open != NULL ? producer_find(state, producer_id) : NULL;
 
     if (producer == NULL || producer->txn_first_offset == OFFSET_NONE || producer->epoch == PRODUCER_EPOCH_NONE ||
-        producer->epoch >= header->producer_epoch) {
+        producer->epoch >= epoch) {
         return false;
     }
     *marker = (struct transaction_marker){.producer_id = producer->id,

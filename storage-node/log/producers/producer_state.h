@@ -132,7 +132,7 @@ void producer_state_forget_copied(struct producer_state *state, int64_t copied_e
 /* Whether the producer has a transaction open in this epoch. */
 bool producer_state_in_transaction(const struct producer_state *state, int64_t producer_id, int16_t producer_epoch);
 /* See partition_log_superseded_transaction in log/markers.h. */
-bool producer_state_superseded_transaction(const struct producer_state *state, const struct batch_header *header,
+bool producer_state_superseded_transaction(const struct producer_state *state, int64_t producer_id, int32_t epoch,
                                            struct transaction_marker *marker);
 /* The first offset of the oldest open transaction; OFFSET_NONE if there is none. */
 int64_t producer_state_first_open(const struct producer_state *state);

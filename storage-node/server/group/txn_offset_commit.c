@@ -1,5 +1,7 @@
 /* TxnOffsetCommit: OffsetCommit in a transaction. */
+#include "common/batch/control_record.h"
 #include "common/wire/error.h"
+#include "storage-node/replica/shared_loss.h"
 #include "storage-node/server/group/group_handlers.h"
 #include "storage-node/server/group/offset_commit.h"
 #include "storage-node/server/shard/describe.h"
@@ -94,6 +96,13 @@ static int16_t commit_check_write(struct group_wait *wait)
     return commit_verify_error(offsets, transaction_verifier_check(partition, &offsets->visitor));
 }
 
+/* The marker has invalidated the verification, so the client retries whether or not it was written. */
+static void commit_superseded_aborted(void *context, int16_t error)
+{
+    (void)error;
+    commit_complete(context, ERROR_COORDINATOR_LOAD_IN_PROGRESS);
+}
+
 /* The transaction verification has finished. It may have taken a while, so the group's coordinator is looked up
  * again. */
 static void commit_passed(struct verification *visitor, int16_t error)
@@ -101,6 +110,7 @@ static void commit_passed(struct verification *visitor, int16_t error)
     struct txn_offset_commit *offsets = CONTAINER_OF(visitor, struct txn_offset_commit, visitor);
     struct group_request *group = offsets->group;
     struct partition *partition = NULL;
+    struct transaction_marker marker;
 
     error = commit_verify_error(offsets, error);
     if (error == ERROR_NONE && !commit_find_partition(group, &partition)) {
@@ -112,6 +122,10 @@ static void commit_passed(struct verification *visitor, int16_t error)
     }
     if (error != ERROR_NONE) {
         commit_complete(offsets, error);
+        return;
+    }
+    if (shared_loss_find_superseded(partition, visitor->producer_id, visitor->producer_epoch, &marker)) {
+        group_coordinator_end_transaction(group->coordinator, &marker, commit_superseded_aborted, offsets);
         return;
     }
     transaction_verifier_admit(partition, visitor);

@@ -6,6 +6,7 @@
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/log/markers.h"
+#include "storage-node/replica/shared_loss.h"
 #include "storage-node/server/produce/produce_handlers.h"
 #include "storage-node/server/shard/scatter.h"
 #include "wire/write_txn_markers.h"
@@ -104,6 +105,16 @@ static bool marker_check(const struct marker_write *write, struct partition *par
     return verdict == MARKER_ACCEPTED;
 }
 
+/* Whether the open transaction is older than the one that the marker commits. A version 2 marker carries the next
+ * epoch, and so may one whose version is not given. */
+static bool marker_commits_another(const struct marker_write *write, const struct partition *partition)
+{
+    const int32_t epoch = write->marker.producer_epoch - (write->origin.transaction_version == 1 ? 0 : 1);
+    struct transaction_marker unused;
+
+    return shared_loss_find_superseded(partition, write->marker.producer_id, epoch, &unused);
+}
+
 static int16_t marker_append(struct marker_write *write)
 {
     const struct space batch = {write->batch, sizeof(write->batch)};
@@ -117,6 +128,7 @@ static int16_t marker_append(struct marker_write *write)
     if (partition_lacks_replicas(partition)) {
         return ERROR_NOT_ENOUGH_REPLICAS;
     }
+    write->marker.commit = write->marker.commit && !marker_commits_another(write, partition);
     write->marker.timestamp = env_wall_ms(write->part->call.shard->env);
     if (string_is(string_of(partition->topic->name), GROUP_TOPIC)) {
         return marker_pass_to_groups(write);
