@@ -13,6 +13,12 @@ static const char *local_address(struct config_address address, struct arena *ar
     return arena_format(arena, strchr(host, ':') != NULL ? "[%s]:%u" : "%s:%u", host, address.port).data;
 }
 
+bool server_address_has_loopback(struct config_address address)
+{
+    return address.host.size == 0 || string_is(address.host, "0.0.0.0") || string_is(address.host, "::") ||
+           string_is(address.host, "localhost") || string_is(address.host, "127.0.0.1");
+}
+
 static bool advertises_default(const struct config *config, struct string name, struct arena *arena)
 {
     size_t count;
@@ -53,11 +59,14 @@ const char *server_addresses_choose(const struct config *config, enum server_rol
     }
     /* The credentials that a user passes, or omits, are meant for the listener at the default port. */
     if (standard != NULL && (standard->protocol != SECURITY_PLAINTEXT || internal->protocol != SECURITY_PLAINTEXT)) {
-        return NULL;
+        return server_address_has_loopback(standard->address)
+                   ? NULL
+                   : arena_format(arena, "bootstrap=%s\n", local_address(standard->address, arena)).data;
     }
     /* A single server never connects to its inter-broker listener, so that one's advertised name may not resolve. */
     (void)server_config_voters(config, arena, &voters);
-    if (standard != NULL && has_controller && voters == 1 && advertises_default(config, standard->name, arena)) {
+    if (standard != NULL && has_controller && voters == 1 && server_address_has_loopback(standard->address) &&
+        advertises_default(config, standard->name, arena)) {
         return NULL;
     }
     return arena_format(arena, "bootstrap=%s\ncontrollers=localhost\n", local_address(internal->address, arena)).data;

@@ -5,10 +5,13 @@
 #define CLI_SERVER_ADDRESSES_H
 
 #include "cli/server/server_roles.h"
+#include "common/config/node_config.h"
 
 /* The text of a profile for a server with this valid configuration: its node's, or else its controller's. The text
  * lives in `arena`. NULL if the command's own defaults are as good. */
 const char *server_addresses_choose(const struct config *config, enum server_role role, bool has_controller,
                                     struct arena *arena);
+/* Whether a listener at this address accepts connections to localhost. */
+bool server_address_has_loopback(struct config_address address);
 
 #endif

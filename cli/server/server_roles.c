@@ -10,6 +10,7 @@
 #include <strings.h>
 
 #define VOTERS "controller.quorum.voters"
+#define BOOTSTRAP_SERVERS "controller.quorum.bootstrap.servers"
 #define CONTROLLER_PORT 9093
 #define PROTOCOL_MAP "listener.security.protocol.map"
 /* The default of the image apache/kafka. Several controllers cannot agree on a random id, and compose files omit it. */
@@ -110,7 +111,7 @@ static void check_zookeeper(struct division *division)
 
 static void choose_roles(struct division *division)
 {
-    division->alone = !is_given(division, VOTERS) && !is_given(division, "controller.quorum.bootstrap.servers");
+    division->alone = !is_given(division, VOTERS) && !is_given(division, BOOTSTRAP_SERVERS);
     if (division->alone) {
         set_default(division, "process.roles", "broker,controller");
     }
@@ -222,6 +223,28 @@ static void map_added_listener(struct division *division, struct string name)
     }
 }
 
+/* Kafka's own files name the only controller in BOOTSTRAP_SERVERS, and leave the rest to `kafka-storage format
+ * --standalone`. A controller that names nobody but itself there has no quorum to join. */
+static void complete_standalone(struct division *division, struct config_address own)
+{
+    const struct config_value servers = value_of(division, BOOTSTRAP_SERVERS);
+    const struct string hosts[] = {own.host, STRING("localhost"), STRING("127.0.0.1")};
+    const size_t host_count = server_address_has_loopback(own) ? ARRAY_COUNT(hosts) : 1;
+    size_t count;
+    const struct config_listener *advertised = listeners_of(division, "advertised.listeners", &count);
+
+    for (size_t i = 0; i < host_count + count && servers.item_count == 1 && !is_given(division, VOTERS); i++) {
+        const struct config_address address =
+            i < host_count ? (struct config_address){hosts[i], own.port} : advertised[i - host_count].address;
+
+        if (string_is(servers.items[0], address_text(division, address))) {
+            set(division->all, VOTERS,
+                arena_format(division->arena, "%d@%s", (int)value_of(division, "node.id").integer,
+                             servers.items[0].data).data);
+        }
+    }
+}
+
 static void complete_controller_listener(struct division *division)
 {
     const struct config_value names = value_of(division, "controller.listener.names");
@@ -245,6 +268,7 @@ static void complete_controller_listener(struct division *division)
             map_added_listener(division, name);
         }
     }
+    complete_standalone(division, address);
     if (division->alone && !division->failed) {
         if (address.host.size == 0 || string_is(address.host, "0.0.0.0") || string_is(address.host, "::")) {
             address.host = STRING("localhost");

@@ -23,6 +23,8 @@ static const char *const other_variables[] = {
     "KAFKA_VERSION=*", "KAFKA_HOME=*",
     /* Bitnami's image; server_volume.c reads the cluster id. */
     "KAFKA_KRAFT_CLUSTER_ID=*", "KAFKA_ENABLE_KRAFT=yes", "KAFKA_ENABLE_KRAFT=true",
+    /* The start script of the image. */
+    "KAFKA_CREATE_TOPICS=*", "KAFKA_CREATE_TOPICS_SEPARATOR=*",
     /* The millrace command. */
     "MILLRACE_BOOTSTRAP=*", "MILLRACE_CONTROLLERS=*", "MILLRACE_PROFILE=*",
 };

@@ -238,7 +238,28 @@ def runs_our_cluster_through_failures_and_restarts():
     assert consume("localhost:11092", "orders") == [*LINES, "after"]
 
 
+def serves_the_health_checks_and_topic_creation_of_other_images():
+    for style in "apache", "confluent", "bitnami":
+        project = Compose(f"{ROOT}/tests/container/swapped/{style}.yaml")
+        project.run("up", "--detach")
+        assert project.container("setup").wait() == 0, style
+        project.run("up", "--wait", "broker")
+        broker = project.container("broker")
+        tool = ("kafka-topics", "--bootstrap-server", "broker:29092" if style == "confluent" else "localhost:9092")
+        assert broker.execute(*tool, "--list", "--exclude-internal").stdout == "orders\nusers\n"
+        assert re.findall(r"PartitionCount: (\d+)", broker.execute(*tool, "--describe").stdout) == ["6", "2"]
+        assert "compact" in broker.execute("millrace", "config", "get", "topic", "users").stdout
+        for action, topic, text in (("--create", "users", "exists"), ("--describe", "user", "does not exist"),
+                                    ("--delete", "users", "millrace topic --help")):
+            done = broker.execute(*tool, action, "--topic", topic, check=False)
+            assert done.returncode != 0 and text in done.stderr, done.stderr
+        project.run("down", "--volumes")
+    refused = start(environment={"KAFKA_CREATE_TOPICS": "orders:many"})
+    assert refused.wait() == 2 and "orders:many is not" in refused.log()
+
+
 run_tests(host, [
+    serves_the_health_checks_and_topic_creation_of_other_images,
     is_small_and_has_no_root, runs_the_manuals_line_in_docker, runs_the_manuals_line_in_podman,
     keeps_records_on_its_volume_with_any_user_id, ends_when_either_process_dies,
     refuses_what_it_cannot_do_and_changes_nothing, reads_a_mounted_file_and_a_jaas_file,

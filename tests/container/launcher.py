@@ -41,6 +41,15 @@ def uses_the_node_if_the_controller_is_out_of_reach():
     administer()
 
 
+def starts_with_the_quorum_settings_of_kafkas_own_file():
+    Process(host, "server", {
+        "KAFKA_NODE_ID": "1", "KAFKA_PROCESS_ROLES": "broker,controller",
+        "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS": "localhost:9093",
+        "KAFKA_LISTENERS": "PLAINTEXT://:9092,CONTROLLER://:9093",
+        "KAFKA_ADVERTISED_LISTENERS": "PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093"}).wait_until_ready()
+    administer()
+
+
 def leaves_the_directory_of_a_zookeeper_broker_unchanged():
     folder = host.folder("broker")
     write(f"{folder}/meta.properties", "version=0\nbroker.id=1\n")
@@ -49,4 +58,5 @@ def leaves_the_directory_of_a_zookeeper_broker_unchanged():
 
 
 run_tests(host, [finds_the_controller_if_its_port_has_a_client_listener, finds_the_controller_if_its_port_is_closed,
-                 uses_the_node_if_the_controller_is_out_of_reach, leaves_the_directory_of_a_zookeeper_broker_unchanged])
+                 uses_the_node_if_the_controller_is_out_of_reach, leaves_the_directory_of_a_zookeeper_broker_unchanged,
+                 starts_with_the_quorum_settings_of_kafkas_own_file])
