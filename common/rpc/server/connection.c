@@ -482,6 +482,9 @@ static bool rpc_request_identify(struct rpc_request *request, struct reader *rea
     if (header.version < route->api->version_min || header.version > route->api->version_max ||
         header.version < request->api->version_min) {
         if (header.key != API_API_VERSIONS) {
+            trace_warn("client_version_unsupported", T_TEXT("peer", connection->address),
+                       T_STRING("client_id", header.client_id), T_TEXT("request", request->api->name),
+                       T_INT("version", header.version));
             rpc_connection_reject(connection, "unsupported version", header.key, header.version);
             return false;
         }

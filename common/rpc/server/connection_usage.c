@@ -60,11 +60,6 @@ void rpc_usage_set_software(const struct rpc_request *request, struct string nam
     format_marked(usage->software_version, sizeof(usage->software_version), "%.*s", STRING_ARGS(version));
 }
 
-const char *rpc_request_software(const struct rpc_request *request)
-{
-    return request->connection->usage.software_name;
-}
-
 static struct string copy_listed(struct arena *arena, struct string text)
 {
     char shortened[LISTED_TEXT_MAX + 1];

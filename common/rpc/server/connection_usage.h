@@ -11,8 +11,6 @@
 
 /* Adds the connections of `server` to the DescribeCluster response of `request`. On the loop of `server`. */
 void rpc_server_list_connections(const struct rpc_server *server, struct rpc_request *request);
-/* The name of the client's software (KIP-511), or "". Borrowed for the turn. */
-const char *rpc_request_software(const struct rpc_request *request);
 
 /* Internal to rpc. */
 

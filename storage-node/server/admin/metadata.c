@@ -3,7 +3,6 @@
 #include "storage-node/server/admin/admin_handlers.h"
 
 #include "common/metadata/topic_name.h"
-#include "common/rpc/server/connection_usage.h"
 #include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
 #include "storage-node/server/admin/topic_listing.h"
@@ -104,6 +103,7 @@ struct metadata_wishes {
     struct string names[METADATA_WISHES_MAX];
     struct env_timer timer;    /* while the response waits for them */
     uint32_t failed_creations; /* of the service, before they were asked for */
+    bool failed;               /* a creation has failed since */
 };
 
 static void metadata_wish(struct rpc_request *request);
@@ -111,6 +111,7 @@ static void metadata_wish(struct rpc_request *request);
 static int16_t metadata_absent(struct rpc_request *request, struct string name, struct metadata_wishes *wishes)
 {
     const bool creates = metadata_may_create(shard_of_request(request), request);
+    const struct metadata_wishes *awaited = request->handler_state;
 
     if (creates && !rpc_authorize_topic_creation(request, name)) {
         return ERROR_TOPIC_AUTHORIZATION_FAILED;
@@ -121,7 +122,9 @@ static int16_t metadata_absent(struct rpc_request *request, struct string name, 
     if (creates && wishes->count < METADATA_WISHES_MAX) {
         wishes->names[wishes->count++] = name;
     }
-    return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+    /* Every client repeats its request after the first error, but KafkaJS gives up at the second. */
+    return creates && (awaited == NULL || !awaited->failed) ? ERROR_LEADER_NOT_AVAILABLE
+                                                            : ERROR_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
 static void metadata_named_topics(struct rpc_request *request, const struct image *image,
@@ -232,7 +235,8 @@ static void creation_poll(void *context)
     while (wishes->count > 0 && image_topic_by_name(shard->image, wishes->names[wishes->count - 1]) != NULL) {
         wishes->count--;
     }
-    if (wishes->count == 0 || shard->service->failed_creations != wishes->failed_creations ||
+    wishes->failed = shard->service->failed_creations != wishes->failed_creations;
+    if (wishes->count == 0 || wishes->failed ||
         env_now_ns(request->env) - request->received_ns >= CREATION_TIMEOUT_NS) {
         request->release(request); /* the image of the first response */
         request->release = NULL;
@@ -243,14 +247,8 @@ static void creation_poll(void *context)
     }
 }
 
-/* Confluent's bindings of librdkafka give their own names. */
-static bool is_librdkafka(const char *software)
-{
-    return strstr(software, "rdkafka") != NULL || strstr(software, "confluent-kafka-") == software;
-}
-
-/* Kafka responds at once that the topics are unknown, and the client asks again. librdkafka does so only after a
- * second, so its response waits for the topics, which are created together with their leaders. */
+/* Kafka responds at once that the topics are unknown, and the client asks again, librdkafka only after a second. So
+ * the response waits for the topics, which are created together with their leaders. */
 static void metadata_wish(struct rpc_request *request)
 {
     struct metadata_wishes *wishes = request->handler_state;
@@ -260,7 +258,7 @@ static void metadata_wish(struct rpc_request *request)
     for (int32_t i = 0; i < wishes->count; i++) {
         topic_wish_for(shard, request, wishes->names[i]);
     }
-    if (is_librdkafka(rpc_request_software(request)) && metadata_size(request, shard->image) <= RPC_LOOK_AT_ONCE) {
+    if (metadata_size(request, shard->image) <= RPC_LOOK_AT_ONCE) {
         env_timer_init(&wishes->timer, creation_poll, request);
         env_timer_start(request->env, &wishes->timer, CREATION_POLL_NS);
     } else {
