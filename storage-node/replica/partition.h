@@ -367,6 +367,13 @@ bool partition_lacks_replicas(const struct partition *partition);
 /* Leading: whether followers have fetched so far that the high watermark is not behind what leaders before have shown.
  * Until then it is told to nobody: it would seem to go back. */
 bool partition_end_is_known(const struct partition *partition);
+/* Leading and online: whether written records, which may be acknowledged, are unreadable only until this node has
+ * synced them. Kafka would show them at once, so a reader waits. */
+static inline bool partition_awaits_own_sync(const struct partition *partition)
+{
+    return partition->role.leader && partition->role.isr_count <= 1 && !partition_lacks_replicas(partition) &&
+           !partition->role.mirror.active && partition->high_watermark < partition_log_written_end(partition->log);
+}
 /* Leading: how far a follower is, whose log must be the beginning of ours. False: it is no replica. */
 bool partition_heard(struct partition *partition, const struct follower_state *state);
 /* Leading: while an in-sync follower lacks records, checks periodically whether its node is silent. */

@@ -112,7 +112,7 @@ static void fetch_part_sum(struct fetch_part *part, struct fetch_item *item)
         return;
     }
     part->loading |= item->loading;
-    part->downloading |= item->downloading;
+    part->downloading |= item->downloading || item->result.syncing; /* either way, records are about to come */
     part->good |= item->loading || item->result.error == ERROR_NONE;
     part->urgent |=
         !item->loading && (fetch_error_hurries(item) || item->result.diverging_epoch >= 0 || item->nearest >= 0);

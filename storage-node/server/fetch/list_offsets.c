@@ -3,7 +3,8 @@
  *
  * A time is looked up in the time index by the owning loop; the batch it names may be compressed and cold, so a worker
  * reads it and looks into its records. A partition that is being opened is waited for a moment, as produce does.
- * A look-up that needs a download from the store is set aside, so that those of all partitions proceed together. */
+ * A look-up that needs a download from the store is set aside, so that those of all partitions proceed together. So is
+ * one that waits for a sync. */
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/batch/record.h"
@@ -24,6 +25,8 @@
 #define LOOK_NS_MAX (30 * NS_PER_SECOND)
 /* If no download of a request ends for so long, its look-ups time out. The downloads go on, for the client's retry. */
 #define DOWNLOAD_NS_MAX (5 * NS_PER_SECOND)
+/* After this time a request no longer waits for syncs, and gets the offsets that are readable. */
+#define SYNC_NS_MAX NS_PER_SECOND
 #define TIME_LATEST (-1)
 #define TIME_EARLIEST (-2)
 #define TIME_MAX (-3)
@@ -42,7 +45,8 @@ struct offsets_item {
     struct offsets_item *next;
     struct uuid topic_id;
     struct partition_wait load; /* while its partition is being opened, or it is `downloading`; then in `due` */
-    bool downloading;
+    bool downloading; /* or waiting for a sync */
+    bool synced;      /* it has had its chance to wait for one */
     struct env_timer patience;
     struct scatter *scatter;
     int32_t shard;
@@ -224,6 +228,7 @@ static void offsets_downloaded(struct partition_wait *download, enum status stat
     struct offsets_progress *progress = item->scatter->context;
     struct shard *shard = scatter_shard(item->scatter);
 
+    env_timer_stop(shard->env, &item->patience);
     item->downloading = false;
     progress->downloading--;
     progress->downloaded_ns = status == STATUS_PENDING ? progress->downloaded_ns : env_now_ns(shard->env);
@@ -242,6 +247,7 @@ static void offsets_downloads_timed_out(void *context)
     for (struct offsets_item *item = progress->items; item != NULL; item = item->next) {
         if (item->downloading) {
             item->downloading = false;
+            env_timer_stop(scatter_shard(scatter)->env, &item->patience);
             list_remove(&item->load.link);
             item->answer->error_code = ERROR_REQUEST_TIMED_OUT;
         }
@@ -399,6 +405,35 @@ static bool offsets_park(struct shard *shard, struct scatter *scatter, struct of
     return true;
 }
 
+static void offsets_sync_timed_out(void *context)
+{
+    struct offsets_item *item = context;
+
+    list_remove(&item->load.link);
+    offsets_downloaded(&item->load, STATUS_OK);
+}
+
+/* Sets the item aside until the records that are written now are readable. False if they are, or do not matter. */
+static bool offsets_await_sync(struct shard *shard, struct offsets_item *item, struct partition *partition)
+{
+    const uint64_t now_ns = env_now_ns(shard->env);
+    const uint64_t end_ns = item->scatter->request->received_ns + SYNC_NS_MAX;
+    const bool wanted = !item->synced && (item->time >= TIME_LATEST || item->time == TIME_MAX);
+
+    item->synced = true;
+    if (!wanted || now_ns >= end_ns || !partition_awaits_own_sync(partition)) {
+        return false;
+    }
+    item->downloading = true;
+    ((struct offsets_progress *)item->scatter->context)->downloading++;
+    item->load = (struct partition_wait){
+        .event = WAIT_READABLE, .offset = partition_log_written_end(partition->log) - 1, .done = offsets_downloaded};
+    partition_wait(partition, &item->load);
+    env_timer_init(&item->patience, offsets_sync_timed_out, item);
+    env_timer_start(shard->env, &item->patience, end_ns - now_ns);
+    return true;
+}
+
 /* False: it goes on when the partition is opened, or when a worker is through with it. */
 static bool offsets_answer(struct shard *shard, struct scatter *scatter, struct offsets_item *item)
 {
@@ -412,7 +447,7 @@ static bool offsets_answer(struct shard *shard, struct scatter *scatter, struct 
     if (answer->error_code == ERROR_NONE) {
         answer->error_code = shard_check_epoch(partition, item->current_leader_epoch);
     }
-    if (answer->error_code != ERROR_NONE) {
+    if (answer->error_code != ERROR_NONE || offsets_await_sync(shard, item, partition)) {
         return true;
     }
     switch (item->time) {
@@ -642,6 +677,7 @@ static void offsets_plan(struct rpc_request *request, const struct image *image)
                 continue;
             }
             item = arena_need(&request->arena, 1, sizeof(*item));
+            env_timer_init(&item->patience, offsets_go_on, item);
             item->answer = &answer->partitions[answer->partitions_count++];
             list_offsets_response_topics_partitions_init(item->answer);
             item->answer->partition_index = topic->partitions[j].partition_index;
