@@ -34,7 +34,7 @@ static void sum_cluster(const struct image *image, struct cluster_sums *sums)
 
 static void write_cluster(const struct controller_metrics *metrics, struct exposition *out)
 {
-    const bool reports = metrics->active && metrics->image != NULL;
+    const bool reports = metrics->image != NULL;
     struct cluster_sums sums = {0};
 
     if (reports) {
@@ -44,18 +44,18 @@ static void write_cluster(const struct controller_metrics *metrics, struct expos
         {METRIC_UNTYPED, "kafka_controller_kafkacontroller_activecontrollercount",
          "1 on the active controller, 0 on a standby controller.", metrics->active ? 1 : 0},
         {METRIC_UNTYPED, "kafka_controller_kafkacontroller_offlinepartitionscount",
-         "Partitions without a leader; 0 on a standby controller.", sums.offline},
+         "Partitions without a leader; on every controller.", sums.offline},
         {METRIC_UNTYPED, "kafka_controller_kafkacontroller_preferredreplicaimbalancecount",
-         "Partitions that are not led by their preferred replica; 0 on a standby controller.", sums.not_preferred},
+         "Partitions that are not led by their preferred replica; on every controller.", sums.not_preferred},
         {METRIC_UNTYPED, "kafka_controller_kafkacontroller_globaltopiccount",
-         "Topics in the cluster; 0 on a standby controller.", reports ? image_topic_count(metrics->image) : 0},
+         "Topics in the cluster; on every controller.", reports ? image_topic_count(metrics->image) : 0},
         {METRIC_UNTYPED, "kafka_controller_kafkacontroller_globalpartitioncount",
-         "Partitions in the cluster; 0 on a standby controller.", sums.partitions},
+         "Partitions in the cluster; on every controller.", sums.partitions},
         {METRIC_UNTYPED, "kafka_controller_kafkacontroller_activebrokercount",
-         "Registered nodes that are not fenced; 0 on a standby controller.",
+         "Registered nodes that are not fenced; on every controller.",
          reports ? image_broker_count(metrics->image) - sums.fenced : 0},
         {METRIC_UNTYPED, "kafka_controller_kafkacontroller_fencedbrokercount",
-         "Registered nodes that are fenced; 0 on a standby controller.", sums.fenced},
+         "Registered nodes that are fenced; on every controller.", sums.fenced},
     };
 
     exposition_rows(out, rows, ARRAY_COUNT(rows));
@@ -102,10 +102,10 @@ static void write_balancer(const struct balancer_metrics *balancer, struct expos
 /* The cluster metrics that kafka_exporter provides for Kafka, under its names. */
 static void write_members(const struct image *image, struct exposition *out)
 {
-    exposition_family(out, METRIC_GAUGE, "kafka_brokers", "Registered nodes; active controller only.");
-    exposition_count(out, NULL, 0, image_broker_count(image));
+    uint64_t live = 0;
+
     exposition_family(out, METRIC_GAUGE, "kafka_broker_info",
-                      "Always 1; a registered node and its first advertised address; active controller only.");
+                      "Always 1; an unfenced node and its first advertised address; active controller only.");
     for (size_t i = 0; i < image_broker_count(image); i++) {
         const struct broker_image *broker = image_broker_at(image, i);
         char id[16];
@@ -118,8 +118,13 @@ static void write_members(const struct image *image, struct exposition *out)
         }
         const struct metric_label labels[] = {{"id", {id, (size_t)id_size}}, {"address", string_of(address)}};
 
-        exposition_count(out, labels, 2, 1);
+        if (!broker->fenced) {
+            exposition_count(out, labels, 2, 1);
+            live++;
+        }
     }
+    exposition_family(out, METRIC_GAUGE, "kafka_brokers", "Nodes that are not fenced; active controller only.");
+    exposition_count(out, NULL, 0, live);
 }
 
 /* Writes the topics in order of name, and omits those beyond TOPIC_BYTES_MAX. */

@@ -6,7 +6,6 @@
 #include "common/client/fetch.h"
 #include "common/client/resolved_letters.h"
 
-#define DEAD_LETTER_TOPIC_KEY "errors.deadletterqueue.topic.name"
 #define DEAD_LETTER_COPY_KEY "errors.deadletterqueue.copy.record.enable"
 
 enum dead_reason {

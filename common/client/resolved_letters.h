@@ -7,9 +7,10 @@
 
 #include "common/base/arena.h"
 #include "common/base/uuid.h"
-#include "common/batch/consumer.h"
+#include "common/batch/record.h"
 #include "common/client/offsets.h"
 
+#define DEAD_LETTER_TOPIC_KEY "errors.deadletterqueue.topic.name"
 #define RESOLVED_LETTERS_KEY "errors.deadletterqueue.resolved"
 
 /* Zeroed, it names no letter. */

@@ -60,14 +60,20 @@ static void lag_answered(void *context)
     const uint64_t now_ns = env_now_ns(lag->env);
     const bool first = lag->retry_until_ns == 0;
 
+    if (--lag->queries > 0) {
+        return;
+    }
     for (size_t i = 0; i < lag->query.count; i++) {
         if (first || lag->query.partitions[i].end >= 0) {
             lag_table_take(lag->draft, &lag->query.partitions[i]);
         }
     }
     arena_reset(&lag->arena);
-    const size_t untimed = count_untimed(lag->draft->rows, lag->draft->count);
+    size_t untimed = count_untimed(lag->draft->rows, lag->draft->count);
 
+    for (size_t i = 0; i < lag->draft->queue_count; i++) {
+        untimed += lag->draft->queues[i].backlog.age_ms < 0 ? 1 : 0;
+    }
     lag->futile_retries = first || untimed < lag->untimed ? 0 : lag->futile_retries + 1;
     lag->retry_until_ns = first ? now_ns + RETRY_FOR_NS : lag->retry_until_ns;
     lag->untimed = untimed;
@@ -116,6 +122,38 @@ static void lag_ask_leaders(void *context)
     }
     lag->query.options.timeout_ms = REQUEST_TIMEOUT_MS + (uint32_t)(lag->query.count / PARTITIONS_PER_TIMEOUT_MS);
     offsets_query_start(&lag->client, &lag->query);
+    lag->backlogs = (struct backlog_query){
+        .timeout_ms = REQUEST_TIMEOUT_MS + (uint32_t)(table->queue_count / PARTITIONS_PER_TIMEOUT_MS),
+        .done = lag_answered,
+        .context = lag};
+    lag->queries =
+        backlog_query_start(&lag->backlogs, &lag->client, table, lag->retry_until_ns > 0, &lag->arena) ? 2 : 1;
+}
+
+static void lag_collect_groups(const struct lag_service *lag, struct lag_table *table)
+{
+    size_t groups = 0;
+    size_t queues = 0;
+
+    for (uint32_t i = 0; i < lag->share_count; i++) {
+        groups += lag->shares[i].groups.size / sizeof(*table->groups);
+        queues += lag->shares[i].queues.size / sizeof(*table->queues);
+    }
+    table->groups = arena_need(&table->arena, groups, sizeof(*table->groups));
+    table->queues = arena_need(&table->arena, queues, sizeof(*table->queues));
+    for (const struct shard_commits *share = lag->shares; share < lag->shares + lag->share_count; share++) {
+        for (size_t at = 0; at < share->groups.size; at += sizeof(*table->groups)) {
+            struct members_row *row =
+                memcpy(&table->groups[table->group_count++], share->groups.data + at, sizeof(*row));
+
+            row->group = arena_copy_string(&table->arena, row->group);
+        }
+        for (size_t at = 0; at < share->queues.size; at += sizeof(*table->queues)) {
+            struct queue_row *row = memcpy(&table->queues[table->queue_count++], share->queues.data + at, sizeof(*row));
+
+            row->position.group_id = arena_copy_string(&table->arena, row->position.group_id);
+        }
+    }
 }
 
 /* Moves the shards' rows and names into a new table. */
@@ -129,6 +167,7 @@ static struct lag_table *lag_collect(const struct lag_service *lag)
     }
     table->rows = arena_need(&table->arena, count, sizeof(*table->rows));
     table->now_ms = env_wall_ms(lag->env);
+    lag_collect_groups(lag, table);
     for (uint32_t i = 0; i < lag->share_count; i++) {
         for (size_t j = 0; j < lag->shares[i].count; j++) {
             const struct lag_row *from = &lag->shares[i].rows[j];
@@ -186,6 +225,7 @@ static void lag_end(struct env_message *message)
     lag->stopping = true;
     env_timer_stop(lag->env, &lag->timer);
     offsets_query_cancel(&lag->query);
+    backlog_query_cancel(&lag->backlogs);
     kafka_client_stop(&lag->client);
     lag->stopped(lag->stopped_context);
 }

@@ -3,11 +3,13 @@
  *
  *     request -> committed offsets (shard_commits) -> sorted rows -> leaders' offsets (common/client) -> lag_table
  *
+ * The backlog of queues (queue_backlog.h) is measured in the same round.
  * A table is reused for a second, which bounds what frequent scrapes cost the leaders. */
 #ifndef LAG_LAG_SERVICE_H
 #define LAG_LAG_SERVICE_H
 
 #include "common/http/snapshot_handoff.h"
+#include "storage-node/lag/queue_backlog.h"
 #include "storage-node/lag/shard_commits.h"
 #include "storage-node/peer/peer_endpoint.h"
 
@@ -23,7 +25,9 @@ struct lag_service {
     struct peer_settings network;
     struct kafka_client client; /* it reaches this node over a connection too */
     struct offsets_query query; /* for `draft` */
-    struct arena arena;         /* of the query */
+    struct backlog_query backlogs; /* likewise */
+    uint32_t queries;              /* how many of the two are running */
+    struct arena arena;            /* of the queries */
     struct lag_table *draft; /* the table being filled, or NULL */
     uint64_t completed_ns;   /* when `last` was */
     uint64_t retry_until_ns; /* for the timestamps of `draft`; 0: the leaders have not answered once yet */

@@ -64,6 +64,31 @@ static void drop_repeated(struct lag_table *table)
     table->count = count;
 }
 
+static int compare_members(const void *a, const void *b)
+{
+    const struct members_row *x = a;
+    const struct members_row *y = b;
+    const int order = string_compare(x->group, y->group);
+
+    return order != 0 ? order : (x->members > y->members) - (x->members < y->members);
+}
+
+/* As in drop_repeated. The row with the most members counts. */
+static void order_groups(struct lag_table *table)
+{
+    size_t count = 0;
+
+    if (table->group_count > 1) {
+        qsort(table->groups, table->group_count, sizeof(*table->groups), compare_members);
+    }
+    for (size_t i = 0; i < table->group_count; i++) {
+        if (i + 1 == table->group_count || !string_equal(table->groups[i].group, table->groups[i + 1].group)) {
+            table->groups[count++] = table->groups[i];
+        }
+    }
+    table->group_count = count;
+}
+
 /* Keeps the cached timestamp if both rows stand at the same record. */
 static void take_time(struct lag_row *row, const struct lag_row *old)
 {
@@ -99,6 +124,7 @@ void lag_table_order(struct lag_table *table, const struct lag_table *before)
         qsort(table->rows, table->count, sizeof(*table->rows), compare_rows);
     }
     drop_repeated(table);
+    order_groups(table);
     if (before != NULL) {
         take_times(table, before);
     }

@@ -8,6 +8,7 @@
 #include "common/base/arena.h"
 #include "common/base/uuid.h"
 #include "common/client/lag.h"
+#include "wire/share_parts.h"
 
 #include <stdatomic.h>
 
@@ -29,6 +30,19 @@ struct lag_row {
     int64_t skip_to;   /* only markers and aborted records lie between `committed` and this offset; or 0 */
     bool uncommitted;  /* members subscribe to the topic, but the partition has no offset; `committed` is -1 */
     bool hidden;       /* not to be reported: see lag_rows_prepare */
+    bool abandoned;    /* the group has members, and none subscribes to the topic */
+};
+
+struct members_row {
+    struct string group;
+    int32_t members;
+};
+
+/* A share-partition; see queue_backlog.h. */
+struct queue_row {
+    struct share_position position;
+    struct share_backlog backlog; /* zeroed until the leader has answered */
+    int32_t leader;               /* -1: none */
 };
 
 struct lag_table {
@@ -36,6 +50,10 @@ struct lag_table {
     struct arena arena;
     struct lag_row *rows; /* sorted by topic, partition and group */
     size_t count;
+    struct members_row *groups; /* sorted by name */
+    size_t group_count;
+    struct queue_row *queues;
+    size_t queue_count;
     int64_t now_ms; /* wall clock when the high watermarks were requested */
 };
 

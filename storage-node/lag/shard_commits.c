@@ -3,6 +3,7 @@
 
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
+#include "storage-node/lag/queue_backlog.h"
 
 /* The offsets scanned per loop iteration, and per unit of cost (env_spend). */
 #define OFFSETS_PER_TURN THRESHOLD("lag.offsets_per_turn", 512, 1, 4)
@@ -31,6 +32,7 @@ static void scan_append(struct shard_commits *share, struct lag_row row)
                                                                      : arena_copy_string(&share->arena, row.group);
     row.topic = last != NULL && string_equal(last->topic, row.topic) ? last->topic
                                                                      : arena_copy_string(&share->arena, row.topic);
+    row.abandoned = share->abandoned && !row.uncommitted;
     row.end = -1;
     row.time_ms = -1;
     share->rows[share->count++] = row;
@@ -71,16 +73,54 @@ static size_t scan_add_uncommitted(void *context, struct string group, struct st
     return (size_t)count;
 }
 
+static void scan_add_group(void *context, struct string group, int32_t members)
+{
+    struct shard_commits *share = context;
+    const struct members_row row = {arena_copy_string(&share->arena, group), members};
+
+    buffer_append(&share->groups, &row, sizeof(row));
+}
+
+static void scan_note_topic(void *context, bool abandoned)
+{
+    ((struct shard_commits *)context)->abandoned = abandoned;
+}
+
+/* False: the step continues in the next loop iteration. */
+static bool scan_queues(struct shard_commits *share)
+{
+    const struct shard *shard = share->shard;
+    const struct share_coordinator *coordinator;
+    bool loading = false;
+
+    while ((coordinator = coordinators_next(&shard->share_coordinators.set, &share->share_cursor, &loading)) != NULL) {
+        const struct share_table *table = share_coordinator_table(coordinator);
+
+        queue_rows_read(table, shard->image, env_wall_ms(shard->env), &share->arena, &share->queues);
+        if (env_step_spend(shard->env, &share->step, (uint32_t)(table->shares.count / OFFSETS_PER_COST))) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void scan_resume(struct env_step *step)
 {
     struct shard_commits *share = CONTAINER_OF(step, struct shard_commits, step);
-    const struct offset_scan scan = {.offset = scan_add, .subscribed = scan_add_uncommitted, .context = share};
+    const struct offset_scan scan = {.group = scan_add_group,
+                                     .topic = scan_note_topic,
+                                     .offset = scan_add,
+                                     .subscribed = scan_add_uncommitted,
+                                     .context = share};
     struct group_service *groups = &share->shard->groups;
 
     while (group_service_scan_offsets(groups, &scan, OFFSETS_PER_TURN)) {
         if (env_step_spend(share->shard->env, step, OFFSETS_PER_TURN / OFFSETS_PER_COST)) {
             return;
         }
+    }
+    if (!scan_queues(share)) {
+        return;
     }
     share->image = image_ref(share->shard->image);
     share->message = (struct env_message){.deliver = scan_returned};
@@ -92,6 +132,7 @@ static void scan_begin(struct env_message *message)
     struct shard_commits *share = CONTAINER_OF(message, struct shard_commits, message);
 
     group_service_begin_scan(&share->shard->groups);
+    share->share_cursor = 0;
     scan_resume(&share->step);
 }
 
@@ -105,13 +146,17 @@ void shard_commits_init(struct shard_commits *share, struct shard *shard, struct
 void shard_commits_deinit(struct shard_commits *share)
 {
     image_unref(share->image);
-    memory_free(share->rows);
+    shard_commits_free_rows(share);
     arena_deinit(&share->arena);
 }
 
 void shard_commits_free_rows(struct shard_commits *share)
 {
     memory_free(share->rows);
+    buffer_deinit(&share->groups);
+    buffer_deinit(&share->queues);
+    buffer_init(&share->groups);
+    buffer_init(&share->queues);
     share->rows = NULL;
     share->capacity = 0;
     share->count = 0;

@@ -16,9 +16,13 @@ struct shard_commits {
     struct arena arena; /* holds the rows' group and topic names */
     struct lag_row *rows;
     size_t count;
+    struct buffer groups; /* of struct members_row */
+    struct buffer queues; /* of struct queue_row */
     struct image *image; /* a reference to the shard's metadata image */
     /* Private. */
     size_t capacity;
+    size_t share_cursor; /* for coordinators_next */
+    bool abandoned;      /* of the topic that is being scanned */
     struct env_message message;
     struct env_step step;
 };

@@ -13,6 +13,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/batch/delivery.h"
+#include "storage-node/log/due_census.h"
 #include "storage-node/log/due/due_index.h"
 #include "storage-node/log/log_state.h"
 
@@ -150,6 +151,13 @@ static void search_work(struct env_job *base)
     }
 }
 
+static void search_take_census(struct env_job *base)
+{
+    struct due_search_job *job = CONTAINER_OF(base, struct due_search_job, job);
+
+    job->result.status = due_census_take(job->runs, job->run_count, &job->copy, &job->result.census);
+}
+
 static void search_done(struct env_job *base)
 {
     struct due_search_job *job = CONTAINER_OF(base, struct due_search_job, job);
@@ -174,7 +182,7 @@ static void index_search(struct due_index *index, struct due_query *query)
     const struct partition_log *log = index->log;
     struct due_search_job *job = memory_alloc_zero(1, sizeof(*job));
 
-    job->job.work = search_work;
+    job->job.work = query->takes_census ? search_take_census : search_work;
     job->job.done = search_done;
     job->index = index;
     job->query = query;
@@ -494,6 +502,23 @@ static struct due_index *index_wanted(struct partition_log *log, int64_t committ
     index->dating_failure = STATUS_OK;
     index->merge_failure = STATUS_OK;
     return index;
+}
+
+bool partition_log_may_find_due(const struct partition_log *log, const struct due_query *query)
+{
+    const struct due_index *index = log->due;
+
+    if (query->offset_min >= query->offset_max) {
+        return false;
+    }
+    for (size_t i = 0; index != NULL && i <= index->run_count; i++) {
+        const struct due_run *run = i < index->run_count ? index->runs[i] : index->tail;
+
+        if (run != NULL && run->offset_max >= query->offset_min && due_key_before(query->after, run->last)) {
+            return true;
+        }
+    }
+    return index == NULL || index->indexed.offset < query->offset_max;
 }
 
 void partition_log_find_due(struct partition_log *log, struct due_query *query)

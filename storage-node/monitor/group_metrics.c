@@ -1,18 +1,24 @@
 /* Lag as metrics: see group_metrics.h. */
 #include "storage-node/monitor/group_metrics.h"
 
+#include "common/base/integers.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
 /* The size of the series of a group, and of each of its topics, without the names. */
-#define GROUP_BYTES 180
+#define GROUP_BYTES 250
 #define TOPIC_BYTES 70
 
-/* The lag of a group, or of one of its topics. It is unknown (-1) if that of any partition is. */
+/* The lag of a group, or of one of its topics. */
 struct lag_sum {
     struct string group;
     struct string topic;
-    struct lag_total total;
+    struct lag_total total;    /* unknown if the lag of any partition is */
+    struct lag_total exported; /* as the exporters have it: of the `measured` partitions */
+    size_t measured;
+    int64_t committed; /* of a topic: the sum of its offsets */
+    bool abandoned;    /* likewise: see struct lag_row */
     size_t first; /* of a group: its topics */
     size_t count;
 };
@@ -42,6 +48,38 @@ struct lag_sums {
     size_t topic_count;
 };
 
+/* The exporters subtract the committed offset even if it is below the log start, and report nothing without one. */
+static struct lag exported_lag(const struct lag_row *row, int64_t now_ms)
+{
+    struct lag lag = lag_row_lag(row, now_ms);
+
+    if (lag.basis == LAG_BELOW_START) {
+        lag.records = row->end - row->committed;
+    } else if (lag.basis != LAG_COMMITTED) {
+        lag = (struct lag){LAG_NO_POSITION, KAFKA_UNKNOWN, KAFKA_UNKNOWN};
+    }
+    return lag;
+}
+
+static void sum_row(struct lag_sum *sum, const struct lag_row *row, bool exports, int64_t now_ms)
+{
+    const struct lag exported = exported_lag(row, now_ms);
+
+    lag_total_add(&sum->total, lag_row_lag(row, now_ms));
+    sum->abandoned = row->abandoned;
+    sum->committed += int64_min(int64_max(row->committed, 0), INT64_MAX - sum->committed);
+    if (exports && exported.records >= 0) {
+        lag_total_add(&sum->exported, exported);
+        sum->measured++;
+    }
+}
+
+/* kafka-lag-exporter reports 0 for members without a commit. A failed measurement must not look like that. */
+static struct lag_total exported_total(const struct lag_sum *sum)
+{
+    return sum->measured > 0 || sum->total.unknown == 0 ? sum->exported : sum->total;
+}
+
 static void sum_rows(const struct lag_table *table, int64_t now_ms, struct arena *arena, struct lag_sums *sums)
 {
     const struct lag_row **rows = arena_need(arena, table->count, sizeof(struct lag_row *));
@@ -67,8 +105,8 @@ static void sum_rows(const struct lag_table *table, int64_t now_ms, struct arena
             sums->topics[sums->topic_count++] = (struct lag_sum){.group = rows[i]->group, .topic = rows[i]->topic};
             sums->groups[sums->group_count - 1].count++;
         }
-        lag_total_add(&sums->groups[sums->group_count - 1].total, lag_row_lag(rows[i], now_ms));
-        lag_total_add(&sums->topics[sums->topic_count - 1].total, lag_row_lag(rows[i], now_ms));
+        sum_row(&sums->groups[sums->group_count - 1], rows[i], !rows[i]->abandoned, now_ms);
+        sum_row(&sums->topics[sums->topic_count - 1], rows[i], true, now_ms);
     }
 }
 
@@ -80,7 +118,7 @@ static size_t groups_that_fit(const struct lag_sums *sums)
     for (size_t i = 0; i < sums->group_count; i++) {
         const struct lag_sum *group = &sums->groups[i];
 
-        bytes += GROUP_BYTES + 3 * group->group.size;
+        bytes += GROUP_BYTES + 5 * group->group.size;
         for (size_t j = 0; j < group->count; j++) {
             bytes += TOPIC_BYTES + group->group.size + sums->topics[group->first + j].topic.size;
         }
@@ -121,6 +159,39 @@ static void write_omitted(const struct lag_sums *sums, size_t listed, struct exp
     exposition_count(out, &(struct metric_label){"reason", STRING("size")}, 1, unlisted);
 }
 
+static void write_groups(const struct lag_sums *sums, size_t count, struct exposition *out)
+{
+    static const struct group_family {
+        enum metric_kind kind;
+        const char *name;
+        const char *help;
+        void (*write)(struct exposition *out, const struct metric_label *labels, size_t count, int64_t value);
+    } FAMILIES[] = {
+        {METRIC_GAUGE, "millrace_group_lag",
+         "Unread records of the group. A subscribed partition without a commit counts with its whole log.", write_lag},
+        {METRIC_GAUGE, "millrace_group_lag_seconds",
+         "Age of the oldest record in millrace_group_lag; markers and aborted records are ignored.", write_seconds},
+        {METRIC_UNTYPED, "kafka_consumergroup_group_sum_lag",
+         "Sum of the group's lag behind its commits; while it has members, only on their topics.", write_lag},
+        {METRIC_GAUGE, "kafka_consumergroup_group_max_lag",
+         "Highest lag of any partition in kafka_consumergroup_group_sum_lag.", write_lag},
+        {METRIC_GAUGE, "kafka_consumergroup_group_max_lag_seconds",
+         "Age of the oldest record in kafka_consumergroup_group_sum_lag; markers and aborted records are ignored.",
+         write_seconds},
+    };
+
+    for (size_t k = 0; k < ARRAY_COUNT(FAMILIES); k++) {
+        exposition_family(out, FAMILIES[k].kind, FAMILIES[k].name, FAMILIES[k].help);
+        for (const struct lag_sum *group = sums->groups; group < sums->groups + count; group++) {
+            const struct lag_total exported = exported_total(group);
+            const int64_t values[ARRAY_COUNT(FAMILIES)] = {group->total.records, group->total.ms_max, exported.records,
+                                                           exported.records_max, exported.ms_max};
+
+            FAMILIES[k].write(out, &(struct metric_label){"group", group->group}, 1, values[k]);
+        }
+    }
+}
+
 void group_metrics_write(const struct lag_table *table, int64_t now_ms, struct exposition *out)
 {
     struct lag_sums sums = {.group_count = 0};
@@ -137,30 +208,15 @@ void group_metrics_write(const struct lag_table *table, int64_t now_ms, struct e
     }
     count = groups_that_fit(&sums);
     write_omitted(&sums, count, out);
-    exposition_family(out, METRIC_UNTYPED, "kafka_consumergroup_group_sum_lag",
-                      "Lag of the group in records, summed over its partitions.");
-    for (size_t i = 0; i < count; i++) {
-        write_lag(out, &(struct metric_label){"group", sums.groups[i].group}, 1, sums.groups[i].total.records);
-    }
-    exposition_family(out, METRIC_GAUGE, "kafka_consumergroup_group_max_lag",
-                      "Highest lag of the group on any partition, in records.");
-    for (size_t i = 0; i < count; i++) {
-        write_lag(out, &(struct metric_label){"group", sums.groups[i].group}, 1,
-                      sums.groups[i].total.records_max);
-    }
-    exposition_family(out, METRIC_GAUGE, "kafka_consumergroup_group_max_lag_seconds",
-                      "Age of the group's oldest unread record; markers and aborted records are ignored.");
-    for (size_t i = 0; i < count; i++) {
-        write_seconds(out, &(struct metric_label){"group", sums.groups[i].group}, 1, sums.groups[i].total.ms_max);
-    }
+    write_groups(&sums, count, out);
     exposition_family(out, METRIC_UNTYPED, "kafka_consumergroup_group_topic_sum_lag",
-                      "Lag of the group in records, summed over the topic's partitions.");
+                      "The topic's part of kafka_consumergroup_group_sum_lag.");
     for (size_t i = 0; i < count; i++) {
         for (size_t j = 0; j < sums.groups[i].count; j++) {
             const struct lag_sum *topic = &sums.topics[sums.groups[i].first + j];
             const struct metric_label labels[] = {{"group", topic->group}, {"topic", topic->topic}};
 
-            write_lag(out, labels, 2, topic->total.records);
+            write_lag(out, labels, 2, topic->abandoned ? KAFKA_UNKNOWN : exported_total(topic).records);
         }
     }
     arena_deinit(&arena);
@@ -179,28 +235,55 @@ static void write_rows(const struct lag_table *table, const char *label, int64_t
         const struct metric_label labels[] = {
             {label, row->group}, {"topic", row->topic}, {"partition", {number, (size_t)size}}};
 
-        if (row->hidden || (value == ROW_COMMITTED && row->uncommitted)) {
+        if (row->hidden || row->uncommitted || (value == ROW_LAG_SECONDS && row->abandoned)) {
             continue;
         }
         if (value == ROW_COMMITTED) {
             exposition_integer(out, labels, 3, row->committed);
         } else if (value == ROW_LAG) {
-            write_lag(out, labels, 3, lag_row_lag(row, now_ms).records);
+            write_lag(out, labels, 3, exported_lag(row, now_ms).records);
         } else {
             write_seconds(out, labels, 3, lag_row_lag(row, now_ms).ms);
         }
     }
 }
 
+static void write_topic_sums(const struct lag_sums *sums, enum row_value value, struct exposition *out)
+{
+    for (const struct lag_sum *topic = sums->topics; topic < sums->topics + sums->topic_count; topic++) {
+        const struct metric_label labels[] = {{"consumergroup", topic->group}, {"topic", topic->topic}};
+
+        if (topic->measured > 0) {
+            exposition_integer(out, labels, 2, value == ROW_LAG ? topic->exported.records : topic->committed);
+        }
+    }
+}
+
 void group_metrics_write_partitions(const struct lag_table *table, int64_t now_ms, struct exposition *out)
 {
-    if (table == NULL || table->count == 0) {
+    struct lag_sums sums = {.group_count = 0};
+    struct arena arena;
+
+    if (table == NULL || table->count + table->group_count == 0) {
         return;
     }
+    exposition_family(out, METRIC_GAUGE, "kafka_consumergroup_members", "Members of the group.");
+    for (const struct members_row *row = table->groups; row < table->groups + table->group_count; row++) {
+        exposition_integer(out, &(struct metric_label){"consumergroup", row->group}, 1, row->members);
+    }
+    arena_init(&arena, SIZE_MAX / 2);
+    sum_rows(table, now_ms, &arena, &sums);
+    exposition_family(out, METRIC_UNTYPED, "kafka_consumergroup_lag_sum",
+                      "Sum of kafka_consumergroup_lag over the topic's partitions.");
+    write_topic_sums(&sums, ROW_LAG, out);
+    exposition_family(out, METRIC_UNTYPED, "kafka_consumergroup_current_offset_sum",
+                      "Sum of the group's committed offsets in the topic.");
+    write_topic_sums(&sums, ROW_COMMITTED, out);
+    arena_deinit(&arena);
     exposition_family(out, METRIC_GAUGE, "kafka_consumergroup_current_offset", "Committed offset of the group.");
     write_rows(table, "consumergroup", now_ms, out, ROW_COMMITTED);
     exposition_family(out, METRIC_GAUGE, "kafka_consumergroup_lag",
-                      "High watermark minus the committed offset, or minus the log start if there is no commit.");
+                      "High watermark minus the committed offset; omitted if there is no commit.");
     write_rows(table, "consumergroup", now_ms, out, ROW_LAG);
     exposition_family(out, METRIC_GAUGE, "kafka_consumergroup_group_lag_seconds",
                       "Age of the partition's first unread record; markers and aborted records are ignored.");

@@ -4,6 +4,7 @@
 #include "common/base/memory.h"
 #include "common/http/stall_metrics.h"
 #include "storage-node/monitor/group_metrics.h"
+#include "storage-node/monitor/queue_metrics.h"
 #include "storage-node/monitor/share_metrics.h"
 #include "storage-node/monitor/topic_metrics.h"
 
@@ -16,9 +17,10 @@ static void write_replicas(const struct node_sums *sums, struct exposition *out)
         {METRIC_UNTYPED, "kafka_server_replicamanager_partitioncount", "Replicas on this node.", all->replicas},
         {METRIC_UNTYPED, "kafka_server_replicamanager_leadercount", "Partitions that this node leads.", all->leading},
         {METRIC_UNTYPED, "kafka_server_replicamanager_offlinereplicacount",
-         "Replicas on this node whose log is not open.", all->replicas - all->online},
+         "Replicas on this node whose log has failed.", all->offline},
         {METRIC_GAUGE, "kafka_server_replicamanager_underreplicatedpartitions",
-         "Partitions led by this node that have fewer in-sync replicas than replicas.", all->under_replicated},
+         "Partitions led by this node that lack in-sync replicas, not counting those that a move adds.",
+         all->under_replicated},
         {METRIC_UNTYPED, "kafka_server_replicamanager_underminisrpartitioncount",
          "Partitions led by this node that have fewer in-sync replicas than min.insync.replicas.", all->under_min_isr},
         {METRIC_UNTYPED, "kafka_server_replicamanager_atminisrpartitioncount",
@@ -50,6 +52,13 @@ static void write_replicas(const struct node_sums *sums, struct exposition *out)
     };
 
     exposition_rows(out, rows, ARRAY_COUNT(rows));
+}
+
+static void write_state(const struct node_metrics *node, struct exposition *out)
+{
+    exposition_family(out, METRIC_GAUGE, "kafka_server_kafkaserver_brokerstate",
+                      "1 while the node starts, 3 while it runs, 6 while it shuts down.");
+    exposition_count(out, NULL, 0, node->stopping ? 6 : node->ready ? 3 : 1);
 }
 
 /* The event loops stand for both of Kafka's thread pools: network threads and request handlers. */
@@ -160,6 +169,7 @@ void node_pages_metrics(const struct node_view *view, struct topic_metrics *line
     arena_init(&arena, SIZE_MAX / 2);
     node_sums_make(view, &arena, &sums);
     write_replicas(&sums, out);
+    write_state(&view->shards[0]->node, out);
     write_loops(view, out);
     topic_metrics_write(lines, &sums, out);
     node_pages_hot_partitions(view, &arena, out);
@@ -167,6 +177,7 @@ void node_pages_metrics(const struct node_view *view, struct topic_metrics *line
     damage_metrics_write(view, out);
     group_metrics_write(view->lag, view->now_ms, out);
     share_metrics_write(view, out);
+    queue_metrics_write(view, &arena, out);
     write_mirrors(view, &arena, out);
     write_tiering(view, out);
     write_schemas(view, out);

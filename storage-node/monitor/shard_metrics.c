@@ -1,6 +1,7 @@
 /* Collects one loop's metrics snapshot; see shard_metrics.h. */
 #include "storage-node/monitor/shard_metrics.h"
 
+#include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "storage-node/hot_keys/key_sampler.h"
 #include "storage-node/schemas/schema_view.h"
@@ -49,6 +50,7 @@ static uint32_t snapshot_visit(struct replica_walk *walk, struct partition *part
     const struct partition_role *role = &partition->role;
     const struct shard_metrics *metrics = CONTAINER_OF(walk, struct shard_metrics, walk);
     struct shard_report *report = metrics->draft;
+    const int64_t replicas = int64_max(role->replica_count, 1);
     struct partition_metrics *replica;
 
     if (partition->state == PARTITION_CLOSING || report->partition_count == report->partition_capacity) {
@@ -58,11 +60,14 @@ static uint32_t snapshot_visit(struct replica_walk *walk, struct partition *part
     *replica = (struct partition_metrics){
         .topic_id = partition->topic->id,
         .index = partition->index,
-        .min_isr = partition->topic->config.min_insync_replicas,
-        .replicas = role->replica_count > 0 ? role->replica_count : 1,
+        .min_isr = (int32_t)int64_min(partition->topic->config.min_insync_replicas, replicas),
+        .replication_factor = (int16_t)(replicas - role->adding_count),
+        .replicas = replicas,
         .in_sync = role->replica_count > 0 ? role->isr_count : 1,
         .under_replicated = role->isr_count < role->replica_count,
         .online = partition->state == PARTITION_ONLINE,
+        .offline = partition->state == PARTITION_OFFLINE,
+        .dead_letters = partition->topic->config.dead_letter_enable,
         .leads = role->leader,
         .preferred = role->replica_count == 0 || role->replicas[0] == role->leader_id,
         .leader_id = role->leader_id,

@@ -18,8 +18,11 @@
 struct partition_metrics {
     struct uuid topic_id;
     int32_t index;
-    int32_t min_isr;
+    int32_t min_isr;            /* at most `replicas` */
+    int16_t replication_factor; /* `replicas` without those that a reassignment adds */
     bool online;
+    bool offline;      /* its log has failed */
+    bool dead_letters; /* its topic may take them */
     bool leads;
     /* The values of /metrics/partitions. All are int64_t, because partition_pages.c reads them by offset. */
     int64_t replicas;

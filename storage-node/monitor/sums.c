@@ -9,14 +9,14 @@
 static void sum_partition(struct partition_sums *sums, const struct partition_metrics *replica)
 {
     sums->replicas++;
-    sums->online += replica->online ? 1 : 0;
+    sums->offline += replica->offline ? 1 : 0;
     sums->bytes += (uint64_t)replica->size;
     sums->unsynced += (uint64_t)replica->unsynced;
     if (replica->leads) {
         sums->leading++;
-        sums->led_replicas += (uint64_t)replica->replicas;
+        sums->led_replicas += (uint64_t)replica->replication_factor;
         sums->preferred += (uint64_t)replica->preferred;
-        sums->under_replicated += (uint64_t)replica->under_replicated;
+        sums->under_replicated += replica->in_sync < replica->replication_factor ? 1 : 0;
         sums->under_min_isr += replica->in_sync < replica->min_isr ? 1 : 0;
         sums->at_min_isr += replica->in_sync == replica->min_isr ? 1 : 0;
     }

@@ -7,11 +7,11 @@
 
 struct partition_sums {
     uint64_t replicas;
-    uint64_t online;
+    uint64_t offline;
     uint64_t leading;
     uint64_t led_replicas;     /* replicas of the partitions that this node leads */
     uint64_t preferred;        /* led partitions whose preferred leader is this node */
-    uint64_t under_replicated; /* led partitions whose ISR is smaller than the replica set */
+    uint64_t under_replicated; /* led partitions whose ISR is smaller than the replication factor */
     uint64_t under_min_isr;    /* led partitions whose ISR is below min.insync.replicas */
     uint64_t at_min_isr;       /* led partitions whose ISR is exactly min.insync.replicas */
     uint64_t bytes;

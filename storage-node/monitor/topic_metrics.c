@@ -4,7 +4,7 @@
 #include "common/base/memory.h"
 
 /* The size of a topic's series, without its name. */
-#define LINES_BYTES 860
+#define LINES_BYTES 912
 
 struct chosen_topic {
     struct uuid id;
@@ -33,13 +33,18 @@ static const struct topic_family families[] = {
     {METRIC_COUNTER, "kafka_server_brokertopicmetrics_totalproducerequests_total",
      "Produce requests, counted once per partition.", TRAFFIC(produces)},
     {METRIC_COUNTER, "kafka_server_brokertopicmetrics_failedproducerequests_total",
-     "Failed produce requests, counted once per partition.", TRAFFIC(produces_failed)},
+     "Failed produce requests, once per partition; leader changes and other expected errors do not count.",
+     TRAFFIC(produces_failed)},
     {METRIC_COUNTER, "kafka_server_brokertopicmetrics_totalfetchrequests_total",
      "Consumer fetch requests, counted once per partition.", TRAFFIC(fetches)},
     {METRIC_COUNTER, "kafka_server_brokertopicmetrics_failedfetchrequests_total",
-     "Failed consumer fetch requests, counted once per partition.", TRAFFIC(fetches_failed)},
+     "Failed consumer fetch requests, once per partition; leader changes and other expected errors do not count.",
+     TRAFFIC(fetches_failed)},
     {METRIC_UNTYPED, "kafka_cluster_partition_replicascount", "Replicas of the partitions that this node leads.",
      PARTITIONS(led_replicas)},
+    {METRIC_GAUGE, "kafka_cluster_partition_underreplicated",
+     "Partitions led by this node that lack in-sync replicas, not counting those that a move adds.",
+     PARTITIONS(under_replicated)},
     {METRIC_GAUGE, "kafka_cluster_partition_underminisr",
      "Partitions led by this node that have fewer in-sync replicas than min.insync.replicas.",
      PARTITIONS(under_min_isr)},

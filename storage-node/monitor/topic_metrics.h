@@ -7,7 +7,7 @@
 #include "storage-node/monitor/sums.h"
 
 /* The bytes of the page that all topics together may use. */
-#define TOPIC_METRICS_BYTES ((size_t)1400 << 10)
+#define TOPIC_METRICS_BYTES ((size_t)1300 << 10)
 
 /* A sum of counters over a changing set of topics, exported so that it never decreases. */
 struct steady_sum {

@@ -41,6 +41,7 @@
 #include "wire/offset_commit.h"
 #include "wire/offset_delete.h"
 #include "wire/produce.h"
+#include "wire/read_share_group_state_summary.h"
 #include "wire/share_acknowledge.h"
 #include "wire/share_fetch.h"
 #include "wire/share_group_heartbeat.h"
@@ -357,6 +358,13 @@ static enum rpc_order add_partitions_to_txn_order(const struct rpc_request *requ
 
 /* --- the routes --- */
 
+static void handle_share_summary(struct rpc_request *request)
+{
+    const struct read_share_group_state_summary_request *body = request->body;
+
+    (body->positions_count > 0 ? handle_share_backlog : handle_share_group_state)(request);
+}
+
 static const struct rpc_route ROUTES[] = {
     /* Advertised from 0 on although 0-2 are refused: librdkafka takes a row that starts later for a broker without
      * compression (KAFKA-18659). Pipelined appends reach each partition in order, and share its syncs. */
@@ -471,7 +479,7 @@ static const struct rpc_route ROUTES[] = {
     {RPC_API(API_DELETE_SHARE_GROUP_STATE, 0, 0, rpc_for_members, fail_share_group_state, rpc_order_anything,
      &NOT_AUDITED), handle_share_group_state},
     {RPC_API(API_READ_SHARE_GROUP_STATE_SUMMARY, 0, 1, rpc_for_members, fail_share_group_state, rpc_order_anything,
-     &NOT_AUDITED), handle_share_group_state},
+     &NOT_AUDITED), handle_share_summary},
     {RPC_API(API_STREAMS_GROUP_HEARTBEAT, 0, 0, streams_group_heartbeat_access, rpc_fail_whole, rpc_order_nothing,
      &NOT_AUDITED), handle_streams_group_heartbeat},
     {RPC_API(API_STREAMS_GROUP_DESCRIBE, 0, 0, rpc_per_resource, rpc_fail_by_closing, rpc_order_nothing, &NOT_AUDITED),

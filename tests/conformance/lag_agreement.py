@@ -79,14 +79,14 @@ def lag_in_metrics(world):
                    for node in (1, 2, 3) for path in ('/metrics', '/metrics/partitions'))
 
     def series(name, *labels):
-        for found, value in re.findall(rf'^kafka_consumergroup_{name}{{(.*)}} (\S+)', text, re.MULTILINE):
+        for found, value in re.findall(rf'^(?:kafka_consumergroup|millrace)_{name}{{(.*)}} (\S+)', text, re.MULTILINE):
             if all(label in found for label in (f'group="{NAME}"', *labels)):
                 return float(value)
         return None
 
-    return series('group_sum_lag'), {index: (series('lag', f'partition="{index}"'),
-                                             hours(series('group_lag_seconds', f'partition="{index}"'), 1000))
-                                     for index in LAG}
+    return [series(name) for name in ('group_lag', 'group_sum_lag', 'lag_sum', 'members')], {
+        index: (series('lag', f'partition="{index}"'), hours(series('group_lag_seconds', f'partition="{index}"'), 1000))
+        for index in LAG}
 
 
 def lag_in_api(world):
@@ -105,7 +105,10 @@ def lag_in_command(world):
 
 def all_tools_agree_on_lag_and_resets(world):
     member = prepare(world)
-    for ask in (lag_in_api, lag_in_metrics, lag_in_command):
+    # Under the exporters' names, only commits count, even one below the log start.
+    await_equal('the metrics', ([22, 15, 15, 1], LAG | {UNCOMMITTED: (None, None), DELETED: (8, 1)}),
+                lambda: lag_in_metrics(world))
+    for ask in (lag_in_api, lag_in_command):
         await_equal(ask.__name__, (22, LAG), lambda ask=ask: ask(world))
     expect('the bases', ['committed', 'uncommitted', 'committed', 'below_start'],
            world.api.column('/group/offsets', 'lag_basis', id=NAME))

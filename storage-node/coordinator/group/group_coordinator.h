@@ -224,6 +224,9 @@ bool group_coordinator_list(struct group_coordinator *groups, const struct list_
                             size_t count, struct arena *arena, struct group_list *list);
 /* A visitor of committed offsets. The callback's arguments are borrowed for the call. */
 struct offset_scan {
+    void (*group)(void *context, struct string group, int32_t members); /* optional; not for share groups */
+    /* Optional, before each topic's offsets: whether the group has members, of which none subscribes to it. */
+    void (*topic)(void *context, bool abandoned);
     void (*offset)(void *context, struct string group, const struct committed_topic *topic,
                    const struct committed_offset *offset);
     /* Optional: a topic that members subscribe to, with its offsets or NULL. Returns the partitions that it visited. */

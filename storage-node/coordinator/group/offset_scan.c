@@ -2,27 +2,16 @@
 #include "storage-node/coordinator/group/group_coordinator_private.h"
 #include "storage-node/coordinator/runtime/names.h"
 
-static size_t scan_subscriptions(const struct group *group, const struct offset_scan *scan)
+#include <stdlib.h>
+
+static int scan_compare_names(const void *a, const void *b)
 {
-    struct buffer listed;
-
-    if (scan->subscribed == NULL || group->ops->list_topics == NULL) {
-        return 0;
-    }
-    buffer_init(&listed);
-    group->ops->list_topics(group->state, &listed);
-    struct string *names = (struct string *)(void *)listed.data;
-    size_t done = listed.size / sizeof(*names);
-    const int32_t count = done > 0 ? names_sort(names, (int32_t)done) : 0;
-
-    for (int32_t i = 0; i < count; i++) {
-        done += scan->subscribed(scan->context, group->id, names[i], group_offsets_topic(&group->offsets, names[i]));
-    }
-    buffer_deinit(&listed);
-    return done;
+    return string_compare(*(const struct string *)a, *(const struct string *)b);
 }
 
-static size_t scan_group(const struct group *group, const struct offset_scan *scan)
+/* `names` are the sorted topics that members subscribe to. */
+static void scan_offsets(const struct group *group, const struct string *names, size_t count,
+                         const struct offset_scan *scan)
 {
     const struct committed_topic *topic;
     size_t topic_at = 0;
@@ -31,11 +20,37 @@ static size_t scan_group(const struct group *group, const struct offset_scan *sc
         const struct committed_offset *offset;
         size_t at = 0;
 
+        if (scan->topic != NULL) {
+            scan->topic(scan->context,
+                        count > 0 && bsearch(&topic->name, names, count, sizeof(*names), scan_compare_names) == NULL);
+        }
         while ((offset = map_next(&topic->partitions, &at)) != NULL) {
             scan->offset(scan->context, group->id, topic, offset);
         }
     }
-    return 1 + group->offsets.count + scan_subscriptions(group, scan);
+}
+
+static size_t scan_group(const struct group *group, const struct offset_scan *scan)
+{
+    struct buffer listed;
+
+    buffer_init(&listed);
+    if (scan->group != NULL && group->ops->list_topics != NULL) {
+        scan->group(scan->context, group->id, group->ops->status(group->state).members);
+    }
+    if (scan->subscribed != NULL && group->ops->list_topics != NULL) {
+        group->ops->list_topics(group->state, &listed);
+    }
+    struct string *names = (struct string *)(void *)listed.data;
+    size_t done = listed.size / sizeof(*names);
+    const int32_t count = done > 0 ? names_sort(names, (int32_t)done) : 0;
+
+    scan_offsets(group, names, (size_t)count, scan);
+    for (int32_t i = 0; scan->subscribed != NULL && i < count; i++) {
+        done += scan->subscribed(scan->context, group->id, names[i], group_offsets_topic(&group->offsets, names[i]));
+    }
+    buffer_deinit(&listed);
+    return 1 + group->offsets.count + done;
 }
 
 void group_service_begin_scan(struct group_service *service)

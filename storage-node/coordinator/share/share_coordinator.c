@@ -24,6 +24,11 @@ struct share_coordinator {
     struct env_timer prune_timer;
 };
 
+const struct share_table *share_coordinator_table(const struct share_coordinator *coordinator)
+{
+    return &coordinator->table;
+}
+
 /* --- requests --- */
 
 static void request_finish(struct share_state_request *request, const struct stored_share *share, int16_t error)

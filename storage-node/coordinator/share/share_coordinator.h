@@ -12,6 +12,7 @@
 #include "storage-node/coordinator/share/share_state_messages.h"
 
 struct share_coordinator;
+struct share_table;
 struct stored_share;
 
 /* The share coordinators of one loop. */
@@ -40,5 +41,7 @@ struct share_state_request {
 };
 
 void share_coordinator_handle(struct share_coordinator *coordinator, struct share_state_request *request);
+/* The committed states. Borrowed until the end of the current callback. */
+const struct share_table *share_coordinator_table(const struct share_coordinator *coordinator);
 
 #endif

@@ -41,6 +41,7 @@ struct share_progress {
     int32_t writer_epoch; /* the leader epoch of the last write, which a read does not change; -1: none */
     /* The highest start offset since the last reset, if a scheduled record has moved the start offset back from it. */
     int64_t furthest_start;
+    int64_t deleted_count; /* the records that left the log while unfinished */
 };
 
 /* Lists them as X(field of a message, field of a struct share_state named `state`). */
@@ -50,6 +51,7 @@ struct share_progress {
     X(due_ms, state.progress.due_ms)                                                                                  \
     X(due_offset, state.progress.due_offset)                                                                          \
     X(writer_epoch, state.progress.writer_epoch)                                                                      \
+    X(deleted_count, state.progress.deleted_count)                                                                    \
     X(furthest_start, state.progress.furthest_start)
 
 /* The whole state, or a change to it. */

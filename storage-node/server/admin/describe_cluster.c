@@ -102,7 +102,7 @@ static void add_traffic(struct rpc_request *request)
         sum->bytes_in += (int64_t)topic->bytes_in;
         sum->bytes_out += (int64_t)topic->bytes_out;
         sum->records_in += (int64_t)topic->records_in;
-        sum->failures += (int64_t)(topic->produces_failed + topic->fetches_failed);
+        sum->failures += (int64_t)topic->errors;
     }
     for (size_t i = 0; i < HISTOGRAM_BUCKETS; i++) {
         sum->produce_latency[i] += (int64_t)produce->counts[i];

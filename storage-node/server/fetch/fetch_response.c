@@ -127,7 +127,8 @@ static void fetch_count_item(struct traffic *traffic, const struct fetch_item *i
     struct topic_traffic *topic = traffic_of(traffic, item->position.topic_id);
 
     topic->fetches++;
-    topic->fetches_failed += item->result.error != ERROR_NONE ? 1 : 0;
+    topic->errors += item->result.error != ERROR_NONE ? 1 : 0;
+    topic->fetches_failed += traffic_is_failure(item->result.error) ? 1 : 0;
     topic->bytes_out += item->result.slice.size;
 }
 

@@ -250,7 +250,8 @@ static void consumer_send_entry(struct consumer *consumer, struct response_build
         struct topic_traffic *traffic = traffic_of(&home->traffic, partition->position.topic_id);
 
         traffic->fetches++;
-        traffic->fetches_failed += partition->sent_error ? 1 : 0;
+        traffic->errors += partition->sent_error ? 1 : 0;
+        traffic->fetches_failed += traffic_is_failure(result->error) ? 1 : 0;
         traffic->bytes_out += result->slice.size;
     }
 }

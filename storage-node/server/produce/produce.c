@@ -38,15 +38,20 @@ static uint32_t produce_failures(const struct produce *produce, const struct pro
     const struct image *image = produce->scatter.home->image;
     const struct topic_image *topic;
     uint32_t count = 0;
+    uint32_t unexpected = 0;
 
     for (int32_t i = 0; i < answer->partition_responses_count; i++) {
+        unexpected += traffic_is_failure(answer->partition_responses[i].error_code) ? 1 : 0;
         count += answer->partition_responses[i].error_code != ERROR_NONE ? 1 : 0;
     }
     if (count > 0) {
         topic = produce->scatter.request->version >= 13 ? image_topic_by_id(image, answer->topic_id)
                                                         : image_topic_by_name(image, answer->name);
         if (topic != NULL) {
-            traffic_of(&produce->scatter.home->traffic, topic_image_id(topic))->produces_failed += count;
+            struct topic_traffic *traffic = traffic_of(&produce->scatter.home->traffic, topic_image_id(topic));
+
+            traffic->errors += count;
+            traffic->produces_failed += unexpected;
         }
     }
     return count;

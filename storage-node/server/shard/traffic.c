@@ -2,6 +2,7 @@
 #include "storage-node/server/shard/traffic.h"
 
 #include "common/base/memory.h"
+#include "common/wire/error.h"
 #include "common/metadata/image.h"
 
 void traffic_init(struct traffic *traffic)
@@ -63,4 +64,31 @@ const struct topic_traffic *traffic_next(struct traffic *traffic, const struct i
         memory_free(topic);
     }
     return NULL;
+}
+
+bool traffic_is_failure(int16_t error)
+{
+    switch (error) {
+    case ERROR_NONE:
+    case ERROR_UNKNOWN_TOPIC_OR_PARTITION:
+    case ERROR_UNKNOWN_TOPIC_ID:
+    case ERROR_INCONSISTENT_TOPIC_ID:
+    case ERROR_NOT_LEADER_OR_FOLLOWER:
+    case ERROR_LEADER_NOT_AVAILABLE:
+    case ERROR_REPLICA_NOT_AVAILABLE:
+    case ERROR_UNKNOWN_LEADER_EPOCH:
+    case ERROR_FENCED_LEADER_EPOCH:
+    case ERROR_OFFSET_OUT_OF_RANGE:
+    case ERROR_OFFSET_NOT_AVAILABLE:
+    case ERROR_KAFKA_STORAGE_ERROR:
+    case ERROR_MESSAGE_TOO_LARGE:
+    case ERROR_RECORD_LIST_TOO_LARGE:
+    case ERROR_CORRUPT_MESSAGE:
+    case ERROR_TOPIC_AUTHORIZATION_FAILED:
+    case ERROR_REQUEST_TIMED_OUT:
+    case ERROR_NOT_ENOUGH_REPLICAS_AFTER_APPEND:
+        return false;
+    default:
+        return true;
+    }
 }

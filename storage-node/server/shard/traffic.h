@@ -17,6 +17,7 @@ struct topic_traffic {
     uint64_t produces_failed;
     uint64_t fetches;
     uint64_t fetches_failed;
+    uint64_t errors; /* of produces and fetches, also those that are no failures */
 };
 
 struct traffic {
@@ -41,5 +42,8 @@ static inline struct topic_traffic *traffic_of(struct traffic *traffic, struct u
     return traffic->last != NULL && uuid_equal(traffic->last->id, topic_id) ? traffic->last
                                                                             : traffic_find(traffic, topic_id);
 }
+/* Whether a partition's error counts as a failed produce or fetch. As in Kafka, one that comes from a leader change,
+ * from outside the log, or from a limit that clients are expected to meet does not. */
+bool traffic_is_failure(int16_t error);
 
 #endif

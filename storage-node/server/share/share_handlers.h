@@ -6,5 +6,7 @@
 
 void handle_share_fetch(struct rpc_request *request);
 void handle_share_acknowledge(struct rpc_request *request);
+/* A ReadShareGroupStateSummary with `positions`. */
+void handle_share_backlog(struct rpc_request *request);
 
 #endif

@@ -48,6 +48,11 @@ static bool has_key(const void *value, const void *key)
            string_equal(a->group_id, b->group_id);
 }
 
+struct share_partition *share_partition_find(const struct share_service *service, const struct share_key *key)
+{
+    return map_find(&service->partitions, key_hash(key), has_key, key);
+}
+
 static struct string string_copy(struct string text)
 {
     return (struct string){memory_copy_text(text.data, text.size), text.size};
@@ -633,7 +638,7 @@ static struct share_partition *share_create(struct shard *shard, struct partitio
 static struct share_partition *item_enter(struct shard *shard, struct share_item *item, bool load, int16_t *error)
 {
     const struct share_key key = {item->demand->group_id, item->id.topic_id, item->id.index};
-    struct share_partition *share = map_find(&shard->shares->partitions, key_hash(&key), has_key, &key);
+    struct share_partition *share = share_partition_find(shard->shares, &key);
     struct partition *partition;
 
     *error = ERROR_NONE;

@@ -163,6 +163,8 @@ void share_partitions_end_session(struct share_service *service, uint64_t sessio
 
 /* --- for the files of this folder --- */
 
+/* NULL if it is not open. */
+struct share_partition *share_partition_find(const struct share_service *service, const struct share_key *key);
 /* Fails all waiting items with `error`, which may be NONE, and frees the share-partition in a later turn. */
 void share_partition_close(struct share_partition *share, int16_t error);
 void share_partition_wake(struct share_partition *share);

@@ -7,6 +7,8 @@
 #include "storage-node/monitor/topic_metrics.h"
 #include "storage-node/node/node_private.h"
 
+#include <stdlib.h>
+
 /* Every loop of a calm node has had its turns after this time. */
 #define TURNS_NS (500 * NS_PER_MS)
 
@@ -20,6 +22,7 @@ struct scrape {
     struct topic_metrics topics;
     const char *const *lines;
     const char *missing; /* the first of them that the last pages lacked; NULL: none */
+    int64_t *sums;       /* see scrape_add; or NULL */
 };
 
 static void scrape_look(void *context, struct node_metrics *facts)
@@ -93,6 +96,11 @@ static void scrape_read(void *context)
     }
     exposition_init(&out, false);
     scrape_write(scrape, reports, &out);
+    for (; scrape->sums != NULL && scrape->lag.last != NULL && *line != NULL; line++) {
+        const char *found = strstr((const char *)out.text.data, *line);
+
+        scrape->sums[line - scrape->lines] += found != NULL ? strtoll(found + strlen(*line), NULL, 10) : 0;
+    }
     while (*line != NULL && strstr((const char *)out.text.data, *line) != NULL) {
         line++;
     }
@@ -142,8 +150,8 @@ static void scrape_create(void *context)
     *(struct scrape **)context = memory_alloc_zero(1, sizeof(struct scrape));
 }
 
-bool scrape_until(struct scene *scene, unsigned node, const char *const *lines, uint64_t limit_ns,
-                  const char **missing)
+static bool scrape_run(struct scene *scene, unsigned node, const char *const *lines, uint64_t limit_ns,
+                       const char **missing, int64_t *sums)
 {
     struct sim_process *process = cluster_node(scene->cluster, node);
     const uint64_t end_ns = sim_now_ns(scene->world) + limit_ns;
@@ -154,6 +162,7 @@ bool scrape_until(struct scene *scene, unsigned node, const char *const *lines, 
     scrape->node = cluster_node_running(scene->cluster, node);
     scrape->env = sim_env(process, 0);
     scrape->lines = lines;
+    scrape->sums = sums;
     scrape->missing = lines[0];
     well = scrape_step(scene, node, scrape_begin, scrape);
     while (well && scrape->missing != NULL && sim_now_ns(scene->world) < end_ns) {
@@ -166,4 +175,17 @@ bool scrape_until(struct scene *scene, unsigned node, const char *const *lines, 
     sim_process_run(process, 0, scrape_end, scrape);
     sim_process_run(process, 0, memory_free, scrape);
     return true;
+}
+
+bool scrape_until(struct scene *scene, unsigned node, const char *const *lines, uint64_t limit_ns,
+                  const char **missing)
+{
+    return scrape_run(scene, node, lines, limit_ns, missing, NULL);
+}
+
+bool scrape_add(struct scene *scene, unsigned node, const char *const *lines, int64_t *sums)
+{
+    const char *missing;
+
+    return scrape_run(scene, node, lines, 10 * NS_PER_SECOND, &missing, sums);
 }

@@ -10,5 +10,8 @@
  * world has failed. */
 bool scrape_until(struct scene *scene, unsigned node, const char *const *lines, uint64_t limit_ns,
                   const char **missing);
+/* Scrapes that running node once, and adds to `sums` the numbers that follow those of `lines` which the pages have.
+ * False if the world has failed. */
+bool scrape_add(struct scene *scene, unsigned node, const char *const *lines, int64_t *sums);
 
 #endif

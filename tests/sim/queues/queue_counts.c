@@ -4,6 +4,7 @@
 
 #include "common/wire/error.h"
 #include "tests/sim/checkers/peek.h"
+#include "tests/sim/checkers/scrape.h"
 #include "tests/sim/situations.h"
 
 #include <inttypes.h>
@@ -133,15 +134,49 @@ static void compare_lag(struct comparison *comparison)
     }
 }
 
+/* Like the lag, the metrics end at the high watermark. */
+static void compare_metrics(struct comparison *comparison)
+{
+    static const char *const NAMES[] = {"backlog", "scheduled_jobs"};
+    const struct queue *queue = comparison->admin->queue;
+    char texts[ARRAY_COUNT(NAMES)][DIFFERENCE_SIZE];
+    const char *const lines[] = {texts[0], texts[1], NULL};
+    int64_t shown[ARRAY_COUNT(NAMES)] = {0};
+    int64_t model[ARRAY_COUNT(NAMES)] = {0};
+
+    for (size_t i = 0; i < ARRAY_COUNT(NAMES); i++) {
+        snprintf(texts[i], sizeof(texts[i]), "millrace_queue_%s{queue=\"%s\"} ", NAMES[i], comparison->group->name);
+    }
+    for (int i = comparison->backlog; i < queue->record_count; i++) {
+        model[queue->records[i].times.due_ms == DELIVERY_AT_ONCE ? 0 : 1]++;
+    }
+    for (unsigned node = 0; node < queue->scene->shape.nodes; node++) {
+        if (cluster_node_running(queue->scene->cluster, node) != NULL &&
+            !scrape_add(queue->scene, node, lines, shown)) {
+            return;
+        }
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(NAMES); i++) {
+        compare(comparison, -1, NAMES[i], shown[i], model[i], model[i]);
+    }
+}
+
 static bool group_counts_agree(struct queue_admin *admin, const struct queue_group *group, int backlog,
                                uint64_t limit_ns)
 {
     struct sim_world *world = admin->queue->scene->world;
-    const uint64_t end_ns = sim_now_ns(world) + limit_ns;
+    uint64_t end_ns = sim_now_ns(world) + limit_ns;
 
     while (caller_take_over(&admin->caller)) {
         struct comparison comparison = {.admin = admin, .group = group, .backlog = backlog};
 
+        /* First, because asking for the counts makes the leaders inspect the new records. */
+        if (backlog < admin->queue->record_count && !scene_is_restored(admin->queue->scene)) {
+            const uint64_t begin_ns = sim_now_ns(world);
+
+            compare_metrics(&comparison);
+            end_ns += sim_now_ns(world) - begin_ns; /* a scrape mostly waits */
+        }
         for (int32_t i = 0; i < admin->queue->partition_count; i++) {
             compare_partition(&comparison, i);
         }

@@ -37,6 +37,7 @@ struct group_status epoch_group_status(const void *state)
     return (struct group_status){.protocol_type = string_of(group->kind->protocol_type),
                                  .next_ms = group->next_ms,
                                  .membership_ms = -1,
+                                 .members = (int32_t)group->member_count,
                                  .empty = group->member_count == 0};
 }
 

@@ -21,6 +21,7 @@ struct group_status {
     struct string protocol_type; /* borrowed; null: a classic group that has never had a member */
     int64_t next_ms;             /* monotonic: when to tick next; GROUP_NEVER: no deadline */
     int64_t membership_ms;       /* wall clock: the last membership change, if the kind records it; else -1 */
+    int32_t members;
     bool empty;                  /* it has no members */
     bool pending_members;        /* a client was given a member id and has yet to join with it */
     bool subscriptions_opaque;   /* it has members of a protocol whose subscriptions cannot be decoded */

@@ -386,6 +386,7 @@ static struct group_status classic_status(const void *state)
         .protocol_type = group->protocol_type,
         .next_ms = group->next_ms,
         .membership_ms = group->protocol_type.data != NULL ? group->state_ms : -1,
+        .members = (int32_t)group->member_count,
         .empty = empty,
         .pending_members = !list_empty(&group->pending),
         .subscriptions_opaque = !empty && !string_is(group->protocol_type, SUBSCRIPTION_CONSUMER),

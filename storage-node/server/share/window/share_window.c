@@ -238,11 +238,13 @@ void window_drop_below(struct share_window *window, int64_t log_start, const str
         if (run != NULL && run->range.first < log_start && run_needs_its_records(run)) {
             run_narrow(window, run, 0, log_start - 1);
             window->tally->deleted += (uint64_t)range_size(&run->range);
+            window->deleted_count += range_size(&run->range);
             run_lose_records(window, run, time);
         }
     }
     if (window->end < log_start) {
         window->tally->deleted += (uint64_t)(log_start - window->end);
+        window->deleted_count += log_start - window->end;
         changes_add(window, window->end, log_start - 1);
         window->end = log_start;
     }

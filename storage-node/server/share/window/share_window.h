@@ -117,6 +117,7 @@ struct share_window {
     struct map lines; /* the first run of each key's line */
     int64_t end;      /* -1: the start offset has not been chosen */
     int64_t dead_count;
+    int64_t deleted_count;
     uint64_t late_until_ns; /* a late accept is expected until then, and needs this window in memory */
     bool compacted; /* set by the owner: the log may lose records above its start offset */
     struct share_schedule {

@@ -35,6 +35,7 @@ void window_restore(struct share_window *window, const struct share_state *store
     window->written_start = stored->start_offset;
     window->end = int64_min(stored->start_offset, log_end);
     window->dead_count = progress->dead_count;
+    window->deleted_count = progress->deleted_count;
     for (int32_t i = 0; i < stored->batch_count; i++) {
         const struct share_state_batch *batch = &stored->batches[i];
 
@@ -117,6 +118,7 @@ void window_take_changes(struct share_window *window, struct share_state *change
     change->start_offset = start;
     change->delivery_complete_count = (int32_t)int64_min(window->end - start - window_unfinished(window), INT32_MAX);
     change->progress = (struct share_progress){.dead_count = window->dead_count,
+                                               .deleted_count = window->deleted_count,
                                                .schedule_floor = schedule->floor,
                                                .due_ms = schedule->cursor.due_ms,
                                                .due_offset = schedule->cursor.offset};
