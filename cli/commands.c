@@ -704,6 +704,9 @@ const struct command command_table[] = {
      group_seek_examples, group_seek_command},
     {"group delete", "NAME...", 1, ARGUMENTS_ANY, "Delete empty groups and their committed offsets", NULL,
      group_delete_options, NULL, group_delete_command},
+    {"group delete-offsets", "NAME TOPIC", 2, 2, "Delete a group's offsets for a topic that it no longer reads",
+     "The topic then no longer counts as lag. The group may be running, unless a member subscribes to the topic.",
+     group_delete_options, NULL, group_delete_offsets_command},
     {"queue create", "NAME", 1, 1, "Create a queue with retries and dead letters",
      "Creates the topic NAME, the dead-letter topic dlq.NAME and the share group NAME. Workers are share\n"
      "consumers with that group.id. Change the settings later with config set group NAME.",
@@ -958,6 +961,8 @@ const struct command command_table[] = {
      generate_grafana_command},
     {"generate alerts", "", 0, 0, "Print Prometheus alerting rules", NULL, NULL, generate_examples,
      generate_alerts_command},
+    {"generate aliases", "", 0, 0, "Print Prometheus recording rules for Grafana's and Confluent's Kafka dashboards",
+     NULL, NULL, NULL, generate_aliases_command},
     {"explain", "[ERROR]", 0, 1, "Explain a Kafka error and what to do about it", NULL, NULL, explain_examples,
      explain_command},
     {"api", "[HOST:PORT]", 0, 1, "List the APIs and versions that a server supports", NULL, NULL, api_examples,

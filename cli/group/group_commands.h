@@ -10,5 +10,6 @@ int group_lag_command(struct cli *cli);
 int group_watch_command(struct cli *cli);
 int group_seek_command(struct cli *cli);
 int group_delete_command(struct cli *cli);
+int group_delete_offsets_command(struct cli *cli);
 
 #endif

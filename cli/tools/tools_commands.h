@@ -11,6 +11,7 @@ int log_salvage_command(struct cli *cli);
 int explain_command(struct cli *cli);
 int generate_prometheus_command(struct cli *cli);
 int generate_grafana_command(struct cli *cli);
+int generate_aliases_command(struct cli *cli);
 int generate_alerts_command(struct cli *cli);
 int version_command(struct cli *cli);
 

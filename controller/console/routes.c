@@ -41,6 +41,7 @@ static const struct route routes[] = {
     CHANGE("DELETE", "/group", delete_group, NULL),
     SHOW("/group/offsets", list_group_offsets, READ, 0),
     CHANGE("POST", "/group/offsets", reset_group_offsets, "to value topic partition apply"),
+    CHANGE("DELETE", "/group/offsets", delete_group_offsets, NULL),
     SHOW("/queues", list_queues, READ, 0),
     SHOW("/queue", get_queue, READ, 0),
     CHANGE("POST", "/queue/dead-letter", return_dead_letter, MESSAGE_MEMBERS),

@@ -174,6 +174,20 @@ async function resetAndDelete(tab, cluster) {
     await cluster.run("topic delete replay --yes");
 }
 
+async function abandonedTopic(tab, cluster) {
+    await cluster.run("consume payments -G auditing -c 5");
+    const member = cluster.start("consume customers -G auditing");
+    await eventually(async () => assert.ok((await cluster.get("group?id=auditing")).members[0].assignment[0]));
+    await tab.go("group?id=auditing");
+    await tab.press("Delete offsets");
+    assert.deepEqual(await tab.dialog.locator("option").allTextContents(), ["payments"]);
+    await tab.inspect("delete-offsets");
+    await tab.submit("Delete offsets");
+    await omits(cluster, "group lag auditing", /payments/);
+    member.kill("SIGINT");
+    await eventually(() => cluster.run("group delete auditing --yes"));
+}
+
 async function activeGroup(tab) {
     await tab.go("group?id=billing");
     await tab.see("Stable");
@@ -243,6 +257,7 @@ export const changeTests = {
     "reset offsets after a preview, and delete the group": inTab(world, resetAndDelete),
     "the balancer shows its steps with their reasons": inTab(quickBalancer, balancerSteps),
     "a queue shows its counts, is reset and deleted": inTab(world, queueLife),
+    "delete the offsets of a topic that a running group has left": inTab(world, abandonedTopic),
     "a group with members cannot be reset": inTab(world, activeGroup),
     "throttle a node, move a partition, and stop the move": inTab(twoNodes, moveAndStop),
     "a move to fewer replicas warns": inTab(world, fewerReplicas),

@@ -17,7 +17,7 @@ PARTS = {'peers': 'peers', 'wide': 'peers_wide', 'disk': 'full_disk',
          'moves': 'moves',
          'pauses': 'pauses', 'clocks': 'clocks', 'dead': 'dead_disks',
          'lost': 'lost_records', 'dirs': 'log_dirs', 'faults': 'faults', 'power': 'power_cuts',
-         'damage': 'damage', 'files': 'operator_files'}
+         'damage': 'damage', 'files': 'operator_files', 'kafka': 'in_kafkas_place'}
 
 
 def memory_directory():

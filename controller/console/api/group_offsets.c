@@ -1,5 +1,6 @@
-/* A group's committed offsets, and their reset. */
+/* A group's committed offsets, their deletion and their reset. */
 #include "common/client/lag_transactions.h"
+#include "common/client/offset_deletion.h"
 #include "common/wire/error.h"
 #include "controller/console/api/groups.h"
 #include "controller/console/api/handlers.h"
@@ -138,6 +139,38 @@ void list_group_offsets(struct request *request)
         table->incomplete = table->incomplete || positions[i].facts.end < 0;
     }
     respond_list(request, table, STRING_NULL);
+}
+
+static struct outcome offset_deletion_outcome(const void *response)
+{
+    return (struct outcome){offset_deletion_error(response), STRING_NULL};
+}
+
+void delete_group_offsets(struct request *request)
+{
+    const struct string topic = query_text(request, "topic", SIZE_MAX, REQUIRED);
+    struct named_group group;
+    size_t count = 0;
+    const struct lag_position *positions =
+        !request->failed && group_need(request, &group) ? group_positions(request, &group, &count) : NULL;
+
+    if (positions == NULL) {
+        return;
+    }
+    const struct offset_delete_request body =
+        offset_deletion_request(group.row.id, topic, positions, count, request->arena);
+
+    if (group.share || body.topics->partitions_count == 0) {
+        (void)request_fail(request, 404, "NOT_FOUND", "The group has no committed offsets for this topic.");
+        return;
+    }
+    const void *response = request_call(request, node_server((int32_t)group.row.coordinator),
+                                        &(struct api_call){API_OFFSET_DELETE, 0, true, &body, offset_deletion_outcome});
+
+    if (response != NULL && request_check(request, offset_deletion_error(response), STRING_NULL)) {
+        sampler_refresh(request->service->sampler);
+        respond_done(request);
+    }
 }
 
 /* Replaces the positions by those of one topic's partitions, or of one partition, whether committed or not. */

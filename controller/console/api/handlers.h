@@ -66,6 +66,7 @@ void get_queue(struct request *request);
 void get_group(struct request *request);
 void delete_group(struct request *request);
 void list_group_offsets(struct request *request);
+void delete_group_offsets(struct request *request);
 void reset_group_offsets(struct request *request);
 
 /* queue/resolve.c */

@@ -108,6 +108,7 @@ static const struct {
     {ERROR_GROUP_ID_NOT_FOUND, 404, "There is no such group."},
     {ERROR_RESOURCE_NOT_FOUND, 404, NULL},
     {ERROR_TOPIC_ALREADY_EXISTS, 409, NULL},
+    {ERROR_GROUP_SUBSCRIBED_TO_TOPIC, 409, "A member of the group still subscribes to the topic."},
     {ERROR_NON_EMPTY_GROUP, 409, "The group has members: stop its consumers first."},
     {ERROR_REASSIGNMENT_IN_PROGRESS, 409, NULL},
     {ERROR_NO_REASSIGNMENT_IN_PROGRESS, 409, NULL},

@@ -11,6 +11,7 @@ import { Figure, Figures, known, Page, Tabs } from "../../ui/page";
 import { Empty, Loaded, Notice } from "../../ui/states";
 import { type Column, PagedTable } from "../../ui/table";
 import { Name, Text } from "../../ui/text";
+import { DeleteOffsets, unreadTopics } from "./delete_offsets";
 import { GroupState } from "./groups";
 import { lagCaveats, lagText, lagTimeText } from "./lag";
 import { Partitions } from "./partitions";
@@ -50,13 +51,20 @@ function DeleteGroup({ id, share, onClose }: { id: string; share: boolean } & Cl
     );
 }
 
-export function Actions({ id, detail: { operations, members, group } }: { id: string; detail: Detail }) {
+export function Actions({ id, detail }: { id: string; detail: Detail }) {
+    const { operations, members, group } = detail;
+    const unread = group.type === "share" ? [] : unreadTopics(detail);
     const active = members.length > 0 ? "A group with members cannot be deleted. Stop its consumers first." : undefined;
     return (
         <>
             <Action label="Delete" refusal={aclRefusal(operations, "Delete", "this group") ?? active}>
                 {(close) => <DeleteGroup id={id} share={group.type === "share"} onClose={close} />}
             </Action>
+            {unread.length > 0 && (
+                <Action label="Delete offsets" refusal={aclRefusal(operations, "Delete", "this group")}>
+                    {(close) => <DeleteOffsets id={id} topics={unread} onClose={close} />}
+                </Action>
+            )}
             <Action label="Reset offsets" primary refusal={aclRefusal(operations, "Read", "this group")}>
                 {(close) => <ResetOffsets id={id} topics={group.topics} onClose={close} />}
             </Action>
