@@ -244,6 +244,21 @@ def new_topics(team):
     team.later_topics += names
 
 
+def idle_applications(team):
+    """An idle consumer, a topic with one replica and jobs that are scheduled for tomorrow raise no alert."""
+    site = team.standby  # whose own topics are not mirrored, so that they can be deleted again
+    site.run('topic', 'create', 'scratch', '--replicas', 1)
+    site.run('queue', 'create', 'reminders')
+    site.produce_old('scratch', 5, 100)
+    site.produce_old('reminders', 5, 100, '--delay', '124h')
+    with site.consumer('scratch', '--group', 'idle', '--from', 'end'):
+        wait_until('the consumer', HANG_SECONDS, lambda: site.prometheus.query('millrace_group_lag{group="idle"}'))
+        await_equal('the scheduled jobs', 5, lambda: site.prometheus.value('sum(millrace_queue_scheduled_jobs)'))
+        site.prometheus.await_quiet_now()
+    site.run('queue', 'delete', 'reminders', '--yes')
+    site.run('topic', 'delete', 'scratch', '--yes')
+
+
 def restore_from_store(site, source):
     first, *others = site.controller_servers
     command([first.program, '--config', first.write_settings(), '--restore-from-store', source.id, '--yes'],
@@ -272,7 +287,7 @@ def restore(team):
 
 
 IN_ANY_ORDER = [restarts, kills, reboots, shutdown, power_failure, new_disk, moved_directories, new_addresses,
-                full_disk, trims, new_topics, store_key, failover]
+                full_disk, trims, new_topics, idle_applications, store_key, failover]
 BY_NAME = {event.__name__: event for event in (upgrade, *IN_ANY_ORDER, restore)}
 
 

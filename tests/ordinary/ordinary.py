@@ -11,6 +11,7 @@ import tempfile
 import events
 import soak
 import suite as conformance
+import troubles
 from hostile import memory_directory
 from machines import can_change_boot_id
 from processes import BIN
@@ -73,6 +74,20 @@ class Suite(conformance.Suite):
         if soak_minutes:
             self.test('memory levels off', soak.memory_levels_off, self.team, soak_minutes)
 
+    def provoke(self, trouble):
+        if self.failed:
+            raise Skip('an earlier step has failed')
+        for site in self.team.sites:
+            site.prometheus.await_quiet_now()
+        trouble(self.team)
+
+    def run_troubles(self, chance, names):
+        self.part = 'alerts'
+        self.team = Team(self, chance, self.programs)
+        self.test('set-up', self.team.start_sites)
+        for name in names or troubles.BY_NAME:
+            self.test(name, self.provoke, troubles.BY_NAME[name])
+
     def print_last_warnings(self):
         lines = sorted(f'{line[:250]} site={site.name}' for site in self.clusters for server in site.servers
                        if server.process for line in server.lines() if ' level=info ' not in line)
@@ -84,11 +99,12 @@ def main():
     parser.add_argument('events', nargs='*')
     parser.add_argument('--list', action='store_true')
     parser.add_argument('--soak', type=int)
+    parser.add_argument('--alerts', action='store_true')
     arguments = parser.parse_args()
     if arguments.list:
         print(*(f'{name:20}{event.__doc__.splitlines()[0]}' for name, event in events.BY_NAME.items()), sep='\n')
         return 0
-    if unknown := set(arguments.events) - set(events.BY_NAME):
+    if unknown := set(arguments.events) - set((troubles if arguments.alerts else events).BY_NAME):
         parser.error(f'there is no event {min(unknown)}; see --list')
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     seed = int(os.environ.get('ORDINARY_SEED', random.randrange(1 << 32)))
@@ -96,7 +112,10 @@ def main():
     with contextlib.ExitStack() as cleanup:
         suite = Suite(cleanup)
         try:
-            suite.run_all(random.Random(seed), arguments.events, arguments.soak)
+            if arguments.alerts:
+                suite.run_troubles(random.Random(seed), arguments.events)
+            else:
+                suite.run_all(random.Random(seed), arguments.events, arguments.soak)
         except KeyboardInterrupt:
             print('stopped from outside')
             suite.failed += 1

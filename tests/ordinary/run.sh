@@ -5,6 +5,7 @@
 #   tests/ordinary/run.sh [EVENT...]        these events in this order; default: all
 #   tests/ordinary/run.sh --list            the events
 #   tests/ordinary/run.sh --soak MINUTES    only the load, with each server's memory over time
+#   tests/ordinary/run.sh --alerts [NAME...]  the troubles of troubles.py, whose alerts must fire and clear
 #
 # Environment:
 #

@@ -1,4 +1,5 @@
 """A site: a cluster of three machines, and the `millrace` command as its operator uses it."""
+import contextlib
 import json
 import os
 import pathlib
@@ -41,6 +42,7 @@ class Site(Cluster):
         self.links.mkdir()
         for server in self.servers:
             server.settings['http.port'] = free_port()
+        self.prometheus = None
         self.machines = []
         for number, servers in enumerate(zip(self.controller_servers, self.nodes, strict=True), 1):
             self.machines.append(Machine(suite.memory, f'{name}-{number}', *servers))
@@ -98,6 +100,19 @@ class Site(Cluster):
         """Healthy, and without a notice."""
         self.await_healthy(accepts=lambda output: all(
             problem['name'] in PERMANENT_NOTICES for problem in json.loads(output)['problems']))
+
+    def produce_old(self, topic, count, hours, *words):
+        record = json.dumps({'value': 'old', 'timestamp': int((time.time() - hours * 3600) * 1000)})
+        self.run('produce', topic, '-J', *words, input=f'{record}\n' * count)
+
+    @contextlib.contextmanager
+    def consumer(self, *words):
+        with subprocess.Popen(self.command_line(('consume', *words), COMMAND_SECONDS), env=clean_environment(),
+                              stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+            try:
+                yield
+            finally:
+                process.terminate()
 
     def prefer_leaders(self):
         self.run_until_done('leader', 'prefer')  # fails while a stall of the machine keeps a replica out of the ISR

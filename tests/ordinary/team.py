@@ -4,9 +4,14 @@ import time
 
 from cluster import await_equal
 from ledger import TIERED, TOPICS
+from prometheus import Prometheus
 from sites import Site
 from stores import Minio
+from suite import expect
 from workload import Workload, create_topics
+
+# These alerts report a past event and end by themselves, so waiting for their end would hide them.
+NEVER_FIRING = {'MillraceQueueJobsDeleted', 'MillraceStoreDamaged', 'MillraceMirrorRecordsLost', 'MillraceDamageFound'}
 
 
 class Team:
@@ -19,7 +24,7 @@ class Team:
         self.later_topics = []  # outside the ledger: each has one record, which is its name
         self.verified = 0  # both sites and the consumers are known to have the records with stamps up to this one
 
-    def start(self):
+    def start_sites(self):
         self.suite.cleanup.enter_context(self.store)
         self.suite.cleanup.callback(self.workload.kill)
         self.write_links()
@@ -29,6 +34,10 @@ class Team:
             site.await_healthy()
             # The controllers refuse this config until they have marked the store.
             site.run_until_done('topic', 'create', TIERED, '--config=remote.storage.enable=true', '--dry-run')
+            site.prometheus = Prometheus(self.suite, site)
+
+    def start(self):
+        self.start_sites()
         create_topics(self.primary)
         self.standby.run('mirror', 'add', 'primary', '*')
         self.workload.start(self.primary)
@@ -53,8 +62,12 @@ class Team:
         """What must hold after every event, without any command that changes something."""
         now = time.monotonic_ns()
         self.workload.progress()
+        ended = time.time()
         for site in self.sites:
             site.await_quiet()
             self.compare(site)
         self.standby.run_until_done('mirror', 'status')
+        for site in self.sites:
+            expect(f'false alerts of {site.name}', set(), site.prometheus.ever_fired() & NEVER_FIRING)
+            site.prometheus.await_quiet(ended)
         self.verified = now

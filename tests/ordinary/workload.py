@@ -22,7 +22,7 @@ def create_topics(site):
 
 
 def create_queue(site):
-    site.run('queue', 'create', QUEUE, '-p', PARTITIONS, '--lock', '5s', '--if-not-exists')
+    site.run('queue', 'create', QUEUE, '-p', PARTITIONS, '--lock', '5s', '--attempts', 10, '--if-not-exists')
 
 
 class Workload:
