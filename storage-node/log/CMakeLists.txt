@@ -18,7 +18,7 @@ millrace_library(partition_log
         lost_records.c recovery/recovery_copies.c
         log_lost_markers.c segment/segment_damage.c segment/segment_sizes.c segment/segment_verify.c
         log_lost_files.c segment/first_mark.c
-        earlier_producers.c log_due.c due_census.c due/due_run.c due/due_scan.c
+        earlier_producers.c log_due.c due/due_census.c due/due_run.c due/due_scan.c
         slice_verify.c segment/verified_bytes.c
     LINK metadata env batch base)
 # What `millrace log` does to a partition directory without a node.

@@ -13,7 +13,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/batch/delivery.h"
-#include "storage-node/log/due_census.h"
+#include "storage-node/log/due/due_census.h"
 #include "storage-node/log/due/due_index.h"
 #include "storage-node/log/log_state.h"
 

@@ -2,8 +2,8 @@
 #ifndef LOG_DUE_CENSUS_H
 #define LOG_DUE_CENSUS_H
 
+#include "storage-node/log/due/due_query.h"
 #include "storage-node/log/due/due_run.h"
-#include "storage-node/log/log_due.h"
 
 /* Answers a query that `takes_census`. Blocks. CORRUPT: a run is damaged. After about a million keys the counts may
  * include records outside the query's offsets, and `first_unlisted` is not found. */

@@ -1,5 +1,5 @@
 /* See due_census.h. */
-#include "storage-node/log/due_census.h"
+#include "storage-node/log/due/due_census.h"
 
 #include "common/base/integers.h"
 #include "common/base/memory.h"
