@@ -18,12 +18,18 @@ class Ledger:
         self.records = {(topic, number): [] for topic in TOPICS for number in range(PARTITIONS)}
         self.handled = {name: set() for name in self.records if name[0] in (PLAIN, QUEUE)}  # stamps
         self.aborted = set()  # stamps
+        self.unplaced = set()  # stamps of records whose offset is only a lower bound
         self.committed = {}  # the group's offsets, by partition number
         self.starts = {}  # offsets before which partitions were trimmed
         self.failures = []
 
-    def acknowledge(self, topic, number, *record):
-        self.records[topic, number].append(Record(*record))
+    def acknowledge(self, topic, number, offset, stamp, key):
+        """librdkafka has no offset for a batch that it takes as acknowledged because a later one was."""
+        records = self.records[topic, number]
+        if offset is None:
+            self.unplaced.add(stamp)
+            offset = records[-1].offset + 1 if records else 0
+        records.append(Record(offset, stamp, key))
 
     def abort(self, stamp):
         self.aborted.add(stamp)
@@ -63,7 +69,8 @@ class Ledger:
 
     def differences(self, name, expected, read):
         """Compares the records that a partition had acknowledged with those that were read from it afterwards."""
-        present = set(read)
+        found = self.unplaced & {one.stamp for one in read}
+        present = set(read) | {one for one in expected if one.stamp in found}
         newest = {record.key: record.offset for record in read if record.key}
         kinds = {'missing': [one for one in expected if one not in present and newest.get(one.key, -1) <= one.offset],
                  'repeated or reordered': [one for last, one in itertools.pairwise(read) if one.stamp <= last.stamp],

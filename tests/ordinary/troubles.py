@@ -121,7 +121,6 @@ def mirror_troubles(team):
         for node in source.nodes:
             node.start()
     source.run('topic', 'delete', 'doomed', '--yes')
-    source.run('topic', 'create', 'doomed')
     with firing(site, 'MirrorStopped'):
         site.run('mirror', 'failover', 'primary', '--yes')
     source.run('produce', 'moved', input='late')
