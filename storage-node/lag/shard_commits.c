@@ -41,6 +41,12 @@ static void scan_append(struct shard_commits *share, struct lag_row row)
 static void scan_add(void *context, struct string group, const struct committed_topic *topic,
                      const struct committed_offset *offset)
 {
+    const struct shard_commits *share = context;
+
+    /* Offsets can outlive their topic, whose lag is then not unknown but gone. */
+    if (image_topic_by_name(share->shard->image, topic->name) == NULL) {
+        return;
+    }
     scan_append(context, (struct lag_row){.group = group,
                                           .topic = topic->name,
                                           .topic_id = offset->topic_id,

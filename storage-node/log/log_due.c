@@ -187,7 +187,8 @@ static void index_search(struct due_index *index, struct due_query *query)
     job->index = index;
     job->query = query;
     job->copy = *query;
-    job->copy.offset_min = query->offset_min > log->log_start ? query->offset_min : log->log_start;
+    job->copy.offset_min =
+        query->takes_census || query->offset_min > log->log_start ? query->offset_min : log->log_start;
     buffer_init(&job->keys);
     for (size_t i = 0; i <= index->run_count; i++) {
         struct due_run *run = i < index->run_count ? index->runs[i] : index->tail;

@@ -206,6 +206,8 @@ void partition_log_take_back(struct partition_log *log, int64_t first_offset);
 bool partition_log_note_copied(struct partition_log *log, int64_t from, size_t size, int64_t high_watermark);
 /* The bytes that are written from the first batch of `slice` on, which a look-up has just returned and is not empty. */
 uint64_t partition_log_bytes_from(const struct partition_log *log, const struct log_slice *slice);
+/* The age that retention.ms is compared with for the segment of a local offset; 0 if it is not known. No I/O. */
+int64_t partition_log_retention_age_ms(const struct partition_log *log, int64_t offset, int64_t now_ms);
 /* Bytes readable between two offsets, an upper estimate good enough for min_bytes. */
 uint64_t partition_log_bytes_between(const struct partition_log *log, int64_t from, int64_t to);
 

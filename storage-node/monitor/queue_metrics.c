@@ -25,7 +25,7 @@ static const struct queue_family {
      true},
     {"millrace_queue_oldest_due_seconds", "Time for which the queue's oldest due job has waited for a worker.", 0,
      true},
-    {"millrace_queue_deleted_jobs", "Jobs that were deleted unfinished since the queue's last seek.", 0, false},
+    {"millrace_queue_deleted_jobs", "Jobs that retention or a trim has deleted unfinished.", 0, false},
     {"millrace_queue_dead_letters", "Unresolved records in the queue's dead-letter topic.", 0, false},
     {"millrace_queue_backlog", "Jobs that are due and unfinished: waiting, in flight or in a retry delay.", 0, false},
     {"millrace_queue_scheduled_jobs", "Jobs that are not due yet; omitted if there are none.", 1, false},
@@ -69,7 +69,7 @@ static void queue_count_add(int64_t *sum, int64_t count)
 
 static void queue_add_backlog(struct queue_sum *sum, const struct share_backlog *backlog)
 {
-    sum->incomplete |= !backlog->known;
+    sum->incomplete |= !backlog->known || backlog->age_ms < 0;
     if (backlog->known) {
         queue_count_add(&sum->values[QUEUE_DUE], backlog->due);
         queue_count_add(&sum->values[QUEUE_SCHEDULED], backlog->scheduled);

@@ -77,19 +77,40 @@ def queue_metrics(suite):
         cluster.send('jobs', 2, 40, '--delay', '37h')
         cluster.await_queue(3, backlog=2, scheduled_jobs=5000)
         cluster.send('jobs', 1, 30)
-        cluster.await_queue(30, backlog=3, retention_used_ratio=0.178)
+        cluster.await_queue(30, backlog=3, retention_used_ratio=None)
         cluster.await_sum('millrace_share_partitions', 0)
         cluster.run('consume', 'jobs', '--queue', '-c', 2, '--ack', 'reject')
         cluster.run('consume', 'jobs', '--queue', '-c', 1, '--ack', 'release')
         for _ in range(2):
             cluster.await_queue(0, backlog=1, scheduled_jobs=5000, dead_letters=2)
             cluster.restart_nodes()
+
+
+def jobs_and_retention(suite):
+    with Watched(suite, 'queue-retention', 1) as cluster:
+        cluster.run('queue', 'create', 'jobs', '-p', 1, '--backoff', '15m')
+        cluster.send('jobs', 1, 30)
+        cluster.run('consume', 'jobs', '--queue', '-c', 1, '--ack', 'release')
+        cluster.await_queue(0, backlog=1, retention_used_ratio=0.178)
+        cluster.restart_nodes()
         cluster.send('jobs', 10, 2)
-        cluster.run('topic', 'trim', 'jobs', '--before', 5007, '--yes')
-        cluster.await_queue(2, backlog=6, deleted_jobs=5, scheduled_jobs=None)
+        cluster.run('topic', 'trim', 'jobs', '--before', 5, '--yes')
+        cluster.await_queue(2, backlog=6, deleted_jobs=5)
         cluster.run('consume', 'jobs', '--queue', '-c', 6)
+        cluster.run('queue', 'seek', 'jobs', '--to', 'end', '--yes')
         cluster.restart_nodes()
         cluster.await_queue(0, backlog=0, deleted_jobs=5)
+        cluster.send('jobs', 3, 0, '--delay', '1h')
+        cluster.send('jobs', 1, 0)
+        cluster.run('consume', 'jobs', '--queue', '-c', 1)
+        cluster.await_queue(0, backlog=0, scheduled_jobs=3)
+        cluster.run('topic', 'trim', 'jobs', '--before', 'end', '--yes')
+        cluster.await_queue(0, deleted_jobs=8)
+        cluster.run('topic', 'grow', 'jobs', '--partitions', 2)
+        cluster.send('jobs', 4, 1, '-p', 1)
+        cluster.await_queue(1, backlog=4)
+        cluster.run('group', 'delete-offsets', 'jobs', 'jobs', '--yes')
+        cluster.await_sum('millrace_queue_backlog', None)
 
 
 def replica_metrics(suite):
@@ -176,6 +197,7 @@ def new_topics_and_old_clients(suite):
 
 def run(suite):
     suite.test('the metrics of a queue', queue_metrics, suite)
+    suite.test('jobs and retention', jobs_and_retention, suite)
     suite.test('the metrics of one replica, a dead node and a move', replica_metrics, suite)
     suite.test('the offsets of one topic are deleted', offsets_of_one_topic, suite)
     suite.test('with one replica, an acknowledged record is readable', acknowledged_is_readable, suite)

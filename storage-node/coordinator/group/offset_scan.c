@@ -80,6 +80,10 @@ bool group_service_scan_offsets(struct group_service *service, const struct offs
 
             list_append(&table->scanned, &group->scan_link);
             done += scan_group(group, scan);
+            /* A partition that was added to a queue without workers has a backlog only once it has a state. */
+            if (group->ops == &SHARE_GROUP_OPS) {
+                (void)group_coordinator_grow_share_state(groups, group->id, NULL);
+            }
         }
     }
     return done >= count;

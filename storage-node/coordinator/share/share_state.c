@@ -119,6 +119,7 @@ struct share_state share_state_after_seek(const struct share_state *state, struc
     int64_t finished = 0;
 
     after.start_offset = seek.offset;
+    after.progress.deleted_count = progress->deleted_count;
     after.delivery_complete_count = seek.offset >= 0 ? 0 : -1;
     if (state->start_offset < 0 || !share_seek_keeps(seek, state->start_offset, progress->furthest_start) ||
         (!has_pending && seek.offset <= state->start_offset)) {
@@ -129,7 +130,6 @@ struct share_state share_state_after_seek(const struct share_state *state, struc
     after.start_offset = int64_min(state->start_offset, seek.offset);
     after.progress = *progress;
     after.progress.dead_count = 0;
-    after.progress.deleted_count = 0;
     after.progress.schedule_floor = has_pending ? progress->schedule_floor : -1;
     after.progress.furthest_start = seek.offset;
     after.batches = memory_resize(NULL, (size_t)state->batch_count, sizeof(*after.batches));

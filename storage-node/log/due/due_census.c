@@ -25,6 +25,10 @@ static void census_note(const struct census_walk *walk, struct due_key key)
     if (key.offset < query->offset_min || key.offset >= query->offset_max) {
         return;
     }
+    if (key.offset < query->log_start) {
+        census->pending_deleted += key.offset < query->deleted_end ? 1 : 0;
+        return;
+    }
     if (place < 0) {
         *(due ? &census->pending_due : &census->pending_later) += 1;
         census->first_pending = int64_min(census->first_pending, key.offset);
@@ -60,8 +64,8 @@ static enum status census_read_run(struct census_walk *walk, struct due_run *run
 {
     const struct due_query *query = walk->query;
     /* Workers that keep up leave only such runs, so their cost must not grow with the records. */
-    const bool all_pending =
-        run->file != NULL && run->offset_min >= query->offset_min && run->offset_max < query->untouched_from;
+    const bool all_pending = run->file != NULL && run->offset_min >= int64_max(query->offset_min, query->log_start) &&
+                             run->offset_max < query->untouched_from;
     struct due_reader reader;
     struct due_key key;
     enum status status = due_reader_open(&reader, &run, 1, query->after);
@@ -94,8 +98,12 @@ enum status due_census_take(struct due_run *const *runs, size_t count, const str
     while (walk.listed[census->first_unlisted - query->untouched_from]) {
         census->first_unlisted++;
     }
+    const int64_t place = census->first_unlisted - query->untouched_from;
+    const bool *next = memchr(walk.listed + place, true, (size_t)(walk.span - place));
+
+    census->next_listed = next != NULL ? query->untouched_from + (next - walk.listed) : query->offset_max;
     if (walk.keys_left <= 0) {
-        census->first_unlisted = query->offset_max;
+        census->first_unlisted = -1;
     }
     memory_free(walk.listed);
     return status;

@@ -11,9 +11,11 @@ struct due_search_job;
 struct due_census {
     int64_t pending_due; /* by `until_ms` */
     int64_t pending_later;
+    int64_t pending_deleted; /* below `log_start`, as far as the index still has their keys */
     int64_t untouched_later;
     int64_t first_pending;  /* an offset; INT64_MAX: none. In a run that is in a file, that of the earliest key */
-    int64_t first_unlisted; /* the first untouched offset that has no such key; `offset_max`: none */
+    int64_t first_unlisted; /* the first untouched offset that has no such key; `offset_max`: none; -1: unknown */
+    int64_t next_listed;    /* the first after that one that has one; `offset_max`: none */
     struct due_key oldest;  /* of those that are due; the time is INT64_MAX if there is none */
 };
 
@@ -46,6 +48,8 @@ struct due_query {
     bool counts;          /* `remaining` is to be exact, which may cost a pass over the remaining keys */
     bool takes_census;
     int64_t untouched_from; /* for a census; not above `offset_max` */
+    int64_t log_start;      /* likewise; not above `untouched_from`. A census also sees keys below it, ... */
+    int64_t deleted_end;    /* ... up to this offset */
     /* Called once, on the log's loop, never inside another call of the log. It may start the query again. */
     void (*done)(struct due_query *query, const struct due_result *result);
 
@@ -59,8 +63,10 @@ struct due_query {
 
 static inline struct due_census due_census_empty(const struct due_query *query)
 {
-    return (struct due_census){
-        .first_pending = INT64_MAX, .first_unlisted = query->untouched_from, .oldest = {INT64_MAX, INT64_MAX}};
+    return (struct due_census){.first_pending = INT64_MAX,
+                               .first_unlisted = query->untouched_from,
+                               .next_listed = query->offset_max,
+                               .oldest = {INT64_MAX, INT64_MAX}};
 }
 
 #endif

@@ -333,9 +333,10 @@ static bool fetch_item_watch(struct fetch_item *item)
     }
     item->watch.event = WAIT_READABLE;
     item->watch.done = fetch_item_wake;
-    /* A marker may make readable what was appended long ago. */
-    item->watch.bytes =
-        item->part->fetch->committed ? 0 : item->readable + (uint64_t)item->part->fetch->bytes_each;
+    /* A marker may make readable what was appended long ago, and the end of a sync may end the fetch's extra time. */
+    item->watch.bytes = item->part->fetch->committed || item->result.syncing
+                            ? 0
+                            : item->readable + (uint64_t)item->part->fetch->bytes_each;
     /* From what this reader has seen, not from its offset: a slice that was too small was seen too. */
     item->watch.offset = item->high_watermark;
     item->watching = true;

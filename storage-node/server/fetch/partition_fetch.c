@@ -317,7 +317,7 @@ enum read_status partition_fetch_records(const struct partition_fetch *read, str
     enum status status;
 
     partition_fetch_offsets(read, result);
-    result->syncing = partition_awaits_own_sync(read->partition);
+    result->syncing = offset == end && partition_awaits_own_sync(read->partition);
     /* An offset between the reader's bound and the leader's log end offset has no records yet, but is not out of
      * range. */
     if (read->offsets_only || (offset > end && (read_end_is_open(read) || offset <= partition_log_end_offset(log)))) {

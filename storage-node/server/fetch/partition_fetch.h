@@ -91,7 +91,7 @@ struct read_result {
     int32_t aborted_count;
     int16_t error;
     bool unconfirmed; /* with required_end: the leader may have lost its tail, and yields to a longer log */
-    bool syncing;  /* see partition_awaits_own_sync */
+    bool syncing;  /* the reader is at its end, and partition_awaits_own_sync */
     bool has_more; /* readable records follow a slice that is not empty */
 };
 

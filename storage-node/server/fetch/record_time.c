@@ -80,6 +80,11 @@ static bool examine(struct shard *shard, const struct partition *partition, int6
 
 int64_t record_time(struct shard *shard, const struct partition *partition, int64_t offset)
 {
+    return record_time_before(shard, partition, offset, partition->high_watermark);
+}
+
+int64_t record_time_before(struct shard *shard, const struct partition *partition, int64_t offset, int64_t end)
+{
     const int64_t start = partition_start_offset(partition);
     int64_t from = offset > start ? offset : start;
 
@@ -87,7 +92,7 @@ int64_t record_time(struct shard *shard, const struct partition *partition, int6
         /* A single last offset may be a transaction's marker, which is no lag. */
         return from + 1 < partition->high_watermark ? partition_estimate_time(partition, from) : -1;
     }
-    for (int skipped = 0; skipped < SKIPPED_BATCHES_MAX && from < partition->high_watermark; skipped++) {
+    for (int skipped = 0; skipped < SKIPPED_BATCHES_MAX && from < end; skipped++) {
         struct examined_batch batch = {.aborted = false};
 
         if (!examine(shard, partition, from, &batch)) {
@@ -97,7 +102,7 @@ int64_t record_time(struct shard *shard, const struct partition *partition, int6
             return time_in_batch(&batch.header, from);
         }
         from = batch_last_offset(&batch.header) + 1;
-        if (from >= partition->high_watermark) {
+        if (from >= end) {
             return RECORD_TIME_NONE;
         }
     }

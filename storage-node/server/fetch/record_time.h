@@ -16,5 +16,7 @@
  * it returns -1 instead and starts a prefetch, so that a later call succeeds. For a record that is only in the store
  * the result is that of partition_estimate_time. The partition must be online and owned by this loop. */
 int64_t record_time(struct shard *shard, const struct partition *partition, int64_t offset);
+/* The same among the records below `end`, which is at most the high watermark. */
+int64_t record_time_before(struct shard *shard, const struct partition *partition, int64_t offset, int64_t end);
 
 #endif

@@ -70,19 +70,21 @@ static void backlog_locate(const struct shard *shard, const struct partition *pa
 
     query->untouched_from = int64_max(position->window_end, start);
     query->after = has_cursor ? (struct due_key){position->due_ms, position->due_offset} : (struct due_key){-1, -1};
-    query->offset_min = has_cursor ? int64_max(position->schedule_floor, start) : query->untouched_from;
+    query->offset_min = has_cursor ? position->schedule_floor : query->untouched_from;
+    query->log_start = start;
+    query->deleted_end = position->window_end;
     query->offset_max = end;
     query->until_ms = env_wall_ms(shard->env);
 }
 
-/* Raises the backlog's age to that of the record at `offset`, which was not deliverable before `since_ms`. */
+/* Raises the backlog's age to that of the first record in [offset, end), which was not due before `since_ms`. */
 static void backlog_note_waiting(const struct backlog_item *item, const struct partition *partition, int64_t offset,
-                                 int64_t since_ms)
+                                 int64_t end, int64_t since_ms)
 {
-    if (offset < 0 || offset >= item->query.offset_max || item->backlog->age_ms < 0) {
+    if (offset < 0 || offset >= end || item->backlog->age_ms < 0) {
         return;
     }
-    const int64_t time_ms = record_time(item->part->call.shard, partition, offset);
+    const int64_t time_ms = record_time_before(item->part->call.shard, partition, offset, end);
 
     if (time_ms >= 0) {
         item->backlog->age_ms = int64_max(item->backlog->age_ms, item->query.until_ms - int64_max(time_ms, since_ms));
@@ -91,11 +93,15 @@ static void backlog_note_waiting(const struct backlog_item *item, const struct p
     }
 }
 
-static int32_t backlog_retention_used(const struct partition *partition, int64_t first_unfinished, int64_t age_ms)
+static int32_t backlog_retention_used(const struct backlog_item *item, const struct partition *partition,
+                                      int64_t first_unfinished)
 {
     const struct topic_config *config = &partition->topic->config;
     const int64_t end = partition->high_watermark;
     const int64_t local_start = partition_log_start_offset(partition->log);
+    const int64_t age_ms = first_unfinished >= local_start
+                               ? partition_log_retention_age_ms(partition->log, first_unfinished, item->query.until_ms)
+                               : item->backlog->age_ms;
     double used = config->retention_ms > 0 && age_ms > 0 ? (double)age_ms / (double)config->retention_ms : 0;
 
     /* The average size of the local records also covers those in the store, and needs no index. */
@@ -124,12 +130,22 @@ static void backlog_conclude(const struct backlog_item *item, const struct parti
     backlog->due = kept + census->pending_due + int64_max(untouched - census->untouched_later, 0);
     backlog->scheduled = census->pending_later + census->untouched_later;
     backlog->deleted = (position->unfinished - kept) + (query->untouched_from - position->window_end);
+    backlog->deleted += census->pending_deleted;
     backlog->deleted += int64_min(position->deleted_count, INT64_MAX - backlog->deleted);
-    backlog_note_waiting(item, partition, kept > 0 ? position->waiting_offset : -1, position->waiting_ms);
-    backlog_note_waiting(item, partition, census->oldest.offset, census->oldest.due_ms);
-    backlog_note_waiting(item, partition, census->first_unlisted, 0);
-    backlog->retention_used =
-        backlog_retention_used(partition, int64_min(first, census->first_pending), backlog->age_ms);
+    if (kept > 0) {
+        backlog_note_waiting(item, partition, position->waiting_offset, position->window_end, position->waiting_ms);
+    }
+    if (census->oldest.offset < query->offset_max) {
+        backlog_note_waiting(item, partition, census->oldest.offset, census->oldest.offset + 1, census->oldest.due_ms);
+    }
+    backlog_note_waiting(item, partition, census->first_unlisted, census->next_listed, 0);
+    if (census->first_unlisted < 0 && backlog->age_ms == 0 && untouched > census->untouched_later) {
+        backlog->age_ms = -1;
+    }
+    /* Otherwise at most transaction markers and aborted records are left. */
+    if (kept > 0 || backlog->scheduled > 0 || backlog->age_ms != 0) {
+        backlog->retention_used = backlog_retention_used(item, partition, int64_min(first, census->first_pending));
+    }
 }
 
 /* NULL unless this loop leads it and knows its end. */

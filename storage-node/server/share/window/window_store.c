@@ -29,13 +29,13 @@ void window_restore(struct share_window *window, const struct share_state *store
     const struct share_progress *progress = &stored->progress;
     int64_t stored_end = stored->start_offset;
 
+    window->deleted_count = progress->deleted_count;
     if (stored->start_offset < 0) {
         return;
     }
     window->written_start = stored->start_offset;
     window->end = int64_min(stored->start_offset, log_end);
     window->dead_count = progress->dead_count;
-    window->deleted_count = progress->deleted_count;
     for (int32_t i = 0; i < stored->batch_count; i++) {
         const struct share_state_batch *batch = &stored->batches[i];
 
