@@ -705,7 +705,7 @@ const struct command command_table[] = {
     {"group delete", "NAME...", 1, ARGUMENTS_ANY, "Delete empty groups and their committed offsets", NULL,
      group_delete_options, NULL, group_delete_command},
     {"group delete-offsets", "NAME TOPIC", 2, 2, "Delete a group's offsets for a topic that it no longer reads",
-     "The topic then no longer counts as lag. The group may be running, unless a member subscribes to the topic.",
+     "The topic then no longer counts as lag. No member may subscribe to it, and a queue may have no workers.",
      group_delete_options, NULL, group_delete_offsets_command},
     {"queue create", "NAME", 1, 1, "Create a queue with retries and dead letters",
      "Creates the topic NAME, the dead-letter topic dlq.NAME and the share group NAME. Workers are share\n"

@@ -224,18 +224,21 @@ static void map_added_listener(struct division *division, struct string name)
 }
 
 /* Kafka's own files name the only controller in BOOTSTRAP_SERVERS, and leave the rest to `kafka-storage format
- * --standalone`. A controller that names nobody but itself there has no quorum to join. */
+ * --standalone`. A controller that names nobody but itself there has no quorum to join. One without a node may be
+ * waiting for a restore, however, so it must name itself by loopback. */
 static void complete_standalone(struct division *division, struct config_address own)
 {
     const struct config_value servers = value_of(division, BOOTSTRAP_SERVERS);
-    const struct string hosts[] = {own.host, STRING("localhost"), STRING("127.0.0.1")};
-    const size_t host_count = server_address_has_loopback(own) ? ARRAY_COUNT(hosts) : 1;
+    const struct string hosts[] = {STRING("localhost"), STRING("127.0.0.1"), own.host};
+    const size_t loopbacks = ARRAY_COUNT(hosts) - 1;
     size_t count;
     const struct config_listener *advertised = listeners_of(division, "advertised.listeners", &count);
+    const size_t end = division->roles->runs[SERVER_NODE] ? ARRAY_COUNT(hosts) + count : loopbacks;
 
-    for (size_t i = 0; i < host_count + count && servers.item_count == 1 && !is_given(division, VOTERS); i++) {
-        const struct config_address address =
-            i < host_count ? (struct config_address){hosts[i], own.port} : advertised[i - host_count].address;
+    for (size_t i = server_address_has_loopback(own) ? 0 : loopbacks;
+         i < end && servers.item_count == 1 && !is_given(division, VOTERS); i++) {
+        const struct config_address address = {
+            i < ARRAY_COUNT(hosts) ? hosts[i] : advertised[i - ARRAY_COUNT(hosts)].address.host, own.port};
 
         if (string_is(servers.items[0], address_text(division, address))) {
             set(division->all, VOTERS,

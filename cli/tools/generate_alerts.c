@@ -10,8 +10,11 @@ struct rule {
     const char *remedy;
 };
 
-/* Such a count moves with a partition's leader and dips meanwhile, so it is compared with its earlier maximum. */
-#define HAS_RISEN(sum) sum " > (max_over_time(" sum "[1h:1m] offset 15m) or 0 * " sum ")"
+/* Such a count moves with a partition's leader and dips meanwhile, so it is compared with its earlier maximum, or with
+ * `fallback` if it has no history. */
+#define HAS_RISEN(sum, fallback) sum " > (max_over_time(" sum "[1h:1m] offset 15m) or " fallback ")"
+#define MIRROR_LOST "sum by (link) (millrace_mirror_lost_records)"
+#define QUEUE_DELETED "sum by (queue) (millrace_queue_deleted_jobs)"
 #define QUEUE_REMEDY "check its workers: millrace queue describe {{ $labels.queue }}"
 #define MIRROR_REMEDY "see the cause and what to do: millrace mirror status {{ $labels.link }}"
 #define STORE_REMEDY "see the cause: millrace doctor"
@@ -77,7 +80,7 @@ static const struct rule rules[] = {
     {"MillraceQueueNearRetention", "max by (queue) (millrace_queue_retention_used_ratio) > 0.5", "1m", "critical",
      "unfinished jobs of queue {{ $labels.queue }} have used {{ $value | humanizePercentage }} of their retention",
      "raise retention.ms or retention.bytes of its topic before they are deleted, and " QUEUE_REMEDY},
-    {"MillraceQueueJobsDeleted", HAS_RISEN("sum by (queue) (millrace_queue_deleted_jobs)"), "1m", "critical",
+    {"MillraceQueueJobsDeleted", HAS_RISEN(QUEUE_DELETED, "min_over_time(" QUEUE_DELETED "[17m:])"), "1m", "critical",
      "retention or a trim has deleted unfinished jobs of queue {{ $labels.queue }}, {{ $value }} so far",
      "send them again, raise the retention of its topic, and " QUEUE_REMEDY},
     {"MillraceQueueDeadLetters", "sum by (queue) (millrace_queue_dead_letters) > 0", "5m", "warning",
@@ -100,7 +103,7 @@ static const struct rule rules[] = {
      "resume it, or raise its rate; check with: millrace mirror status {{ $labels.link }} --partitions"},
     {"MillraceMirrorGroupsStale", "millrace_mirror_group_offsets_age_seconds > 300", "1m", "warning",
      "link {{ $labels.link }} has not copied group offsets for {{ $value | humanizeDuration }}", MIRROR_REMEDY},
-    {"MillraceMirrorRecordsLost", HAS_RISEN("sum by (link) (millrace_mirror_lost_records)"), "2m", "warning",
+    {"MillraceMirrorRecordsLost", HAS_RISEN(MIRROR_LOST, "0 * " MIRROR_LOST), "2m", "warning",
      "the source of link {{ $labels.link }} has deleted records before they were copied",
      "raise the retention at the source, or the rate of the link"},
     {"MillraceMirrorStranded", "max by (link) (millrace_mirror_stranded_records) > 0", "0m", "critical",

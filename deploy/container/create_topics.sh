@@ -5,7 +5,10 @@ set -uf
 separators=${KAFKA_CREATE_TOPICS_SEPARATOR:-,}
 # Compose files spell a line feed as $'\n'. White space separates entries in any case.
 case $separators in *'\n'*) separators=' ' ;; esac
-entries=$(printf '%s' "$KAFKA_CREATE_TOPICS" | tr -- "$separators" ' ')
+# Quotes in a compose file's list of variables become part of the value. The comma within a policy separates nothing.
+entries=$(printf '%s' "$KAFKA_CREATE_TOPICS" | tr -d "\"'" |
+    sed -E 's/:(compact,delete|delete,compact)($|[^:A-Za-z0-9._-])/:compact+delete\2/g' |
+    tr -- "$separators" ' ' | tr + ,)
 
 create() {
     IFS=:

@@ -125,15 +125,15 @@ def mirror_troubles(team):
         site.run('mirror', 'failover', 'primary', '--yes')
     source.run('produce', 'moved', input='late')
     with firing(site, 'MirrorStranded'):
-        site.run('mirror', 'accept', 'primary', 'stranded:moved')
+        site.run('mirror', 'accept', 'primary', 'stranded:moved-*')
 
 
 def damaged_object(team):
     site, store = team.primary, team.store
     site.run('topic', 'create', 'archive', '-p', 1, '-c', 'remote.storage.enable=true', '-c', 'local.retention.ms=1000')
     site.run('produce', 'archive', input='precious')
-    name = wait_until('the upload', HANG_SECONDS, lambda: [one for one in store.names('') if 'archive' in one and
-                                                           b'precious' in store.get(one)])[0]
+    name = wait_until('the upload', HANG_SECONDS,
+                      lambda: [one for one in store.names() if b'precious' in (store.get(one) or b'')])[0]
     intact = store.get(name)
     store.put(name, intact.replace(b'precious', b'PRECIOUS'))
     wait_until('the deletion of the local records', HANG_SECONDS,
@@ -146,8 +146,14 @@ def refused_credentials(team):
     site, store = team.primary, team.store
     site.run('topic', 'create', 'tiered', '-c', 'remote.storage.enable=true')
     store.write_credentials(store.access_key, 'wrong secret')
-    site.run('produce', 'tiered', input='waits')
-    with firing(site, 'StoreDenied', 'StoreUnusable', 'UploadsOverdue', 'StoreBackupOverdue', seconds=OVERDUE_SECONDS):
+
+    def work():
+        """The servers keep the old credentials for some seconds, and need none while nothing changes."""
+        site.run('produce', 'tiered', input='waits')
+        site.run('consume', 'tiered', '--group', 'reader', '-c', 1)
+
+    with firing(site, 'StoreDenied', 'StoreUnusable', 'UploadsOverdue', 'StoreBackupOverdue', meanwhile=work,
+                seconds=OVERDUE_SECONDS):
         store.write_credentials()
         site.run_until_done('store', 'backup')
 
