@@ -22,7 +22,8 @@ static void census_note(const struct census_walk *walk, struct due_key key)
     const int64_t place = key.offset - query->untouched_from;
     const bool due = key.due_ms <= query->until_ms;
 
-    if (key.offset < query->offset_min || key.offset >= query->offset_max) {
+    if (key.offset < query->offset_min || key.offset >= query->offset_max ||
+        (place < 0 && !due_key_before(query->cursor, key))) {
         return;
     }
     if (key.offset < query->log_start) {
@@ -68,7 +69,8 @@ static enum status census_read_run(struct census_walk *walk, struct due_run *run
                              run->offset_max < query->untouched_from;
     struct due_reader reader;
     struct due_key key;
-    enum status status = due_reader_open(&reader, &run, 1, query->after);
+    enum status status =
+        due_reader_open(&reader, &run, 1, run->offset_max < query->untouched_from ? query->cursor : query->after);
 
     while (status == STATUS_OK && (status = due_reader_next(&reader, &key)) == STATUS_OK) {
         census_note(walk, key);

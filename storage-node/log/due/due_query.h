@@ -47,8 +47,9 @@ struct due_query {
     size_t count_max;     /* at least 1 */
     bool counts;          /* `remaining` is to be exact, which may cost a pass over the remaining keys */
     bool takes_census;
-    int64_t untouched_from; /* for a census; not above `offset_max` */
-    int64_t log_start;      /* likewise; not above `untouched_from`. A census also sees keys below it, ... */
+    struct due_key cursor;  /* for a census: replaces `after`, which is not later, below ... */
+    int64_t untouched_from; /* ... this offset, which is not above `offset_max` */
+    int64_t log_start;      /* not above `untouched_from`. A census also sees keys below it, ... */
     int64_t deleted_end;    /* ... up to this offset */
     /* Called once, on the log's loop, never inside another call of the log. It may start the query again. */
     void (*done)(struct due_query *query, const struct due_result *result);

@@ -45,7 +45,7 @@ static void backlog_use_window(const struct share_window *window, struct share_p
 }
 
 /* Brings the position up to date and within the log, and describes its offsets in the query. */
-static void backlog_locate(const struct shard *shard, const struct partition *partition, struct backlog_item *item)
+static void backlog_locate(struct shard *shard, const struct partition *partition, struct backlog_item *item)
 {
     struct share_position *position = &item->position;
     const struct share_key key = {position->group_id, position->topic_id, position->partition};
@@ -69,7 +69,14 @@ static void backlog_locate(const struct shard *shard, const struct partition *pa
     const bool has_cursor = position->schedule_floor >= 0;
 
     query->untouched_from = int64_max(position->window_end, start);
-    query->after = has_cursor ? (struct due_key){position->due_ms, position->due_offset} : (struct due_key){-1, -1};
+    query->cursor = has_cursor ? (struct due_key){position->due_ms, position->due_offset} : (struct due_key){-1, -1};
+    query->after = query->cursor;
+    /* The cursor also passes untouched records. Their due times matter from the first one's timestamp on. */
+    const int64_t time_ms = has_cursor ? record_time(shard, partition, query->untouched_from) : -1;
+
+    if (time_ms >= 0 && time_ms <= query->cursor.due_ms) {
+        query->after = (struct due_key){time_ms, -1};
+    }
     query->offset_min = has_cursor ? position->schedule_floor : query->untouched_from;
     query->log_start = start;
     query->deleted_end = position->window_end;
