@@ -40,7 +40,7 @@ static bool delete_listed_offsets(struct cli *cli, const struct offset_delete_re
 
     if (request->topics->partitions_count == 0) {
         cli_error("group %s has no committed offsets for topic %s", group, topic);
-        cli_hint("see its topics: millrace group describe %s", group);
+        cli_hint("see its topics: millrace group lag %s", group);
         return false;
     }
     if (!confirm(cli, "delete the offsets of group %s for topic %s", group, topic)) {

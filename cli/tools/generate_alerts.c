@@ -68,9 +68,13 @@ static const struct rule rules[] = {
      "10m", "warning",
      "one key of {{ $labels.topic }}-{{ $labels.partition }} has over a quarter of the traffic of its topic",
      "find the key and its producer: millrace top {{ $labels.topic }}; only the producer can spread a key"},
-    {"MillraceLagGrows", "millrace_group_lag_seconds > 300 and delta(millrace_group_lag[10m]) > 0", "10m",
-     "warning", "group {{ $labels.group }} is {{ $value | humanizeDuration }} behind and its lag is growing",
-     "check its members: millrace group describe {{ $labels.group }}; for a topic that it no longer reads: "
+    /* librdkafka commits nothing for a quiet partition, whose old records count only if more arrive. */
+    {"MillraceLagGrows",
+     "millrace_group_lag_seconds > 300 and delta(millrace_group_lag[10m]) > 0 unless "
+     "(kafka_consumergroup_group_max_lag_seconds <= 300 and "
+     "delta((millrace_group_lag - kafka_consumergroup_group_sum_lag)[10m:]) <= 0)",
+     "10m", "warning", "group {{ $labels.group }} is {{ $value | humanizeDuration }} behind and its lag is growing",
+     "find the partitions: millrace group lag {{ $labels.group }}; for a topic that it no longer reads: "
      "millrace group delete-offsets {{ $labels.group }} TOPIC"},
     {"MillraceLagUnknown", "millrace_omitted_groups{reason=\"unknown\"} > 0", "15m", "warning",
      "the lag of {{ $value }} groups on {{ $labels.instance }} is unknown, so no alert tells if it grows",

@@ -124,12 +124,15 @@ while [ "$left" -gt 0 ]; do
     case $tool:$option in
     kafka-topics:--list | kafka-topics:--create | kafka-topics:--describe) action=$action$option ;;
     kafka-cluster:cluster-id | cub:kafka-ready) action=$action$option ;;
-    kafka-topics:--topic) topic=$value ;;
+    kafka-topics:--topic)
+        [ -z "$topic" ] || refuse "takes one --topic"
+        topic=$value
+        ;;
     kafka-topics:--exclude-internal) internal='' ;;
     kafka-topics:--if-not-exists) set -- "$@" "$option" ;;
     kafka-topics:--partitions | kafka-topics:--config) set -- "$@" "$option=$value" ;;
     kafka-topics:--replication-factor) set -- "$@" "--replicas=$value" ;;
-    *:-b | *:--bootstrap-server) bootstrap=$(printf '%s' "$value" | sed -E 's,[A-Za-z_-]+://,,g; s/^:/localhost:/') ;;
+    *:-b | *:--bootstrap-server) bootstrap=$(printf '%s' "$value" | sed -E 's,[A-Za-z0-9_-]+://,,g; s/^:/localhost:/') ;;
     *:-c | *:--config | *:--command-config) properties=$value ;;
     *:*[!0-9]* | *: | kafka-*) refuse "does not support $option here" ;;
     *) if [ -z "$brokers" ]; then brokers=$option; else seconds=$option; fi ;;

@@ -145,7 +145,7 @@ def damaged_object(team):
 def refused_credentials(team):
     site, store = team.primary, team.store
     site.run('topic', 'create', 'tiered', '-c', 'remote.storage.enable=true')
-    store.write_credentials(store.access_key, 'wrong secret')
+    store.write_credentials(store.access_key, 'wrong-secret')
 
     def work():
         """The servers keep the old credentials for some seconds, and need none while nothing changes."""
