@@ -2,6 +2,7 @@
 
     traffic.py await BOOTSTRAP BROKERS                  waits until the cluster has that many brokers
     traffic.py fill BOOTSTRAP TOPIC RECORDS             writes that many records to each partition
+    traffic.py flood BOOTSTRAP TOPIC SECONDS            writes keyed records at full speed, with default settings
     traffic.py consume BOOTSTRAP TOPIC RAMP SECONDS [KEY=VALUE...]     reads the whole topic, over and over
     traffic.py share BOOTSTRAP TOPIC GROUP CONSUMERS RECORDS     accepts that many records as a share group
 
@@ -65,6 +66,25 @@ class Writer:
                 self.write(bytes(SIZE), partition=partition)
         if self.producer.flush(TIMEOUT_S) > 0:
             raise SystemExit(f"{self.topic}: records are not acknowledged after {TIMEOUT_S} s")
+
+
+def flood(bootstrap, topic, seconds):
+    """Prints a line when it is ready, and the number of records when all are acknowledged."""
+    errors, value, count = [], os.urandom(SIZE), 0
+    producer = Producer({"bootstrap.servers": bootstrap, "delivery.report.only.error": True,
+                         "on_delivery": lambda error, _: errors.append(error)})
+    partitions_of(producer, topic)
+    print("ready", flush=True)
+    until = time.monotonic() + seconds
+    while time.monotonic() < until:
+        try:
+            producer.produce(topic, value, b"%d" % count)
+            count += 1
+        except BufferError:
+            producer.poll(0.005)
+    if producer.flush(TIMEOUT_S) > 0 or errors:
+        raise SystemExit(f"{topic}: records are not acknowledged: {errors[:1]}")
+    print(count, flush=True)
 
 
 def consume(bootstrap, topic, settings):
@@ -135,6 +155,8 @@ def main(mode, bootstrap, *words):
         wait_for(f"{words[0]} brokers", lambda: len(client.list_topics(timeout=TIMEOUT_S).brokers) == int(words[0]))
     elif mode == "fill":
         Writer(bootstrap, words[0]).fill(int(words[1]))
+    elif mode == "flood":
+        flood(bootstrap, words[0], float(words[1]))
     elif mode == "consume":
         report_windows(consume(bootstrap, words[0], dict(word.split("=", 1) for word in words[3:])), words[1:3])
     elif mode == "share":
