@@ -19,6 +19,7 @@
 #define DISK_FULL_BYTES (1 << 20)
 /* As in the generated alert. */
 #define DISK_FREE_MIN 0.15
+#define DISK_SATURATED_PERCENT 70
 #define OPEN_FILES_MIN 16384
 #define CONNECTIONS_USED_MAX 0.8
 
@@ -184,6 +185,22 @@ static void judge_limits(struct findings *findings, const struct describe_cluste
     }
 }
 
+static void judge_disk_load(struct findings *findings, const struct describe_cluster_response_self_log_dirs *directory)
+{
+    const bool saturated = directory->saturation_percent >= DISK_SATURATED_PERCENT;
+    const double stored = (double)directory->stored_per_second;
+
+    if (stored > 0) {
+        findings_add(findings, saturated ? SEVERITY_WARNING : SEVERITY_OK, "disk_load",
+                     saturated ? "use a faster disk or more of them, or compress and enlarge the producers' batches"
+                               : NULL,
+                     "the disk of %.*s is %s: it stores %.1f MB/s and writes %.2f bytes for each; writes queue %d%% of "
+                     "the time",
+                     STRING_ARGS(directory->path), saturated ? "saturated" : "not saturated", stored / 1e6,
+                     (double)directory->written_per_second / stored, directory->saturation_percent);
+    }
+}
+
 void judge_self(struct findings *findings, const struct describe_cluster_response_self *self, int64_t sent_ms,
                 int64_t received_ms)
 {
@@ -206,6 +223,7 @@ void judge_self(struct findings *findings, const struct describe_cluster_respons
                      directory->write_ahead_log ? "uses the write-ahead log"
                                                 : "syncs each partition separately, without the write-ahead log",
                      STRING_ARGS(directory->reason));
+        judge_disk_load(findings, directory);
     }
 }
 

@@ -18,8 +18,6 @@
 #include "common/base/assert.h"
 #include "common/base/threshold.h"
 
-/* A log that gathers more than this for each sync hides the cost of its own, and is not worth being written twice. */
-#define WAL_BYTES_PER_SYNC_MAX THRESHOLD("wal.bytes_per_sync", 64U << 10, 100, 3000)
 /* A segment is due for writeback when it has this much dirty data. The write-ahead log spaces the writebacks out. */
 #define WRITEBACK_BYTES THRESHOLD("wal.writeback_bytes", 64U << 10, 1, 3000)
 
@@ -83,8 +81,7 @@ static void log_create_permit(struct partition_log *log)
 static bool log_may_share(struct partition_log *log, uint32_t size)
 {
     if (log->wal.shared == NULL || log->config.durability != DURABILITY_FSYNC ||
-        log->wal.bytes > WAL_BYTES_PER_SYNC_MAX || log->wal.bytes_before > WAL_BYTES_PER_SYNC_MAX ||
-        log->sync.settled_end < log_active(log)->base_offset ||
+        write_window_is_busy(&log->wal.window) || log->sync.settled_end < log_active(log)->base_offset ||
         !shared_wal_accepts(log->wal.shared, &log->wal.client, log_active(log)->pinned, size)) {
         return false;
     }
@@ -110,12 +107,17 @@ static void log_note_dirty(struct partition_log *log, const struct wal_entry *en
 void log_wal_note_write(struct partition_log *log, const struct bytes *parts, size_t count, int64_t end)
 {
     struct wal_entry entry = {.position = log_active(log)->size};
+    const bool idle = log->sync.durable_end >= log->written_end;
+    const uint64_t now_ns = log->env != NULL ? env_now_ns(log->env) : 0;
     const char *slash;
 
     for (size_t i = 0; i < count; i++) {
         entry.size += (uint32_t)parts[i].size;
     }
-    log->wal.bytes = entry.size < UINT32_MAX - log->wal.bytes ? log->wal.bytes + entry.size : UINT32_MAX;
+    write_window_note_write(&log->wal.window, entry.size, idle, now_ns);
+    if (log->offload.pace != NULL && log->env != NULL) {
+        disk_load_note_bytes(&log->offload.pace->load, (struct disk_bytes){entry.size, entry.size}, now_ns);
+    }
     if (!log_may_share(log, entry.size)) {
         log->wal.direct_end = end;
         log->wal.dirty_bytes = 0;
@@ -127,14 +129,21 @@ void log_wal_note_write(struct partition_log *log, const struct bytes *parts, si
     ASSERT(entry.permit.segment == log_active(log)->base_offset);
     shared_wal_add(log->wal.shared, &log->wal.client, log_active(log)->pinned, end, &entry, parts, count,
                    log_writes_aside(log));
+    if (idle) {
+        write_window_note_start(&log->wal.window, now_ns);
+    }
     log->wal.unsynced = true;
     log_note_dirty(log, &entry);
 }
 
 void log_wal_note_sync(struct partition_log *log)
 {
-    log->wal.bytes_before = log->wal.bytes;
-    log->wal.bytes = 0;
+    const uint64_t now_ns = env_now_ns(log->env);
+
+    write_window_note_durable(&log->wal.window, now_ns);
+    if (partition_log_is_logged(log)) {
+        write_window_note_start(&log->wal.window, now_ns);
+    }
 }
 
 enum status log_remove_permit(const struct log_files *files, struct wal_permit permit)

@@ -26,6 +26,7 @@
 #include "storage-node/log/log_config.h"
 #include "storage-node/log/producers/producer_view.h"
 #include "storage-node/log/segment/log_slice.h"
+#include "storage-node/log/wal/disk_load.h"
 
 struct batch_header;
 struct buffer;
@@ -128,6 +129,7 @@ struct disk_pace {
     uint64_t suspect_until_ns; /* a write was slow: until then it is looked whether the next one sleeps */
     uint64_t grown;            /* bytes by which files have become longer since ... */
     uint64_t growing_ns;       /* ... this moment */
+    struct disk_load load;
 };
 /* From now on partition_log_flush leaves a write to a worker while the disk is busy, and copies what is to be written.
  * Shares `pace` for the log's life. `written` is called with the context of partition_log_attach when written_end has

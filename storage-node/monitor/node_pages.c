@@ -1,6 +1,7 @@
 /* A node's /metrics page; see node_pages.h. */
 #include "storage-node/monitor/node_pages.h"
 
+#include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/http/stall_metrics.h"
 #include "storage-node/monitor/group_metrics.h"
@@ -100,6 +101,39 @@ static void write_connections(const struct node_view *view, const struct rpc_ser
     }
 }
 
+static void write_disk_load(const struct node_view *view, struct exposition *out)
+{
+    struct {
+        struct metric_label path;
+        struct disk_bytes bytes;
+        int64_t saturation_percent;
+    } rows[REPLICA_DIRECTORIES_MAX] = {0};
+
+    for (size_t i = 0; i < view->directory_count; i++) {
+        rows[i].path = (struct metric_label){"directory", string_of(view->directories[i].path)};
+        for (uint32_t j = 0; j < view->shard_count; j++) {
+            rows[i].bytes.stored += view->shards[j]->disk_bytes[i].stored;
+            rows[i].bytes.written += view->shards[j]->disk_bytes[i].written;
+            rows[i].saturation_percent = int64_max(rows[i].saturation_percent, view->shards[j]->saturation_percent[i]);
+        }
+    }
+    exposition_family(out, METRIC_COUNTER, "millrace_disk_stored_bytes_total",
+                      "Record bytes appended to the log directory's partitions.");
+    for (size_t i = 0; i < view->directory_count; i++) {
+        exposition_count(out, &rows[i].path, 1, rows[i].bytes.stored);
+    }
+    exposition_family(out, METRIC_COUNTER, "millrace_disk_written_bytes_total",
+                      "Bytes written to store them, with the write-ahead log and without the file system's journal.");
+    for (size_t i = 0; i < view->directory_count; i++) {
+        exposition_count(out, &rows[i].path, 1, rows[i].bytes.written);
+    }
+    exposition_family(out, METRIC_GAUGE, "millrace_disk_saturation_ratio",
+                      "Fraction of the last five seconds in which writes queued at the log directory's disk.");
+    for (size_t i = 0; i < view->directory_count; i++) {
+        exposition_number(out, &rows[i].path, 1, (double)rows[i].saturation_percent / 100);
+    }
+}
+
 static void write_directories(const struct node_view *view, struct exposition *out)
 {
     uint64_t failed = 0;
@@ -108,6 +142,7 @@ static void write_directories(const struct node_view *view, struct exposition *o
         failed += view->directories[i].failed ? 1 : 0;
     }
     disk_metrics_write(view->directories, view->directory_count, out);
+    write_disk_load(view, out);
     exposition_family(out, METRIC_UNTYPED, "kafka_log_logmanager_offlinelogdirectorycount",
                       "Log directories that are offline.");
     exposition_count(out, NULL, 0, failed);

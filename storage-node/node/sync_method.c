@@ -76,7 +76,11 @@ void sync_method_report(const struct node *node, struct rpc_request *request)
             continue;
         }
         const char *reason = obstacle(node, i);
+        struct disk_rates rates = {0};
 
+        for (uint32_t j = 0; j < node->service.shard_count; j++) {
+            disk_load_add_rates(&node->service.shards[j].replicas.paces[i].load, env_now_ns(node->env), &rates);
+        }
         if (reason == NULL && !upgraded) {
             reason = "the log needs metadata.version 33 (millrace upgrade)";
         }
@@ -84,6 +88,9 @@ void sync_method_report(const struct node *node, struct rpc_request *request)
             .path = string_of(directories_path(directories, i)),
             .file_system = string_of(node->file_systems[i].name),
             .write_ahead_log = reason == NULL,
+            .stored_per_second = (int64_t)rates.per_second.stored,
+            .written_per_second = (int64_t)rates.per_second.written,
+            .saturation_percent = (int8_t)rates.saturation_percent,
             .reason = string_of(reason != NULL ? reason : REASON_USED)};
     }
 }

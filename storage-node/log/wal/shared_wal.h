@@ -14,6 +14,7 @@
 #define LOG_SHARED_WAL_H
 
 #include "common/env/env.h"
+#include "storage-node/log/wal/disk_load.h"
 #include "storage-node/log/wal/wal_format.h"
 #include "storage-node/log/wal/wal_pins.h"
 
@@ -55,6 +56,7 @@ struct shared_wal_options {
     uint64_t file_bytes;   /* log.wal.file.bytes; a file may reach twice that while a checkpoint is slow */
     struct file_cache *files; /* borrowed; that of the loop, to which the pinned segments are charged */
     struct shared_wal_counts *counts; /* borrowed; the logs of a loop may add to the same */
+    struct disk_load *load;           /* borrowed; that of the loop and the directory, or NULL */
     /* A sync or a write has failed, so the directory must go offline. The files stay, for the next start to replay.
      * Only one of the loops is told, as of a foreign error. */
     void (*failed)(void *context, uint16_t drive, enum status status);

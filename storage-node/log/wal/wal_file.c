@@ -1,10 +1,21 @@
 /* See wal_file.h. */
 #include "storage-node/log/wal/wal_file.h"
 
-#define ZEROS_MAX (256U << 10)
+#include "common/base/threshold.h"
+
+/* A sync that extends a file also writes the file system's metadata, which takes three times as long. So a frame that
+ * extends the file is followed by zeros, which the next frames overwrite. Reserved blocks would not help: they are
+ * marked as written by each sync. Zeros double the bytes written, which costs large frames more than the metadata. */
+#define ZEROS_MEAN_FRAME_MAX THRESHOLD("wal.zeros_frame_bytes", (size_t)160 << 10, 100, 5000)
+/* The zeros last for about so many frames, but are one to four parts, and at most double the file. */
+#define ZEROS_FRAMES 32
+#define ZEROS_PART ((size_t)256 << 10)
+#define ZEROS_PARTS_MAX 4
+/* The file's length doubles, by at most this much, so that its witness is rarely renamed. */
+#define LENGTH_STEP_MAX (THRESHOLD("wal.length_step_blocks", UINT64_C(1024), 0, 4) * WAL_BLOCK)
 
 /* Not const, so that it takes no room in the program file. */
-static _Alignas(WAL_BLOCK) uint8_t zeros[ZEROS_MAX];
+static _Alignas(WAL_BLOCK) uint8_t zeros[ZEROS_PART];
 
 static enum status wal_path(const struct wal_file *file, char path[DISK_PATH_MAX])
 {
@@ -58,15 +69,26 @@ static enum status file_create(struct wal_file *file)
     return status == STATUS_OK ? file_write_header(file, file->salt) : status;
 }
 
-static enum status file_append(struct wal_file *file, struct bytes frame, bool zeros_ahead)
+static enum status file_append(struct wal_file *file, struct bytes frame, size_t mean_size)
 {
     const uint64_t start = file->end > 0 ? file->end : WAL_BLOCK;
     const uint64_t end = start + frame.size;
-    const size_t most = end < ZEROS_MAX ? (size_t)end : ZEROS_MAX;
-    const size_t ahead = end > file->size && zeros_ahead ? most : 0;
-    const struct bytes parts[] = {frame, {zeros, ahead}};
-    enum status status = file_write(file->file, start, parts, ARRAY_COUNT(parts));
+    struct bytes parts[1 + ZEROS_PARTS_MAX] = {frame};
+    size_t count = 1;
+    size_t ahead = 0;
 
+    while (end > file->size && mean_size <= ZEROS_MEAN_FRAME_MAX && count < ARRAY_COUNT(parts) && ahead < end &&
+           ahead <= mean_size * ZEROS_FRAMES) {
+        parts[count] = bytes_of(zeros, end - ahead < ZEROS_PART ? (size_t)(end - ahead) : ZEROS_PART);
+        ahead += parts[count++].size;
+    }
+    enum status status = file_write(file->file, start, parts, count);
+    uint64_t length = file->length;
+
+    if (status == STATUS_OK && end + ahead > length) {
+        length = end + ahead + (length < LENGTH_STEP_MAX ? length : LENGTH_STEP_MAX);
+        status = length > end + ahead ? file_truncate(file->file, length) : STATUS_OK;
+    }
     if (status == STATUS_OK && file_sync(file->file) != STATUS_OK) {
         status = STATUS_IO;
     }
@@ -75,17 +97,18 @@ static enum status file_append(struct wal_file *file, struct bytes frame, bool z
     }
     if (status == STATUS_OK) {
         file->end = end;
+        file->length = length;
         file->size = end + ahead > file->size ? end + ahead : file->size;
     }
     return status;
 }
 
-enum status wal_file_append(struct wal_file *file, struct bytes frame, bool zeros_ahead)
+enum status wal_file_append(struct wal_file *file, struct bytes frame, size_t mean_size)
 {
     enum status status = file->end == 0 ? file_create(file) : STATUS_OK;
 
     if (status == STATUS_OK) {
-        status = file_append(file, frame, zeros_ahead);
+        status = file_append(file, frame, mean_size);
     }
     if (file->end == 0) {
         wal_file_remove(file);
@@ -95,15 +118,12 @@ enum status wal_file_append(struct wal_file *file, struct bytes frame, bool zero
 
 bool wal_file_update_witness(struct wal_file *file)
 {
-    if (!file->witnessed || file->witness.size >= file->size) {
+    if (!file->witnessed || file->witness.size >= file->length) {
         return false;
     }
-    /* Without zeros ahead every frame extends the file, and the next one commits the file system's journal. */
-    const bool needs_sync = file->witness.size == 0 || file->end < file->size;
-
     wal_witness_update(file->disk, file->directory, &file->witness,
-                       (struct wal_witness){.id = file->id, .salt = file->salt, .size = file->size});
-    return needs_sync;
+                       (struct wal_witness){.id = file->id, .salt = file->salt, .size = file->length});
+    return true;
 }
 
 void wal_file_reuse(struct wal_file *file, uint64_t salt)

@@ -14,6 +14,7 @@ struct wal_file {
     uint64_t salt;
     uint64_t end;  /* of its frames; 0: the file and its name are not durable yet */
     uint64_t size; /* with zeros and outdated frames */
+    uint64_t length; /* with the hole after those */
     struct wal_witness witness;
     bool witnessed; /* it is to have a witness, and may have one */
 };
@@ -24,9 +25,9 @@ static inline bool wal_file_has_frames(const struct wal_file *file)
 }
 
 /* Writes a sealed frame after the last one, and makes it durable. If the file does not exist, it is created with the
- * `id` and `salt` that the caller has set. With `zeros_ahead`, zeros follow a frame that extends the file. The disk is
+ * `id` and `salt` that the caller has set. `mean_size` of recent frames decides how many zeros follow. The disk is
  * still usable after NO_SPACE and NO_DESCRIPTORS. */
-MUST_USE enum status wal_file_append(struct wal_file *file, struct bytes frame, bool zeros_ahead);
+MUST_USE enum status wal_file_append(struct wal_file *file, struct bytes frame, size_t mean_size);
 /* Call after an append. True: the witness has changed, and needs a sync of the directory. */
 bool wal_file_update_witness(struct wal_file *file);
 /* Both discard the frames, so a checkpoint must have covered them. A file that cannot be reused is removed. */

@@ -10,10 +10,6 @@
 
 #define BUFFER_CAPACITY_MIN ((size_t)4 * WAL_BLOCK)
 #define BUFFER_CAPACITY_MAX ((size_t)WAL_FRAME_HEADER_SIZE + WAL_FRAME_SIZE_MAX)
-/* A sync that extends a file also writes the file system's metadata, which takes twice as long. So a small frame that
- * extends the file is followed by zeros, which the next frames overwrite. Reserved blocks would not help: they are
- * marked as written by each sync. Zeros double the bytes written, which costs large frames more than the metadata. */
-#define ZEROS_MEAN_FRAME_MAX THRESHOLD("wal.zeros_frame_bytes", (size_t)16 << 10, 100, 5000)
 /* The mean size of a frame follows about this many of the latest. */
 #define MEAN_FRAMES 32
 /* The loop seals and submits a frame of up to this size itself. */
@@ -105,6 +101,10 @@ static void frame_end(struct wal_writer *writer, enum status status)
     if (status == STATUS_OK) {
         ASSERT(writer->file.end > start + writer->size);
         wal->options.counts->syncs++;
+        if (wal->options.load != NULL) {
+            disk_load_note_sync(wal->options.load, now_ns - writer->began_ns, now_ns);
+            disk_load_note_bytes(wal->options.load, (struct disk_bytes){.written = writer->file.end - start}, now_ns);
+        }
     } else if (status == STATUS_NO_SPACE || status == STATUS_NO_DESCRIPTORS) {
         atomic_store(&group->pause, status);
         atomic_store(&group->urgent, true); /* gives the file's space back */
@@ -162,7 +162,7 @@ static void append_work(struct env_job *job)
 {
     struct wal_writer *writer = CONTAINER_OF(job, struct wal_writer, job);
 
-    writer->status = wal_file_append(&writer->file, frame_seal(writer), writer->mean_size <= ZEROS_MEAN_FRAME_MAX);
+    writer->status = wal_file_append(&writer->file, frame_seal(writer), writer->mean_size);
     writer->witness_changed = wal_file_update_witness(&writer->file);
 }
 

@@ -30,6 +30,7 @@ void replica_set_add_wal(struct replica_set *set, uint16_t directory, const char
                                                                           .file_bytes = file_bytes,
                                                                           .files = set->files,
                                                                           .counts = &set->host.tally.wal,
+                                                                          .load = &set->paces[directory].load,
                                                                           .failed = wal_failed,
                                                                           .foreign_error = wal_saw_foreign_error,
                                                                           .context = set});

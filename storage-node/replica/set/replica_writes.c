@@ -16,8 +16,8 @@
 
 #include "common/base/threshold.h"
 
-/* Logs of such requests that are being synced: about what the workers do at a time, and as many that wait for them. */
-#define BULK_SYNCS_MAX THRESHOLD("replica.bulk_syncs", 4, 1, 2)
+/* Logs of such requests that are being synced, which leaves workers for others, and logs that wait for that. */
+#define BULK_SYNCS_MAX THRESHOLD("replica.bulk_syncs", 16, 1, 2)
 #define BULK_UNSYNCED_MAX THRESHOLD("replica.bulk_unsynced", 256, 1, 3)
 
 void replica_set_forget_sync(struct replica_set *set, struct partition *partition)

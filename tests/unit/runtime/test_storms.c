@@ -181,7 +181,7 @@ static void streams_that_send_much_take_turns(void **state)
 
 static void worker_pools_grow_with_the_processors(void **state)
 {
-    static const enum env_lane growing[] = {ENV_LANE_SYNC,     ENV_LANE_READ,      ENV_LANE_WRITE,     ENV_LANE_COMPUTE,
+    static const enum env_lane growing[] = {ENV_LANE_READ,     ENV_LANE_WRITE,     ENV_LANE_COMPUTE,
                                             ENV_LANE_REQUESTS, ENV_LANE_HANDSHAKE, ENV_LANE_COMPACTION};
     unsigned small[ENV_LANE_COUNT];
     unsigned large[ENV_LANE_COUNT];
@@ -192,6 +192,7 @@ static void worker_pools_grow_with_the_processors(void **state)
     for (size_t i = 0; i < ARRAY_COUNT(growing); i++) {
         assert_true(small[growing[i]] > 0 && large[growing[i]] >= 8 * small[growing[i]]);
     }
+    assert_int_equal(small[ENV_LANE_SYNC], 64);
     assert_true(small[ENV_LANE_REQUESTS] > 1 && large[ENV_LANE_REQUESTS] > 64);
     workers_default_threads(1024, large);
     runtime_workers_destroy(runtime_workers_create(large)); /* aborts if a lane cannot have that many */

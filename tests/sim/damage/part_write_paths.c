@@ -1,0 +1,108 @@
+/* Part `write_paths`: cuts a node's power while one of its partitions is on either path to the disk, the write-ahead
+ * log or a sync of its own segment, or changes between them. The ledger's promises hold. */
+#include "storage-node/log/log_state.h"
+#include "storage-node/node/node_private.h"
+#include "tests/sim/scene.h"
+#include "tests/sim/situations.h"
+
+#define CUT_GAP_MOST_NS (6 * NS_PER_SECOND)
+#define LOOK_NS NS_PER_MS
+/* After so many looks in vain, another node and state are drawn. */
+#define LOOKS_MAX 500
+
+#define PATH_SITUATIONS                                                                                                \
+    "power cut in the write-ahead log", "power cut on leaving the write-ahead log", "power cut while a sync gathers",  \
+        "power cut in a busy partition's sync", "power cut on entering the write-ahead log"
+
+SITUATIONS(PATH_SITUATIONS);
+
+enum path { PATH_LOGGED, PATH_LEAVING, PATH_GATHERING, PATH_DIRECT, PATH_ENTERING, PATH_NONE };
+
+struct write_paths {
+    struct scene *scene;
+    bool resting;
+    unsigned looks;
+    unsigned node;
+    enum path wanted;
+};
+
+static enum path path_of(const struct partition_log *log)
+{
+    const bool busy = write_window_is_busy(&log->wal.window);
+
+    if (!wal_client_waits(&log->wal.client)) {
+        return env_timer_active(&log->sync.gather) ? PATH_GATHERING
+               : busy && log->sync.job != NULL     ? PATH_DIRECT
+                                                   : PATH_NONE;
+    }
+    if (log->wal.direct_end <= log->sync.durable_end) {
+        return PATH_LOGGED;
+    }
+    return log->wal.direct_end < log->written_end ? PATH_ENTERING : busy ? PATH_LEAVING : PATH_NONE;
+}
+
+static bool node_is_on(const struct node *node, enum path wanted)
+{
+    for (uint32_t i = 0; i < node->service.shard_count; i++) {
+        LIST_EACH(link, &node->service.shards[i].replicas.all) {
+            const struct partition *partition = LIST_ENTRY(link, struct partition, set_link);
+
+            if (partition->state == PARTITION_ONLINE && !partition->set->stopping &&
+                path_of(partition->log) == wanted) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static void write_paths_look(void *context)
+{
+    static const char *const NAMES[PATH_NONE] = {PATH_SITUATIONS};
+    struct write_paths *part = context;
+    const struct scene *scene = part->scene;
+    struct prng *prng = sim_prng(scene->world);
+
+    if (part->resting) {
+        return;
+    }
+    if (part->looks++ % LOOKS_MAX == 0) {
+        part->node = (unsigned)prng_below(prng, scene->shape.nodes);
+        part->wanted = (enum path)prng_below(prng, PATH_NONE);
+    }
+    const struct node *node = cluster_node_running(scene->cluster, part->node);
+    const bool found = node != NULL && node_is_on(node, part->wanted);
+
+    if (found) {
+        sim_reached(scene->world, NAMES[part->wanted]);
+        sim_process_crash(cluster_node(scene->cluster, part->node), SIM_POWER_CUT); /* the nemesis starts it again */
+        part->looks = 0;
+    }
+    sim_at(scene->world, found ? prng_below(prng, CUT_GAP_MOST_NS) : LOOK_NS, write_paths_look, part);
+}
+
+static void write_paths_storm(struct scene *scene, void *state, struct nemesis_options *faults)
+{
+    struct write_paths *part = state;
+
+    (void)faults;
+    part->scene = scene;
+    /* Under the weaker classes only one node at a time may lose its page cache. */
+    if (!scene->ledger.cached) {
+        write_paths_look(part);
+    }
+}
+
+static void write_paths_rest(struct scene *scene, void *state)
+{
+    struct write_paths *part = state;
+
+    (void)scene;
+    part->resting = true;
+}
+
+const struct scene_part part_write_paths = {.name = "write_paths",
+                                            .percent = 25,
+                                            .size = sizeof(struct write_paths),
+                                            .storm = write_paths_storm,
+                                            .rest = write_paths_rest};
