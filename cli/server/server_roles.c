@@ -234,9 +234,9 @@ static void complete_standalone(struct division *division, struct config_address
     size_t count;
     const struct config_listener *advertised = listeners_of(division, "advertised.listeners", &count);
     const size_t end = division->roles->runs[SERVER_NODE] ? ARRAY_COUNT(hosts) + count : loopbacks;
+    const size_t first = server_address_has_loopback(own) ? 0 : loopbacks;
 
-    for (size_t i = server_address_has_loopback(own) ? 0 : loopbacks;
-         i < end && servers.item_count == 1 && !is_given(division, VOTERS); i++) {
+    for (size_t i = first; i < end && servers.item_count == 1 && !is_given(division, VOTERS); i++) {
         const struct config_address address = {
             i < ARRAY_COUNT(hosts) ? hosts[i] : advertised[i - ARRAY_COUNT(hosts)].address.host, own.port};
 

@@ -132,7 +132,7 @@ while [ "$left" -gt 0 ]; do
     kafka-topics:--if-not-exists) set -- "$@" "$option" ;;
     kafka-topics:--partitions | kafka-topics:--config) set -- "$@" "$option=$value" ;;
     kafka-topics:--replication-factor) set -- "$@" "--replicas=$value" ;;
-    *:-b | *:--bootstrap-server) bootstrap=$(printf '%s' "$value" | sed -E 's,[A-Za-z0-9_-]+://,,g; s/^:/localhost:/') ;;
+    *:-b | *:--bootstrap-server) bootstrap=$(printf '%s' "$value" | sed -E 's|[^,]+://||g; s/^:/localhost:/') ;;
     *:-c | *:--config | *:--command-config) properties=$value ;;
     *:*[!0-9]* | *: | kafka-*) refuse "does not support $option here" ;;
     *) if [ -z "$brokers" ]; then brokers=$option; else seconds=$option; fi ;;

@@ -8,6 +8,7 @@ import topics
 import wire
 from cluster import wait_until
 from full_disk import STORAGE_ERROR, Writer, both_sides, by_itself, places
+from in_kafkas_place import Watched
 from processes import Cluster
 from shim import SYNC, WRITE, Shim
 from suite import HANG_SECONDS, Failure, expect
@@ -134,7 +135,28 @@ def a_controller_whose_disk_dies_ends_and_the_others_go_on(suite, kinds):
         cluster.stop()
 
 
+def saturation_is_reported(suite):
+    def write():
+        cluster.run('produce', 'large', input=('x' * 500_000 + '\n') * 20)
+
+    def reported():
+        write()
+        return 'is saturated' in cluster.run('doctor') and max(cluster.values('millrace_disk_saturation_ratio')) > 0.5
+
+    cluster = Watched(suite, 'saturated', 1)
+    shim = Shim(cluster.nodes[0])
+    with cluster:
+        topics.create(cluster, 'large')
+        write()
+        for name in 'stored', 'written':
+            expect(f'MB {name}', 10, sum(cluster.values(f'millrace_disk_{name}_bytes_total')) // 1e6)
+        shim.fail(cluster.nodes[0].directory, SYNC, delay_ms=1500)
+        wait_until('a saturated disk', HANG_SECONDS, reported)
+        shim.heal()
+
+
 def run(suite):
+    suite.test('a log directory whose syncs queue is reported', saturation_is_reported, suite)
     suite.test('a log directory whose writes fail goes offline, alone', dies_alone, suite, WRITE)
     suite.test('a log directory whose syncs fail goes offline, alone', dies_alone, suite, SYNC)
     suite.test('a log directory whose syncs hang holds up no other', hangs_alone, suite)

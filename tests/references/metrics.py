@@ -122,9 +122,10 @@ class Cluster:
         self.run('produce', 'orders', text='one\n')
         self.run('consume', 'orders', '--group', 'billing', '--from', 'beginning', '--exit')
         self.run('produce', 'orders', text='x' * 1000 + '\n', check=False)  # MESSAGE_TOO_LARGE
-        self.run('queue', 'create', 'jobs', '--partitions', '1')
-        self.run('produce', 'jobs', '-J', text=json.dumps({'value': '', 'timestamp': int(time.time() - 2e5) * 1000}))
-        self.run('produce', 'jobs', '--delay', '1d', text='later\n')
+        self.run('queue', 'create', 'jobs', '--partitions', '2')
+        old_job = json.dumps({'value': '', 'timestamp': int(time.time() - 2e5) * 1000})
+        self.run('produce', 'jobs', '-J', '-p', '0', text=old_job)
+        self.run('produce', 'jobs', '-J', '--delay', '5d', '-p', '1', text=old_job)
         source = json.loads(self.run('dev', 'up', '--dir', 'source', '--controllers', '1', '--nodes', '1', '--port',
                                      str(cluster_port()), '-o', 'json'))['bootstrap']
         self.run('topic', 'create', 'payments', '--bootstrap', source, '-X', 'security.protocol=PLAINTEXT')

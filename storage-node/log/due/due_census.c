@@ -4,6 +4,8 @@
 #include "common/base/integers.h"
 #include "common/base/memory.h"
 
+#include <string.h>
+
 /* The keys that one census reads one by one: 16 MB. */
 #define CENSUS_KEYS_MAX (1 << 20)
 
