@@ -9,6 +9,7 @@ from suite import HANG_SECONDS, Failure, expect
 from trap_support import (INVALID_CONFIG, INVALID_PARTITIONS, INVALID_REPLICATION_FACTOR, INVALID_TOPIC, NONE,
                           OFFSET_OUT_OF_RANGE, TOPIC_ALREADY_EXISTS, UNKNOWN_TOPIC_OR_PARTITION, Topic)
 
+LEADER_NOT_AVAILABLE = 5
 RETENTION_SECONDS = 60
 TOPIC_RESOURCE = 2
 SET, DELETE = 0, 1
@@ -127,8 +128,9 @@ def metadata_creates_topics_as_by_default(suite):
     with connect(suite) as connection:
         name = f'auto-{suite.tag}'
         answer = connection.ask('Metadata', topics=[{'name': name}], allow_auto_topic_creation=True)
-        # With another code Java's partitionsFor takes it for a topic that is there.
-        expect('a topic in the making', UNKNOWN_TOPIC_OR_PARTITION, answer['topics'][0]['error_code'])
+        # Kafka says that it is unknown, at which KafkaJS gives up.
+        allowed = {NONE, LEADER_NOT_AVAILABLE} | ({UNKNOWN_TOPIC_OR_PARTITION} if suite.cluster.given else set())
+        expect('errors for a new topic', set(), {answer['topics'][0]['error_code']} - allowed)
         wait_until('the topic', HANG_SECONDS, lambda: topics.ready(topics.first(suite.cluster.bootstrap), name, 1))
 
 

@@ -167,7 +167,7 @@ async function resetAndDelete(tab, cluster) {
     );
 
     tab.expected = /status of 404/;
-    await tab.page.locator("button:not([aria-disabled])", { hasText: "Delete" }).click();
+    await tab.page.locator("button:not([aria-disabled])", { hasText: /^Delete$/ }).click();
     await tab.see("Delete group replayer?");
     await tab.submit("Delete group");
     await omits(cluster, "group ls", /replayer/);

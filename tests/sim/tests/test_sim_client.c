@@ -192,7 +192,8 @@ static void subscribed_partitions_without_a_commit_count_in_the_metrics(void **s
     produce(rig, 1, 50, 0);
     commit(rig, 0, 4);
     ask(rig, to_group(), API_JOIN_GROUP, 3, &join, join_group_error);
-    expect_metrics(rig, (const char *const[]){"group_sum_lag{group=\"billing\"} 51\n", NULL});
+    expect_metrics(rig, (const char *const[]){"millrace_group_lag{group=\"billing\"} 51\n",
+                                              "group_sum_lag{group=\"billing\"} 1\n", NULL});
 }
 
 static void drop_stalled_and_call(struct rig *rig)

@@ -213,12 +213,12 @@ static void variables_become_keys(void **state)
                        "CLUSTER_ID=MkU3OEVBNTcwNTJENDM2Qk==", "KAFKA_LISTENER_NAME_IN_A___1_SSL_CLIENT_AUTH=required",
                        "KAFKA_PORT=tcp://10.0.0.1:9092", "KAFKA_ZOOKEEPER_PORT_2181_TCP_PROTO=tcp",
                        "KAFKA_ZOOKEEPER_SERVICE_HOST=10.0.0.2", "MILLRACE_HTTP_PORT=tcp://10.0.0.3:80",
-                       "KAFKA_HEAP_OPTS=-Xmx1g", "KAFKA_CREATE_TOPICS=a", "KAFKA_=", "KAFKA_NO_VALUE"));
+                       "KAFKA_HEAP_OPTS=-Xmx1g", "KAFKA_CREATE_TOPICS=a", "KAFKA_X=a", "KAFKA_=", "KAFKA_NO_VALUE"));
     assert_setting(state, SERVER_NODE, "num.partitions", "3");
     assert_setting(state, SERVER_NODE, "broker.rack", "r");
     assert_setting(state, SERVER_NODE, "cluster.id", "MkU3OEVBNTcwNTJENDM2Qg");
     assert_setting(state, SERVER_NODE, "listener.name.in_a-1.ssl.client.auth", "required");
-    assert_true(bytes_equal(buffer_bytes(&fixture->unknown), bytes_of_string(STRING("KAFKA_CREATE_TOPICS, KAFKA_"))));
+    assert_true(bytes_equal(buffer_bytes(&fixture->unknown), bytes_of_string(STRING("KAFKA_X, KAFKA_"))));
 }
 
 static void a_password_reaches_the_program_unchanged(void **state)

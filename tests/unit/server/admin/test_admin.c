@@ -313,7 +313,10 @@ static void topics_asked_for_may_come_into_being(void **state)
     topic.name = STRING("wished-for");
     request.topics = &topic;
     request.topics_count = 1;
-    ask(fixture, API_METADATA, 9, &request, &response);
+    box_send(&fixture->box, fixture->stream, API_METADATA, 9, &request);
+    world_run(&fixture->box.world);
+    world_sleep(&fixture->box.world, 300 * NS_PER_MS);
+    assert_true(box_take(fixture->stream, API_METADATA, 9, &fixture->arena, &response));
     assert_int_equal(response.topics[0].error_code, ERROR_UNKNOWN_TOPIC_OR_PARTITION);
     request.allow_auto_topic_creation = false;
     ask(fixture, API_METADATA, 9, &request, &response);

@@ -390,6 +390,7 @@ static void a_topic_that_comes_into_being_has_as_many_partitions_as_the_node_say
         assert_int_equal(wish->topics[0].replication_factor, -1);
         rpc_request_complete(fixture->held[i]);
         world_run(&fixture->box.world);
+        world_sleep(&fixture->box.world, 300 * NS_PER_MS);
         fixture->box.service.config = config;
     }
     fixture->box.service.config = fixture->box.config;
@@ -446,7 +447,7 @@ static void a_response_that_has_waited_in_vain_is_up_to_date(void **state)
     assert_true(box_take(stream, API_METADATA, 9, &arena, &response));
     assert_int_equal(fixture->held_count, 2);
     assert_int_equal(response.topics[0].error_code, ERROR_NONE);
-    assert_int_equal(response.topics[1].error_code, ERROR_UNKNOWN_TOPIC_OR_PARTITION);
+    assert_int_equal(response.topics[1].error_code, ERROR_LEADER_NOT_AVAILABLE);
     arena_deinit(&arena);
 }
 

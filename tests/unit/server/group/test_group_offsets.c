@@ -641,9 +641,9 @@ static void add_offset(void *context, struct string group, const struct committe
 static int64_t finish_scan(struct fixture *fixture)
 {
     int64_t sum = 0;
+    const struct offset_scan scan = {.offset = add_offset, .context = &sum};
 
-    assert_false(
-        group_service_scan_offsets(service(fixture), &(struct offset_scan){add_offset, NULL, &sum}, SIZE_MAX));
+    assert_false(group_service_scan_offsets(service(fixture), &scan, SIZE_MAX));
     return sum;
 }
 
