@@ -116,6 +116,9 @@ void log_wal_note_write(struct partition_log *log, const struct bytes *parts, si
     }
     write_window_note_write(&log->wal.window, entry.size, idle, now_ns);
     if (log->offload.pace != NULL && log->env != NULL) {
+        /* Writers that do not wait for a sync can make it last for minutes. */
+        disk_load_note_wait(&log->offload.pace->load, log->sync.job != NULL ? now_ns - log->wal.window.since_ns : 0,
+                            now_ns);
         disk_load_note_bytes(&log->offload.pace->load, (struct disk_bytes){entry.size, entry.size}, now_ns);
     }
     if (!log_may_share(log, entry.size)) {

@@ -101,7 +101,7 @@ void partition_log_detach(struct partition_log *log);
 void partition_log_close(struct partition_log *log);
 /* Nothing queued, no partition_log_sync unanswered, a failure told. */
 bool partition_log_idle(const struct partition_log *log);
-bool partition_log_syncing(const struct partition_log *log); /* a job is under way for it */
+bool partition_log_syncing(const struct partition_log *log); /* a job is under way for it, or about to start */
 bool partition_log_made(const struct partition_log *log);    /* false: never written to, it has no directory */
 
 struct append_result {

@@ -8,6 +8,8 @@
 #define LOAD_QUEUED_FACTOR 5
 /* ... and from this time on, because a busy processor causes shorter ones. */
 #define LOAD_QUEUED_MIN_NS (8 * NS_PER_MS)
+/* No free device needs longer for a sync. */
+#define LOAD_SHORTEST_MAX_NS (20 * NS_PER_MS)
 /* One wait counts for at most this long, so that a paused machine does not look saturated. */
 #define LOAD_QUEUED_MAX_NS (2 * NS_PER_SECOND)
 
@@ -26,7 +28,8 @@ void disk_load_note_bytes(struct disk_load *load, struct disk_bytes bytes, uint6
         load->stored_per_second = (load->total.stored - load->before.stored) * 1000 / elapsed_ms;
         load->written_per_second = (load->total.written - load->before.written) * 1000 / elapsed_ms;
         load->saturation_percent = (uint32_t)load_at_most(load->queued_ns * 100 / elapsed_ns, 100);
-        load->ended_ns = now_ns;
+        /* A period that ends with a pause does not describe the present. */
+        load->ended_ns = elapsed_ns < LOAD_PERIOD_NS + LOAD_QUEUED_MAX_NS ? now_ns : load->queued_until_ns;
         load->began_ns = now_ns;
         load->before = load->total;
         load->queued_ns = 0;
@@ -46,7 +49,7 @@ void disk_load_note_wait(struct disk_load *load, uint64_t took_ns, uint64_t now_
 void disk_load_note_sync(struct disk_load *load, uint64_t took_ns, uint64_t now_ns)
 {
     if (took_ns > 0 && (load->shortest_ns == 0 || took_ns < load->shortest_ns)) {
-        load->shortest_ns = took_ns;
+        load->shortest_ns = load_at_most(took_ns, LOAD_SHORTEST_MAX_NS);
     }
     disk_load_note_wait(load, took_ns, now_ns);
 }

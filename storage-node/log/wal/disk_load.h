@@ -6,7 +6,7 @@
 
 struct disk_bytes {
     uint64_t stored;  /* appended to segments */
-    uint64_t written; /* those, the write-ahead log's frames, and the blocks that syncs write again */
+    uint64_t written; /* those, the write-ahead log's frames and zeros, and the blocks that syncs write again */
 };
 
 /* Starts zeroed. Times are monotonic. */
@@ -34,7 +34,7 @@ struct disk_rates {
 void disk_load_note_bytes(struct disk_load *load, struct disk_bytes bytes, uint64_t now_ns);
 /* A sync has ended. */
 void disk_load_note_sync(struct disk_load *load, uint64_t took_ns, uint64_t now_ns);
-/* A write to the page cache has ended, which the kernel may have held back. */
+/* A write to the page cache has taken so long, or a sync has so far. */
 void disk_load_note_wait(struct disk_load *load, uint64_t took_ns, uint64_t now_ns);
 /* Adds this loop's part to the directory's rates. Any thread may call it. */
 void disk_load_add_rates(const struct disk_load *load, uint64_t now_ns, struct disk_rates *rates);

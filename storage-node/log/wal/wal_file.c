@@ -11,7 +11,7 @@
 #define ZEROS_FRAMES 32
 #define ZEROS_PART ((size_t)256 << 10)
 #define ZEROS_PARTS_MAX 4
-/* The file's length doubles, by at most this much, so that its witness is rarely renamed. */
+/* Without zeros the file's length doubles, by at most this much, so that not every frame renames its witness. */
 #define LENGTH_STEP_MAX (THRESHOLD("wal.length_step_blocks", UINT64_C(1024), 0, 4) * WAL_BLOCK)
 
 /* Not const, so that it takes no room in the program file. */
@@ -86,7 +86,7 @@ static enum status file_append(struct wal_file *file, struct bytes frame, size_t
     uint64_t length = file->length;
 
     if (status == STATUS_OK && end + ahead > length) {
-        length = end + ahead + (length < LENGTH_STEP_MAX ? length : LENGTH_STEP_MAX);
+        length = end + (ahead > 0 ? ahead : length < LENGTH_STEP_MAX ? length : LENGTH_STEP_MAX);
         status = length > end + ahead ? file_truncate(file->file, length) : STATUS_OK;
     }
     if (status == STATUS_OK && file_sync(file->file) != STATUS_OK) {
@@ -98,6 +98,7 @@ static enum status file_append(struct wal_file *file, struct bytes frame, size_t
     if (status == STATUS_OK) {
         file->end = end;
         file->length = length;
+        file->zeros = ahead;
         file->size = end + ahead > file->size ? end + ahead : file->size;
     }
     return status;

@@ -15,6 +15,7 @@ struct wal_file {
     uint64_t end;  /* of its frames; 0: the file and its name are not durable yet */
     uint64_t size; /* with zeros and outdated frames */
     uint64_t length; /* with the hole after those */
+    size_t zeros;    /* written by the last wal_file_append */
     struct wal_witness witness;
     bool witnessed; /* it is to have a witness, and may have one */
 };

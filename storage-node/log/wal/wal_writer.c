@@ -121,6 +121,9 @@ static void append_done(struct env_job *job)
 {
     struct wal_writer *writer = CONTAINER_OF(job, struct wal_writer, job);
 
+    if (writer->status == STATUS_OK && writer->wal->options.load != NULL) {
+        writer->wal->options.load->total.written += writer->file.zeros;
+    }
     if (writer->witness_changed) {
         atomic_store(&writer->wal->group->witness_sync_due, true);
         wal_wake_checkpointer(writer->wal);

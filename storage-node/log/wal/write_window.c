@@ -4,10 +4,13 @@
 #include "common/base/threshold.h"
 #include "common/env/env.h"
 
-/* A partition is busy from this mean on: what a cloud disk transfers in the time of one operation. */
+/* A partition is busy from this mean on: its syncs then cost a cloud disk less than a second copy. */
 #define WINDOW_BUSY_BYTES THRESHOLD("wal.busy_bytes", 40000U, 50, 1000)
-/* From this mean duration on, the device is short of bandwidth, and three fifths of that suffice. */
+/* A writer that waits for each write gains more from the log's latency, unless the mean duration shows a queue. */
+#define WINDOW_LONE_BUSY_BYTES (WINDOW_BUSY_BYTES * 5 / 3)
 #define WINDOW_QUEUED_US 12000
+/* A lone write of up to this size, such as a transaction's marker, goes to the log whatever the mean is. */
+#define WINDOW_SMALL_BYTES (WINDOW_BUSY_BYTES / 32)
 /* So many waiting bytes get their own sync, whatever the mean is. The Java producer's five batches stay below. */
 #define WINDOW_LARGE_BYTES THRESHOLD("wal.large_bytes", 96U << 10, 100, 3000)
 /* A sync of so many bytes waits for no more. */
@@ -32,7 +35,11 @@ static uint32_t window_mean_with(uint32_t mean, uint32_t value)
 
 static bool window_mean_is_busy(const struct write_window *window)
 {
-    return window->mean >= (window->mean_us >= WINDOW_QUEUED_US ? WINDOW_BUSY_BYTES * 3 / 5 : WINDOW_BUSY_BYTES);
+    /* A queue splits what the producers have in flight, and gathering would join it again. */
+    if (window->mean_us >= WINDOW_QUEUED_US) {
+        return window->mean >= WINDOW_BUSY_BYTES || (window->mean + window->peak) / 2 >= WINDOW_BUSY_BYTES;
+    }
+    return window->mean >= (window->peak < WINDOW_BUSY_BYTES ? WINDOW_LONE_BUSY_BYTES : WINDOW_BUSY_BYTES);
 }
 
 void write_window_note_write(struct write_window *window, uint32_t size, bool idle, uint64_t now_ns)
@@ -50,6 +57,10 @@ void write_window_note_write(struct write_window *window, uint32_t size, bool id
 
 void write_window_note_start(struct write_window *window, uint64_t now_ns)
 {
+    /* This sync has waited for more writes in vain. */
+    if (!window->overlapped && now_ns > window->since_ns) {
+        window->peak = window_at_most(window->peak, window->behind);
+    }
     window->covered = window_at_most(window->covered + window->behind, WINDOW_FULL_BYTES);
     window->behind = 0;
     window->since_ns = now_ns;
@@ -63,10 +74,10 @@ void write_window_note_durable(struct write_window *window, uint64_t now_ns)
     /* Gathering enlarges the syncs of a steady stream by what arrives during one. That must not keep it busy. */
     const uint32_t ungathered =
         window->covered > 2 * window->behind ? window->covered - window->behind : window->behind;
+    const bool optional = window_mean_is_busy(window) && window->mean_us < WINDOW_QUEUED_US;
 
-    window->mean = window_mean_with(window->mean, window_mean_is_busy(window) ? ungathered : waiting);
+    window->mean = window_mean_with(window->mean, optional ? ungathered : waiting);
     window->mean_us = window_mean_with(window->mean_us, took_us);
-    /* A writer that waits for each write would be waited for in vain. */
     window->peak = window->overlapped && waiting > decayed ? waiting : decayed;
     window->covered = 0;
     window->since_ns = now_ns;
@@ -74,7 +85,14 @@ void write_window_note_durable(struct write_window *window, uint64_t now_ns)
 
 bool write_window_is_busy(const struct write_window *window)
 {
-    return window_mean_is_busy(window) || window->behind > WINDOW_LARGE_BYTES;
+    const bool small = !window->overlapped && window->covered + window->behind <= WINDOW_SMALL_BYTES;
+
+    return (window_mean_is_busy(window) && !small) || window->behind > WINDOW_LARGE_BYTES;
+}
+
+bool write_window_is_full(const struct write_window *window)
+{
+    return window->behind >= WINDOW_FULL_BYTES;
 }
 
 uint64_t write_window_patience_ns(const struct write_window *window, uint64_t now_ns)

@@ -26,6 +26,8 @@ void write_window_note_start(struct write_window *window, uint64_t now_ns);
 void write_window_note_durable(struct write_window *window, uint64_t now_ns);
 /* Whether a sync of the partition's own segment costs the device less than a second copy of its bytes. */
 bool write_window_is_busy(const struct write_window *window);
+/* More bytes wait for the next sync than are counted. */
+bool write_window_is_full(const struct write_window *window);
 /* For how long the next sync should wait for more writes; 0: it starts now. */
 uint64_t write_window_patience_ns(const struct write_window *window, uint64_t now_ns);
 

@@ -3,6 +3,7 @@
 #include "tests/unit/log/wal_world.h"
 
 #include "common/env/durable_write.h"
+#include "storage-node/log/wal/wal_state.h"
 
 #define DATA "/data"
 #define PARTITION DATA "/events-0"
@@ -337,19 +338,25 @@ static void writebacks_are_spaced_by_the_bytes_logged(void **state)
 
 /* --- zeros --- */
 
+/* Each new length of the file renames its witness. */
 static void only_small_frames_are_followed_by_zeros(void **state)
 {
-    for (size_t value_size = SMALL; value_size <= 30000; value_size *= 300) {
-        struct wal_world *node = start(4, 1 << 24, 1 << 24);
-        size_t growths = 0;
+    for (size_t value_size = SMALL; value_size <= 10000; value_size *= 10) {
+        struct wal_world *node = start(24, 1 << 26, 1 << 26);
+        const struct wal_file *file = &node->wals[0]->group->writer.file;
+        size_t extensions = 0;
+        size_t lengths = 0;
 
-        for (int i = 0; i < 40; i++) {
-            const size_t before = i > 0 ? only_wal_file(node)->size : 0;
+        for (int i = 0; i < 80; i++) {
+            const struct wal_file before = *file;
 
             append_to_all(node, value_size);
-            growths += only_wal_file(node)->size > before ? 1 : 0;
+            extensions += i >= 40 && file->size > before.size ? 1 : 0;
+            lengths += file->length > before.length ? 1 : 0;
+            assert_int_equal(only_wal_file(node)->size, file->length);
         }
-        assert_in_range(growths, value_size == SMALL ? 1 : 30, value_size == SMALL ? 6 : 40);
+        assert_in_range(extensions, value_size < 10000 ? 0 : 30, value_size < 10000 ? 3 : 40);
+        assert_in_range(lengths, 1, 16);
         finish(node);
     }
     (void)state;

@@ -58,30 +58,41 @@ static void a_lighter_load_or_a_pause_returns_to_the_log(void **state)
     assert_int_equal(write_window_patience_ns(&window, now_ns), 0);
 }
 
-static void a_device_that_queues_gets_fewer_copies(void **state)
+/* Returns whether its sync would wait for more. */
+static bool write_alone(struct write_window *window, uint32_t size, uint64_t sync_ms, bool expect_busy)
 {
-    struct write_window window = {0};
+    write_window_note_write(window, size, true, now_ns);
+    const bool waits = write_window_patience_ns(window, now_ns) > 0;
 
-    (void)state;
-    run_syncs(&window, 2, 0, 4);
-    assert_false(write_window_is_busy(&window));
-    run_syncs(&window, 2, 0, 40);
-    assert_true(write_window_is_busy(&window));
+    assert_int_equal(write_window_is_busy(window), expect_busy);
+    now_ns += write_window_patience_ns(window, now_ns);
+    write_window_note_start(window, now_ns);
+    now_ns += sync_ms * NS_PER_MS;
+    write_window_note_durable(window, now_ns);
+    return waits;
 }
 
-static void lone_large_writes_are_not_held_back(void **state)
+static void small_and_lone_writes_stay_in_the_log(void **state)
 {
     struct write_window window = {0};
 
     (void)state;
-    for (uint32_t i = 0; i < 40; i++) {
-        write_window_note_write(&window, (1 + i % 3) * 4 * BATCH, true, now_ns);
-        assert_int_equal(write_window_patience_ns(&window, now_ns), 0);
-        write_window_note_start(&window, now_ns);
-        now_ns += 4 * NS_PER_MS;
-        write_window_note_durable(&window, now_ns);
+    for (int i = 0; i < 80; i++) {
+        write_alone(&window, i < 40 ? 60000 : 28000, i < 60 ? 2 : 100, false);
     }
-    assert_true(write_window_is_busy(&window));
+    run_syncs(&window, 5, 0, 4);
+    write_alone(&window, 100, 1, false);
+}
+
+static void a_sync_waits_in_vain_only_once(void **state)
+{
+    struct write_window window = {0};
+
+    (void)state;
+    run_syncs(&window, 15, 0, 4);
+    for (int i = 0; i < 20; i++) {
+        assert_int_equal(write_alone(&window, 100000, 4, true), i == 0);
+    }
 }
 
 /* Ten seconds of syncs without a pause, two at a time, at 1 MB/s. */
@@ -111,8 +122,11 @@ static void only_queueing_is_saturation(void **state)
     assert_in_range(run_load(&load, 10000).saturation_percent, 0, 20);
     assert_int_equal(run_load(&load, 50).saturation_percent, 100);
     rates = (struct disk_rates){0};
-    disk_load_add_rates(&load, now_ns + 10 * NS_PER_SECOND, &rates);
-    assert_int_equal(rates.saturation_percent, 0);
+    now_ns += 10 * NS_PER_SECOND;
+    disk_load_add_rates(&load, now_ns, &rates);
+    disk_load_note_bytes(&load, (struct disk_bytes){1, 1}, now_ns);
+    disk_load_add_rates(&load, now_ns, &rates);
+    assert_int_equal(rates.saturation_percent + rates.per_second.stored, 0);
 }
 
 int main(void)
@@ -120,8 +134,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_full_pipeline_gets_one_sync),
         cmocka_unit_test(a_lighter_load_or_a_pause_returns_to_the_log),
-        cmocka_unit_test(a_device_that_queues_gets_fewer_copies),
-        cmocka_unit_test(lone_large_writes_are_not_held_back),
+        cmocka_unit_test(small_and_lone_writes_stay_in_the_log),
+        cmocka_unit_test(a_sync_waits_in_vain_only_once),
         cmocka_unit_test(only_queueing_is_saturation),
     };
 
