@@ -20,6 +20,7 @@
 /* As in the generated alert. */
 #define DISK_FREE_MIN 0.15
 #define DISK_SATURATED_PERCENT 70
+#define DISK_REPORTED_BYTES_PER_SECOND 100000
 #define OPEN_FILES_MIN 16384
 #define CONNECTIONS_USED_MAX 0.8
 
@@ -190,9 +191,10 @@ static void judge_disk_load(struct findings *findings, const struct describe_clu
     const bool saturated = directory->saturation_percent >= DISK_SATURATED_PERCENT;
     const double stored = (double)directory->stored_per_second;
 
-    if (stored > 0) {
+    if (stored >= (saturated ? 1 : DISK_REPORTED_BYTES_PER_SECOND)) {
         findings_add(findings, saturated ? SEVERITY_WARNING : SEVERITY_OK, "disk_load",
-                     saturated ? "use a faster disk or more of them, or compress and enlarge the producers' batches"
+                     saturated ? "look for other users of the disk, add disks, or have producers compress and enlarge "
+                                 "their batches (linger.ms)"
                                : NULL,
                      "the disk of %.*s is %s: it stores %.1f MB/s and writes %.2f bytes for each; writes queue %d%% of "
                      "the time",

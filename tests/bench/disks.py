@@ -33,7 +33,7 @@ WORKLOADS = {
     'wide': {'partitions': 300, 'keyed': 1}, 'lz4': {'partitions': 60, 'keyed': 1, 'compression.type': 'lz4'},
     'librdkafka': {'partitions': 60}, 'single': {'partitions': 1, 'single': 1},
     'light': {'partitions': 6, 'rate': 2000}, 'sparse': {'partitions': 300, 'keyed': 1, 'rate': 5000},
-    'paced': {'partitions': 6, 'rate': 20_000}}
+    'paced': {'partitions': 6, 'rate': 20_000}, 'stream': {'partitions': 1, 'rate': 12_000}}
 TOPICS = (f'run{count}' for count in itertools.count())
 
 

@@ -24,6 +24,8 @@ SAME_RIGHT = {('Alter Cluster',): ('UnregisterBroker', 'missing'),
 # because neither ClusterAction nor super.users makes a client a member (docs/security.md). Each further entry has a
 # pattern for 'SERVER API CASE vVERSION STATE', Kafka's outcome, and a pattern for Millrace's.
 DIFFERENCES = (
+    # A topic that is created automatically is described, or has no leader yet. KafkaJS gives up at Kafka's error.
+    ('Metadata create', 'm-scratch=3', 'm-scratch=[05]'),
     # A replica's Fetch is refused like every other request of members, and not as a read of the topic.
     ('Fetch replica', 'm-topic=29', '(31 )?m-topic=31'),
     # Kafka lets ClusterAction stand in for Describe for the sake of followers. Here followers are members.

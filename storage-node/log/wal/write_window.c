@@ -18,6 +18,10 @@
 #define WINDOW_MEAN_SYNCS THRESHOLD("wal.mean_syncs", 8U, 1, 4)
 /* With each sync the peak loses one part in so many. A window that lacks no more than that is complete. */
 #define WINDOW_PEAK_PARTS 16
+/* After so many waits that did not get the whole window, the partition is a steady stream, which waiting only delays.
+ * It is tried again after so many syncs. */
+#define WINDOW_MISSES_MAX 4
+#define WINDOW_STREAM_SYNCS 100
 #define WINDOW_PATIENCE_US_MAX 100000
 /* After such a pause the measurements describe another load. */
 #define WINDOW_PAUSE_NS (200 * NS_PER_MS)
@@ -40,6 +44,11 @@ static bool window_mean_is_busy(const struct write_window *window)
         return window->mean >= WINDOW_BUSY_BYTES || (window->mean + window->peak) / 2 >= WINDOW_BUSY_BYTES;
     }
     return window->mean >= (window->peak < WINDOW_BUSY_BYTES ? WINDOW_LONE_BUSY_BYTES : WINDOW_BUSY_BYTES);
+}
+
+static bool window_is_complete(const struct write_window *window, uint32_t size)
+{
+    return size >= window->peak - window->peak / WINDOW_PEAK_PARTS;
 }
 
 void write_window_note_write(struct write_window *window, uint32_t size, bool idle, uint64_t now_ns)
@@ -76,6 +85,13 @@ void write_window_note_durable(struct write_window *window, uint64_t now_ns)
         window->covered > 2 * window->behind ? window->covered - window->behind : window->behind;
     const bool optional = window_mean_is_busy(window) && window->mean_us < WINDOW_QUEUED_US;
 
+    if (window->misses >= WINDOW_MISSES_MAX) {
+        window->misses = (uint8_t)((window->misses + 1) % WINDOW_STREAM_SYNCS);
+    } else if (optional && (window->behind > 0 || !window_is_complete(window, window->covered))) {
+        window->misses++;
+    } else if (window->misses > 0) {
+        window->misses--;
+    }
     window->mean = window_mean_with(window->mean, optional ? ungathered : waiting);
     window->mean_us = window_mean_with(window->mean_us, took_us);
     window->peak = window->overlapped && waiting > decayed ? waiting : decayed;
@@ -97,7 +113,8 @@ bool write_window_is_full(const struct write_window *window)
 
 uint64_t write_window_patience_ns(const struct write_window *window, uint64_t now_ns)
 {
-    const bool complete = window->behind >= window->peak - window->peak / WINDOW_PEAK_PARTS;
+    const bool streams = window->misses >= WINDOW_MISSES_MAX && window->mean_us < WINDOW_QUEUED_US;
+    const bool complete = streams || window_is_complete(window, window->behind);
     const uint64_t end_ns = window->since_ns + (uint64_t)window->mean_us * WINDOW_NS_PER_US;
 
     return !window_mean_is_busy(window) || complete || now_ns >= end_ns ? 0 : end_ns - now_ns;

@@ -15,6 +15,7 @@ struct write_window {
     uint32_t mean;     /* of the waiting bytes whenever one ends */
     uint32_t peak;     /* of the same; it decays */
     uint32_t mean_us;  /* of their durations */
+    uint8_t misses;    /* recent syncs that did not cover the whole window */
     bool overlapped;   /* the last write came before the one before it was durable */
 };
 

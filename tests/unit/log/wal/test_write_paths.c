@@ -58,6 +58,18 @@ static void a_lighter_load_or_a_pause_returns_to_the_log(void **state)
     assert_int_equal(write_window_patience_ns(&window, now_ns), 0);
 }
 
+static void a_steady_stream_waits_only_on_a_device_that_queues(void **state)
+{
+    struct write_window window = {0};
+
+    (void)state;
+    run_syncs(&window, 0, 4, 4);
+    assert_true(write_window_is_busy(&window));
+    assert_int_equal(write_window_patience_ns(&window, now_ns), 0);
+    run_syncs(&window, 0, 4, 40);
+    assert_true(write_window_patience_ns(&window, now_ns) > 0);
+}
+
 /* Returns whether its sync would wait for more. */
 static bool write_alone(struct write_window *window, uint32_t size, uint64_t sync_ms, bool expect_busy)
 {
@@ -134,6 +146,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_full_pipeline_gets_one_sync),
         cmocka_unit_test(a_lighter_load_or_a_pause_returns_to_the_log),
+        cmocka_unit_test(a_steady_stream_waits_only_on_a_device_that_queues),
         cmocka_unit_test(small_and_lone_writes_stay_in_the_log),
         cmocka_unit_test(a_sync_waits_in_vain_only_once),
         cmocka_unit_test(only_queueing_is_saturation),
