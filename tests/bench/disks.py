@@ -25,7 +25,7 @@ import kafka_fleet
 import replicas
 import run
 from end_to_end import SIZE
-from versus_kafka import TRAFFIC, cpu_seconds, rest_disk
+from versus_kafka import TRAFFIC, cpu_seconds, resident_mb, rest_disk
 from versus_report import number
 
 WORKLOADS = {
@@ -80,6 +80,7 @@ def follow(fleet, client):
     seconds, cpu, idle, writes, written = (end - begin for begin, end in zip(before, counters(fleet), strict=True))
     return {'MB/s': records * SIZE / 1e6 / seconds, 'CPU µs/record': cpu * 1e6 / records,
             'device bytes/byte': written / records / SIZE / fleet.brokers,
+            'memory MB': resident_mb(fleet.processes),
             'IOPS': writes / seconds / fleet.brokers, 'idle cores': idle / seconds}, latencies
 
 
@@ -114,7 +115,7 @@ def report(workload, results):
         for key in rounds[0]:
             values = [one[key] for one in rounds]
             cells.append(f'{key} {number(statistics.median(values))}')
-            if key not in ('device bytes/byte', 'IOPS', 'idle cores'):
+            if key not in ('device bytes/byte', 'memory MB', 'IOPS', 'idle cores'):
                 ratio = statistics.median(one[key] / base[key] for one, base in zip(rounds, first, strict=True))
                 cells[-1] += f' [{number(min(values))} - {number(max(values))}] x{ratio:.2f}'
         print(f'{name:8}', '; '.join(cells), flush=True)

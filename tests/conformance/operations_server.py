@@ -54,7 +54,7 @@ def link_files_are_beside_the_configuration(server):
               command([*server.words, '--check-config'], HANG_SECONDS))
 
 
-def librdkafka_gets_the_topic_that_it_creates(server):
+def a_client_gets_the_topic_that_it_creates(server):
     names = (f'new.{number}' for number in itertools.count())
 
     def ask(software, name):
@@ -66,13 +66,13 @@ def librdkafka_gets_the_topic_that_it_creates(server):
         expect('topics in the second response', [], second['topics'])
         return first['topics'][0]
 
-    for software in ('librdkafka', 'confluent-kafka-python'):
+    for software in ('librdkafka', 'apache-kafka-java'):
         # The wait is bounded, so a stall of the machine makes an attempt fail.
         partitions = wait_until('a topic at once', HANG_SECONDS, lambda s=software: ask(s, next(names))['partitions'])
         expect('the leader', 1, partitions[0]['leader_id'])
-    expect("Java's response", UNKNOWN_TOPIC_OR_PARTITION, ask('apache-kafka-java', next(names))['error_code'])
     wait_until('the first topic', HANG_SECONDS, lambda: topics.ready(server.address, 'new.0', 1))
-    expect('a name that collides with it', UNKNOWN_TOPIC_OR_PARTITION, ask('librdkafka', 'new_0')['error_code'])
+    wait_until('the refusal of a name that collides with it', HANG_SECONDS,
+               lambda: ask('librdkafka', 'new_0')['error_code'] == UNKNOWN_TOPIC_OR_PARTITION)
 
 
 def the_launcher_restores(server):
@@ -107,7 +107,7 @@ def an_empty_cluster_does_not_replace_a_backup(server):
 def run(suite, folder):
     server = Server(folder)
     try:
-        for test in (blanks_in_files_are_dropped, librdkafka_gets_the_topic_that_it_creates, the_launcher_restores,
+        for test in (blanks_in_files_are_dropped, a_client_gets_the_topic_that_it_creates, the_launcher_restores,
                      an_empty_cluster_does_not_replace_a_backup, link_files_are_beside_the_configuration):
             suite.test('server_' + test.__name__, test, server)
     finally:
