@@ -39,9 +39,9 @@ static uint32_t window_mean_with(uint32_t mean, uint32_t value)
 
 static bool window_mean_is_busy(const struct write_window *window)
 {
-    /* A queue splits what the producers have in flight, and gathering would join it again. */
+    /* A queue splits what the producers have in flight, which the peak shows and gathering joins again. */
     if (window->mean_us >= WINDOW_QUEUED_US) {
-        return window->mean >= WINDOW_BUSY_BYTES || (window->mean + window->peak) / 2 >= WINDOW_BUSY_BYTES;
+        return window->mean >= WINDOW_BUSY_BYTES || window->peak >= WINDOW_BUSY_BYTES;
     }
     return window->mean >= (window->peak < WINDOW_BUSY_BYTES ? WINDOW_LONE_BUSY_BYTES : WINDOW_BUSY_BYTES);
 }
@@ -66,8 +66,8 @@ void write_window_note_write(struct write_window *window, uint32_t size, bool id
 
 void write_window_note_start(struct write_window *window, uint64_t now_ns)
 {
-    /* This sync has waited for more writes in vain. */
-    if (!window->overlapped && now_ns > window->since_ns) {
+    /* This sync has waited for more writes in vain. Behind a queue they may just be late. */
+    if (!window->overlapped && now_ns > window->since_ns && window->mean_us < WINDOW_QUEUED_US) {
         window->peak = window_at_most(window->peak, window->behind);
     }
     window->covered = window_at_most(window->covered + window->behind, WINDOW_FULL_BYTES);
