@@ -198,8 +198,8 @@ def parse():
     add("--scratch", help="directory for the data (default: build/bench)")
     add("--json", default=os.path.join(run.ROOT, "build", "bench", "versus-kafka.json"),
         help="default: build/bench/versus-kafka.json")
-    add("--chart", default=os.path.join(run.ROOT, "docs", "images", "performance.svg"),
-        help="default: docs/images/performance.svg")
+    add("--chart", default=os.path.join(run.ROOT, "build", "bench", "versus-kafka.svg"),
+        help="default: build/bench/versus-kafka.svg")
     add("--redraw", metavar="RESULTS.json", help="measure nothing")
     parser.set_defaults(loops=None)
     options = parser.parse_args()
