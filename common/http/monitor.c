@@ -31,6 +31,7 @@ struct monitor {
     void *context;
     struct monitor_server parts;
     struct basic_auth *auth; /* NULL: the metrics are open */
+    double boot_time;
 };
 
 void health_add(struct health *health, const char *name, bool ok, const char *reason, ...)
@@ -141,7 +142,7 @@ static void answer_metrics(const struct monitor *monitor, const struct http_requ
     } else {
         exposition_family(&out, METRIC_GAUGE, "millrace_build_info", "Always 1; the label is the release.");
         exposition_count(&out, &version, 1, 1);
-        process_metrics_write(&out);
+        process_metrics_write(monitor->boot_time, &out);
         monitor->pages->metrics(monitor->context, &out);
         certificate_metrics_write(monitor->parts.config, monitor->parts.keystore, &out);
         audit_log_metrics(monitor->parts.audit, &out);
@@ -240,6 +241,7 @@ struct monitor *monitor_start(const struct monitor_server *server, const struct 
     monitor->pages = pages;
     monitor->context = context;
     monitor->parts = *server;
+    monitor->boot_time = process_metrics_boot_time();
     ASSERT((options.tls != NULL) == monitoring_config_http_tls(config));
     if (strcmp(config_string(config, "http.authentication"), "basic") == 0) {
         monitor->auth = monitor_auth_create(server);

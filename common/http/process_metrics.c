@@ -104,9 +104,13 @@ static void write_disk_bytes(struct exposition *out)
     }
 }
 
-void process_metrics_write(struct exposition *out)
+double process_metrics_boot_time(void)
 {
-    const double up = now_of(CLOCK_BOOTTIME);
+    return now_of(CLOCK_REALTIME) - now_of(CLOCK_BOOTTIME);
+}
+
+void process_metrics_write(double boot_time, struct exposition *out)
+{
     unsigned long long fields[STAT_FIELDS];
 
     exposition_family(out, METRIC_COUNTER, "process_cpu_seconds_total", "User and system CPU time of all threads.");
@@ -118,7 +122,7 @@ void process_metrics_write(struct exposition *out)
                     (double)fields[STAT_RESIDENT] * (double)sysconf(_SC_PAGESIZE));
         write_gauge(out, "process_virtual_memory_bytes", "Virtual memory size.", (double)fields[STAT_VIRTUAL]);
         write_gauge(out, "process_start_time_seconds", "Start time of the process, in seconds since the Unix epoch.",
-                    now_of(CLOCK_REALTIME) - up + started);
+                    boot_time + started);
     }
     write_descriptors(out);
     write_disk_bytes(out);

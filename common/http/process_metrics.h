@@ -4,6 +4,10 @@
 
 #include "common/metrics/exposition.h"
 
-void process_metrics_write(struct exposition *out);
+/* When the machine booted, in seconds since the Unix epoch. Results differ slightly, or by a step of the wall clock. */
+double process_metrics_boot_time(void);
+
+/* Pass the same `boot_time` in every call, because alerts take any change of the start time for a restart. */
+void process_metrics_write(double boot_time, struct exposition *out);
 
 #endif

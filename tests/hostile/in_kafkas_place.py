@@ -198,7 +198,25 @@ def new_topics_and_old_clients(suite):
         expect_in('the warning', 'client_id=ancient request=Fetch version=2', lines[0])
 
 
+def start_time(suite):
+    name = 'process_start_time_seconds'
+    cluster = Watched(suite, 'start-time', 1)
+    shims = [Shim(server) for server in cluster.servers]
+    earliest = time.time() - 1  # the kernel rounds a start time down
+    with cluster:
+        first = cluster.values(name)
+        expect(f'which of {first} are plausible', [True, True], [earliest < one < time.time() + 1 for one in first])
+        for shim in shims:
+            shim.set_clock(2)
+        expect('the start times after a step of the clock', first, cluster.values(name))
+        for shim in shims:
+            shim.set_clock(0)
+        cluster.restart_nodes()
+        expect('the start times that a restart has changed', 1, len(set(cluster.values(name)) - set(first)))
+
+
 def run(suite):
+    suite.test('only a restart changes the start time', start_time, suite)
     suite.test('the metrics of a queue', queue_metrics, suite)
     suite.test('jobs and retention', jobs_and_retention, suite)
     suite.test('the metrics of one replica, a dead node and a move', replica_metrics, suite)

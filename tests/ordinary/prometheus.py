@@ -21,6 +21,8 @@ HOME = f'{ROOT}/build/prometheus'
 INTERVAL = '1s'
 MINUTE_MS = 1000  # in a range
 INSTALL_SECONDS = 900
+# On some machines, the start time that a server of 0.5.0 reports alternates between two values.
+FALSE_IN_PREVIOUS_RELEASE = {'MillraceRestarts'}
 
 
 def shorten(expression):
@@ -83,7 +85,8 @@ class Prometheus:
         """No condition holds for what all servers have reported after the time `since`."""
         wait_until('an evaluation', HANG_SECONDS,
                    lambda: self.query(f'evaluated > {since} and count(up) == {len(self.site.servers)}'))
-        await_equal(f'the alerts of {self.site.name}', set(), self.firing)
+        known = set() if self.site.programs == BIN else FALSE_IN_PREVIOUS_RELEASE
+        await_equal(f'the alerts of {self.site.name}', set(), lambda: self.firing() - known)
 
     def await_quiet_now(self):
         self.await_quiet(time.time())

@@ -50,6 +50,7 @@ class Site(Cluster):
         self.install(programs)
 
     def install(self, programs):
+        self.programs = programs
         self.millrace = os.path.join(programs, 'millrace')
         for machine in self.machines:
             machine.install(programs)
