@@ -319,7 +319,7 @@ static enum status log_delete_for_restart(struct partition_log *log, int64_t off
     status = status == STATUS_OK ? log_remove_snapshots(log) : status;
     status = status == STATUS_OK ? disk_sync_directory(log->files.disk, log->files.directory) : status;
     log->integrity.start_mark = mark;
-    return status == STATUS_OK && mark != OFFSET_NONE ? log_set_start_mark(log, offset) : status;
+    return status == STATUS_OK && log->config.integrity ? log_set_start_mark(log, offset) : status;
 }
 
 enum status partition_log_restart(struct partition_log *log, int64_t offset)

@@ -7,7 +7,7 @@ import signal
 import batch
 import topics
 from cluster import wait_until
-from damage import find
+from damage import expect_repair, find, power_off
 from damage_client import VICTIM, Client, DamagedCluster, kill
 from freezing import freeze
 from ledgers import TRANSACTIONAL
@@ -50,6 +50,24 @@ def old_segments_deleted_everywhere(suite, running):
             client.retry('the rest', client.read, topic, start)
         cluster.await_healthy()
         expect('a report', True, 'no other replica has them' in cluster.millrace('status').stdout)
+
+
+def interrupted_deletion(suite, stop):
+    """An `rm -r` has reached the first segment and the start mark of one replica, but not partition.metadata."""
+    with DamagedCluster(suite, f'interrupted-{stop}') as cluster:
+        client, directory = Client(cluster), cluster.files / 'records-0'
+        client.create({'records': {}})
+        client.write_segments(['records'], 2)
+        cluster.victim.stop()  # for a checkpoint
+        cluster.victim.start()
+        client.write(['records'], ['plain'])
+        cluster.await_healthy()
+        {'shutdown': cluster.victim.stop, 'kill': lambda: kill(cluster.victim),
+         'power': lambda: power_off(cluster)}[stop]()
+        for path in find(directory, f'*{0:020}*'):
+            path.unlink()
+        cluster.victim.start()
+        expect_repair(cluster, client)
 
 
 def backup_of_a_running_node(suite, hole):
@@ -208,6 +226,8 @@ def starting_over_with_a_wildcard(suite):
 def run(suite):
     suite.test('old segments deleted on stopped nodes', old_segments_deleted_everywhere, suite, False)
     suite.test('old segments deleted on running nodes', old_segments_deleted_everywhere, suite, True)
+    for stop in 'shutdown', 'kill', 'power':
+        suite.test(f'an interrupted deletion ({stop})', interrupted_deletion, suite, stop)
     suite.test('a backup with later checkpoints', backup_of_a_running_node, suite, False)
     suite.test('a backup with a later write-ahead log', backup_of_a_running_node, suite, True)
     suite.test('a backup with a later transaction coordinator', backup_with_a_later_coordinator, suite, False)

@@ -38,10 +38,26 @@ static enum status recovery_finish_restart(struct recovery *recovery, int64_t of
     return status == STATUS_OK ? recovery_add_empty(recovery, offset) : status;
 }
 
+/* The start mark can be deleted together with the first segments. A log does not advance its first segment without a
+ * mark, so the last known start offset takes its place. Returns OFFSET_NONE if nothing shows a loss. */
+static int64_t recovery_infer_start_mark(const struct recovery *recovery)
+{
+    const struct partition_log_options *options = recovery->options;
+    const int64_t start = options->log_start_offset;
+    /* A power failure can undo the creation of the mark, but then the deleted segments are still there. */
+    const bool was_deleting = !options->clean && !options->kept && recovery->hidden.count > 0;
+    const bool known = options->start_is_current || (options->recovery_point > start && !was_deleting);
+
+    return known && options->config.integrity && recovery->segments.count > 0 && recovery->segments.offsets[0] > start
+               ? start
+               : OFFSET_NONE;
+}
+
 enum status recovery_check_head(struct recovery *recovery)
 {
     struct partition_log *log = recovery->log;
-    const int64_t mark = log->integrity.start_mark;
+    const int64_t found = log->integrity.start_mark;
+    const int64_t mark = found != OFFSET_NONE ? found : recovery_infer_start_mark(recovery);
     const int64_t start = recovery->options->log_start_offset;
     const int64_t expected = mark > start ? mark : start;
 

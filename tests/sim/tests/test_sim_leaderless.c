@@ -194,6 +194,26 @@ static void a_lost_first_segment_is_copied_again_after_a_clean_stop(void **state
     rig_destroy(rig);
 }
 
+static void a_first_segment_that_is_lost_with_its_start_mark_is_copied_again(void **state)
+{
+    struct rig *rig = rig_create((const char *const[]){"segment.ms=100", NULL});
+    struct sim_process *follower = cluster_node(rig->scene.cluster, 1);
+    uint64_t size;
+
+    (void)state;
+    run_errand(rig, ERRAND_PRODUCE, NULL);
+    cluster_stop(rig->scene.cluster, follower);
+    sim_run_for(rig->scene.world, SETTLE_NS);
+    assert_int_equal(disk_remove(sim_disk(follower), FIRST_SEGMENT), STATUS_OK);
+    assert_int_equal(disk_remove(sim_disk(follower), "/data/" TOPIC "-0/.millrace_start.00000000000000000000"),
+                     STATUS_OK);
+    start_node(rig, 1);
+    assert_int_equal(the_row(rig).isr_count, 2);
+    assert_int_equal(disk_file_size(sim_disk(follower), FIRST_SEGMENT, &size), STATUS_OK);
+    assert_true(size > 0);
+    rig_destroy(rig);
+}
+
 static void allowing_unclean_elections_gives_a_waiting_partition_a_leader(void **state)
 {
     struct rig *rig = rig_create((const char *const[]){NULL});
@@ -337,6 +357,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_lost_first_segment_is_copied_again_after_a_clean_stop),
+        cmocka_unit_test(a_first_segment_that_is_lost_with_its_start_mark_is_copied_again),
         cmocka_unit_test(allowing_unclean_elections_gives_a_waiting_partition_a_leader),
         cmocka_unit_test(a_cancellation_does_not_delete_copies_that_the_minimum_needs),
         cmocka_unit_test(a_removed_replica_waits_for_a_leader_and_is_not_unknown),

@@ -225,6 +225,25 @@ static void a_leader_whose_log_has_shrunk_does_not_go_on(void **state)
     assert_true(fixture->records_lost == 1 && !fixture->loss_refusable);
 }
 
+static void a_log_that_is_opened_again_keeps_its_start(void **state)
+{
+    struct fixture *fixture = *state;
+
+    fixture->log.segment_bytes = 250;
+    fixture->log.integrity = true;
+    fixture->log.durability = DURABILITY_MEMORY; /* so that there is no recovery point */
+    struct partition *partition = write_log(fixture);
+    const struct partition_role role = role_of(1, 3);
+
+    partition_set_role(partition, &role);
+    assert_int_equal(disk_remove(&fixture->disk.disk, FIRST_SEGMENT), STATUS_OK);
+    assert_int_equal(disk_remove(&fixture->disk.disk, "/data/events-3/.millrace_start.00000000000000000000"),
+                     STATUS_OK);
+    cut(fixture, (struct replica_cut){.reason = DISCARD_NOTHING});
+    assert_int_equal(partition_log_start_offset(partition->log), 0);
+    assert_true(partition_log_damage(partition->log, NULL));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -238,6 +257,7 @@ int main(void)
         TEST(recovery_keeps_nothing_that_another_replica_has),
         TEST(a_refused_replica_keeps_its_log),
         TEST(a_leader_whose_log_has_shrunk_does_not_go_on),
+        TEST(a_log_that_is_opened_again_keeps_its_start),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

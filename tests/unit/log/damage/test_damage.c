@@ -170,6 +170,37 @@ static void a_first_segment_is_missed_before_the_first_checkpoint(void **state)
     expect_damage(world, 0, SEGMENT_RECORDS);
 }
 
+static void a_first_segment_is_missed_without_its_start_mark(void **state)
+{
+    struct world *world = *state;
+
+    for (enum stop how = STOP_CLEAN; how < STOP_COUNT; how++) {
+        fill_and_stop(world, how);
+        remove_part(world, 0, SEGMENT_LOG);
+        assert_int_equal(disk_remove(&world->memory.disk, world_path(".millrace_start.00000000000000000000")),
+                         STATUS_OK);
+        start_as_leader(world, how);
+        expect_damage(world, 0, SEGMENT_RECORDS);
+        repair(world);
+    }
+}
+
+static void a_log_that_restarted_after_the_checkpoint_misses_nothing(void **state)
+{
+    struct world *world = *state;
+
+    for (enum stop how = STOP_KILL; how < STOP_COUNT; how++) {
+        fill_and_stop(world, STOP_NONE);
+        assert_int_equal(partition_log_restart(world->log, 8), STATUS_OK);
+        stop(world, how);
+        world->log_start = 0;
+        world->recovery_point = SEGMENT_RECORDS;
+        start_as_leader(world, how);
+        assert_false(partition_log_damage(world->log, NULL));
+        assert_int_equal(partition_log_start_offset(world->log), 8);
+    }
+}
+
 static void deleted_segments_are_not_missed_whatever_the_checkpoint_says(void **state)
 {
     struct world *world = *state;
@@ -673,6 +704,8 @@ int main(void)
         TEST(a_missing_or_shortened_segment_is_no_gap),
         TEST(new_records_are_not_written_to_a_lost_file),
         TEST(a_first_segment_is_missed_before_the_first_checkpoint),
+        TEST(a_first_segment_is_missed_without_its_start_mark),
+        TEST(a_log_that_restarted_after_the_checkpoint_misses_nothing),
         TEST(deleted_segments_are_not_missed_whatever_the_checkpoint_says),
         TEST(segments_that_an_earlier_release_has_deleted_are_not_missed),
         TEST(a_search_by_time_does_not_pass_over_damage),
