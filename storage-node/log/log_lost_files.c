@@ -64,9 +64,11 @@ bool log_recreate_directory(struct partition_log *log)
 
 void log_look_for_files(struct partition_log *log)
 {
+    /* Includes the segment that was active at the last check, even if the next write has rolled it. */
+    const size_t first = log_segment_at(log, log->integrity.present_end - 1);
     UNINITIALIZED char path[DISK_PATH_MAX];
 
-    for (size_t i = log_segment_at(log, log->integrity.present_end); log->made.segment && i < log->segment_count; i++) {
+    for (size_t i = first; log->made.segment && i < log->segment_count; i++) {
         struct segment *segment = log->segments[i];
         uint64_t size;
 

@@ -159,6 +159,21 @@ static void new_records_are_not_written_to_a_lost_file(void **state)
     assert_true(is_readable(world, RECORDS));
 }
 
+static void a_roll_does_not_hide_the_loss_of_the_active_segment(void **state)
+{
+    struct world *world = *state;
+
+    begin(world);
+    world_fill(world, SEGMENT_RECORDS, 100);
+    (void)world_maintain(world, world->wall_ms, SEGMENT_RECORDS);
+    remove_part(world, 0, SEGMENT_LOG);
+    world_fill(world, 1, 100);
+    assert_int_equal(log_active(world->log)->base_offset, SEGMENT_RECORDS);
+    (void)world_maintain(world, world->wall_ms, SEGMENT_RECORDS);
+    world_work(world);
+    assert_true(partition_log_damage(world->log, NULL));
+}
+
 static void a_first_segment_is_missed_before_the_first_checkpoint(void **state)
 {
     struct world *world = *state;
@@ -703,6 +718,7 @@ int main(void)
         TEST(a_crash_does_not_turn_known_damage_into_a_torn_write),
         TEST(a_missing_or_shortened_segment_is_no_gap),
         TEST(new_records_are_not_written_to_a_lost_file),
+        TEST(a_roll_does_not_hide_the_loss_of_the_active_segment),
         TEST(a_first_segment_is_missed_before_the_first_checkpoint),
         TEST(a_first_segment_is_missed_without_its_start_mark),
         TEST(a_log_that_restarted_after_the_checkpoint_misses_nothing),
