@@ -157,7 +157,7 @@ static void target_limit_to_committed(struct target *target, const struct file_d
 {
     /* A flaw may stay unnoticed until the replica is eligible again. */
     const bool risky = damage->eligible || damage->fault <= FAULT_UNREADABLE;
-    const bool traceless = risky && !next_segment_is_committed(target, damage);
+    const bool traceless = risky && (damage->commits_alone || !next_segment_is_committed(target, damage));
     const int64_t checkpointed = traceless ? checkpointed_end(damage->node, damage->directory) : INT64_MAX;
     struct batch_header header;
     uint64_t count = 0;
@@ -287,7 +287,10 @@ static bool target_add_flaw(struct target *target, struct file_damage *damage, s
             return false;
         }
     }
-    flaw.passing = flaw.kind != FLAW_UNREADABLE && flaw.from >= target->noticed && flaw.to > target->followed;
+    /* After a power failure, a flaw beyond the checkpoint costs the records after it too. Promises 1 and 7 cover that
+     * only if another replica has them. */
+    flaw.passing = flaw.kind != FLAW_UNREADABLE && flaw.from >= target->noticed &&
+                   (flaw.to > target->followed || damage->commits_alone);
     if (flaw.passing && damage->node->state != PROCESS_RUNNING) {
         return false;
     }
@@ -357,6 +360,18 @@ static bool target_revert(struct target *target, const struct file_damage *damag
     return true;
 }
 
+/* An interrupted `rm -r` can take the first segment together with the mark that names it. */
+static void remove_start_mark(const struct target *target, const struct file_damage *damage)
+{
+    char path[2 * REPLICA_PATH_SIZE];
+
+    (void)snprintf(path, sizeof(path), "%s/.millrace_start.%020" PRId64, damage->directory,
+                   stored_segment_base(strrchr(target->path, '/') + 1));
+    if (disk_remove(sim_disk(damage->node), path) == STATUS_OK) {
+        sim_say(damage->node->world, "damage: %s of %s is missing too", path, damage->node->name);
+    }
+}
+
 static bool target_damage(struct target *target, struct file_damage *damage, struct prng *prng)
 {
     struct disk *disk = sim_disk(damage->node);
@@ -377,6 +392,9 @@ static bool target_damage(struct target *target, struct file_damage *damage, str
         return target_revert(target, damage);
     }
     if (damage->fault == FAULT_MISSING) {
+        if (target->noticed > 0 && damage->file == REPLICA_CLOSED_SEGMENT && prng_below(prng, 2) == 0) {
+            remove_start_mark(target, damage);
+        }
         return target->noticed > 0 && disk_remove(disk, target->path) == STATUS_OK &&
                disk_sync_directory(disk, damage->directory) == STATUS_OK;
     }
