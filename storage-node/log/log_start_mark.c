@@ -3,7 +3,7 @@
  * the rename alone, but then the deleted segment is still there as .log.deleted: that name is removed only after a
  * sync of the directory.
  *
- * A log gets the mark with its second segment, or when it restarts. Until then, a lost first segment is a lost end.
+ * A log needs no mark while its only segment begins at offset 0: the loss of that segment is a lost end.
  * With class fsync the mark also waits for the first sync, so that no power failure explains a missing segment. */
 #include "storage-node/log/log_state.h"
 
@@ -54,8 +54,12 @@ enum status log_move_start_mark(struct partition_log *log, int64_t offset)
 
 void log_create_start_mark(struct partition_log *log)
 {
-    if (log->config.integrity && log->integrity.start_mark == OFFSET_NONE && log->segment_count > 1 &&
-        (log->config.durability != DURABILITY_FSYNC || log->sync.durable_end > log->segments[0]->base_offset)) {
-        (void)!log_set_start_mark(log, log->segments[0]->base_offset);
+    const int64_t first = log->segments[0]->base_offset;
+    const bool synced =
+        log->config.durability != DURABILITY_FSYNC || log->sync.durable_end > first || log->log_end == first;
+
+    if (log->config.integrity && log->integrity.start_mark == OFFSET_NONE && log->made.segment && synced &&
+        (log->segment_count > 1 || first > 0)) {
+        (void)!log_set_start_mark(log, first);
     }
 }

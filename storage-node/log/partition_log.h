@@ -52,7 +52,6 @@ struct partition_log_options {
     struct log_config config;
     int64_t recovery_point;   /* from recovery-point-offset-checkpoint: below it everything is synced. 0 if unknown */
     int64_t log_start_offset; /* from log-start-offset-checkpoint, 0 if none */
-    bool start_is_current;    /* `log_start_offset` is not from a checkpoint, but from the log that was just closed */
     bool clean;               /* the directory was shut down cleanly: nothing to scan */
     bool kept;                /* else: what was written is there, durable or not; only the writing process has died */
     bool taken;               /* a directory that does not say whose it is, empty or not, is somebody else's: EXISTS */

@@ -58,8 +58,6 @@ def interrupted_deletion(suite, stop):
         client, directory = Client(cluster), cluster.files / 'records-0'
         client.create({'records': {}})
         client.write_segments(['records'], 2)
-        cluster.victim.stop()  # for a checkpoint
-        cluster.victim.start()
         client.write(['records'], ['plain'])
         cluster.await_healthy()
         {'shutdown': cluster.victim.stop, 'kill': lambda: kill(cluster.victim),

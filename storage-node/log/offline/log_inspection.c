@@ -113,10 +113,12 @@ enum status log_inspection_init(struct log_inspection *log, struct disk *disk, c
     offset_list_sort(&log->segments);
     inspection_skip_strays(log);
     const int64_t start = listing.start_mark > log->start_offset ? listing.start_mark : log->start_offset;
+    /* A clean shutdown has checkpointed the start, which then stands in for a mark that is lost too. */
+    const bool start_known = listing.start_mark >= 0 || (log->settled && log->end_offset > 0);
 
     /* A power failure during a deletion can leave the start mark too low. */
     log->lacks_head = log->segments.count == 0 ? start < log->end_offset
-                                               : listing.start_mark >= 0 && (log->settled || !listing.deleting) &&
+                                               : start_known && (log->settled || !listing.deleting) &&
                                                      segment_gap_is_damage(start, log->segments.offsets[0]);
     if (log->lacks_head) {
         offset_list_add(&log->segments, start);

@@ -1,5 +1,6 @@
 /* The checks of an open that tell damage from what a crash leaves. Damage is recorded and not truncated, because the
  * records after it may be the only copy. */
+#include "common/base/integers.h"
 #include "storage-node/log/directory/tail_directory.h"
 #include "storage-node/log/recovery/recovery.h"
 #include "storage-node/log/segment/first_mark.h"
@@ -38,19 +39,51 @@ static enum status recovery_finish_restart(struct recovery *recovery, int64_t of
     return status == STATUS_OK ? recovery_add_empty(recovery, offset) : status;
 }
 
+/* The end offset of the deleted segment at `base_offset`, or OFFSET_NONE if its file does not show one. */
+static int64_t recovery_deleted_end(struct recovery *recovery, int64_t base_offset)
+{
+    const struct log_files *files = &recovery->log->files;
+    char path[DISK_PATH_MAX];
+    struct batch_cursor cursor;
+    struct batch_header header;
+    int64_t end = OFFSET_NONE;
+    struct file *file;
+    uint64_t size;
+
+    segment_path(files, base_offset, SEGMENT_LOG, SEGMENT_DELETED, path);
+    if (disk_file_size(files->disk, path, &size) != STATUS_OK || size > SEGMENT_SIZE_MAX ||
+        disk_open(files->disk, path, FILE_READ, &file) != STATUS_OK) {
+        return OFFSET_NONE;
+    }
+    batch_cursor_init(&cursor, file, recovery_buffer(recovery), 0, (uint32_t)size);
+    while (batch_cursor_next(&cursor, &header) == STATUS_OK) {
+        end = int64_max(end, batch_last_offset(&header) + 1);
+    }
+    file_unref(file);
+    return end;
+}
+
 /* The start mark can be deleted together with the first segments. A log does not advance its first segment without a
  * mark, so the last known start offset takes its place. Returns OFFSET_NONE if nothing shows a loss. */
-static int64_t recovery_infer_start_mark(const struct recovery *recovery)
+static int64_t recovery_infer_start_mark(struct recovery *recovery)
 {
-    const struct partition_log_options *options = recovery->options;
-    const int64_t start = options->log_start_offset;
-    /* A power failure can undo the creation of the mark, but then the deleted segments are still there. */
-    const bool was_deleting = !options->clean && !options->kept && recovery->hidden.count > 0;
-    const bool known = options->start_is_current || (options->recovery_point > start && !was_deleting);
+    /* The metadata may still be from before the feature was finalized. The other marks then show that it is on. */
+    const bool marked = recovery->options->config.integrity || recovery->marks.size > 0;
+    const int64_t first = recovery->segments.count > 0 ? recovery->segments.offsets[0] : 0;
+    int64_t start = recovery->options->log_start_offset;
+    size_t deleted = recovery->hidden.count;
 
-    return known && options->config.integrity && recovery->segments.count > 0 && recovery->segments.offsets[0] > start
-               ? start
-               : OFFSET_NONE;
+    if (!marked || first <= start) {
+        return OFFSET_NONE;
+    }
+    /* A power failure can undo the creation of the mark, but then the deleted segments are still there. */
+    while (deleted > 0 && recovery->hidden.offsets[deleted - 1] >= first) {
+        deleted--;
+    }
+    if (deleted > 0) {
+        start = int64_max(start, recovery_deleted_end(recovery, recovery->hidden.offsets[deleted - 1]));
+    }
+    return first > start ? start : OFFSET_NONE;
 }
 
 enum status recovery_check_head(struct recovery *recovery)
@@ -68,9 +101,10 @@ enum status recovery_check_head(struct recovery *recovery)
         return recovery->cutting ? recovery_finish_restart(recovery, mark) : log_remove_start_mark(log);
     }
     const int64_t first = recovery->segments.offsets[0];
+    const bool unsynced = recovery_may_lack_head(recovery, first, start);
 
     if (!segment_gap_is_damage(expected, first) || recovery_was_deleting(recovery, mark) ||
-        (log->config.durability != DURABILITY_FSYNC && recovery_may_lack_head(recovery, first, start))) {
+        (log->config.durability != DURABILITY_FSYNC && unsynced)) {
         return log_move_start_mark(log, first);
     }
     /* A transaction that is open in an earlier snapshot may have lost its marker, and would never end. */
@@ -79,8 +113,9 @@ enum status recovery_check_head(struct recovery *recovery)
             (void)!segment_remove_part(&log->files, recovery->snapshots.offsets[i], SEGMENT_SNAPSHOT, "");
         }
     }
-    /* An empty segment keeps the log start offset in place, and is then found to end too early. */
-    recovery->lost_head_end = first;
+    /* An empty segment keeps the log start offset in place, and is then found to end too early. If nothing shows that
+     * the log was ever synced, that is a hole like any other after the recovery point. */
+    recovery->lost_head_end = unsynced && found == OFFSET_NONE ? 0 : first;
     return recovery_add_empty(recovery, expected);
 }
 

@@ -478,7 +478,6 @@ static void replica_job_start_cut(struct replica_job *job)
     }
     job->options.recovery_point = partition->recovery_point;
     job->options.log_start_offset = partition->log_start_offset;
-    job->options.start_is_current = !cut->restart;
     env_submit_to(job->set->env, ENV_LANE_SYNC, replica_drive(partition->directory), &job->job);
 }
 

@@ -7,6 +7,8 @@
 #include "storage-node/log/log_damage.h"
 #include "storage-node/log/log_state.h"
 
+#include <stdio.h>
+
 #define UNCHECKED_BYTES 17 /* base offset, length, leader epoch and magic */
 #define TIME_BIT 329       /* 512 ms of max_timestamp; set in every batch of fill_and_stop */
 
@@ -197,6 +199,51 @@ static void a_first_segment_is_missed_without_its_start_mark(void **state)
         start_as_leader(world, how);
         expect_damage(world, 0, SEGMENT_RECORDS);
         repair(world);
+    }
+}
+
+static void a_first_segment_is_missed_without_its_mark_and_a_checkpoint(void **state)
+{
+    struct world *world = *state;
+
+    for (enum stop how = STOP_KILL; how < STOP_COUNT; how++) {
+        for (int old_metadata = 0; old_metadata < 2; old_metadata++) {
+            fill_and_stop(world, how);
+            remove_part(world, 0, SEGMENT_LOG);
+            assert_int_equal(disk_remove(&world->memory.disk, world_path(".millrace_start.00000000000000000000")),
+                             STATUS_OK);
+            world->recovery_point = 0;
+            world->config.durability = DURABILITY_FSYNC;
+            world->config.integrity = !old_metadata;
+            start_as_leader(world, how);
+            assert_int_equal(partition_log_start_offset(world->log), 0);
+            assert_true(how == STOP_KILL ? partition_log_damage(world->log, NULL)
+                                         : partition_log_tail_is_doubtful(world->log));
+            world->config.integrity = true;
+        }
+    }
+}
+
+static void a_pending_deletion_explains_only_its_own_segment(void **state)
+{
+    struct world *world = *state;
+    char deleted[DISK_PATH_MAX];
+
+    for (enum stop how = STOP_KILL; how < STOP_COUNT; how++) {
+        for (int lost = 0; lost < 2; lost++) {
+            fill_and_stop(world, how);
+            (void)snprintf(deleted, sizeof(deleted), "%s", world_path("00000000000000000000.log.deleted"));
+            assert_int_equal(disk_rename(&world->memory.disk, world_path("00000000000000000000.log"), deleted),
+                             STATUS_OK);
+            assert_int_equal(disk_remove(&world->memory.disk, world_path(".millrace_start.00000000000000000000")),
+                             STATUS_OK);
+            if (lost) {
+                remove_part(world, SEGMENT_RECORDS, SEGMENT_LOG);
+            }
+            start_as_leader(world, how);
+            assert_int_equal(partition_log_start_offset(world->log), SEGMENT_RECORDS);
+            assert_int_equal(partition_log_damage(world->log, NULL), lost);
+        }
     }
 }
 
@@ -721,6 +768,8 @@ int main(void)
         TEST(a_roll_does_not_hide_the_loss_of_the_active_segment),
         TEST(a_first_segment_is_missed_before_the_first_checkpoint),
         TEST(a_first_segment_is_missed_without_its_start_mark),
+        TEST(a_first_segment_is_missed_without_its_mark_and_a_checkpoint),
+        TEST(a_pending_deletion_explains_only_its_own_segment),
         TEST(a_log_that_restarted_after_the_checkpoint_misses_nothing),
         TEST(deleted_segments_are_not_missed_whatever_the_checkpoint_says),
         TEST(segments_that_an_earlier_release_has_deleted_are_not_missed),
