@@ -2,6 +2,7 @@
 #include "cli/commands.h"
 
 #include "cli/access/access_commands.h"
+#include "cli/access/access_options.h"
 #include "cli/bench/bench_commands.h"
 #include "cli/cluster/balance_command.h"
 #include "cli/cluster/cluster_commands.h"
@@ -17,8 +18,6 @@
 #include "cli/tools/tools_commands.h"
 #include "cli/topic/topic_commands.h"
 #include "cli/transaction/transaction_commands.h"
-
-#define DRY_OPTION {"dry-run", 0, NULL, "validate the request without changing anything"}
 
 static const struct option topic_create_options[] = {
     {"partitions", 'p', "N", "number of partitions (default: the cluster's num.partitions)"},
@@ -330,102 +329,10 @@ static const struct example reassignment_plan_examples[] = {
     {"move plan orders --replicas 3 | millrace move apply -", "set the replication factor of orders to 3"},
     NO_EXAMPLE,
 };
-static const struct option user_create_options[] = {
-    {"password-file", 0, "PATH", "read the password from the first line of this file (- for standard input)"},
-    {"mechanism", 0, "NAME", "only SCRAM-SHA-256 or SCRAM-SHA-512 (default: both, and PLAIN)"},
-    NO_OPTION,
-};
-static const struct example user_create_examples[] = {
-    {"user create alice", "prompt for the password without echoing it"},
-    {"user create billing --password-file billing.secret", "read the password from a file, for scripts"},
-    NO_EXAMPLE,
-};
-static const struct option user_delete_options[] = {YES_OPTION, NO_OPTION};
 
-#define TOKEN_USER_OPTION {"user", 'u', "USER", "the tokens that this user owns or has requested; may be repeated"}
-static const struct option token_ls_options[] = {TOKEN_USER_OPTION, NO_OPTION};
-static const struct option token_revoke_options[] = {TOKEN_USER_OPTION, YES_OPTION, NO_OPTION};
-
-#define FROM_OPTION {"from", 0, "TOPIC", "with streams: a topic that the application reads; may be repeated"}
-#define TO_OPTION {"to", 0, "TOPIC", "with streams: a topic that the application writes; may be repeated"}
-
-static const struct option acl_ls_options[] = {
-    {"user", 'u', "USER", "only the ACLs of this user and those of everybody (User:*); may be repeated"},
-    NO_OPTION,
-};
-static const struct example acl_ls_examples[] = {
-    {"acl ls --user alice", "show what applies to alice"},
-    {"acl ls topic:orders", "show the literal, prefixed and wildcard ACLs that cover a topic"},
-    NO_EXAMPLE,
-};
-static const struct option acl_add_options[] = {
-    {"deny", 0, NULL, "deny the operations; a denial wins over every ACL that allows"},
-    {"host", 0, "ADDRESS", "only for clients at this IP address; may be repeated"},
-    FROM_OPTION,
-    TO_OPTION,
-    {"dry-run", 0, NULL, "show the ACLs without adding them"},
-    NO_OPTION,
-};
-static const struct example acl_add_examples[] = {
-    {"acl add alice producer topic:orders", "let alice write to one topic"},
-    {"acl add bob consumer 'topic:orders-*' group:billing", "let bob read all topics with a prefix, in one group"},
-    {"acl add counter streams group:word-count --from lines --to counts", "let a Streams application run"},
-    {"acl add carol Create,Delete,AlterConfigs 'topic:team-a.*'", "let carol manage her team's topics"},
-    {"acl add '*' Write topic:audit --deny --host 10.0.0.7", "deny everybody at one address"},
-    NO_EXAMPLE,
-};
-static const struct option acl_rm_options[] = {
-    {"deny", 0, NULL, "remove ACLs that deny, instead of those that allow"},
-    {"host", 0, "ADDRESS", "only ACLs with this host (default: any); may be repeated"},
-    FROM_OPTION,
-    TO_OPTION,
-    {"dry-run", 0, NULL, "show the ACLs without removing them"},
-    YES_OPTION,
-    NO_OPTION,
-};
-static const struct example acl_rm_examples[] = {
-    {"acl rm alice producer topic:orders", "undo the acl add with the same arguments"},
-    {"acl rm alice --yes", "remove all ACLs of alice, without confirmation"},
-    {"acl rm any any topic:orders", "remove all ACLs that name exactly this topic"},
-    NO_EXAMPLE,
-};
-static const struct option acl_test_options[] = {
-    {"host", 0, "ADDRESS", "the client's IP address (default: one that no ACL names)"},
-    NO_OPTION,
-};
-static const struct example acl_test_examples[] = {
-    {"acl test alice Write topic:orders", "show whether alice may write to the topic, and why"},
-    NO_EXAMPLE,
-};
-static const struct example acl_export_examples[] = {
-    {"acl export > acls.json", "save all ACLs"},
-    NO_EXAMPLE,
-};
-static const struct option acl_import_options[] = {
-    {"replace", 0, NULL, "also remove the ACLs that the file does not have"},
-    {"dry-run", 0, NULL, "show the changes without making them"},
-    YES_OPTION,
-    NO_OPTION,
-};
-static const struct example acl_import_examples[] = {
-    {"acl import acls.json --replace --dry-run", "show how the cluster differs from the file"},
-    NO_EXAMPLE,
-};
 static const struct option client_ls_options[] = {
     {"internal", 0, NULL, "include the connections between the cluster's servers; JSON always has them"},
     NO_OPTION,
-};
-static const struct example quota_set_examples[] = {
-    {"quota set user:alice produce=10MiB/s fetch=50MB/s", "limit the throughput of alice on each node"},
-    {"quota set 'user:*' request=50%", "give each user without its own quota half of one thread's time"},
-    {"quota set user:alice client-id:backfill produce=1MiB/s", "limit one application of a user"},
-    {"quota set ip:10.0.0.7 connections=20/s", "limit new connections from one address"},
-    NO_EXAMPLE,
-};
-static const struct example quota_rm_examples[] = {
-    {"quota rm user:alice produce", "remove one quota"},
-    {"quota rm user:alice", "remove all quotas of exactly this entity"},
-    NO_EXAMPLE,
 };
 static const struct option profile_add_options[] = {
     {"user", 'u', "USER", "authenticate by SASL as this user; the password is prompted for"},
@@ -669,7 +576,6 @@ static const struct example server_examples[] = {
     {"server --config server.properties --restore metadata.backup", "show what a restore of the metadata may lose"},
     NO_EXAMPLE,
 };
-
 
 const struct command command_table[] = {
     {"topic create", "NAME...", 1, ARGUMENTS_ANY, "Create topics", NULL, topic_create_options, topic_create_examples,

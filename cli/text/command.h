@@ -46,6 +46,8 @@ struct command {
     int (*run)(struct cli *cli);    /* the exit code: 0 done, 1 failed, 2 usage */
 };
 
+#define DRY_OPTION {"dry-run", 0, NULL, "validate the request without changing anything"}
+
 /* Options that every command has, ended by a NULL name. */
 extern const struct option global_options[];
 
