@@ -151,6 +151,7 @@ foreach(folder
         common/store common/runtime/store
         common/tier
         common/schema common/schema/avro common/schema/protobuf common/schema/codec common/runtime/schema
+        common/schema/json common/schema/registry
         controller/quorum controller/state controller/machine controller/balancer controller/api controller/console controller
         storage-node/log storage-node/log_dirs storage-node/peer storage-node/replica storage-node/cluster
         storage-node/fetcher storage-node/coordinator/runtime storage-node/coordinator/group/base

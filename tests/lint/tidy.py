@@ -36,6 +36,7 @@ LAYERS = {
     "common/wire": 2,
     "common/metadata": 3,
     "common/schema/avro": 3,
+    "common/schema/json": 3,
     "common/schema/protobuf": 3,
     "common/store": 3,
     "common/config": 4,
