@@ -58,6 +58,7 @@ enum status sasl_config_read(const struct config *config, struct string listener
     if (status == STATUS_OK && jaas.username.size > 0 && jaas.password.data != NULL) {
         login->identity.name = jaas.username;
         login->identity.password = jaas.password;
+        login->identity.alternate = config_of_listener(config, listener, "sasl.member.alternate.password")->value.text;
         login->identity.cache = arena_need(arena, 1, sizeof(*login->identity.cache));
     }
     return status == STATUS_OK ? read_jaas(config, listener, SASL_PLAIN, arena, &login->plain, problem) : status;

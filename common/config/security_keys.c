@@ -65,6 +65,9 @@ static const struct config_definition rows[] = {
                     "PLAIN user."),
     CONFIG_PASSWORD("scram-sha-256.sasl.jaas.config", LISTENER, "Overrides sasl.jaas.config for SCRAM-SHA-256."),
     CONFIG_PASSWORD("scram-sha-512.sasl.jaas.config", LISTENER, "Overrides sasl.jaas.config for SCRAM-SHA-512."),
+    CONFIG_PASSWORD("sasl.member.alternate.password", LISTENER | CONFIG_FLAG_OWN,
+                    "A second password that this server accepts for the user of sasl.jaas.config, while the members' "
+                    "password is being changed."),
     CONFIG_WORD("sasl.mechanism.inter.broker.protocol", ANY_CASE, "SCRAM-SHA-512", mechanisms,
                 "SASL mechanism with which storage nodes authenticate to each other."),
     CONFIG_WORD("sasl.mechanism.controller.protocol", ANY_CASE, "SCRAM-SHA-512", mechanisms,

@@ -28,6 +28,7 @@ struct sasl_identity {
     struct string (*bearer_token)(const struct sasl_identity *identity, struct arena *arena);
     bool delegated; /* SCRAM only: name and password are the id and the HMAC of a delegation token */
     struct sasl_key_cache *cache; /* borrowed; may be NULL */
+    struct string alternate;      /* of a member: a password that it accepts too, but never presents; empty: none */
 };
 
 struct sasl_client {

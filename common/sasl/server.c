@@ -52,6 +52,12 @@ void sasl_member_prepare(struct sasl_member *member, const uint8_t secret[SASL_S
         scram_salt_password((enum sasl_mechanism)i, bytes_of_string(member->password), credential->salt,
                             credential->iterations, &salted);
         scram_make_keys((enum sasl_mechanism)i, &salted, credential);
+        member->alternates[i] = *credential;
+        if (member->alternate.size > 0) {
+            scram_salt_password((enum sasl_mechanism)i, bytes_of_string(member->alternate), credential->salt,
+                                credential->iterations, &salted);
+            scram_make_keys((enum sasl_mechanism)i, &salted, &member->alternates[i]);
+        }
         scram_cleanse(&salted, sizeof(salted));
     }
 }
@@ -177,6 +183,12 @@ static enum sasl_result handle_final(struct sasl_server *server, const struct sa
         user = derive_token_credential(server, users);
     }
     text = scram_signed_text(server->first.bare, server->challenge, final.without_proof, &server->arena);
+    /* The proof is checked for every name, so that the time does not reveal the member's. */
+    if (users->member != NULL && users->member->alternate.size > 0 &&
+        scram_check(mechanism, &users->member->alternates[mechanism], text, final.proof) && !server->first.token &&
+        is_member(users, user)) {
+        server->credential = users->member->alternates[mechanism];
+    }
     if (!scram_check(mechanism, &server->credential, text, final.proof) || !server->known) {
         return refuse(server, NULL);
     }
@@ -228,7 +240,9 @@ static bool check_plain(struct sasl_server *server, const struct sasl_users *use
 {
     const struct jaas_user *user = users->plain != NULL ? jaas_find(users->plain, name) : NULL;
 
-    if (is_member(users, name) && passwords_equal(users, users->member->password, password)) {
+    if (is_member(users, name) &&
+        (passwords_equal(users, users->member->password, password) ||
+         (users->member->alternate.size > 0 && passwords_equal(users, users->member->alternate, password)))) {
         return true;
     }
     if (user != NULL && passwords_equal(users, user->password, password)) {

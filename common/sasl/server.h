@@ -16,7 +16,9 @@
 struct sasl_member {
     struct string name;
     struct string password;
+    struct string alternate; /* accepted too, so that servers can change the password one by one; empty: none */
     struct scram_credential credentials[SASL_MECHANISMS]; /* by SCRAM mechanism; unused for PLAIN */
+    struct scram_credential alternates[SASL_MECHANISMS];  /* with the same salts, so one challenge serves both */
     struct scram_key salt;
 };
 

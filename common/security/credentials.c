@@ -74,7 +74,8 @@ static void make_rules(const struct credentials *credentials, const struct confi
         (uint64_t)config_of_listener(config, listener->name, "connections.max.reauth.ms")->value.integer * NS_PER_MS;
     rules->failure_delay_ns = (uint64_t)config_int64(config, "connection.failed.authentication.delay.ms") * NS_PER_MS;
     if (login->identity.name.data != NULL) {
-        login->member = (struct sasl_member){.name = login->identity.name, .password = login->identity.password};
+        login->member = (struct sasl_member){
+            .name = login->identity.name, .password = login->identity.password, .alternate = login->identity.alternate};
         sasl_member_prepare(&login->member, credentials->secret);
         rules->member = &login->member;
     }

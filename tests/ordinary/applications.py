@@ -18,6 +18,7 @@ from ledger import COMPACTED, GROUP, ONE_IN_SYNC, PARTITIONS, PLAIN, QUEUE, TIER
 GAP_SECONDS = 0.5
 KEYS = 5  # in each partition of the compacted topic
 CLIENT = {'bootstrap.servers': sys.argv[2], 'log_level': 4, 'reconnect.backoff.max.ms': 500}
+CLIENT |= json.loads(os.environ['CLIENT_SECURITY'])
 CONSUMER = CLIENT | {'group.id': GROUP, 'enable.auto.commit': False, 'auto.offset.reset': 'earliest',
                      'check.crcs': True}
 stopping = threading.Event()

@@ -11,9 +11,10 @@ from machines import cut_power, kill, stop
 from mirror_pair import Side
 from ports import free_port
 from processes import BIN
+from secured_site import SecuredSite
 from sites import Site
-from suite import HANG_SECONDS, Skip, command
-from workload import create_queue
+from suite import HANG_SECONDS, Skip, command, expect, expect_in
+from workload import Workload, create_queue, create_topics
 
 
 def roll(team, site, servers, take_down):
@@ -198,6 +199,46 @@ def store_key(team):
         site.run('store', 'backup')
 
 
+def new_credentials(team):
+    """A third site, with TLS, SCRAM and its own load, renews its certificates and changes the members' password."""
+    old, new = secrets.token_hex(8), secrets.token_hex(8)
+    site = SecuredSite(team.suite, team.store, old)
+    workload = Workload(site.directory)
+    team.suite.cleanup.callback(workload.kill)
+    site.boot()
+    site.await_healthy()
+    secret = site.links.with_name('password')
+    secret.write_text(new)
+    expect_in('user create', 'sasl.member.alternate.password',
+              site.attempt('user', 'create', 'member', '--password-file', secret).stderr)
+    site.run('user', 'create', 'member', input=old)  # as recipes for Kafka do; it must not keep that password valid
+    site.run('user', 'create', 'application', input='its-password')
+    site.log_in_as('application', 'its-password')
+    site.run_until_done('topic', 'create', TIERED, '--config=remote.storage.enable=true', '--dry-run')
+    create_topics(site)
+    workload.start(site)
+
+    await_equal('the certificates in use', [site.issue(server) for server in site.servers],
+                lambda: [site.presented_certificate(server) for server in site.servers])
+    failures = [server.says('login_failed') for server in site.nodes]
+    for passwords in ((old, new), (new, old), (new, '')):
+        site.set_passwords(*passwords)
+        for machine in team.shuffled(site.machines):
+            machine.shut_down()
+            workload.progress()
+            machine.boot()
+            site.await_healthy()
+    site.await_quiet()
+    workload.stop()
+    workload.compare(site)
+    expect('failed logins', failures, [server.says('login_failed') for server in site.nodes])
+    for password, code in ((new, 0), (old, 1)):
+        site.log_in_as('member', password)
+        expect("the exit code with a members' password", code, site.attempt('topic', 'ls').returncode)
+    for server in site.servers:
+        kill(server)
+
+
 def follow(site, source):
     """Makes a former source the mirror of its promoted copy."""
     site.run('mirror', 'reverse', source.name, '--yes')
@@ -287,7 +328,7 @@ def restore(team):
 
 
 IN_ANY_ORDER = [restarts, kills, reboots, shutdown, power_failure, new_disk, moved_directories, new_addresses,
-                full_disk, trims, new_topics, idle_applications, store_key, failover]
+                full_disk, trims, new_topics, idle_applications, store_key, new_credentials, failover]
 BY_NAME = {event.__name__: event for event in (upgrade, *IN_ANY_ORDER, restore)}
 
 

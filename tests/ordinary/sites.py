@@ -43,6 +43,7 @@ class Site(Cluster):
         for server in self.servers:
             server.settings['http.port'] = free_port()
         self.prometheus = None
+        self.security = {}  # the properties of its clients
         self.machines = []
         for number, servers in enumerate(zip(self.controller_servers, self.nodes, strict=True), 1):
             self.machines.append(Machine(suite.memory, f'{name}-{number}', *servers))
@@ -71,7 +72,8 @@ class Site(Cluster):
             server.settings['controller.quorum.bootstrap.servers'] = self.controllers
 
     def command_line(self, words, seconds):
-        return [self.millrace, *map(str, words), '--bootstrap', self.bootstrap, '--timeout', str(seconds)]
+        return [self.millrace, *map(str, words), '--bootstrap', self.bootstrap, '--timeout', str(seconds),
+                *(word for key, value in self.security.items() for word in ('-X', f'{key}={value}'))]
 
     def run(self, *words, **options):
         return command(self.command_line(words, COMMAND_SECONDS), HANG_SECONDS, env=clean_environment(), **options)

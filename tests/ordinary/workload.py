@@ -25,6 +25,10 @@ def create_queue(site):
     site.run('queue', 'create', QUEUE, '-p', PARTITIONS, '--lock', '5s', '--attempts', 10, '--if-not-exists')
 
 
+def environment_for(site):
+    return os.environ | {'CLIENT_SECURITY': json.dumps(site.security)}
+
+
 class Workload:
     def __init__(self, directory):
         self.program = [clients.venv_python(), '-B', os.path.join(os.path.dirname(__file__), 'applications.py')]
@@ -36,7 +40,7 @@ class Workload:
     def start(self, site):
         with open(self.log, 'ab') as log:
             self.process = subprocess.Popen([*self.program, 'run', site.bootstrap], stdin=subprocess.PIPE,
-                                            stdout=subprocess.PIPE, stderr=log)
+                                            stdout=subprocess.PIPE, stderr=log, env=environment_for(site))
         self.listener = threading.Thread(target=self.listen, daemon=True)
         self.listener.start()
         self.progress()
@@ -83,7 +87,8 @@ class Workload:
             expected = {name: list(records) for name, records in self.ledger.records.items()}
         ends = [[*name, records[-1].offset + 1] for name, records in expected.items()]
         read = collections.defaultdict(list)
-        output = command([*self.program, 'read', site.bootstrap, json.dumps(ends)], HANG_SECONDS)
+        output = command([*self.program, 'read', site.bootstrap, json.dumps(ends)], HANG_SECONDS,
+                         env=environment_for(site))
         for topic, number, *record in json.loads(output):
             read[topic, number].append(Record(*record))
         with self.lock:

@@ -364,7 +364,7 @@ const struct rpc_api RPC_SHARED_APIS[API_KEY_MAX + 1] = {
     ROW(API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, 0, rpc_cluster_describe, rpc_fail_whole, rpc_order_nothing,
         &NOT_AUDITED),
     ROW(API_ALTER_USER_SCRAM_CREDENTIALS, 0, 0, rpc_credentials_access, fail_alter_user_scram_credentials,
-        rpc_order_nothing, &AUDIT_ALTER_USER_SCRAM_CREDENTIALS),
+        rpc_order_nothing, &AUDIT_ALTER_USER_SCRAM_CREDENTIALS, .admit = rpc_credentials_admit),
     ROW(API_DESCRIBE_QUORUM, 0, 2, rpc_cluster_describe, rpc_fail_whole, rpc_order_nothing, &NOT_AUDITED),
     ROW(API_UPDATE_FEATURES, 0, 2, rpc_cluster_alter, rpc_fail_whole, rpc_order_nothing, &AUDIT_UPDATE_FEATURES),
     ROW(API_ENVELOPE, 0, 0, rpc_for_members, rpc_fail_whole, rpc_order_nothing, &NOT_AUDITED),

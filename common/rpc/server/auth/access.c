@@ -2,10 +2,12 @@
 #include "common/rpc/server/auth/access.h"
 
 #include "common/base/assert.h"
+#include "common/rpc/client_ids.h"
 #include "common/rpc/server/audit/audit.h"
 #include "common/rpc/server/auth/authorizer.h"
 #include "common/rpc/server/connection.h"
 #include "common/rpc/server/error_response.h"
+#include "common/sasl/rules.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 
@@ -135,6 +137,45 @@ static bool refuse(struct rpc_request *request, int16_t error, const char *why)
 {
     rpc_refuse(request, error, why);
     return false;
+}
+
+static bool is_configured_password(const struct sasl_member *member,
+                                   const struct alter_user_scram_credentials_request_upsertions *wanted)
+{
+    const enum sasl_mechanism mechanism = (enum sasl_mechanism)wanted->mechanism;
+    struct scram_key salted;
+
+    if ((mechanism != SASL_SCRAM_SHA_256 && mechanism != SASL_SCRAM_SHA_512) || wanted->salt.size == 0 ||
+        wanted->salt.size > SCRAM_SALT_MAX || wanted->iterations < SCRAM_ITERATIONS_MIN ||
+        wanted->iterations > SCRAM_ITERATIONS_MAX || wanted->salted_password.size != scram_key_size(mechanism)) {
+        return false;
+    }
+    scram_salt_password(mechanism, bytes_of_string(member->password), wanted->salt, wanted->iterations, &salted);
+    const bool same = scram_equal(salted.data, wanted->salted_password.data, wanted->salted_password.size);
+
+    scram_cleanse(&salted, sizeof(salted));
+    return same;
+}
+
+bool rpc_credentials_admit(struct rpc_request *request)
+{
+    const struct alter_user_scram_credentials_request *body = request->body;
+    /* A forwarder has judged the request by the listener that its client uses. */
+    const bool judged = request->enveloped && !string_is(request->envelope_client_id, CONSOLE_CLIENT_ID);
+    const struct sasl_member *member = !judged && security_needs_sasl(request->protocol)
+                                           ? request->connection->server->options.logins[request->listener]->member
+                                           : NULL;
+    int hashes_left = 2; /* one for each mechanism; they run on the loop, but only members get here */
+
+    for (int32_t i = 0; member != NULL && i < body->upsertions_count; i++) {
+        if (string_equal(body->upsertions[i].name, member->name) &&
+            (hashes_left-- == 0 || !is_configured_password(member, &body->upsertions[i]))) {
+            return refuse(request, ERROR_UNACCEPTABLE_CREDENTIAL,
+                          "The members' password is set by sasl.jaas.config in each server's file. To change it "
+                          "without an outage, use sasl.member.alternate.password as docs/security.md describes.");
+        }
+    }
+    return true;
 }
 
 bool rpc_needs_are_met(struct rpc_request *request, const struct rpc_rule *rule, struct rpc_error *error)

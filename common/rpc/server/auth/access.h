@@ -19,6 +19,9 @@ struct rpc_rule rpc_cluster_describe(const struct rpc_request *request);
 /* The `access` function of AlterUserScramCredentials: for members if the request names a user that is a member on any
  * listener of this server, else for clients that may alter the cluster. */
 struct rpc_rule rpc_credentials_access(const struct rpc_request *request);
+/* Its `admit` function. Refuses a new password for the user of the listener's sasl.jaas.config, which the listener
+ * would ignore. Storing the configured password is allowed, because recipes for Kafka do that. */
+bool rpc_credentials_admit(struct rpc_request *request);
 
 /* The rule for clients that may perform one operation. */
 static inline struct rpc_rule rpc_rule_needing(enum acl_operation operation, enum acl_resource_type type,

@@ -40,7 +40,7 @@ static const struct sasl_member *salted_member(const struct rpc_request *request
 
     if (cached->source != users->member) {
         cached->source = users->member;
-        cached->member = (struct sasl_member){.name = users->member->name, .password = users->member->password};
+        cached->member = *users->member;
         sasl_member_prepare(&cached->member, users->salt_secret);
     }
     return &cached->member;
