@@ -6,6 +6,7 @@
 #include "cli/diagnose/diagnose_commands.h"
 #include "cli/diagnose/findings.h"
 #include "cli/diagnose/inventory.h"
+#include "cli/diagnose/policy_check.h"
 #include "cli/diagnose/production.h"
 #include "cli/diagnose/production_rules.h"
 #include "cli/text/mirror_text.h"
@@ -508,6 +509,7 @@ int doctor_command(struct cli *cli)
 
     if (node != NULL && check_mirrors(&doctor, node)) {
         check_uploads(&doctor, node);
+        policy_check(node, &doctor.findings);
         if (production || !controllers_given || doctor.inventory.count == node_count) {
             check_quorum(&doctor, node);
         }

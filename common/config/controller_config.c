@@ -98,6 +98,19 @@ static const struct config_definition rows[] = {
     CONFIG_INT32("balance.moves.per.node", PLAIN, LIVE, "2", 1, 16,
                  "Maximum number of the balancer's moves that copy to a node, and from a node, at a time. "
                  "Besides them, 32 times as many may heal replicas below 1 MiB."),
+    CONFIG_TEXT("topic.policy.name.pattern", LIVE, NULL, NULL,
+                "Regular expression that the whole name of a new topic must match. Like all of topic.policy, it is "
+                "set for the running cluster and not in a file."),
+    CONFIG_INT32("topic.policy.partitions.max", PLAIN, LIVE, "0", 0, INT32_MAX,
+                 "Maximum number of partitions of a topic; 0 sets no limit."),
+    CONFIG_INT32("topic.policy.replicas.min", PLAIN, LIVE, "0", 0, INT16_MAX,
+                 "Minimum replication factor of a topic; 0 sets no limit."),
+    CONFIG_LIST("topic.policy.configs", LIVE, NULL, NULL, NULL,
+                "Bounds for the effective configs of topics, such as retention.ms<=30d,durability=fsync."),
+    CONFIG_TEXT("topic.policy.protected.pattern", LIVE, NULL, NULL,
+                "Regular expression for the names of topics that cannot be deleted."),
+    CONFIG_TEXT("topic.policy.exempt.pattern", LIVE, NULL, NULL,
+                "Regular expression for the names of topics to which only topic.policy.protected.pattern applies."),
     CONFIG_BOOLEAN("console.enable", OWN, "true", "Serve the web console and the HTTP API on the HTTP listener."),
     CONFIG_WORD("console.anonymous.access", OWN | CONFIG_FLAG_ANY_CASE, "auto", console_accesses,
                 "What the console and the HTTP API offer on a cluster without authentication: metrics (health and the "
@@ -127,6 +140,11 @@ const struct config_definition *controller_config_dynamic(struct string key)
     const struct config_definition *definition = config_definition_find(rows, ARRAY_COUNT(rows), key);
 
     return definition != NULL && (definition->flags & CONFIG_FLAG_DYNAMIC) != 0 ? definition : NULL;
+}
+
+bool controller_config_is_access_rule(struct string key)
+{
+    return string_starts_with(key, STRING("topic.policy."));
 }
 
 const char *controller_config_directory(const struct config *config)
@@ -170,6 +188,13 @@ static void controller_config_check(struct config *config, struct arena *arena)
 
     (void)server_config_check(config, arena, "controller");
     (void)config_passes(config, check_voters(config, arena, &problem), &problem);
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        if (controller_config_is_access_rule(string_of(rows[i].name)) && config_is_given(config, rows[i].name)) {
+            config_problem_set(&problem, "%s: set it for all servers at once, with millrace config set cluster",
+                               rows[i].name);
+            (void)config_passes(config, STATUS_INVALID, &problem);
+        }
+    }
     if ((int64_t)heartbeat_ms * 2 > election_ms) {
         config_problem_set(&problem,
                            "quorum.heartbeat.ms: %d is more than half of controller.quorum.election.timeout.ms, %d",

@@ -33,6 +33,10 @@
 /* The cluster's default for remote.backup.enable, and the records of common/tier/backup_state.h. */
 #define STORE_VERSION_WITH_BACKUP_STATE 2
 
+/* Level 1: topic policies, OAuth groups in ACLs, console sessions in the metadata, record locks of more than a minute
+ * by default, and runs of resolved dead letters. Release 0.5.0 would ignore each of them. */
+#define FEATURE_ACCESS "millrace.access.version"
+
 /* Level 1: share groups (KIP-932). Level 2: their dead-letter queues (KIP-1191). */
 #define FEATURE_SHARE_GROUPS "share.version"
 #define SHARE_VERSION_WITH_GROUPS 1

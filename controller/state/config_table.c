@@ -38,6 +38,7 @@ struct released_topic {
 /* A request, whichever it is, and the resource of it that is judged. */
 struct alteration {
     const struct decision *decision;
+    struct topic_policy *policy;
     int8_t type;
     struct string name;
     size_t change_count;
@@ -130,6 +131,12 @@ static const struct config_definition *find_definition(struct alteration *altera
                  arena_format(arena, "%.*s cannot be set per node: set it for the whole cluster", STRING_ARGS(key)));
             return NULL;
         }
+        if (controller_config_is_access_rule(key) &&
+            image_feature(alteration->decision->image, STRING(FEATURE_ACCESS)) < 1) {
+            fail(alteration, ERROR_INVALID_CONFIG,
+                 arena_format(arena, "%.*s needs " FEATURE_ACCESS " 1: run millrace upgrade.", STRING_ARGS(key)));
+            return NULL;
+        }
         return controller_config_dynamic(key);
     }
     if (alteration->type == CONFIG_GROUP) {
@@ -168,8 +175,12 @@ static bool add_value(struct alteration *alteration, const struct config_definit
     if (alteration->type == CONFIG_TOPIC) {
         status = topic_config_check(change->name, value, arena, &change->value, &problem);
     } else {
+        struct topic_policy *trial = NULL;
+
         status = config_value_parse(definition, value, arena, &parsed, &problem);
         change->value = parsed.text;
+        status = status == STATUS_OK ? topic_policy_add(&trial, *change, &problem) : status;
+        topic_policy_destroy(trial);
     }
     if (status != STATUS_OK) {
         return fail(alteration, ERROR_INVALID_CONFIG, arena_copy_string(arena, string_of(problem.text)));
@@ -427,6 +438,22 @@ static bool check_tiering(struct alteration *alteration)
     return refusal.data == NULL || fail(alteration, ERROR_INVALID_CONFIG, refusal);
 }
 
+static bool check_config_policy(struct alteration *alteration)
+{
+    if (alteration->type != CONFIG_TOPIC || alteration->policy == NULL) {
+        return true;
+    }
+    const struct topic_config_sources next = next_sources(alteration);
+    const struct topic_config_sources present = {
+        .image = next.image, .config = next.config, .broker_id = -1, .topic = next.topic};
+    const struct policy_topic before = {.name = next.topic, .config = policy_config_of_sources, .context = &present};
+    const struct policy_topic after = {.name = next.topic, .config = policy_config_of_sources, .context = &next};
+    const struct string violation =
+        topic_policy_violation(alteration->policy, &before, &after, alteration->decision->arena);
+
+    return violation.data == NULL || fail(alteration, ERROR_POLICY_VIOLATION, violation);
+}
+
 /* Judges what the topic will have altogether. Only if that changes: earlier releases let such values pass. */
 static bool check_agreement(struct alteration *alteration)
 {
@@ -434,7 +461,7 @@ static bool check_agreement(struct alteration *alteration)
     struct config_problem problem;
     bool changes = false;
 
-    if (!check_tiering(alteration)) {
+    if (!check_tiering(alteration) || !check_config_policy(alteration)) {
         return false;
     }
     for (size_t i = 0; i < alteration->change_count; i++) {
@@ -554,6 +581,7 @@ void config_table_alter(const struct decision *decision, const struct incrementa
             resource_key(decision->arena, request->resources[i].resource_type, request->resources[i].resource_name);
     }
     alteration->decision = decision;
+    alteration->policy = decision_policy(decision);
     repeats = repeats_find(keys, count, decision->arena);
     incremental_alter_configs_response_init(response);
     response->responses_count = count;
@@ -578,6 +606,7 @@ void config_table_alter(const struct decision *decision, const struct incrementa
         response->responses[i].error_message = alteration->text;
     }
     settle_released(alteration);
+    topic_policy_destroy(alteration->policy);
 }
 
 /* What is set now and not named in the request goes. */
@@ -613,6 +642,7 @@ void config_table_replace(const struct decision *decision, const struct alter_co
             resource_key(decision->arena, request->resources[i].resource_type, request->resources[i].resource_name);
     }
     alteration->decision = decision;
+    alteration->policy = decision_policy(decision);
     repeats = repeats_find(keys, count, decision->arena);
     alter_configs_response_init(response);
     response->responses_count = count;
@@ -639,4 +669,5 @@ void config_table_replace(const struct decision *decision, const struct alter_co
         response->responses[i].error_message = alteration->text;
     }
     settle_released(alteration);
+    topic_policy_destroy(alteration->policy);
 }

@@ -8,6 +8,7 @@
 #define STATE_DECISION_H
 
 #include "common/base/prng.h"
+#include "common/config/cluster/topic_policy.h"
 #include "common/config/config.h"
 #include "common/metadata/acls.h"
 #include "common/metadata/records.h"
@@ -41,6 +42,7 @@ struct decision {
     /* The decision is a link's, which may change its mirrors. New partitions begin above the source's leader epoch. */
     bool mirroring;
     int32_t source_epoch;
+    bool undeleting; /* the topic that it creates has existed before */
     /* For unclean elections, which nobody has asked for. */
     bool unclean_later;          /* they are not this decision's: first the replicas tell how long their logs are */
     struct log_ends *log_ends;   /* what they have told; NULL: nothing */
@@ -66,6 +68,12 @@ static inline struct string decision_denial(const struct decision *decision, enu
     return acl_view_allows(decision->rights, operation, type, name)
                ? STRING_NULL
                : decision->deny(decision->request, operation, type, name);
+}
+
+/* The policy for the topics that the decision changes, for topic_policy_destroy. A copy must equal its original. */
+static inline struct topic_policy *decision_policy(const struct decision *decision)
+{
+    return decision->mirroring || decision->undeleting ? NULL : topic_policy_of(decision->image);
 }
 
 static inline uint64_t decision_next_random(void *prng)

@@ -3,6 +3,7 @@
 
 #include "common/config/cluster/topic_config.h"
 #include "common/base/attributes.h"
+#include "common/config/controller_config.h"
 #include "common/metadata/acls.h"
 #include "common/metadata/quotas.h"
 #include "common/metadata/tokens.h"
@@ -30,6 +31,7 @@ static const struct feature_support supported[] = {
     {FEATURE_DYNAMIC_QUORUM, 0, 1},
     {FEATURE_INTEGRITY, 0, INTEGRITY_VERSION_MAX},
     {FEATURE_STORE, 0, STORE_VERSION_WITH_BACKUP_STATE},
+    {FEATURE_ACCESS, 0, 1},
 };
 
 const struct feature_support *feature_table_supported(size_t *count)
@@ -191,6 +193,21 @@ static struct string update_problem(const struct update *update)
     return STRING_NULL;
 }
 
+/* Null if the cluster can do without FEATURE_ACCESS. */
+static struct string access_downgrade_problem(const struct decision *decision)
+{
+    const struct image *image = decision->image;
+
+    for (size_t i = 0; i < image_config_count(image, CONFIG_BROKER, STRING("")); i++) {
+        const struct string key = image_config_at(image, CONFIG_BROKER, STRING(""), i).name;
+
+        if (controller_config_is_access_rule(key)) {
+            return arena_format(decision->arena, "Earlier versions ignore %.*s; unset it first.", STRING_ARGS(key));
+        }
+    }
+    return STRING_NULL;
+}
+
 static struct string judge(struct update *update, const struct update_features_request *request, int32_t index,
                            int16_t version)
 {
@@ -209,7 +226,11 @@ static struct string judge(struct update *update, const struct update_features_r
     update->level = wanted->max_version_level;
     update->downgrade = version > 0 ? wanted->upgrade_type != UPGRADE_TYPE_UPGRADE : wanted->allow_downgrade;
     update->support = find_support(wanted->feature);
-    return update_problem(update);
+    const struct string problem = update_problem(update);
+
+    return problem.data == NULL && string_is(update->name, FEATURE_ACCESS) && update->level == 0
+               ? access_downgrade_problem(update->decision)
+               : problem;
 }
 
 static void cross_mirror_level(const struct decision *decision, int16_t from, int16_t to)

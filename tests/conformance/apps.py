@@ -1,5 +1,6 @@
 """What is built on Kafka runs unchanged: Kafka Streams counts words, also when it is killed and its state has to come
-back from the compacted changelog; Kafka Connect copies a file to a topic and the topic to a file."""
+back from the compacted changelog; Kafka Connect copies a file to a topic and the topic to a file. Both run
+under the manual's example of a topic policy."""
 import collections
 import json
 import os
@@ -11,6 +12,7 @@ import urllib.error
 import urllib.request
 
 import clients
+import topic_policies
 import topics
 from cluster import MILLRACE, wait_until
 from ports import free_port
@@ -214,8 +216,7 @@ def share_work(suite, exactly_once):
         shutil.rmtree(files.folder, ignore_errors=True)
 
 
-def run(suite):
-    suite.cluster.start()
+def run_applications(suite):
     for protocol in ('classic', 'streams'):
         if suite.full:
             suite.test(f'Kafka Streams counts words, at least once, {protocol} protocol', count_words, suite,
@@ -226,3 +227,11 @@ def run(suite):
     if suite.full:
         suite.test('Kafka Connect shares its work, and goes on when a worker is killed', share_work, suite, False)
     suite.test('Kafka Connect copies exactly once when a worker is killed', share_work, suite, True)
+
+
+def run(suite):
+    suite.cluster.start()
+    with topic_policies.example_policy(suite):
+        suite.test('the topic policy refuses what breaks it', topic_policies.violations_are_refused, suite)
+        suite.test('an older topic may improve but not worsen', topic_policies.older_topics_may_improve, suite)
+        run_applications(suite)

@@ -14,6 +14,7 @@
 
 struct moving {
     const struct decision *decision;
+    struct topic_policy *policy;
     struct placement placement;
     bool any_count; /* the request allows a change of the replication factor */
     size_t row;     /* the number of the request's partitions before the present one */
@@ -27,7 +28,7 @@ static void fail(struct alter_partition_reassignments_response_responses_partiti
     row->error_message = text;
 }
 
-static bool check_target(const struct moving *moving, const struct partition_next *next,
+static bool check_target(const struct moving *moving, struct string topic, const struct partition_next *next,
                          const struct alter_partition_reassignments_request_topics_partitions *wanted,
                          struct alter_partition_reassignments_response_responses_partitions *row)
 {
@@ -58,7 +59,14 @@ static bool check_target(const struct moving *moving, const struct partition_nex
             return false;
         }
     }
-    return true;
+    const struct policy_topic before = {.name = topic, .replicas = settled};
+    const struct policy_topic after = {.name = topic, .replicas = wanted->replicas_count};
+    const struct string violation = topic_policy_violation(moving->policy, &before, &after, decision->arena);
+
+    if (violation.data != NULL) {
+        fail(row, ERROR_POLICY_VIOLATION, violation);
+    }
+    return violation.data == NULL;
 }
 
 /* -1: unknown. */
@@ -269,7 +277,7 @@ static void reassign_one(struct moving *moving, const struct topic_image *topic,
             return;
         }
     } else {
-        if (!check_target(moving, &next, wanted, row)) {
+        if (!check_target(moving, topic_image_name(topic), &next, wanted, row)) {
             return;
         }
         if (!set_target(moving, wanted, &next)) {
@@ -407,6 +415,7 @@ void partition_table_reassign(const struct decision *decision,
         return;
     }
     repeats = find_repeats(decision, request);
+    moving.policy = decision_policy(decision);
     placement_init(&moving.placement, decision->image, decision->seed, decision->arena);
     response->responses_count = request->topics_count;
     response->responses = arena_need(decision->arena, (size_t)request->topics_count, sizeof(*response->responses));
@@ -414,4 +423,5 @@ void partition_table_reassign(const struct decision *decision,
         reassign_topic(&moving, &request->topics[i], repeats, &response->responses[i]);
         repeats += request->topics[i].partitions_count;
     }
+    topic_policy_destroy(moving.policy);
 }

@@ -135,6 +135,16 @@ static bool may_delete(const struct tier_step *step)
            may_on_name(step, ACL_DELETE);
 }
 
+static bool may_take_name(const struct tier_step *step, struct string name)
+{
+    struct topic_policy *policy = decision_policy(step->decision);
+    const struct string violation =
+        topic_policy_violation(policy, NULL, &(struct policy_topic){.name = name}, step->decision->arena);
+
+    topic_policy_destroy(policy);
+    return violation.data == NULL || refuse_step(step, ERROR_POLICY_VIOLATION, violation);
+}
+
 /* Configs that this release does not know are left out. */
 static struct create_topics_request_topics topic_to_undelete(const struct tier_step *step, struct string name)
 {
@@ -225,7 +235,13 @@ static bool undelete(const struct tier_step *step)
     if (step->tombstone.leader_epoch > INT32_MAX - 2 * TIER_UNDELETE_EPOCH_JUMP) {
         return refuse_step(step, ERROR_POLICY_VIOLATION, STRING("The topic's leader epochs are used up."));
     }
-    topic_table_create(decision, &(struct create_topics_request){.topics_count = 1, .topics = &topic}, &response);
+    if (!string_equal(name, old_name) && !may_take_name(step, name)) {
+        return false;
+    }
+    struct decision undeletion = *decision;
+
+    undeletion.undeleting = true;
+    topic_table_create(&undeletion, &(struct create_topics_request){.topics_count = 1, .topics = &topic}, &response);
     if (response.topics[0].error_code != ERROR_NONE) {
         return refuse_step(step, response.topics[0].error_code, response.topics[0].error_message);
     }

@@ -19,6 +19,7 @@
 struct creation {
     const struct decision *decision;
     const struct create_topics_request *request;
+    struct topic_policy *policy;
     struct placement placement;
     struct topic_name_search names;
     struct prng prng;
@@ -194,6 +195,19 @@ static bool check_configs(struct creation *creation, struct new_topic *topic)
     return true;
 }
 
+static bool check_new_topic_policy(const struct creation *creation, struct new_topic *topic)
+{
+    const struct topic_config_sources sources = config_sources(creation, topic);
+    const struct policy_topic after = {sources.topic, topic->assignment.count, topic->assignment.replication,
+                                       policy_config_of_sources, &sources};
+    const struct string violation = topic_policy_violation(creation->policy, NULL, &after, creation->decision->arena);
+
+    if (violation.data != NULL) {
+        fail(topic, ERROR_POLICY_VIOLATION, violation);
+    }
+    return violation.data == NULL;
+}
+
 /* The configs that the topic will have (KIP-525). */
 static void describe_configs(const struct creation *creation, const struct new_topic *topic)
 {
@@ -250,7 +264,7 @@ static void create_one(struct creation *creation, struct new_topic *topic)
         fail(topic, ERROR_INVALID_REQUEST, STRING("Too many topics in one request."));
         return;
     }
-    if (!check_configs(creation, topic)) {
+    if (!check_configs(creation, topic) || !check_new_topic_policy(creation, topic)) {
         return;
     }
     if (!creation->request->validate_only &&
@@ -290,6 +304,7 @@ void topic_table_create(const struct decision *decision, const struct create_top
 {
     struct creation creation = {.decision = decision,
                                 .request = request,
+                                .policy = decision_policy(decision),
                                 .partitions_left = assignment_partitions_left(decision->image)};
     const enum repeat *repeats = find_repeats(decision, request, false);
     const enum repeat *collisions = find_repeats(decision, request, true);
@@ -319,4 +334,5 @@ void topic_table_create(const struct decision *decision, const struct create_top
         }
     }
     topic_name_search_deinit(&creation.names);
+    topic_policy_destroy(creation.policy);
 }

@@ -20,6 +20,7 @@ struct target {
 
 struct deletion {
     const struct decision *decision;
+    struct topic_policy *policy;
     int16_t version;
     bool purge;
     struct target *targets;
@@ -83,6 +84,12 @@ static void delete_one(const struct deletion *deletion, const struct target *tar
     }
     row->name = topic_image_name(target->topic);
     row->topic_id = topic_image_id(target->topic);
+    const struct string protection = topic_policy_protection(deletion->policy, row->name, decision->arena);
+
+    if (protection.data != NULL) {
+        fail(row, ERROR_POLICY_VIOLATION, protection);
+        return;
+    }
     if (!mutation_budget_take(decision->mutations, topic_image_partition_count(target->topic))) {
         fail(row, ERROR_THROTTLING_QUOTA_EXCEEDED, STRING(MUTATION_REFUSAL_TEXT));
         return;
@@ -136,6 +143,7 @@ void topic_table_delete(const struct decision *decision, int16_t version, const 
     struct deletion deletion = {.decision = decision, .version = version, .purge = request->purge};
     const enum repeat *repeats;
 
+    deletion.policy = decision_policy(decision);
     find_targets(&deletion, request);
     repeats = find_repeats(&deletion);
     delete_topics_response_init(response);
@@ -144,4 +152,5 @@ void topic_table_delete(const struct decision *decision, int16_t version, const 
     for (int32_t i = 0; i < deletion.count; i++) {
         delete_one(&deletion, &deletion.targets[i], repeats[i] != REPEAT_NONE, &response->responses[i]);
     }
+    topic_policy_destroy(deletion.policy);
 }

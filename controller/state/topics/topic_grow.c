@@ -18,6 +18,7 @@ _Static_assert(ASSIGNMENT_PARTITIONS_MAX <= TOPIC_PARTITIONS_MAX, "only growth c
 struct growth {
     const struct decision *decision;
     const struct create_partitions_request *request;
+    struct topic_policy *policy;
     struct placement placement;
     int32_t partitions_left;
 };
@@ -61,10 +62,14 @@ static bool awaits_restore(const struct image *image, const struct topic_image *
     return awaits;
 }
 
-static bool may_grow(const struct decision *decision, const struct topic_image *topic, int32_t count,
+static bool may_grow(const struct growth *growth, const struct topic_image *topic, int32_t count,
                      struct create_partitions_response_results *result)
 {
+    const struct decision *decision = growth->decision;
     const struct string name = topic_image_name(topic);
+    const struct policy_topic before = {.name = name, .partitions = topic_image_partition_count(topic)};
+    const struct policy_topic after = {.name = name, .partitions = count};
+    const struct string violation = topic_policy_violation(growth->policy, &before, &after, decision->arena);
     const struct string mirrored = mirror_table_refusal(decision, name, "its partitions follow the source");
     const struct string tiered = tier_table_growth_refusal(decision, name, count);
 
@@ -74,6 +79,8 @@ static bool may_grow(const struct decision *decision, const struct topic_image *
                     "partitions by their count, and would lose their state."));
     } else if (mirrored.data != NULL) {
         fail(result, ERROR_POLICY_VIOLATION, mirrored);
+    } else if (violation.data != NULL) {
+        fail(result, ERROR_POLICY_VIOLATION, violation);
     } else if (tiered.data != NULL) {
         fail(result, ERROR_INVALID_PARTITIONS, tiered);
     } else if (count > TOPIC_PARTITIONS_MAX) {
@@ -108,7 +115,7 @@ static void grow_one(struct growth *growth, const struct create_partitions_reque
         fail(result, ERROR_UNKNOWN_TOPIC_OR_PARTITION, STRING("The topic does not exist."));
         return;
     }
-    if (!may_grow(decision, topic, wanted->count, result)) {
+    if (!may_grow(growth, topic, wanted->count, result)) {
         return;
     }
     if (wanted->count <= before) {
@@ -149,6 +156,7 @@ void topic_table_grow(const struct decision *decision, const struct create_parti
 {
     struct growth growth = {.decision = decision,
                             .request = request,
+                            .policy = decision_policy(decision),
                             .partitions_left = assignment_partitions_left(decision->image)};
     struct bytes *names = arena_need(decision->arena, (size_t)request->topics_count, sizeof(*names));
     const enum repeat *repeats;
@@ -177,4 +185,5 @@ void topic_table_grow(const struct decision *decision, const struct create_parti
             grow_one(&growth, wanted, result);
         }
     }
+    topic_policy_destroy(growth.policy);
 }

@@ -6,6 +6,7 @@
 #include "common/config/cluster/broker_logger.h"
 #include "common/config/cluster/group_config.h"
 #include "common/config/cluster/topic_config.h"
+#include "common/config/controller_config.h"
 #include "common/config/node_config.h"
 #include "common/metadata/image.h"
 #include "common/mirror/mirror.h"
@@ -249,7 +250,7 @@ static bool is_public_config(int8_t resource_type, struct string key)
             return found->type != CONFIG_TYPE_PASSWORD && (found->flags & CONFIG_FLAG_DYNAMIC) != 0;
         }
     }
-    return false;
+    return controller_config_dynamic(key) != NULL;
 }
 
 static void setting(const struct change *change, struct string key, const char *operation, struct string value)
