@@ -48,6 +48,7 @@ const struct example acl_add_examples[] = {
     {"acl add bob consumer 'topic:orders-*' group:billing", "let bob read all topics with a prefix, in one group"},
     {"acl add counter streams group:word-count --from lines --to counts", "let a Streams application run"},
     {"acl add carol Create,Delete,AlterConfigs 'topic:team-a.*'", "let carol manage her team's topics"},
+    {"acl add Group:payments team 'topic:payments.*'", "give an OAuth group all names with a prefix"},
     {"acl add '*' Write topic:audit --deny --host 10.0.0.7", "deny everybody at one address"},
     NO_EXAMPLE,
 };
@@ -71,6 +72,7 @@ const struct example acl_rm_examples[] = {
 
 const struct option acl_test_options[] = {
     {"host", 0, "ADDRESS", "the client's IP address (default: one that no ACL names)"},
+    {"member-of", 0, "GROUP", "a group that the user's OAuth token lists; may be repeated"},
     NO_OPTION,
 };
 

@@ -87,6 +87,7 @@ static int add_acls(struct cli *cli, const struct acl_list *rules, struct acl_li
     if (server == NULL || !acls_describe(server, "add ACLs", &filter, existing)) {
         return EXIT_FAILED;
     }
+    acls_warn_of_principal(server, &rules->items[0]);
     acl_list_sort(existing);
     for (size_t i = 0; i < rules->count; i++) {
         if (!acl_list_has(existing, &rules->items[i])) {

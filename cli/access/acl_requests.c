@@ -2,10 +2,14 @@
 #include "cli/access/acl_requests.h"
 
 #include "cli/client/cluster.h"
+#include "cli/client/configs.h"
+#include "common/acl/acl_input.h"
+#include "common/sasl/membership.h"
 #include "common/wire/error.h"
 #include "wire/create_acls.h"
 #include "wire/delete_acls.h"
 #include "wire/describe_acls.h"
+#include "wire/describe_user_scram_credentials.h"
 
 #define ACLS_PER_REQUEST 500
 
@@ -154,4 +158,47 @@ static bool node_agrees(const void *context, struct server *node)
 void acls_settle(struct session *session, const struct acl *acl, bool present)
 {
     cluster_settle_all(session, node_agrees, &(struct awaited_acl){describe_request(acl), present});
+}
+
+bool acls_groups_on(struct server *server)
+{
+    struct string key = STRING(GROUPS_CLAIM_KEY);
+    struct reply reply = {.done = false};
+    const struct describe_configs_response_results *result =
+        server != NULL ? configs_describe(server, RESOURCE_NODE, STRING(""), &key, 1, &reply) : NULL;
+    const bool on = result == NULL || result->error_code != ERROR_NONE || configs_value(result, key.data).size > 0;
+
+    reply_deinit(&reply);
+    return on;
+}
+
+/* Whether the cluster has SCRAM users, and none of this name. */
+static bool is_unknown_user(struct server *server, struct string name)
+{
+    const struct describe_user_scram_credentials_request request = {.users_count = -1};
+    struct reply reply;
+    const struct describe_user_scram_credentials_response *body =
+        server_query(server, API_DESCRIBE_USER_SCRAM_CREDENTIALS, &request, &reply);
+    bool unknown = body != NULL && body->results_count > 0;
+
+    for (int32_t i = 0; unknown && i < body->results_count; i++) {
+        unknown = !string_equal(body->results[i].user, name);
+    }
+    reply_deinit(&reply);
+    return unknown;
+}
+
+void acls_warn_of_principal(struct server *server, const struct acl *acl)
+{
+    const struct string principal = acl->principal;
+    const struct string name = {principal.data + strlen(PRINCIPAL_PREFIX), principal.size - strlen(PRINCIPAL_PREFIX)};
+    const char *warning = acl_input_warning(acl, !acl_names_group(principal) || acls_groups_on(server));
+
+    if (warning != NULL) {
+        cli_note("warning: %.*s: %s", STRING_ARGS(principal), warning);
+    } else if (acl_names_user(principal) && !string_is(name, "*") && !string_equal(principal, PRINCIPAL_ANONYMOUS) &&
+               memchr(name.data, '=', name.size) == NULL && is_unknown_user(server, name)) {
+        cli_note("warning: there is no SCRAM user %.*s; unless it authenticates in another way, check the name or "
+                 "create the user", STRING_ARGS(name));
+    }
 }

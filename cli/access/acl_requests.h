@@ -14,4 +14,9 @@ MUST_USE bool acls_delete(struct server *server, const char *what, struct acl_ar
  * the last changed ACL stands for all. Prints nothing. */
 void acls_settle(struct session *session, const struct acl *acl, bool present);
 
+/* False only if the server, which may be NULL, shows that the cluster reads no groups from tokens. Prints nothing. */
+bool acls_groups_on(struct server *server);
+/* Prints a warning if the ACL's principal is unlikely to be anybody's. */
+void acls_warn_of_principal(struct server *server, const struct acl *acl);
+
 #endif

@@ -8,6 +8,9 @@
 
 #define ANY "any"
 
+/* Which further rights follow from a named resource. */
+enum preset_kind { PRESET_PLAIN, PRESET_STREAMS, PRESET_TEAM };
+
 /* The least rights with which a kind of application works. Read and Write imply Describe, and Write on a topic allows
  * idempotent producers. */
 static const struct preset {
@@ -15,16 +18,19 @@ static const struct preset {
     const char *usage;
     int8_t required;                       /* a resource of this type must be named */
     int8_t operations[ACL_RESOURCE_TYPES]; /* what a named resource of each type gets; 0: it may not be named */
-    bool streams;                          /* the group is an application.id, from which further rights follow */
+    enum preset_kind kind;
 } presets[] = {
-    {"producer", "topic:NAME...", ACL_TOPIC, {[ACL_TOPIC] = ACL_WRITE}, false},
-    {"consumer", "topic:NAME... [group:NAME...]", ACL_TOPIC, {[ACL_TOPIC] = ACL_READ, [ACL_GROUP] = ACL_READ}, false},
+    {"producer", "topic:NAME...", ACL_TOPIC, {[ACL_TOPIC] = ACL_WRITE}, PRESET_PLAIN},
+    {"consumer", "topic:NAME... [group:NAME...]", ACL_TOPIC, {[ACL_TOPIC] = ACL_READ, [ACL_GROUP] = ACL_READ},
+     PRESET_PLAIN},
     {"transactional",
      "transactional-id:NAME... [topic:NAME...] [group:NAME...]",
      ACL_TRANSACTIONAL_ID,
      {[ACL_TRANSACTIONAL_ID] = ACL_WRITE, [ACL_TOPIC] = ACL_WRITE, [ACL_GROUP] = ACL_READ},
-     false},
-    {"streams", "group:APPLICATION_ID [--from TOPIC]... [--to TOPIC]...", ACL_GROUP, {[ACL_GROUP] = ACL_READ}, true},
+     PRESET_PLAIN},
+    {"streams", "group:APPLICATION_ID [--from TOPIC]... [--to TOPIC]...", ACL_GROUP, {[ACL_GROUP] = ACL_READ},
+     PRESET_STREAMS},
+    {"team", "'topic:PREFIX*'...", ACL_TOPIC, {[ACL_TOPIC] = ACL_ALL}, PRESET_TEAM},
 };
 
 struct reader {
@@ -35,8 +41,9 @@ struct reader {
 
 bool acl_read_user(const char *text, struct arena *arena, struct acl *acl)
 {
-    acl->principal = acl_parse_principal(text, arena);
-    if (!acl_names_user(acl->principal)) {
+    acl->principal = acl_names_group(string_of(text)) ? arena_copy_string(arena, string_of(text))
+                                                      : acl_parse_principal(text, arena);
+    if (!acl_names_user(acl->principal) && !acl_names_group(acl->principal)) {
         cli_error("the user name is empty");
         return false;
     }
@@ -176,6 +183,19 @@ static bool add_streams(const struct reader *reader, struct acl group)
            add_topics(reader, group, "from", ACL_READ) && add_topics(reader, group, "to", ACL_WRITE);
 }
 
+/* The groups and transactional ids with the prefix of a team's topics, and the dead-letter topics of its queues. */
+static bool add_team(const struct reader *reader, struct acl topics)
+{
+    struct acl groups = topics;
+    struct acl ids = topics;
+    struct acl letters = topics;
+
+    groups.resource_type = ACL_GROUP;
+    ids.resource_type = ACL_TRANSACTIONAL_ID;
+    letters.name = arena_format(&reader->rules->arena, "dlq.%.*s", STRING_ARGS(topics.name));
+    return add(reader, groups, ACL_ALL) && add(reader, ids, ACL_ALL) && add(reader, letters, ACL_ALL);
+}
+
 static bool add_preset(const struct reader *reader, struct acl acl, const struct preset *preset)
 {
     const struct arguments *arguments = reader->arguments;
@@ -191,12 +211,14 @@ static bool add_preset(const struct reader *reader, struct acl acl, const struct
         if (!acl_read_resource(arguments->values[i], &reader->rules->arena, &acl)) {
             return false;
         }
-        if (preset->operations[acl.resource_type] == 0) {
+        if (preset->operations[acl.resource_type] == 0 ||
+            (preset->kind == PRESET_TEAM && acl.pattern_type != ACL_PREFIXED)) {
             complete = false;
             break;
         }
         if (!add(reader, acl, preset->operations[acl.resource_type]) ||
-            (preset->streams && !add_streams(reader, acl))) {
+            (preset->kind == PRESET_STREAMS && !add_streams(reader, acl)) ||
+            (preset->kind == PRESET_TEAM && !add_team(reader, acl))) {
             return false;
         }
         complete = complete || acl.resource_type == preset->required;
@@ -262,7 +284,8 @@ bool acl_rules_read(const struct arguments *arguments, bool filters, struct acl_
         cli_hint("write '*' for everybody, or User:any for the user of that name");
         return false;
     }
-    if ((preset == NULL || !preset->streams) && (arguments_has(arguments, "from") || arguments_has(arguments, "to"))) {
+    if ((preset == NULL || preset->kind != PRESET_STREAMS) &&
+        (arguments_has(arguments, "from") || arguments_has(arguments, "to"))) {
         cli_error("--from and --to belong to the streams preset");
         return false;
     }

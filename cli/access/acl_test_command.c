@@ -6,6 +6,7 @@
 #include "cli/client/configs.h"
 #include "cli/text/acl_text.h"
 #include "cli/text/text.h"
+#include "common/acl/groups.h"
 #include "common/security/acl_verdict.h"
 #include "common/wire/error.h"
 
@@ -32,8 +33,21 @@ struct acl_test {
     struct acl question;
     struct acl_settings settings;
     struct string members;
+    struct string groups;
     struct acl_list acls; /* its arena holds all strings above */
 };
+
+static struct string read_groups(const struct arguments *arguments, struct arena *arena)
+{
+    struct string groups = STRING("");
+    size_t at = 0;
+
+    for (const char *name; (name = arguments_next(arguments, "member-of", &at)) != NULL;) {
+        groups = arena_format(arena, "%s%s%s\n", groups.data,
+                              acl_names_group(string_of(name)) ? "" : GROUP_PRINCIPAL_PREFIX, name);
+    }
+    return groups;
+}
 
 static bool read_question(const struct arguments *arguments, struct acl_test *test)
 {
@@ -53,6 +67,7 @@ static bool read_question(const struct arguments *arguments, struct acl_test *te
         cli_hint("for example: millrace acl test alice Write topic:orders");
         return false;
     }
+    test->groups = read_groups(arguments, arena);
     return acl_check_operation(question);
 }
 
@@ -153,7 +168,7 @@ static struct acl_verdict decide(const struct acl_test *test, struct string host
     struct acl question = test->question;
 
     question.host = host;
-    return acl_decide(&question, &test->settings, test->members, test->acls.items, test->acls.count);
+    return acl_decide(&question, test->groups, &test->settings, test->members, test->acls.items, test->acls.count);
 }
 
 /* Without --host the verdict holds for addresses that no ACL names; this names some for which it does not. */
@@ -168,7 +183,7 @@ static void note_other_hosts(const struct acl_test *test, bool allowed)
         question.host = acl->host;
         /* The ACL alone is tried first, which keeps a long list from taking quadratic time. */
         if (string_equal(acl->host, ACL_WILDCARD) || (acl->permission == ACL_ALLOW) == allowed ||
-            acl_decide(&question, &test->settings, test->members, acl, 1).rule == NULL) {
+            acl_decide(&question, test->groups, &test->settings, test->members, acl, 1).rule == NULL) {
             continue;
         }
         if (noted++ == OTHER_HOSTS_MAX) {
@@ -218,6 +233,13 @@ static int run_test(struct cli *cli, struct acl_test *test)
     }
     if (!read_cluster(cli, test)) {
         return EXIT_FAILED;
+    }
+    if ((test->groups.size > 0 || acl_names_group(test->question.principal)) && !acls_groups_on(cli_node(cli))) {
+        cli_note("warning: groups do not count, because the cluster's " GROUPS_CLAIM_KEY " is not set");
+        test->groups = STRING_NULL;
+        if (acl_names_group(test->question.principal)) {
+            test->question.principal = ACL_EVERY_PRINCIPAL;
+        }
     }
     acl_list_sort(&test->acls);
     const struct acl_verdict verdict = decide(test, test->question.host);

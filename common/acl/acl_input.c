@@ -77,20 +77,40 @@ const char *acl_input_problem(const struct acl *acl)
     if (problem != NULL) {
         return problem;
     }
-    if (!acl_names_user(acl->principal)) {
-        return "a principal has the form User:NAME";
+    if (!acl_names_user(acl->principal) && !acl_names_group(acl->principal)) {
+        return "a principal has the form User:NAME or Group:NAME";
     }
     if (acl->principal.data[acl->principal.size - 1] == '*' && !string_equal(acl->principal, ACL_EVERY_PRINCIPAL)) {
-        return "a user is one name, or * for everybody; a prefix does not match users";
+        return "a user is one name, or * for everybody; a prefix does not match users or groups";
     }
-    if (string_starts_with(acl->principal, STRING("User: ")) || acl->principal.data[acl->principal.size - 1] == ' ') {
+    if (string_starts_with(acl->principal, STRING("User: ")) || string_starts_with(acl->principal, STRING("Group: ")) ||
+        acl->principal.data[acl->principal.size - 1] == ' ') {
         return "the user's name begins or ends with a space";
     }
     if (string_starts_with(acl->principal, STRING("User:Group:"))) {
-        return "there are no groups of users; add the ACL for each user";
+        return "a group has the form Group:NAME, without User:";
     }
     if (!string_equal(acl->host, ACL_WILDCARD) && !ip_address_parse(acl->host, &address)) {
         return "a host is a numeric IP address or *; a name or a range would never match";
     }
     return acl_operation_applies(acl) ? name_problem(acl) : "the resource type has no such operation";
+}
+
+const char *acl_input_warning(const struct acl *acl, bool groups_on)
+{
+    const struct string principal = acl->principal;
+    const char *problem = acl_input_problem(acl);
+
+    if (problem != NULL) {
+        return problem;
+    }
+    if (acl_names_group(principal) && !groups_on) {
+        return "nobody is in a group until the cluster's " GROUPS_CLAIM_KEY " is set";
+    }
+    /* The subject of a certificate has commas too. */
+    if (memchr(principal.data, ',', principal.size) != NULL && memchr(principal.data, '=', principal.size) == NULL) {
+        return "this is one name with a comma, not a list; add the ACL for each name";
+    }
+    return string_starts_with(principal, STRING("User:group:")) ? "this is a user; a group of users is Group:NAME"
+                                                                : NULL;
 }

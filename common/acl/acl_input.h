@@ -4,6 +4,7 @@
 #define ACL_ACL_INPUT_H
 
 #include "common/acl/acl.h"
+#include "common/acl/groups.h"
 #include "common/base/arena.h"
 
 /* The value from `first` to before `end` whose name `text` is, apart from case, dashes and underscores; 0 if there is
@@ -17,5 +18,9 @@ bool acl_names_user(struct string principal);
 bool acl_operation_applies(const struct acl *acl);
 /* NULL if `acl` can be stored and can match a request, else a static text that says why not. */
 const char *acl_input_problem(const struct acl *acl);
+
+/* Likewise, but also for an ACL that is valid and yet unlikely to reach anybody. `groups_on`: GROUPS_CLAIM_KEY is set,
+ * or may be. */
+const char *acl_input_warning(const struct acl *acl, bool groups_on);
 
 #endif

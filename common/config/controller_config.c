@@ -1,6 +1,7 @@
 /* The controller's own keys and the rules between them. */
 #include "common/config/controller_config.h"
 
+#include "common/acl/groups.h"
 #include "common/config/monitoring_config.h"
 #include "common/config/node_config.h"
 #include "common/config/store_config.h"
@@ -98,6 +99,9 @@ static const struct config_definition rows[] = {
     CONFIG_INT32("balance.moves.per.node", PLAIN, LIVE, "2", 1, 16,
                  "Maximum number of the balancer's moves that copy to a node, and from a node, at a time. "
                  "Besides them, 32 times as many may heal replicas below 1 MiB."),
+    CONFIG_TEXT(GROUPS_CLAIM_KEY, LIVE, NULL, NULL,
+                "Claim of OAuth tokens that lists the user's groups for ACLs, such as groups or realm_access.roles. It "
+                "is set for the running cluster and not in a file."),
     CONFIG_TEXT("topic.policy.name.pattern", LIVE, NULL, NULL,
                 "Regular expression that the whole name of a new topic must match. Like all of topic.policy, it is "
                 "set for the running cluster and not in a file."),
@@ -144,7 +148,7 @@ const struct config_definition *controller_config_dynamic(struct string key)
 
 bool controller_config_is_access_rule(struct string key)
 {
-    return string_starts_with(key, STRING("topic.policy."));
+    return string_starts_with(key, STRING("topic.policy.")) || string_is(key, GROUPS_CLAIM_KEY);
 }
 
 const char *controller_config_directory(const struct config *config)

@@ -74,17 +74,58 @@ static bool search_covering(const struct acl_index *index, enum acl_resource_typ
     return search.ended;
 }
 
+static void view_add_principal(struct acl_view *view, struct string principal)
+{
+    const struct principal_acls *acls = ordered_find(&view->set->principals, &principal);
+
+    if (acls != NULL) {
+        view->principals[view->principal_count++] = acls;
+    }
+}
+
 struct acl_view acl_view_of(const struct acl_set *set, struct string principal, struct string address,
                             bool allow_if_no_acl)
 {
-    const struct string everybody = ACL_EVERY_PRINCIPAL;
+    struct acl_view view = {.set = set, .principal = principal, .address = address, .allow_if_no_acl = allow_if_no_acl};
 
-    return (struct acl_view){
-        .set = set,
-        .principals = {ordered_find(&set->principals, &principal), ordered_find(&set->principals, &everybody)},
-        .principal = principal,
-        .address = address,
-        .allow_if_no_acl = allow_if_no_acl};
+    view_add_principal(&view, principal);
+    view_add_principal(&view, ACL_EVERY_PRINCIPAL);
+    return view;
+}
+
+void acl_view_set_groups(struct acl_view *view, struct string groups)
+{
+    view->groups = groups;
+    while (groups.size > 0 && view->principal_count < ACL_VIEW_PRINCIPALS) {
+        view_add_principal(view, acl_groups_take(&groups));
+    }
+    view->further_groups = groups;
+}
+
+struct string image_groups_claim(const struct image *image)
+{
+    const struct string claim =
+        image != NULL ? image_config(image, CONFIG_BROKER, STRING(""), STRING(GROUPS_CLAIM_KEY)) : STRING_NULL;
+
+    return claim.size > 0 ? claim : STRING("");
+}
+
+struct view_cursor {
+    size_t at;
+    struct string groups; /* begins as the view's further_groups */
+};
+
+/* The ACLs of the view's next principal; NULL after the last. */
+static const struct acl_index *view_next_index(const struct acl_view *view, struct view_cursor *cursor)
+{
+    const struct principal_acls *acls = cursor->at < view->principal_count ? view->principals[cursor->at++] : NULL;
+
+    while (acls == NULL && cursor->groups.size > 0) {
+        const struct string group = acl_groups_take(&cursor->groups);
+
+        acls = ordered_find(&view->set->principals, &group);
+    }
+    return acls != NULL ? &acls->index : NULL;
 }
 
 struct verdict {
@@ -110,11 +151,10 @@ static uint32_t view_grants(const struct acl_view *view, enum acl_resource_type 
                             bool as_prefix)
 {
     struct verdict verdict = {.address = view->address, .without_exact = as_prefix};
+    struct view_cursor cursor = {0, view->further_groups};
 
-    for (size_t i = 0; i < ARRAY_COUNT(view->principals); i++) {
-        if (view->principals[i] != NULL) {
-            (void)search_covering(&view->principals[i]->index, type, name, verdict_add, &verdict);
-        }
+    for (const struct acl_index *index; (index = view_next_index(view, &cursor)) != NULL;) {
+        (void)search_covering(index, type, name, verdict_add, &verdict);
     }
     return verdict.allowed & ~verdict.denied;
 }
@@ -142,10 +182,10 @@ bool acl_view_allows_some(const struct acl_view *view, enum acl_operation operat
     if (acl_view_allows(view, operation, type, STRING(""))) {
         return true;
     }
-    for (size_t i = 0; i < ARRAY_COUNT(view->principals); i++) {
-        const struct acl_index *index = view->principals[i] != NULL ? &view->principals[i]->index : NULL;
+    struct view_cursor cursor = {0, view->further_groups};
 
-        for (size_t at = 0; index != NULL && at < index->items.count; at++) {
+    for (const struct acl_index *index; (index = view_next_index(view, &cursor)) != NULL;) {
+        for (size_t at = 0; at < index->items.count; at++) {
             const struct acl *acl = &acl_index_at(index, at)->acl;
 
             if (acl->resource_type == (int8_t)type && acl->permission == ACL_ALLOW &&

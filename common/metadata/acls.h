@@ -7,6 +7,7 @@
 #define METADATA_ACLS_H
 
 #include "common/acl/acl.h"
+#include "common/acl/groups.h"
 #include "common/metadata/image.h"
 
 struct acl_set;
@@ -37,10 +38,16 @@ size_t acl_set_select(const struct acl_set *set, const struct acl *filter,
 struct record_list;
 void acl_record_add(struct record_list *records, const struct stored_acl *stored);
 
+#define ACL_VIEW_PRINCIPALS 16
+
 /* One client's view of a set. It borrows the set and the strings. */
 struct acl_view {
     const struct acl_set *set;
-    const struct principal_acls *principals[2]; /* the client's own ACLs and those of User:*; NULL: none */
+    /* The ACLs of the client, of User:* and of its groups, as far as they have any. */
+    const struct principal_acls *principals[ACL_VIEW_PRINCIPALS];
+    size_t principal_count;
+    struct string groups;         /* as in common/acl/groups.h */
+    struct string further_groups; /* those that did not fit into `principals`, which each decision looks up */
     struct string principal;
     struct string address;
     bool allow_if_no_acl; /* allow.everyone.if.no.acl.found */
@@ -48,6 +55,10 @@ struct acl_view {
 
 struct acl_view acl_view_of(const struct acl_set *set, struct string principal, struct string address,
                             bool allow_if_no_acl);
+/* Makes the ACLs of the client's groups apply to a new view too. Borrows the list. */
+void acl_view_set_groups(struct acl_view *view, struct string groups);
+/* The value of GROUPS_CLAIM_KEY, borrowed from `image`, which may be NULL. Empty, but never null, if it is not set. */
+struct string image_groups_claim(const struct image *image);
 /* The set of operations (ACL_BIT) that the client may perform on the resource: those that an ACL allows and none
  * denies, or all if `allow_if_no_acl` and no ACL of any principal covers the resource. */
 uint32_t acl_view_operations(const struct acl_view *view, enum acl_resource_type type, struct string name);

@@ -1,6 +1,7 @@
 /* See jwt.h. */
 #include "common/oauth/jwt.h"
 
+#include "common/acl/groups.h"
 #include "common/base/encoding.h"
 #include "common/oauth/jose.h"
 
@@ -149,9 +150,76 @@ struct jwt_verdict jwt_validate(const struct jwt_rules *rules, const struct jwks
     arena_init(&scratch, SCRATCH_MAX);
     verdict.why = check_signature(keys, token, &scratch, &payload, &verdict.unknown_key);
     if (verdict.why == NULL) {
+        verdict.payload = payload;
         verdict.why = check_claims(rules, jose_object(jose_decode(payload, &scratch), &scratch), now_ms, &verdict);
     }
     verdict.subject = verdict.why == NULL ? arena_copy_string(arena, verdict.subject) : STRING_NULL;
     arena_deinit(&scratch);
     return verdict;
+}
+
+/* A dot leads into an object, unless a member has the dot in its name, as one that is named by a URL has. */
+static const struct json_value *find_claim(const struct json_value *object, struct string path)
+{
+    while (object != NULL && object->kind == JSON_OBJECT) {
+        const struct json_value *longest = NULL;
+
+        for (const struct json_value *member = object->first; member != NULL; member = member->next) {
+            if (string_starts_with(path, member->name) &&
+                (member->name.size == path.size || path.data[member->name.size] == '.') &&
+                (longest == NULL || member->name.size >= longest->name.size)) {
+                longest = member;
+            }
+        }
+        if (longest == NULL || longest->name.size == path.size) {
+            return longest;
+        }
+        path = (struct string){path.data + longest->name.size + 1, path.size - longest->name.size - 1};
+        object = longest;
+    }
+    return NULL;
+}
+
+static const char *list_groups(const struct json_value *claims, struct string name, struct buffer *list)
+{
+    const struct json_value *claim = find_claim(claims, name);
+    size_t count = 0;
+
+    if (claim == NULL || claim->kind == JSON_NULL) {
+        /* A distributed claim (OpenID Connect Core, 5.6.2), which Entra ID sends for a user with very many groups. */
+        return find_claim(json_find(claims, "_claim_names"), name) != NULL
+                   ? "the token refers to its groups instead of listing them"
+                   : NULL;
+    }
+    for (const struct json_value *group = claim->kind == JSON_ARRAY ? claim->first : claim; group != NULL;
+         group = group != claim ? group->next : NULL) {
+        if (group->kind != JSON_STRING || (group->text.size > 0 && !is_name(group->text))) {
+            return "a group of the token is not a string, is too long, or has control characters";
+        }
+        if (group->text.size > 0) {
+            buffer_append_format(list, GROUP_PRINCIPAL_PREFIX "%.*s\n", STRING_ARGS(group->text));
+        }
+        if (++count > ACL_GROUPS_MAX || list->size > ACL_GROUPS_BYTES_MAX) {
+            return "the token has more than 256 groups, or more than 16 KiB of them";
+        }
+    }
+    return NULL;
+}
+
+void jwt_read_groups(struct jwt_verdict *verdict, struct string claim, struct arena *arena)
+{
+    struct arena scratch;
+    struct buffer list;
+
+    if (verdict->why != NULL || claim.size == 0) {
+        return;
+    }
+    arena_init(&scratch, SIZE_MAX / 2); /* the claims have fitted into SCRATCH_MAX before */
+    buffer_init(&list);
+    verdict->why = list_groups(jose_object(jose_decode(verdict->payload, &scratch), &scratch), claim, &list);
+    if (verdict->why == NULL && list.size > 0) {
+        verdict->groups = arena_copy_string(arena, (struct string){(const char *)list.data, list.size});
+    }
+    buffer_deinit(&list);
+    arena_deinit(&scratch);
 }

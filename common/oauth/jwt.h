@@ -21,10 +21,16 @@ struct jwt_verdict {
     bool unknown_key;      /* a newer key set might change the verdict */
     struct string subject; /* 1 to JWT_SUBJECT_MAX bytes of UTF-8 without control characters */
     int64_t expires_ms;    /* since 1970 */
+    struct string payload; /* the encoded claims, borrowed from the token */
+    struct string groups;  /* after jwt_read_groups; as in common/acl/groups.h */
 };
 
 /* `keys` may be NULL. `now_ms` is the wall clock. The subject is copied into `arena`, which must have room for it. */
 struct jwt_verdict jwt_validate(const struct jwt_rules *rules, const struct jwks *keys, struct string token,
                                 int64_t now_ms, struct arena *arena);
+
+/* Sets the groups of a valid token, in `arena`, from the claim that image_groups_claim names. Sets `why` instead if the
+ * claim is malformed or too large, because dropping a group could drop a denial. */
+void jwt_read_groups(struct jwt_verdict *verdict, struct string claim, struct arena *arena);
 
 #endif

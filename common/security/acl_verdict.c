@@ -1,17 +1,19 @@
 /* See acl_verdict.h. */
 #include "common/security/acl_verdict.h"
 
+#include "common/acl/groups.h"
 #include "common/sasl/membership.h"
 
-static bool applies(const struct acl *acl, const struct acl *question)
+static bool applies(const struct acl *acl, const struct acl *question, struct string groups)
 {
-    return (string_equal(acl->principal, question->principal) || string_equal(acl->principal, ACL_EVERY_PRINCIPAL)) &&
+    return (string_equal(acl->principal, question->principal) || string_equal(acl->principal, ACL_EVERY_PRINCIPAL) ||
+            acl_groups_have(groups, acl->principal)) &&
            acl_covers_address(acl, question->host) && acl->operation >= ACL_ALL && acl->operation < ACL_OPERATIONS &&
            (acl_operations(acl) & ACL_BIT(question->operation)) != 0;
 }
 
-struct acl_verdict acl_decide(const struct acl *question, const struct acl_settings *settings, struct string members,
-                              const struct acl *acls, size_t count)
+struct acl_verdict acl_decide(const struct acl *question, struct string groups, const struct acl_settings *settings,
+                              struct string members, const struct acl *acls, size_t count)
 {
     const struct acl *allowing = NULL;
     bool covered = false;
@@ -30,7 +32,7 @@ struct acl_verdict acl_decide(const struct acl *question, const struct acl_setti
             continue;
         }
         covered = true;
-        if (!applies(&acls[i], question)) {
+        if (!applies(&acls[i], question, groups)) {
             continue;
         }
         if (acls[i].permission != ACL_ALLOW) {

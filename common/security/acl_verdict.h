@@ -22,8 +22,8 @@ struct acl_verdict {
 
 /* `question` has the principal, the operation, the resource, and the client's address as its host; ACL_WILDCARD stands
  * for an address that no ACL names. `members` is cluster.members. `acls` must include every ACL that covers the
- * resource, whatever its principal. */
-struct acl_verdict acl_decide(const struct acl *question, const struct acl_settings *settings, struct string members,
-                              const struct acl *acls, size_t count);
+ * resource, whatever its principal. `groups` are the user's, as in common/acl/groups.h. */
+struct acl_verdict acl_decide(const struct acl *question, struct string groups, const struct acl_settings *settings,
+                              struct string members, const struct acl *acls, size_t count);
 
 #endif

@@ -12,6 +12,7 @@ struct caller {
     enum access_level access;
     const char *note;   /* why access is below ACCESS_WRITE for a caller that is admitted; else NULL */
     struct string user; /* null: anonymous */
+    struct string groups; /* as in common/acl/groups.h */
     bool login_required;
     bool token_login; /* the listener accepts OAuth tokens */
 };

@@ -98,14 +98,15 @@ static struct caller identify(struct console *console, struct request *request, 
     caller.token_login = logins_accept_tokens(console->logins);
     if (!caller.login_required) {
         caller.access = admission_anonymous_access(&console->admission, request->http, &caller.note);
-        request_act_as(request, PRINCIPAL_ANONYMOUS);
+        request_act_as(request, PRINCIPAL_ANONYMOUS, STRING_NULL);
     } else {
         logins_warn_of_plaintext(console->logins);
-        caller.user = route->action == LOG_IN ? logins_log_in(console->logins, request)
-                                              : logins_identify(console->logins, request);
+        caller.user = route->action == LOG_IN ? logins_log_in(console->logins, request, &caller.groups)
+                                              : logins_identify(console->logins, request, &caller.groups);
     }
     if (caller.user.data != NULL) {
-        request_act_as(request, arena_format(request->arena, PRINCIPAL_PREFIX "%.*s", STRING_ARGS(caller.user)));
+        request_act_as(request, arena_format(request->arena, PRINCIPAL_PREFIX "%.*s", STRING_ARGS(caller.user)),
+                       caller.groups);
         caller.access = admission_user_access(&console->admission, request, &caller.note);
     }
     if (caller.access <= ACCESS_METRICS) {
@@ -123,6 +124,12 @@ static void write_session(struct request *request, const struct caller *caller)
     json_member_bool(json, "login_required", caller->login_required);
     json_member_bool(json, "token_login", caller->token_login);
     json_member_string(json, "user", caller->user);
+    json_name(json, "groups");
+    json_begin_array(json);
+    for (struct string rest = caller->groups; rest.size > 0;) {
+        json_string(json, acl_groups_take(&rest));
+    }
+    json_end_array(json);
     json_member_text(json, "access", levels[caller->access]);
     json_member_string(json, "access_note", string_of(caller->note));
     json_member_bool(json, "authorizer", caller->access > ACCESS_METRICS && request->acls.enabled);

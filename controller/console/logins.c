@@ -22,6 +22,7 @@
 struct session {
     char token[TOKEN_LENGTH + 1];
     char *user; /* NULL: the slot is free */
+    char *groups;
     uint64_t credentials;
     int64_t until_ms;
 };
@@ -66,6 +67,7 @@ struct logins *logins_create(const struct monitor_server *server, struct env *en
 static void session_end(struct session *session)
 {
     memory_free(session->user);
+    memory_free(session->groups);
     *session = (struct session){0};
 }
 
@@ -182,7 +184,19 @@ uint64_t logins_caller(struct logins *logins, const struct http_request *http)
     return caller == 0 && bearer.data != NULL ? fair_user_id(bearer) : caller;
 }
 
-struct string logins_identify(struct logins *logins, struct request *request)
+static struct jwt_verdict check_token(struct logins *logins, struct request *request, struct string token,
+                                      bool begins_session)
+{
+    struct jwt_verdict verdict = bearer_logins_check(logins->bearer, request, token, begins_session);
+
+    jwt_read_groups(&verdict, image_groups_claim(request->loop.image), request->arena);
+    if (verdict.why != NULL) {
+        (void)request_fail(request, 401, "LOGIN_FAILED", "The login failed: %s.", verdict.why);
+    }
+    return verdict;
+}
+
+struct string logins_identify(struct logins *logins, struct request *request, struct string *groups)
 {
     const struct string bearer = bearer_token_of(logins, request->http);
     struct string user = STRING_NULL;
@@ -193,6 +207,7 @@ struct string logins_identify(struct logins *logins, struct request *request)
     if (session != NULL && clock_now_ms() < session->until_ms &&
         session->credentials == credentials_mark(request->loop.image, session->user)) {
         user = arena_copy_string(request->arena, string_of(session->user));
+        *groups = arena_copy_string(request->arena, string_of(session->groups));
     }
     pthread_mutex_unlock(&logins->lock);
     if (user.data == NULL && request->http->user != NULL) {
@@ -200,8 +215,9 @@ struct string logins_identify(struct logins *logins, struct request *request)
                               false);
     }
     if (user.data == NULL && bearer.data != NULL) {
-        const struct jwt_verdict verdict = bearer_logins_check(logins->bearer, request, bearer, false);
+        const struct jwt_verdict verdict = check_token(logins, request, bearer, false);
 
+        *groups = verdict.groups;
         return verdict.why == NULL ? verdict.subject : STRING_NULL;
     }
     return user;
@@ -233,7 +249,8 @@ static struct session *session_to_replace(struct logins *logins, struct string u
 }
 
 /* Shortens *session_ms to the life of the token. */
-static struct string check_body_token(struct logins *logins, struct request *request, int64_t *session_ms)
+static struct string check_body_token(struct logins *logins, struct request *request, int64_t *session_ms,
+                                      struct string *groups)
 {
     const struct string token = body_text(request, "token", BEARER_MESSAGE_MAX, REQUIRED);
 
@@ -247,9 +264,10 @@ static struct string check_body_token(struct logins *logins, struct request *req
     if (request->failed) {
         return STRING_NULL;
     }
-    const struct jwt_verdict verdict = bearer_logins_check(logins->bearer, request, token, true);
+    const struct jwt_verdict verdict = check_token(logins, request, token, true);
     const int64_t left_ms = (int64_t)(bearer_session_ns(verdict.expires_ms, clock_wall_ms()) / NS_PER_MS);
 
+    *groups = verdict.groups;
     *session_ms = left_ms < *session_ms ? left_ms : *session_ms;
     return verdict.why == NULL ? verdict.subject : STRING_NULL;
 }
@@ -262,11 +280,11 @@ static struct string check_body_password(struct logins *logins, struct request *
     return request->failed ? STRING_NULL : check_password(logins, request, name, password, true);
 }
 
-struct string logins_log_in(struct logins *logins, struct request *request)
+struct string logins_log_in(struct logins *logins, struct request *request, struct string *groups)
 {
     int64_t session_ms = SESSION_MS;
     const struct string user = json_find(request->body, "token") != NULL
-                                   ? check_body_token(logins, request, &session_ms)
+                                   ? check_body_token(logins, request, &session_ms, groups)
                                    : check_body_password(logins, request);
     uint8_t secret[TOKEN_BYTES];
     struct session *session;
@@ -282,6 +300,7 @@ struct string logins_log_in(struct logins *logins, struct request *request)
         (void)snprintf(session->token + 2 * i, 3, "%02x", secret[i]);
     }
     session->user = memory_copy_text(user.data, user.size);
+    session->groups = groups->size > 0 ? memory_copy_text(groups->data, groups->size) : NULL;
     session->credentials = credentials_mark(request->loop.image, session->user);
     session->until_ms = clock_now_ms() + session_ms;
     set_cookie(logins, request, session->token, (int)(session_ms / 1000));

@@ -3,7 +3,8 @@
  * password or token is kept. A session ends after SESSION_HOURS, with its user's password, when its token expires, or
  * with the process. Thread-safe.
  *
- * The functions that return a user return null if there is none, and fail the request if credentials are wrong. */
+ * The functions that return a user return null if there is none, and fail the request if credentials are wrong. They
+ * set `*groups` for a user with a token, in the request's arena. */
 #ifndef CONSOLE_LOGINS_H
 #define CONSOLE_LOGINS_H
 
@@ -30,9 +31,9 @@ void logins_warn_of_plaintext(struct logins *logins);
 
 /* The fair_user_id of the request's user, or 0 if it names none. Checks no password, and so does not block. */
 uint64_t logins_caller(struct logins *logins, const struct http_request *http);
-struct string logins_identify(struct logins *logins, struct request *request);
+struct string logins_identify(struct logins *logins, struct request *request, struct string *groups);
 /* Checks the body's user and password, or its token, and sets the cookie of a new session. */
-struct string logins_log_in(struct logins *logins, struct request *request);
+struct string logins_log_in(struct logins *logins, struct request *request, struct string *groups);
 void logins_log_out(struct logins *logins, struct request *request);
 
 #endif

@@ -188,7 +188,7 @@ static bool add_value(struct alteration *alteration, const struct config_definit
     /* Nodes write dead letters for the user that names the target, and check this right again for each batch. */
     if (alteration->type == CONFIG_GROUP && string_is(change->name, "errors.deadletterqueue.topic.name") &&
         change->value.size > 0) {
-        const struct string denial = decision_denial(alteration->decision, ACL_WRITE, ACL_TOPIC, change->value);
+        const struct string denial = dead_letter_config_denial(alteration->decision, change->value);
 
         if (denial.data != NULL) {
             return fail(alteration, ERROR_TOPIC_AUTHORIZATION_FAILED, denial);

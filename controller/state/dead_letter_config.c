@@ -3,6 +3,26 @@
 
 #include "common/config/cluster/dead_letter_owner.h"
 
+struct string dead_letter_config_denial(const struct decision *decision, struct string topic)
+{
+    const struct string denial = decision_denial(decision, ACL_WRITE, ACL_TOPIC, topic);
+    const struct acl_view *rights = decision->rights;
+
+    if (denial.data != NULL || rights == NULL) {
+        return denial;
+    }
+    const struct acl_view own = acl_view_of(rights->set, rights->principal, rights->address, rights->allow_if_no_acl);
+
+    if (acl_view_allows(&own, ACL_WRITE, ACL_TOPIC, topic)) {
+        return STRING_NULL;
+    }
+    const struct string lacking = decision->deny(decision->request, ACL_WRITE, ACL_TOPIC, topic);
+
+    return arena_format(decision->arena,
+                        "%.*s The ACL of a group is not enough, because dead letters are written without the token.",
+                        STRING_ARGS(lacking));
+}
+
 bool dead_letter_config_change(const struct decision *decision, struct string group_id,
                                const struct config_image *change)
 {

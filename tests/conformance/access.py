@@ -6,13 +6,15 @@ import shutil
 import tempfile
 
 import access_behalf
+import access_groups
 import access_revocations
 import access_shares
 import wire
 from access_cases import CASES, METADATA_TOPIC
 from access_matrix import read_table, run_matrix
-from access_world import NODE_SETTINGS, PASSWORD, SETTINGS, World, literal
+from access_world import GROUP_STATES, NODE_SETTINGS, PASSWORD, SETTINGS, World, literal
 from cluster import MILLRACE, UP_SECONDS, Cluster
+from issuer import Key
 from ports import cluster_port
 from suite import BUILD, Failure, command, expect
 
@@ -39,7 +41,7 @@ DIFFERENCES = (
 )
 
 
-def start(directory):
+def start(directory, key):
     """Returns the World of a new cluster with one node and three controllers."""
     credentials = os.path.join(directory, 'member.conf')
     with open(os.open(credentials, os.O_WRONLY | os.O_CREAT, 0o600), 'w', encoding='utf-8') as file:
@@ -48,7 +50,7 @@ def start(directory):
     cluster = Cluster(directory=os.path.join(directory, 'cluster'))
     words = ['up', '--port', str(cluster_port()), '--nodes', '1', '--controllers', '3', '-X',
              '@' + credentials]
-    for setting in (*SETTINGS, 'super.users=User:super'):
+    for setting in (*SETTINGS, 'super.users=User:super', *access_groups.settings(key)):
         words += ['--set', setting, '--set-controller', setting]
     cluster.dev(*words, *(word for setting in NODE_SETTINGS for word in ('--set', setting)))
     controllers = cluster.controllers.split(',')
@@ -85,8 +87,10 @@ def outcomes_are_kafkas(rows):
     for row in rows:
         outcomes = kafkas_outcomes(table, row)
         for state, got in row.outcomes.items():
-            kafkas = outcomes.get(state, outcomes['*'])
+            kafkas = outcomes.get(GROUP_STATES.get(state, state), outcomes['*'])
             expected = outcomes.get('none', outcomes['*']) if row.case.members else kafkas
+            if state in GROUP_STATES and row.case.api in ('CreateDelegationToken', 'RenewDelegationToken'):
+                expected = '64'  # a delegation token would escape the denials of groups
             fits = got == expected
             for difference in DIFFERENCES:
                 if re.search(difference[0], f'{row} {state}') and expected == difference[1]:
@@ -121,7 +125,9 @@ def links_are_hidden(world):
 def run(suite):
     directory = tempfile.mkdtemp(prefix='access-', dir=BUILD)
     try:
-        world = start(directory)
+        key = Key(directory, 'issuer')
+        world = start(directory, key)
+        access_groups.enable(world, key)
         rows = []
         suite.test('every API has a case', every_api_has_a_case, world)
         if suite.test('the matrix runs', lambda: rows.extend(run_matrix(world))):
@@ -131,6 +137,7 @@ def run(suite):
         access_revocations.run(suite, world)
         access_behalf.run(suite, world)
         access_shares.run(suite, world)
+        access_groups.run(suite, world, key, directory)
         world.close()
     finally:
         command([MILLRACE, 'dev', 'down', '--purge', '--dir', os.path.join(directory, 'cluster')], UP_SECONDS)

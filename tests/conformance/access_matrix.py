@@ -87,6 +87,8 @@ class Row:
         self.world, self.server, self.case, self.age, self.version = world, server, case, age, version
         self.outcomes = {}  # by state
         self.problems = []
+        # Unlike the others, a session with a token may authenticate again.
+        self.has_groups = bool(world.bearers) and not case.api.startswith('Sasl')
 
     def __str__(self):
         return f'{self.server} {self.case.api} {self.case.name} v{self.version}'
@@ -111,6 +113,8 @@ class Row:
         before = self.world.state() if self.case.writes else None
         for state in REFUSED_STATES[:REFUSED_STATES.index('without-1') + count]:
             self.send(state)
+        if self.has_groups:
+            self.send('group-denied')
         if self.case.writes:
             after = self.world.state()
             self.problems += [f'{self}: a refused request changed the {part}: {before[part]} -> {after[part]}'
@@ -151,6 +155,7 @@ def run_matrix(world, cases=CASES):
         for row in alike:
             row.run_refused()
             row.run_allowed(ALLOWED_STATES)
+            row.run_allowed(['group-exact'] if row.has_groups else [])
         world.set_acls(literal('*', needs))
         for row in alike:
             row.run_allowed([EVERYONE])

@@ -31,6 +31,9 @@ LONG_MS = 900000
 REFUSED_STATES = ('none', 'describe', 'denied', 'other-host', 'without-1', 'without-2', 'without-3')
 ALLOWED_STATES = ('exact', 'prefix', 'wildcard', 'own-host', 'all', 'super')
 EVERYONE = 'everyone'
+# Users with OAuth tokens, and the states whose outcomes they must have. Each is in the group of its name. The first is
+# allowed by that group alone, and the second is denied by it despite its own ACLs.
+GROUP_STATES = {'group-exact': 'exact', 'group-denied': 'denied'}
 PASSWORD = 'access-matrix'
 USERS = (*REFUSED_STATES, *ALLOWED_STATES, EVERYONE, 'marker', 'member')
 JAAS = (f'org.apache.kafka.common.security.plain.PlainLoginModule required username="member" password="{PASSWORD}" '
@@ -52,7 +55,7 @@ def acl(user, need, name, permission=ALLOW, host='*', pattern=LITERAL):
     """`need`: such as 'Read Topic'."""
     operation, kind = need.split()
     return {'resource_type': TYPES[kind], 'resource_name': name, 'resource_pattern_type': pattern,
-            'principal': f'User:{user}', 'host': host, 'operation': OPERATIONS[operation],
+            'principal': user if ':' in user else f'User:{user}', 'host': host, 'operation': OPERATIONS[operation],
             'permission_type': permission}
 
 
@@ -75,6 +78,8 @@ def acls_of_states(needs):
     acls += literal('other-host', needs, host='192.0.2.1') + literal('own-host', needs, host='127.0.0.1')
     acls += literal('exact', needs) + literal('all', whole)
     acls += widened('prefix', needs, 'm-', PREFIXED) + widened('wildcard', needs, '*')
+    acls += literal('Group:group-exact', needs)
+    acls += widened('group-denied', whole, '*') + literal('Group:group-denied', needs, permission=DENY)
     for number, absent in enumerate(needs, 1):
         acls += literal(f'without-{number}', [need for need in needs if need != absent])
     return acls
@@ -106,6 +111,7 @@ class World:
     def __init__(self, servers):
         self.servers = servers
         self.connections = {}
+        self.bearers = {}  # the OAuth tokens of the users that have one
         self.numbers = itertools.count(1)
         self.ids = {}
         self.producer = {}
@@ -120,9 +126,11 @@ class World:
 
     def connect(self, user, server='node'):
         connection = wire.Connection(self.servers[server])
-        expect('SaslHandshake', 0, connection.ask('SaslHandshake', 1, mechanism='PLAIN')['error_code'])
+        mechanism, message = (('OAUTHBEARER', f'n,,\1auth=Bearer {self.bearers[user]}\1\1') if user in self.bearers else
+                              ('PLAIN', f'\0{user}\0{PASSWORD}'))
+        expect('SaslHandshake', 0, connection.ask('SaslHandshake', 1, mechanism=mechanism)['error_code'])
         expect(f'authentication of {user}', 0,
-               connection.ask('SaslAuthenticate', 2, auth_bytes=f'\0{user}\0{PASSWORD}'.encode())['error_code'])
+               connection.ask('SaslAuthenticate', 2, auth_bytes=message.encode())['error_code'])
         return connection
 
     def ask(self, user, server, api, version, /, **values):

@@ -139,6 +139,7 @@ struct rpc_connection {
     struct rpc_authenticator *login; /* NULL: nobody has to sign in */
     struct string principal;  /* who it is; null: nobody that is known. Stays what it is, in memory of its own */
     enum caller_role role;    /* of `principal` */
+    struct rpc_groups *groups; /* of its latest OAuth token; NULL: none */
     bool by_token;            /* `principal` has authenticated with a delegation token */
     bool by_credential;       /* ... with a SCRAM credential in the metadata */
     struct rpc_login_session *login_session; /* NULL: nothing in the metadata ends the session */

@@ -20,6 +20,7 @@
 #define TAG_RESTRICTED 10001
 #define TAG_CLIENT_ID 10002
 #define TAG_CREDENTIAL 10003
+#define TAG_GROUPS 10004
 #define FRAME_SIZE_BYTES 4
 
 /* The values of TAG_MEMBER. */
@@ -29,6 +30,7 @@ enum membership_verdict { VERDICT_CLIENT, VERDICT_PRESUMED_MEMBER, VERDICT_MEMBE
 struct sender {
     struct string name;
     struct string client_id;
+    struct bytes groups;
     uint8_t verdict;
     bool by_token;
     bool by_credential;
@@ -52,7 +54,8 @@ static void write_principal(struct writer *writer, const struct rpc_request *sen
     write_string(writer, PRINCIPAL_TYPE, true);
     write_string(writer, name, true);
     write_bool(writer, sender->by_token);
-    write_uvarint(writer, (rpc_is_restricted(sender) ? 3U : 2U) + (sender->by_credential ? 1U : 0U));
+    write_uvarint(writer, (rpc_is_restricted(sender) ? 3U : 2U) + (sender->by_credential ? 1U : 0U) +
+                              (sender->groups.size > 0 ? 1U : 0U));
     write_tag(writer, TAG_MEMBER, sender->role == CALLER_MEMBER ? (int8_t)VERDICT_MEMBER : unproved);
     if (rpc_is_restricted(sender)) {
         write_tag(writer, TAG_RESTRICTED, 1);
@@ -63,6 +66,11 @@ static void write_principal(struct writer *writer, const struct rpc_request *sen
     if (sender->by_credential) {
         write_tag(writer, TAG_CREDENTIAL, 1);
     }
+    if (sender->groups.size > 0) {
+        write_uvarint(writer, TAG_GROUPS);
+        write_uvarint(writer, (uint32_t)sender->groups.size);
+        buffer_append(&writer->buffer, sender->groups.data, sender->groups.size);
+    }
 }
 
 const struct rpc_request *rpc_sender_copy(const struct rpc_request *request, struct arena *arena)
@@ -70,6 +78,7 @@ const struct rpc_request *rpc_sender_copy(const struct rpc_request *request, str
     struct rpc_request *copy = arena_need(arena, 1, sizeof(*copy));
 
     copy->principal = arena_copy_string(arena, request->principal);
+    copy->groups = arena_copy_string(arena, request->groups);
     copy->role = request->role;
     copy->address = arena_copy_string(arena, request->address);
     copy->client_id = arena_copy_string(arena, rpc_client_id_kept(rpc_request_sender_client_id(request)));
@@ -103,10 +112,11 @@ static bool read_principal(struct bytes data, struct sender *sender)
         if (tag == TAG_CLIENT_ID) {
             sender->client_id = value.size > 0 ? (struct string){(const char *)value.data, value.size} : STRING("");
         }
+        sender->groups = tag == TAG_GROUPS ? value : sender->groups;
         sender->restricted = sender->restricted || tag == TAG_RESTRICTED;
         sender->by_credential = sender->by_credential || tag == TAG_CREDENTIAL;
     }
-    return known && reader_ok(&reader) && sender->name.size > 0;
+    return known && reader_ok(&reader) && sender->name.size > 0 && sender->groups.size <= ACL_GROUPS_BYTES_MAX;
 }
 
 void rpc_handle_envelope(struct rpc_request *request)
@@ -159,13 +169,19 @@ bool rpc_envelope_open(struct rpc_request *request, struct reader *reader)
         return false;
     }
     /* Not in the arena, which is reset when a large request is decoded again on a worker. */
-    principal = memory_alloc(PREFIX_SIZE + sender.name.size + IP_ADDRESS_TEXT_MAX);
+    principal = memory_alloc(PREFIX_SIZE + sender.name.size + IP_ADDRESS_TEXT_MAX + sender.groups.size);
     memcpy(principal, PRINCIPAL_PREFIX, PREFIX_SIZE);
     memcpy(principal + PREFIX_SIZE, sender.name.data, sender.name.size);
     request->enveloped = true;
     request->envelope_correlation_id = request->correlation_id;
     request->principal = (struct string){principal, PREFIX_SIZE + sender.name.size};
     request->address = format_address(envelope.client_host_address, principal + request->principal.size);
+    request->groups = STRING_NULL;
+    if (sender.groups.size > 0) {
+        char *copy = principal + request->principal.size + IP_ADDRESS_TEXT_MAX;
+
+        request->groups = (struct string){memcpy(copy, sender.groups.data, sender.groups.size), sender.groups.size};
+    }
     request->by_token = sender.by_token;
     request->envelope_client_id = sender.client_id;
     request->by_credential = sender.by_credential;

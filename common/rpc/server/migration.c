@@ -82,7 +82,7 @@ static bool may_migrate(const struct rpc_request *request)
 
     return rpc_request_is_from_member(request) && !request->enveloped && !request->metered &&
            request->frame_size <= (size_t)RPC_BLOCK_SIZE && !connection->closing && connection->session == NULL &&
-           connection->in_flight == 1 && !has_input;
+           connection->in_flight == 1 && !has_input && connection->groups == NULL;
 }
 
 bool rpc_request_migrate(struct rpc_request *request, struct rpc_server *target)

@@ -49,6 +49,7 @@ struct rpc_request *rpc_request_acquire(struct rpc_connection *connection)
     request->role = connection->role;
     request->holder = connection->holder;
     request->address = string_of(connection->address);
+    rpc_groups_attach(request);
     request->by_token = connection->by_token;
     request->by_credential = connection->by_credential;
     request->received_ns = env_now_ns(server->env);
@@ -71,6 +72,7 @@ static void rpc_request_recycle(struct rpc_server *server, struct rpc_request *r
     struct arena arena;
     struct writer writer;
 
+    rpc_groups_unref(request->held_groups);
     if (request->arena.total + request->writer.buffer.capacity >= RPC_REMAINS_LARGE) {
         rpc_remains_leave(request->env, &(struct rpc_remains){.arena = request->arena, .writer = request->writer});
         arena_init(&request->arena, request->arena.limit);

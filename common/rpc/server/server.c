@@ -588,6 +588,7 @@ void rpc_connection_reap(struct rpc_connection *connection)
     rpc_login_session_end(connection);
     rpc_authenticator_destroy(connection->login);
     rpc_rights_unref(connection->rights);
+    rpc_groups_unref(connection->groups);
     server->stats.by_listener[rpc_listener_place(connection->listener)]--;
     memory_free(connection);
     server->stats.connections--;

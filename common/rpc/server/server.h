@@ -60,11 +60,12 @@ struct rpc_request {
     enum security_protocol protocol; /* of that listener */
     struct string principal; /* who sent it, "User:alice"; RPC_ANONYMOUS if its connection has not signed in */
     enum caller_role role;   /* of `principal` */
+    struct string groups;    /* of its OAuth token, as in common/acl/groups.h */
     struct string address;   /* the sender's, without port (common/acl/ip_address.h); empty if it is not known */
     bool by_token;           /* the sender has authenticated with a delegation token */
     bool by_credential;      /* the sender has authenticated with a SCRAM credential in the metadata */
     struct rpc_rights *rights; /* of the sender, see authorizer.h; NULL: unrestricted */
-    bool enveloped;          /* a member forwarded it: the six fields above are its sender's, the rest the member's */
+    bool enveloped;          /* a member forwarded it: the fields from `principal` are its sender's */
     uint32_t named;          /* topics, partitions, settings... that the request names, together */
     /* Called once when nothing of the response is needed any more: the answer's last byte has been taken by the system,
      * or the connection is gone, or the answer is encoded and has no records. The place to release files that the
@@ -86,6 +87,7 @@ struct rpc_request {
     bool audited;                 /* an administrative change whose outcome is yet to be recorded (audit.h) */
     bool untried;                 /* the handler has not begun the change, so no error leaves its outcome unknown */
     bool restricted_by_forwarder; /* the forwarder applies ACLs to the sender */
+    struct rpc_groups *held_groups;   /* the connection's when the request arrived; may be NULL */
     struct string envelope_client_id; /* the sender's, borrowed from the frame; null if the forwarder did not tell */
     bool metered;                     /* quotas apply, and rpc_throttle_end is still to come */
     int32_t throttle_ms;              /* for the response */

@@ -152,11 +152,19 @@ static const struct delete_acls_response *send_deletions(struct request *request
     return request_change(request, &(struct api_call){API_DELETE_ACLS, 3, true, &body, deletion_outcome}, false);
 }
 
+static const char *warning_of(const struct request *request, const struct acl *acl)
+{
+    return acl_input_warning(acl, image_groups_claim(request->loop.image).size > 0);
+}
+
 void create_acl(struct request *request)
 {
     struct acl acl = read_acl(request);
     const char *problem = request->failed ? NULL : acl_input_problem(&acl);
 
+    if (!request->failed && acl_names_group(acl.principal) && image_groups_claim(request->loop.image).size == 0) {
+        problem = warning_of(request, &acl);
+    }
     if (problem != NULL) {
         (void)request_invalid(request, "The ACL is not valid: %s", problem);
     }
@@ -207,7 +215,7 @@ static void member_changes(struct request *request, const char *name, struct acl
         json_begin_object(request->json);
         json_name(request->json, "acl");
         row_write(&acl_rows, &row, &request->viewer, request->json);
-        json_member_text(request->json, "warning", warns ? acl_input_problem(&acls.items[i]) : NULL);
+        json_member_text(request->json, "warning", warns ? warning_of(request, &acls.items[i]) : NULL);
         json_end_object(request->json);
     }
     json_end_array(request->json);
@@ -283,17 +291,40 @@ static void write_verdict(struct request *request, const struct acl_verdict *ver
     json_end_object(json);
 }
 
+static struct string query_groups(struct request *request)
+{
+    struct string groups = STRING("");
+
+    for (unsigned i = 0; !request->failed; i++) {
+        const struct string name = http_request_argument_bytes(request->http, "member_of", i);
+
+        if (name.data == NULL) {
+            break;
+        }
+        groups = arena_format(request->arena, "%s%s%.*s\n", groups.data,
+                              acl_names_group(name) ? "" : GROUP_PRINCIPAL_PREFIX, STRING_ARGS(name));
+        if (i == ACL_GROUPS_MAX || groups.size > ACL_GROUPS_BYTES_MAX) {
+            (void)request_invalid(request, "member_of names more groups than a token may have.");
+        }
+    }
+    return groups;
+}
+
 void test_acl(struct request *request)
 {
     const struct string host = query_text(request, "host", TEXT_MAX, OPTIONAL);
+    const struct string groups = query_groups(request);
     struct acl question = read_question(request);
 
     question.host = host.size > 0 ? acl_parse_host(host, request->arena) : ACL_WILDCARD;
     if (question.host.data == NULL) {
         (void)request_invalid(request, "host must be a numeric address.");
     }
-    if (!acl_names_user(question.principal)) {
-        (void)request_invalid(request, "principal must have the form User:NAME.");
+    if (!acl_names_user(question.principal) && !acl_names_group(question.principal)) {
+        (void)request_invalid(request, "principal must have the form User:NAME or Group:NAME.");
+    }
+    if ((groups.size > 0 || acl_names_group(question.principal)) && image_groups_claim(request->loop.image).size == 0) {
+        (void)request_invalid(request, "Nobody is in a group until the cluster's " GROUPS_CLAIM_KEY " is set.");
     }
     if (request->failed) {
         return;
@@ -304,7 +335,7 @@ void test_acl(struct request *request)
 
     settings.enabled = request->acls.enabled;
     const struct acl_verdict verdict =
-        acl_decide(&question, &settings, request->service->members, acls.items, acls.count);
+        acl_decide(&question, groups, &settings, request->service->members, acls.items, acls.count);
 
     write_verdict(request, &verdict);
 }

@@ -30,13 +30,14 @@ void request_init(struct request *request, struct api_service *service, struct l
     answer->type = "application/json";
 }
 
-void request_act_as(struct request *request, struct string principal)
+void request_act_as(struct request *request, struct string principal, struct string groups)
 {
     const struct api_service *service = request->service;
     const bool member = principal_list_has(service->members, principal) &&
                         !string_equal(principal, PRINCIPAL_ANONYMOUS);
 
     request->sender.principal = principal;
+    request->sender.groups = groups;
     request->sender.role = member ? CALLER_MEMBER : CALLER_CLIENT;
     request->sender.address = string_of(request->http->address);
     request->sender.client_id = STRING(CONSOLE_CLIENT_ID);
@@ -46,6 +47,7 @@ void request_act_as(struct request *request, struct string principal)
     if (request->acls.enabled && !member && !principal_list_has(request->acls.super_users, principal)) {
         request->rights.view = acl_view_of(image_acls(request->loop.image), principal, request->sender.address,
                                            request->acls.allow_if_no_acl);
+        acl_view_set_groups(&request->rights.view, groups);
         request->sender.rights = &request->rights;
         request->viewer.acls = &request->rights.view;
     }

@@ -69,8 +69,8 @@ struct request {
 
 void request_init(struct request *request, struct api_service *service, struct link *link,
                   const struct http_request *http, struct http_response *answer);
-/* From now on the request acts as `principal`, which must live as long. The request must have an image. */
-void request_act_as(struct request *request, struct string principal);
+/* From now on the request acts as `principal` with `groups`, which must live as long. It must have an image. */
+void request_act_as(struct request *request, struct string principal, struct string groups);
 void request_deinit(struct request *request);
 
 /* --- failures; all return false if the request has failed --- */

@@ -396,6 +396,7 @@ uint64_t viewer_key(const struct viewer *viewer)
     const struct acl_view *acls = viewer->acls;
     const uint64_t parts[] = {viewer->sight, acls != NULL ? acl_set_hash(acls->set) : 0,
                               acls != NULL ? hash_text(acls->principal) : 0,
+                              acls != NULL ? hash_text(acls->groups) : 0,
                               acls != NULL ? hash_text(acls->address) : 0};
 
     return hash_keyed(parts, sizeof(parts));

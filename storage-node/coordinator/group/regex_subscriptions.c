@@ -73,6 +73,7 @@ static void job_work(struct env_job *job)
     /* The result is recorded as that of the job's image, whose ACLs may be newer than the heartbeat's. */
     if (rights != NULL) {
         current = acl_view_of(image_acls(patterns->image), rights->principal, rights->address, rights->allow_if_no_acl);
+        acl_view_set_groups(&current, rights->groups);
         rights = &current;
     }
     for (int32_t i = 0; i < patterns->count; i++) {

@@ -161,7 +161,9 @@ static bool sender_may(const struct round *round, const struct rpc_request *requ
 {
     const struct audit_actor sender = {.principal = request->principal, .address = request->address};
 
-    return request->rights == NULL || rpc_user_is_allowed(round->agents->shard->server, &sender, &need);
+    /* The link runs without the sender's token, so a group can deny a right but not grant it. */
+    return request->rights == NULL || (rpc_is_allowed(request, need.operation, need.type, need.name) &&
+                                       rpc_user_is_allowed(round->agents->shard->server, &sender, &need));
 }
 
 /* Whoever adds the topics of a check becomes the link's owner, with whose rights they are created and written. */

@@ -50,6 +50,7 @@ static void judge_signed(struct string text, struct arena *arena)
     token = issuer_sign(key, (struct string){text.data, size}, (struct string){end + 1, text.size - size - 1}, arena);
     verdict = bearer_judge(&rules, keys, bytes_of_string(arena_format(arena, "n,,\1auth=Bearer %s\1\1", token.data)),
                            NOW_MS, arena);
+    jwt_read_groups(&verdict, size % 2 == 0 ? STRING("aud") : STRING("aud.sub"), arena);
     if (verdict.why == NULL) {
         ASSERT(verdict.subject.size > 0 && strlen(verdict.subject.data) == verdict.subject.size);
         ASSERT(!string_is(verdict.subject, "node") && !string_is(verdict.subject, "ANONYMOUS"));

@@ -66,6 +66,8 @@ static void command_lines_become_acls(void **state)
          "Allow User:a Read on group:app;Allow User:a Write on transactional-id:app-*;"},
         {"acl add * alter-configs,DESCRIBE cluster --deny --host 0:0:0:0:0:0:0:1",
          "Deny User:* Describe on cluster from ::1;Deny User:* AlterConfigs on cluster from ::1;"},
+        {"acl add Group:g team topic:p.*", "Allow Group:g All on topic:dlq.p.*;Allow Group:g All on topic:p.*;"
+                                           "Allow Group:g All on group:p.*;Allow Group:g All on transactional-id:p.*;"},
         {"acl add a CreateTokens user:b user:User:b user:*",
          "Allow User:a CreateTokens on user:*;Allow User:a CreateTokens on user:User:b;"},
         {"acl add CN=a:b Read group:a:\\*\\\\", "Allow User:CN=a:b Read on group:a:\\*\\\\;"},
@@ -94,7 +96,8 @@ static void acls_that_could_never_apply_are_refused(void **state)
         "acl add a any topic:t",         "acl add any Read topic:t",         "acl add User: Read topic:t",
         "acl add a Alter cluster:other", "acl add a consumer group:g",       "acl add a producer topic:t group:g",
         "acl add a streams topic:t",     "acl add a producer topic:t --deny", "acl add a Read topic:t --from u",
-        "acl add a Read topic:t,u",      "acl add team-* Read topic:t",      "acl add Group:g Read topic:t",
+        "acl add a Read topic:t,u",      "acl add team-* Read topic:t",      "acl add Group:* Read topic:t",
+        "acl add a team topic:t",        "acl add a team topic:*",           "acl add Group: Read topic:t",
         "acl rm a producer",             "acl add a Read topic:t --host 10.0.0.0/8",
     };
     struct acl_list rules;
@@ -169,12 +172,12 @@ static void the_verdict_names_what_decides(void **state)
                                      .host = ACL_WILDCARD,
                                      .resource_type = ACL_TOPIC,
                                      .operation = (int8_t)cases[i].operation};
-        const struct acl_verdict verdict = acl_decide(&question, &settings, STRING("User:node"), acls, 2);
+        const struct acl_verdict verdict = acl_decide(&question, STRING_NULL, &settings, STRING("User:node"), acls, 2);
 
         assert_int_equal(verdict.allowed, cases[i].allowed);
         assert_int_equal(verdict.reason, cases[i].reason);
         assert_ptr_equal(verdict.rule, cases[i].rule);
-        assert_true(acl_decide(&question, &(struct acl_settings){0}, STRING_NULL, acls, 2).allowed);
+        assert_true(acl_decide(&question, STRING_NULL, &(struct acl_settings){0}, STRING_NULL, acls, 2).allowed);
     }
 }
 

@@ -33,7 +33,11 @@ static bool may_create(struct rpc_request *request)
 /* In Kafka's order: a caller that may not ask does not learn whether tokens are enabled. */
 static int16_t refusal_of(struct rpc_request *request)
 {
-    if (request->by_token || string_equal(request->principal, RPC_ANONYMOUS)) {
+    /* A delegation token has no groups, so it would escape their denials. */
+    const bool sheds_groups = request->groups.size > 0 && (request->api->key == API_CREATE_DELEGATION_TOKEN ||
+                                                           request->api->key == API_RENEW_DELEGATION_TOKEN);
+
+    if (request->by_token || sheds_groups || string_equal(request->principal, RPC_ANONYMOUS)) {
         return ERROR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED;
     }
     if (request->api->key == API_CREATE_DELEGATION_TOKEN && !may_create(request)) {

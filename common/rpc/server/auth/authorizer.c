@@ -17,6 +17,50 @@ struct rpc_topic_bits {
     uint8_t bits[];
 };
 
+struct rpc_groups {
+    size_t refs;
+    size_t size;
+    char list[];
+};
+
+static struct string groups_of_connection(const struct rpc_connection *connection)
+{
+    return connection->groups != NULL ? (struct string){connection->groups->list, connection->groups->size}
+                                      : STRING_NULL;
+}
+
+void rpc_groups_replace(struct rpc_connection *connection, struct string groups)
+{
+    if (string_equal(groups_of_connection(connection), groups)) {
+        return;
+    }
+    rpc_rights_unref(connection->rights);
+    connection->rights = NULL;
+    rpc_groups_unref(connection->groups);
+    connection->groups = NULL;
+    if (groups.size > 0) {
+        connection->groups = memory_alloc(sizeof(*connection->groups) + groups.size);
+        *connection->groups = (struct rpc_groups){.refs = 1, .size = groups.size};
+        memcpy(connection->groups->list, groups.data, groups.size);
+    }
+}
+
+void rpc_groups_attach(struct rpc_request *request)
+{
+    request->groups = groups_of_connection(request->connection);
+    request->held_groups = request->connection->groups;
+    if (request->held_groups != NULL) {
+        request->held_groups->refs++;
+    }
+}
+
+void rpc_groups_unref(struct rpc_groups *groups)
+{
+    if (groups != NULL && --groups->refs == 0) {
+        memory_free(groups);
+    }
+}
+
 bool rpc_authorize(const struct rpc_request *request, enum acl_operation operation, enum acl_resource_type type,
                    struct string name)
 {
@@ -166,13 +210,18 @@ static bool is_member_on_own_behalf(const struct rpc_request *request, const str
 static struct rpc_rights *rights_create(const struct rpc_request *request, const struct image *image,
                                         const struct acl_settings *settings)
 {
-    struct rpc_rights *rights = memory_alloc_zero(1, sizeof(*rights));
+    /* A connection's rights serve later requests too, so they get its latest groups, and a copy of them. */
+    const struct string groups = request->enveloped ? request->groups : groups_of_connection(request->connection);
+    struct rpc_rights *rights = memory_alloc_zero(1, sizeof(*rights) + groups.size);
 
     rights->refs = 1;
     rights->offset = image_offset(image);
     atomic_init(&rights->describable, NULL);
     rights->view =
         acl_view_of(acl_set_ref(image_acls(image)), request->principal, request->address, settings->allow_if_no_acl);
+    if (groups.size > 0) {
+        acl_view_set_groups(&rights->view, (struct string){memcpy(rights + 1, groups.data, groups.size), groups.size});
+    }
     return rights;
 }
 

@@ -71,4 +71,11 @@ void rpc_rights_unref(struct rpc_rights *rights);
 /* Internal to rpc: sets request->rights from the server's current metadata. */
 void rpc_rights_attach(struct rpc_request *request);
 
+/* Internal to rpc, on the connection's loop. Groups are counted, because a re-authentication may replace them while
+ * earlier requests still run. */
+void rpc_groups_replace(struct rpc_connection *connection, struct string groups);
+/* Gives a new request the groups of its connection, until rpc_groups_unref(request->held_groups). */
+void rpc_groups_attach(struct rpc_request *request);
+void rpc_groups_unref(struct rpc_groups *groups); /* NULL is allowed */
+
 #endif

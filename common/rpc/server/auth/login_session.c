@@ -1,7 +1,9 @@
 /* See login_session.h. */
 #include "common/rpc/server/auth/login_session.h"
 
+#include "common/base/hash.h"
 #include "common/base/memory.h"
+#include "common/metadata/acls.h"
 #include "common/metadata/logins.h"
 #include "common/metadata/tokens.h"
 #include "common/rpc/server/connection.h"
@@ -17,6 +19,7 @@ struct rpc_login_session {
     struct scram_key stored_key;   /* of the credential at that time */
     struct env_timer expiry;       /* of the token */
     bool by_token;
+    bool by_oauth; /* `name` is the claim of the groups */
 };
 
 static const struct image *image_of(const struct rpc_server *server)
@@ -104,6 +107,12 @@ static void check(void *context)
     if (session == NULL || (connection->closing && !connection->lingering)) {
         return;
     }
+    if (session->by_oauth) {
+        if (!string_equal(session->name, image_groups_claim(image_of(server)))) {
+            close_revoked(connection, GROUPS_CLAIM_KEY " has changed");
+        }
+        return;
+    }
     if (!session->by_token) {
         if (!has_credential(image_of(server), session)) {
             close_revoked(connection, "the user's credential was deleted");
@@ -126,7 +135,9 @@ void rpc_login_session_check(struct rpc_connection *connection)
 
 void rpc_login_sessions_review(struct rpc_server *server)
 {
-    const int64_t mark = image_revocation_mark(image_of(server));
+    const struct string claim = image_groups_claim(image_of(server));
+    const int64_t mark =
+        image_revocation_mark(image_of(server)) ^ (claim.size > 0 ? (int64_t)hash_keyed(claim.data, claim.size) : 0);
 
     if (mark == server->revocation_mark) {
         return;
@@ -166,6 +177,17 @@ void rpc_login_session_begin(struct rpc_request *request, const struct sasl_serv
                                           .offset = image_offset(image_of(connection->server)),
                                           .stored_key = exchange->credential.stored_key,
                                           .by_token = by_token};
+    env_timer_init(&session->expiry, check, connection);
+    connection->login_session = session;
+    check(connection);
+}
+
+void rpc_login_session_watch_claim(struct rpc_connection *connection, struct string claim)
+{
+    struct rpc_login_session *session = memory_alloc(sizeof(*session) + claim.size);
+
+    *session =
+        (struct rpc_login_session){.name = {memcpy(session + 1, claim.data, claim.size), claim.size}, .by_oauth = true};
     env_timer_init(&session->expiry, check, connection);
     connection->login_session = session;
     check(connection);

@@ -8,6 +8,7 @@
 #include "common/oauth/bearer.h"
 #include "common/oauth/key_source.h"
 #include "common/rpc/server/audit/audit.h"
+#include "common/rpc/server/auth/authorizer.h"
 #include "common/rpc/server/auth/login_session.h"
 #include "common/rpc/server/connection.h"
 #include "common/trace/trace.h"
@@ -254,6 +255,10 @@ static void succeed(struct rpc_request *request, struct string user, uint64_t va
         return;
     }
     rpc_login_session_begin(request, &login->exchange);
+    rpc_groups_replace(request->connection, login->bearer.verdict.groups);
+    if (login->mechanism == SASL_OAUTHBEARER) {
+        rpc_login_session_watch_claim(request->connection, image_groups_claim(login->image));
+    }
     rpc_audit_login(request, sasl_mechanism_name(login->mechanism));
     end_exchange(login);
     login->state = LOGIN_DONE;
@@ -357,6 +362,7 @@ static void verify_token(struct rpc_request *request)
 
     login->bearer.had_keys = keys != NULL;
     login->bearer.verdict = bearer_judge(rules, keys, body->auth_bytes, login->bearer.now_ms, &request->arena);
+    jwt_read_groups(&login->bearer.verdict, image_groups_claim(login->image), &request->arena);
     jwks_unref(keys);
     rpc_request_run_on(request, request->env, token_judged);
 }
@@ -391,12 +397,12 @@ void rpc_handle_sasl_authenticate(struct rpc_request *request)
         rpc_request_complete_by_closing(request);
         return;
     }
+    image_unref(login->image);
+    login->image = image_ref(request->connection->server->options.image(request->service));
     if (login->mechanism == SASL_OAUTHBEARER) {
         judge_token(request);
         return;
     }
-    image_unref(login->image);
-    login->image = image_ref(request->connection->server->options.image(request->service));
     request->aside = login;
     request->login = sasl_server_will_hash(&login->exchange) ? RPC_LOGIN_HASHES : RPC_LOGIN_PROVES;
     request->worked = login->exchange.challenged; /* the second message of SCRAM continues the work on the first */

@@ -57,6 +57,8 @@ function logOut() {
 
 function About() {
     const session = useSession();
+    // Behind a balancer, a controller of an earlier release may respond, which sends no groups.
+    const groups = session.groups?.map((group) => group.slice("Group:".length)).join(", ");
     return (
         <div class="about">
             {session.access !== "write" && (
@@ -76,6 +78,11 @@ function About() {
                         Log out <Text value={session.user} />
                     </span>
                 </button>
+            )}
+            {groups && (
+                <p class="clip" title={visible(groups)}>
+                    Member of <Text value={groups} />
+                </p>
             )}
             <p title={session.cluster_id ? `Cluster ${visible(session.cluster_id)}` : undefined}>
                 Controller {session.controller_id} · {session.version}
