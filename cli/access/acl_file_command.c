@@ -28,13 +28,13 @@ int acl_export_command(struct cli *cli)
 }
 
 /* Prints a line for each ACL after `sign`, on standard error, where the question is. */
-static void show_changes(const char *sign, struct acl_array acls, bool warns)
+static void show_changes(const char *sign, struct acl_array acls, bool warns, bool groups_on)
 {
     struct buffer text;
 
     buffer_init(&text);
     for (size_t i = 0; i < acls.count; i++) {
-        const char *problem = warns ? acl_input_problem(&acls.items[i]) : NULL;
+        const char *problem = warns ? acl_input_warning(&acls.items[i], groups_on) : NULL;
 
         buffer_clear(&text);
         acl_append(&text, &acls.items[i]);
@@ -87,9 +87,13 @@ static int import_wanted(struct cli *cli, struct acl_array wanted, struct acl_li
     }
     const struct acl_import plan =
         acl_import_plan(wanted, acl_list_array(existing), arguments_has(&cli->arguments, "replace"), &existing->arena);
+    bool has_groups = false;
 
-    show_changes("+ ", plan.added, true);
-    show_changes("- ", plan.removed, false);
+    for (size_t i = 0; i < plan.added.count; i++) {
+        has_groups = has_groups || acl_names_group(plan.added.items[i].principal);
+    }
+    show_changes("+ ", plan.added, true, has_groups && acls_groups_on(server));
+    show_changes("- ", plan.removed, false, false);
     if (!dry && !apply_import(cli, server, &plan)) {
         return EXIT_FAILED;
     }

@@ -1,8 +1,10 @@
 /* millrace queue delete. The group goes first: if it has members, its coordinator refuses and nothing is lost. */
 #include "cli/client/cluster.h"
+#include "cli/client/configs.h"
 #include "cli/client/confirm.h"
 #include "cli/queue/queue.h"
 #include "cli/queue/queue_commands.h"
+#include "common/config/cluster/topic_policy.h"
 #include "common/wire/error.h"
 #include "wire/delete_topics.h"
 
@@ -106,6 +108,32 @@ static void report(const struct deletion *deletion)
     cli_json_end(cli);
 }
 
+/* The controller would refuse the topic only after the group is gone. True after an error line. */
+static bool has_protected_topic(struct deletion *deletion)
+{
+    struct string key = STRING(TOPIC_POLICY_PREFIX "protected.pattern");
+    struct server *node = cli_node(deletion->cli);
+    struct string protection = STRING_NULL;
+    struct topic_policy *policy = NULL;
+    struct config_problem problem;
+    struct reply reply = {.done = false};
+    const struct describe_configs_response_results *result =
+        node != NULL ? configs_describe(node, RESOURCE_NODE, STRING(""), &key, 1, &reply) : NULL;
+
+    if (result != NULL) {
+        (void)topic_policy_add(&policy, (struct config_image){key, configs_value(result, key.data)}, &problem);
+    }
+    for (int i = 0; i < deletion->topic_count && protection.data == NULL; i++) {
+        protection = topic_policy_protection(policy, string_of(deletion->topics[i]), &deletion->arena);
+    }
+    if (protection.data != NULL) {
+        cli_error("cannot delete the queue: %s", protection.data);
+    }
+    topic_policy_destroy(policy);
+    reply_deinit(&reply);
+    return protection.data != NULL;
+}
+
 static bool delete_queue(struct deletion *deletion)
 {
     struct cli *cli = deletion->cli;
@@ -113,7 +141,8 @@ static bool delete_queue(struct deletion *deletion)
     bool done;
 
     choose_topics(deletion);
-    if (!confirm_deletion(deletion) || !group_delete(cli->session, deletion->queue.name, &code)) {
+    if (has_protected_topic(deletion) || !confirm_deletion(deletion) ||
+        !group_delete(cli->session, deletion->queue.name, &code)) {
         return false;
     }
     done = delete_configs(deletion);
