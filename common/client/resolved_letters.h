@@ -1,7 +1,10 @@
 /* The dead letters of a queue that were returned or discarded one by one. DeleteRecords cannot remove a record from the
  * middle of a log, so they stay in their topic, and a group config lists them as TOPIC_ID:PARTITION:OFFSET:TIMESTAMP.
  * The id and the timestamp keep an entry from naming a later record that gets the same offset, in a topic that was
- * created again or truncated. Malformed entries name nothing. */
+ * created again or truncated. Malformed entries name nothing.
+ *
+ * A long list is folded. In place of OFFSET, an entry then has runs, FIRST+LENGTH[+GAP+LENGTH]..., and it names their
+ * records that are not newer than TIMESTAMP. */
 #ifndef KAFKA_RESOLVED_LETTERS_H
 #define KAFKA_RESOLVED_LETTERS_H
 
@@ -12,6 +15,8 @@
 
 #define DEAD_LETTER_TOPIC_KEY "errors.deadletterqueue.topic.name"
 #define RESOLVED_LETTERS_KEY "errors.deadletterqueue.resolved"
+/* A longer list is folded. Below CONFIG_ITEMS_MAX, so that concurrent requests fit where it cannot be. */
+#define RESOLVED_UNFOLDED_MAX 240
 
 /* Zeroed, it names no letter. */
 struct resolved_letters {
@@ -28,5 +33,13 @@ int64_t resolved_letters_count(const struct resolved_letters *resolved, int32_t 
 /* The list of the entries that can name no record any more, in `arena`. `partitions` are indexed by their numbers. */
 struct string resolved_letters_obsolete(const struct resolved_letters *resolved,
                                         const struct partition_offsets *partitions, size_t count, struct arena *arena);
+
+/* The entry with the partition's highest offset, which is stored in `*offset`; null if it has none. */
+struct string resolved_letters_last(const struct resolved_letters *resolved, int32_t partition, int64_t *offset);
+/* Whether `list` names the first letter of `entry`. */
+bool resolved_letters_repeat(struct string list, struct string entry);
+/* The list as runs, in `arena`, without the entries that name nothing in this topic. Folding raises timestamps, so the
+ * entries of truncated records must have been removed. */
+struct string resolved_letters_fold(const struct resolved_letters *resolved, struct arena *arena);
 
 #endif

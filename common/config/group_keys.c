@@ -96,7 +96,7 @@ static const struct config_definition rows[] = {
                  "Time for which a member of a share group holds an acquired record before it is delivered again."),
     CONFIG_INT32("group.share.min.record.lock.duration.ms", MS, NONE, "15000", 1000, 30000,
                  "Minimum record lock duration that can be set for a share group."),
-    CONFIG_INT32("group.share.max.record.lock.duration.ms", MS, NONE, "60000", 30000, 3600000,
+    CONFIG_INT32("group.share.max.record.lock.duration.ms", MS, NONE, "43200000", 30000, 43200000,
                  "Maximum record lock duration that can be set for a share group."),
     CONFIG_INT32("group.share.delivery.count.limit", PLAIN, NONE, "5", 2, 10,
                  "Number of delivery attempts after which a share group archives a record."),

@@ -11,4 +11,4 @@ millrace_library(controller_state
         mirror/mirror_links.c mirror/mirror_states.c mirror/mirror_table.c mirror/mirror_topics.c
         tier/backup_default.c tier/tier_guards.c tier/tier_pointers.c
         tier/tier_requests.c tier/tier_tombstones.c
-    LINK mirror tier balance metadata sasl topic_config config wire base)
+    LINK resolved_letters mirror tier balance metadata sasl topic_config config wire base)

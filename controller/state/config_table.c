@@ -3,6 +3,7 @@
 #include "controller/state/config_table.h"
 
 #include "common/base/assert.h"
+#include "common/client/resolved_letters.h"
 #include "common/config/cluster/dead_letter_owner.h"
 #include "common/config/cluster/group_config.h"
 #include "common/config/cluster/reported_settings.h"
@@ -245,6 +246,7 @@ static struct string changed_list(struct alteration *alteration, const struct co
 {
     struct arena *arena = alteration->decision->arena;
     struct config_problem problem;
+    const bool resolves = operation == OPERATION_APPEND && strcmp(definition->name, GROUP_CONFIG_RESOLVED_LETTERS) == 0;
     struct config_value present;
     struct config_value items;
     struct string list;
@@ -268,14 +270,21 @@ static struct string changed_list(struct alteration *alteration, const struct co
         }
     }
     for (size_t i = 0; operation == OPERATION_APPEND && i < items.item_count; i++) {
-        if (!item_in(&present, items.items[i])) {
+        if (!item_in(&present, items.items[i]) &&
+            !(resolves && resolved_letters_repeat(present.text, items.items[i]))) {
             add_item(&list, text, items.items[i]);
-        } else if (strcmp(definition->name, GROUP_CONFIG_RESOLVED_LETTERS) == 0) {
+        } else if (resolves) {
             /* Of two consoles that resolve the same letter, only one may succeed. */
             fail(alteration, ERROR_INVALID_RECORD_STATE,
                  STRING("This dead letter has already been returned or discarded."));
             return STRING_NULL;
         }
+    }
+    list = resolves ? dead_letter_config_fit(alteration->decision, alteration->name, list) : list;
+    if (list.data == NULL) {
+        fail(alteration, ERROR_INVALID_CONFIG,
+             STRING("The resolved dead letters are too scattered to list: resolve those between them first, or "
+                    "redrive or trim their topic."));
     }
     return list;
 }

@@ -1,7 +1,9 @@
 /* See dead_letter_config.h. */
 #include "controller/state/dead_letter_config.h"
 
+#include "common/client/resolved_letters.h"
 #include "common/config/cluster/dead_letter_owner.h"
+#include "common/metadata/features.h"
 
 struct string dead_letter_config_denial(const struct decision *decision, struct string topic)
 {
@@ -68,4 +70,40 @@ void dead_letter_config_undelete(const struct decision *decision, struct uuid fr
         decision_set_config(decision, CONFIG_GROUP, arena_copy_string(decision->arena, group_id), key,
                             (struct string){text, list.size});
     }
+}
+
+static bool letter_list_fits(struct string list, size_t entries_max)
+{
+    size_t entries = 1;
+
+    for (size_t i = 0; i < list.size; i++) {
+        entries += list.data[i] == ',' ? 1 : 0;
+    }
+    return entries <= entries_max && list.size <= CONFIG_VALUE_MAX;
+}
+
+struct string dead_letter_config_fit(const struct decision *decision, struct string group_id, struct string list)
+{
+    const struct image *image = decision->image;
+    const struct string name = image_config(image, CONFIG_GROUP, group_id, STRING(GROUP_CONFIG_DEAD_LETTER_TOPIC));
+    const struct topic_image *topic = name.size > 0 ? image_topic_by_name(image, name) : NULL;
+
+    if (!letter_list_fits(list, RESOLVED_UNFOLDED_MAX) && topic != NULL &&
+        image_feature(image, STRING(FEATURE_ACCESS)) >= 1) {
+        list = resolved_letters_fold(&(struct resolved_letters){list, topic_image_id(topic)}, decision->arena);
+    }
+    return letter_list_fits(list, CONFIG_ITEMS_MAX) ? list : STRING_NULL;
+}
+
+struct string dead_letter_config_folded_group(const struct image *image)
+{
+    for (size_t i = 0; i < image_config_resource_count(image, CONFIG_GROUP); i++) {
+        const struct string group_id = image_config_resource_at(image, CONFIG_GROUP, i);
+        const struct string list = image_config(image, CONFIG_GROUP, group_id, STRING(GROUP_CONFIG_RESOLVED_LETTERS));
+
+        if (list.size > 0 && memchr(list.data, '+', list.size) != NULL) {
+            return group_id;
+        }
+    }
+    return STRING_NULL;
 }

@@ -9,6 +9,7 @@
 #include "common/metadata/tokens.h"
 #include "common/mirror/stored.h"
 #include "common/tier/stored.h"
+#include "controller/state/dead_letter_config.h"
 #include "controller/state/mirror/mirror_table.h"
 #include "controller/state/partitions/eligible_leaders.h"
 #include "controller/state/producer_ids.h"
@@ -197,7 +198,12 @@ static struct string update_problem(const struct update *update)
 static struct string access_downgrade_problem(const struct decision *decision)
 {
     const struct image *image = decision->image;
+    const struct string queue = dead_letter_config_folded_group(image);
 
+    if (queue.data != NULL) {
+        return arena_format(decision->arena, "Earlier versions would return the resolved dead letters of %.*s; delete "
+                            "them, and unset the group's errors.deadletterqueue.resolved.", STRING_ARGS(queue));
+    }
     for (size_t i = 0; i < image_config_count(image, CONFIG_BROKER, STRING("")); i++) {
         const struct string key = image_config_at(image, CONFIG_BROKER, STRING(""), i).name;
 

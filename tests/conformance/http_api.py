@@ -450,6 +450,7 @@ def run(suite):
                      http_api_groups.the_lag_table_names_owners_and_transactions,
                      http_api_groups.dead_letters_are_explained_and_returned,
                      http_api_groups.concurrent_requests_return_a_dead_letter_once,
+                     http_api_groups.a_queue_takes_long_jobs_and_many_resolved_letters,
                      http_api_groups.a_returned_letter_keeps_what_is_not_corrected,
                      http_api_tiering.tiering_is_shown, *http_api_records.TESTS, acl_files_need_an_authorizer,
                      a_reassignment_shows_its_time_left, other_sites_are_refused, large_and_deep_bodies_are_refused,

@@ -123,6 +123,27 @@ def dead_letters_are_explained_and_returned(world):
     delete_queue(api, name)
 
 
+def a_queue_takes_long_jobs_and_many_resolved_letters(world):
+    api, name, kept = world.api_of(world.api.get('/quorum')['leader']), 'tedious', (0, 100, 269)
+    key = 'errors.deadletterqueue.resolved'
+
+    def discard(offset):
+        return api.ask('DELETE', '/queue/dead-letter', id=name, partition=0, offset=offset)[0]
+
+    world.run('queue', 'create', name, '-p', '1', '--lock', '90m')
+    world.run('produce', name, input='job\n' * 270)
+    world.run('consume', name, '--queue', '-c', '270', '--ack', 'reject')
+    await_equal('the dead letters', 270, lambda: api.ask('GET', '/queue/dead-letters', id=name)[1].get('dead'))
+    # As if the log had been truncated after older letters at these offsets were resolved.
+    topic_id = api.get(f'/topics/dlq.{name}')['id']
+    world.run('config', 'set', 'group', name, f'{key}={topic_id}:0:100:1,{topic_id}:0:269+5:1')
+    expect('the discards', {200}, {discard(offset) for offset in range(270) if offset not in kept})
+    expect('a second discard', 409, discard(1))
+    expect('the remaining letters', len(kept), api.get('/queue/dead-letters', id=name)['dead'])
+    expect('the redrive', (len(kept), 0, []), redrive(api, name))
+    delete_queue(api, name)
+
+
 def concurrent_requests_return_a_dead_letter_once(world):
     api, name = world.api, 'contested'
 

@@ -67,8 +67,8 @@ static void rpc_server_check_idle(void *context)
             break;
         }
         rpc_connection_check_wait(connection, now_ns);
-        /* A muted client may have sent requests that wait to be read. */
-        if (connection->throttle.muted_until_ns == 0 &&
+        /* A muted client may have sent requests that wait to be read, and a worker would lose its job. */
+        if (connection->throttle.muted_until_ns == 0 && !rpc_lock_grace_lasts(&connection->throttle.grace, now_ns) &&
             rpc_connection_is_idle(connection, now_ns, server->options.idle_ns_max)) {
             rpc_connection_close(connection);
             closed++;

@@ -17,6 +17,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     ASSERT(!resolved_letters_has(&resolved, 0, &record) ||
            resolved_letters_count(&resolved, 0, partition.start, partition.end) > 0);
+    const struct resolved_letters folded = {resolved_letters_fold(&resolved, &arena), {{1}}};
+
+    ASSERT(!resolved_letters_has(&resolved, 0, &record) || resolved_letters_has(&folded, 0, &record));
     resolved.list = resolved_letters_obsolete(&resolved, &partition, 1, &arena);
     ASSERT(resolved_letters_count(&resolved, 0, partition.start, partition.end) == 0);
     buffer_deinit(&list);

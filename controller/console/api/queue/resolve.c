@@ -2,15 +2,13 @@
  * the letter is listed, so a failure may return it twice, but cannot lose it. */
 #include "common/batch/dead_letter.h"
 #include "common/client/dead_letter_reader.h"
+#include "common/metadata/features.h"
 #include "common/wire/error.h"
 #include "controller/console/api/fetch.h"
 #include "controller/console/api/groups.h"
 #include "controller/console/api/handlers.h"
 #include "controller/console/sample/queue_counts.h"
 #include "wire/incremental_alter_configs.h"
-
-/* Below CONFIG_ITEMS_MAX, so that concurrent requests that have passed the check still fit. */
-#define RESOLVED_LETTERS_MAX 240
 
 enum list_operation { LIST_APPEND = 2, LIST_SUBTRACT = 3 };
 
@@ -21,6 +19,7 @@ struct chosen_letter {
     struct letters_claim claim;
     int32_t partition;
     int64_t offset;
+    bool listed;
     /* In the request's arena; null until the letter is found. */
     struct string entry;
     struct record record;
@@ -58,8 +57,7 @@ static enum consumer_verdict examine_letter(void *context, const struct batch_he
     struct request *request = letter->request;
 
     if (resolved_letters_has(&letter->resolved, letter->partition, record)) {
-        (void)request_fail(request, 409, kafka_error_name(ERROR_INVALID_RECORD_STATE),
-                           "This dead letter has already been returned or discarded.");
+        letter->listed = true;
     } else if (record->offset == letter->offset &&
                string_equal(dead_letter_header(record, DEAD_LETTER_HEADER_GROUP), letter->group)) {
         letter->entry = resolved_letters_entry(&letter->resolved, letter->partition, record, request->arena);
@@ -92,6 +90,37 @@ static void read_letter(struct chosen_letter *letter, const struct topic_image *
     kafka_fetch_deinit(&fetched);
 }
 
+/* Removes the entries whose records a truncation has taken, because folding would let them name the newer letters at
+ * those offsets. A truncation takes the end of a log, so the search stops at the last entry that is still true. */
+static bool drop_truncated_entries(const struct chosen_letter *letter, const struct topic_image *topic,
+                                   const struct partition_offsets *log)
+{
+    struct request *request = letter->request;
+    struct chosen_letter last = *letter;
+    const struct string list = letter->resolved.list;
+
+    if (list.size == 0) {
+        return true;
+    }
+    char *remaining = memcpy(arena_need(request->arena, list.size, 1), list.data, list.size);
+
+    last.resolved.list.data = remaining;
+    for (;;) {
+        const struct string entry = resolved_letters_last(&last.resolved, last.partition, &last.offset);
+
+        if (entry.data == NULL || last.offset < log->start) {
+            return true;
+        }
+        if (last.offset < log->end) {
+            read_letter(&last, topic);
+        }
+        if (last.listed || request->failed || !change_list(letter, LIST_SUBTRACT, entry, false)) {
+            return !request->failed;
+        }
+        remaining[entry.data - remaining] = ':'; /* now it names nothing */
+    }
+}
+
 /* Finds and claims the letter that the query names, and makes room for its entry. False if the request has failed. */
 static bool choose_letter(struct request *request, struct chosen_letter *letter)
 {
@@ -117,6 +146,10 @@ static bool choose_letter(struct request *request, struct chosen_letter *letter)
         letter->offset < rows[letter->partition].end) {
         read_letter(letter, topic);
     }
+    if (letter->listed) {
+        return request_fail(request, 409, kafka_error_name(ERROR_INVALID_RECORD_STATE),
+                            "This dead letter has already been returned or discarded.");
+    }
     if (request->failed || letter->entry.data == NULL) {
         return request_check(request, ERROR_RESOURCE_NOT_FOUND, STRING("The queue has no dead letter at this offset."));
     }
@@ -126,11 +159,12 @@ static bool choose_letter(struct request *request, struct chosen_letter *letter)
     for (size_t i = 0; i < count; i++) {
         listed += resolved_letters_count(&letter->resolved, rows[i].partition, rows[i].start, INT64_MAX);
     }
-    if (listed >= RESOLVED_LETTERS_MAX) {
-        return request_invalid(request, "%.*s holds %d resolved dead letters: redrive or trim it to delete them.",
-                               STRING_ARGS(rows->topic), RESOLVED_LETTERS_MAX);
+    if (listed >= RESOLVED_UNFOLDED_MAX && image_feature(request->loop.image, STRING(FEATURE_ACCESS)) < 1) {
+        return request_invalid(request, "More than %d resolved dead letters need %s 1: run millrace upgrade.",
+                               RESOLVED_UNFOLDED_MAX, FEATURE_ACCESS);
     }
-    return obsolete.size == 0 || change_list(letter, LIST_SUBTRACT, obsolete, false);
+    return (obsolete.size == 0 || change_list(letter, LIST_SUBTRACT, obsolete, false)) &&
+           drop_truncated_entries(letter, topic, &rows[letter->partition]);
 }
 
 static bool resolve_letter(const struct chosen_letter *letter)
