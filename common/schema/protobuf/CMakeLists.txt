@@ -9,12 +9,13 @@ foreach(name any api descriptor duration empty field_mask source_context struct 
 endforeach()
 file(CONFIGURE OUTPUT google_protobuf.inc CONTENT "@texts@" @ONLY)
 
+set(wrappers descriptor.cc reader.cc)
 millrace_library(schema_protobuf
-    SOURCES decode.c descriptor.cc encode.c field_path.c fields.c model.c numbered.c protobuf.c
+    SOURCES ${wrappers} decode.c encode.c field_path.c fields.c model.c numbered.c protobuf.c
     LINK schema json_text base ${PROTOBUF_LIBRARY} Threads::Threads)
 target_include_directories(schema_protobuf PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 # The C headers use compound literals, and give a function the name of a structure.
-set_source_files_properties(descriptor.cc PROPERTIES COMPILE_OPTIONS "-Wno-pedantic;-Wno-shadow")
+set_source_files_properties(${wrappers} PROPERTIES COMPILE_OPTIONS "-Wno-pedantic;-Wno-shadow")
 if(MILLRACE_QUICK_BUILD)
-    set_property(SOURCE descriptor.cc APPEND PROPERTY COMPILE_OPTIONS -O0) # it runs once for each schema
+    set_property(SOURCE ${wrappers} APPEND PROPERTY COMPILE_OPTIONS -O0) # they run once for each schema
 endif()

@@ -1,264 +1,19 @@
 // Builds the model of model.h with libprotobuf, which parses the files and resolves their type names. The library
 // recurses without limit and takes quadratic time or memory for some schemas, so its input is bounded and simplified.
 // That also hides where its versions differ: see docs/decisions/0068-decoding-records.md.
+#include "common/schema/protobuf/reader.h"
+
 extern "C" {
-#include "common/base/base64.h"
 #include "common/schema/protobuf/model.h"
 #include "common/schema/protobuf/protobuf.h"
 }
 
-#include <google/protobuf/compiler/parser.h>
-#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
-#include <google/protobuf/stubs/common.h>
-#if GOOGLE_PROTOBUF_VERSION >= 4022000
-#include <absl/log/globals.h>
-#endif
-
-#include <algorithm>
 #include <map>
-#include <memory>
 #include <set>
 #include <vector>
 
+namespace proto {
 namespace {
-
-namespace pb = google::protobuf;
-
-#if GOOGLE_PROTOBUF_VERSION >= 4022000
-#define ON_ERROR RecordError
-using Text = absl::string_view;
-
-// The level is the process's, and stays: nothing else of ours logs through Abseil.
-struct LogSilencer {
-    LogSilencer() { absl::SetMinLogLevel(absl::LogSeverityAtLeast::kFatal); }
-};
-
-// These versions refuse names that collide in JSON even in proto2, although registries hold such schemas.
-template <typename Options> void allow_similar_names(Options *options)
-{
-#pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
-    options->set_deprecated_legacy_json_field_conflicts(true);
-#pragma GCC diagnostic pop
-}
-#else
-#define ON_ERROR AddError
-using Text = const std::string &;
-using pb::LogSilencer;
-
-template <typename Options> void allow_similar_names(Options * /* options */) {}
-#endif
-
-// Newer parsers refuse the option map_entry, which Confluent's registry prints, so they get it under this name. It has
-// the same length, which keeps the columns in error messages right.
-const char MAP_ENTRY_ALIAS[] = "mAp_eNtRy";
-
-// Limits of one file. A registry stores a schema in one record, so real ones have less than a megabyte.
-const size_t BRACES_MAX = 64;
-// The parser takes cubic time for optional fields of one name. A few are left to the library, which reports them.
-const int NAMESAKES_MAX = 32;
-const size_t TOKENS_MAX = 500000;
-const size_t DESCRIPTOR_SIZE_MAX = 1U << 20;
-// Limit of all files. libprotobuf stores the full name of every message, field and enum value.
-const size_t DECLARED_SIZE_MAX = 64U << 20;
-const size_t DECLARATION_SIZE = 256; // without the name
-
-const struct {
-    const char *path;
-    const char *text;
-} BUILT_IN[] = {
-#include "common/schema/protobuf/imports.inc"
-#include "google_protobuf.inc"
-};
-
-// Returns the status of `work`, or of what libprotobuf throws when memory is exhausted or, in version 3, a check fails.
-template <typename Work> enum status guarded(schema_problem *problem, Work work)
-{
-    const LogSilencer silencer;
-
-    try {
-        return work();
-    } catch (const std::bad_alloc &) {
-        return schema_fail(problem, STATUS_TOO_LARGE, "the schema needs too much memory");
-    } catch (const std::exception &error) {
-        return schema_fail(problem, STATUS_INVALID, "libprotobuf refuses the schema: %s", error.what());
-    }
-}
-
-string built_in(const std::string &path)
-{
-    for (const auto &file : BUILT_IN) {
-        if (path == file.path) {
-            return string_of(file.text);
-        }
-    }
-    return {};
-}
-
-// A text that ends within one small block after an error. The parser must not go on: when it recovers from errors, it
-// recurses more deeply than the braces are nested.
-struct Input : pb::io::ZeroCopyInputStream {
-    pb::io::ArrayInputStream blocks;
-    const enum status &status;
-
-    Input(string text, const enum status &watched)
-        : blocks(text.data, static_cast<int>(text.size), 256), status(watched)
-    {
-    }
-
-    bool Next(const void **data, int *size) override { return status == STATUS_OK && blocks.Next(data, size); }
-    void BackUp(int count) override { blocks.BackUp(count); }
-    bool Skip(int count) override { return blocks.Skip(count); }
-    int64_t ByteCount() const override { return blocks.ByteCount(); }
-};
-
-// Finds the offsets of a text's tokens, in their order, by counting lines and columns as the tokenizer does.
-struct Cursor {
-    string text;
-    size_t offset = 0;
-    int line = 0;
-    int column = 0;
-
-    size_t advance(const pb::io::Tokenizer::Token &token)
-    {
-        for (; offset < text.size && (line < token.line || column < token.column); offset++) {
-            column += text.data[offset] == '\t' ? 8 - column % 8 : 1;
-            if (text.data[offset] == '\n') {
-                line++;
-                column = 0;
-            }
-        }
-        return offset;
-    }
-};
-
-// Reads one file, and keeps the first error in it.
-struct Reader : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCollector {
-    const std::string &path;
-    schema_problem *problem;
-    enum status status = STATUS_OK;
-
-    Reader(const std::string &file_path, schema_problem *first_problem) : path(file_path), problem(first_problem) {}
-
-    // libprotobuf's messages end with a period, and may quote a name that has zero bytes.
-    enum status fail(enum status error, std::string what)
-    {
-        if (status == STATUS_OK) {
-            std::replace(what.begin(), what.end(), '\0', '?');
-            status = schema_fail(problem, error, "%s%s%.*s", path.c_str(), path.c_str()[0] != 0 ? ": " : "",
-                                 static_cast<int>(what.find_last_not_of('.') + 1), what.c_str());
-        }
-        return status;
-    }
-
-    void ON_ERROR(int line, int column, Text what) override
-    {
-        // Newer parsers stop at the depth that the Simplifier refuses.
-        if (what == "Reached maximum recursion limit for nested messages.") {
-            refuse_depth();
-        }
-        fail(STATUS_INVALID,
-             "line " + std::to_string(line + 1) + ", column " + std::to_string(column + 1) + ": " + std::string(what));
-    }
-
-    void ON_ERROR(Text /* file */, Text element, const pb::Message * /* descriptor */, ErrorLocation /* location */,
-                  Text what) override
-    {
-        fail(STATUS_INVALID, std::string(element.substr(0, 100)) + ": " + std::string(what));
-    }
-
-    void refuse_editions() { fail(STATUS_UNSUPPORTED, "Protobuf editions are not supported"); }
-
-    void refuse_depth() { fail(STATUS_TOO_LARGE, "the schema is nested too deeply"); }
-
-    // Checks the limits, and returns the text for the parser.
-    std::string prepare(string text)
-    {
-        std::string prepared(text.data, text.size);
-        Cursor cursor{text};
-        Input input(text, status);
-        pb::io::Tokenizer tokens(&input, this);
-        std::vector<std::map<std::string, int>> scopes(1); // counts the names of optional fields
-        bool optional = false;
-        size_t statement = 0; // the number of its first token
-
-        for (size_t count = 0; tokens.Next(); count++) {
-            const std::string &token = tokens.current().text;
-
-            if (token == "{") {
-                scopes.emplace_back();
-            } else if (token == "}" && scopes.size() > 1) {
-                scopes.pop_back();
-            } else if (token == "=" && optional && ++scopes.back()[tokens.previous().text] > NAMESAKES_MAX) {
-                fail(STATUS_INVALID, "a message has several fields named " + tokens.previous().text);
-            } else if (count == statement + 1 && token == "map_entry" && tokens.previous().text == "option") {
-                prepared.replace(cursor.advance(tokens.current()), token.size(), MAP_ENTRY_ALIAS);
-            }
-            statement = token == "{" || token == "}" || token == ";" ? count + 1 : statement;
-            optional = token == "optional" || (optional && token != "=");
-            if (count == 0 && token == "edition") {
-                refuse_editions();
-            } else if (scopes.size() > BRACES_MAX) {
-                refuse_depth();
-            } else if (count == TOKENS_MAX) {
-                fail(STATUS_TOO_LARGE, "the schema has more than " + std::to_string(TOKENS_MAX) + " tokens");
-            }
-        }
-        return prepared;
-    }
-
-    void read_text(string text, pb::FileDescriptorProto *file)
-    {
-        const std::string prepared = prepare(text);
-        Input input({prepared.data(), prepared.size()}, status);
-        pb::io::Tokenizer tokens(&input, this);
-        pb::compiler::Parser parser;
-
-        parser.RecordErrorsTo(this);
-        if (!parser.Parse(&tokens, file)) {
-            fail(STATUS_INVALID, "the schema does not parse");
-        }
-    }
-
-    void read_descriptor(struct bytes bytes, pb::FileDescriptorProto *file)
-    {
-        if (bytes.size > DESCRIPTOR_SIZE_MAX) {
-            fail(STATUS_TOO_LARGE, "the descriptor has more than " + std::to_string(DESCRIPTOR_SIZE_MAX) + " bytes");
-        } else if (!file->ParseFromArray(bytes.data, static_cast<int>(bytes.size))) {
-            fail(STATUS_INVALID, "the schema is base64, but not of a FileDescriptorProto");
-        } else if (file->syntax() == "editions") {
-            refuse_editions();
-        } else if (!file->syntax().empty() && file->syntax() != "proto2" && file->syntax() != "proto3") {
-            fail(STATUS_INVALID, "the descriptor's syntax is neither proto2 nor proto3");
-        }
-    }
-
-    enum status read(string text, pb::FileDescriptorProto *file)
-    {
-        struct arena arena;
-        struct bytes bytes;
-
-        if (text.size > SCHEMA_TEXT_MAX) {
-            return fail(STATUS_TOO_LARGE, "the schema is too long");
-        }
-        if (string_starts_with(text, string_of("\xef\xbb\xbf"))) {
-            text = {text.data + 3, text.size - 3};
-        }
-        while (text.size > 0 && (text.data[text.size - 1] == '\n' || text.data[text.size - 1] == '\r')) {
-            text.size--;
-        }
-        arena_init(&arena, SIZE_MAX);
-        const std::unique_ptr<struct arena, void (*)(struct arena *)> owner(&arena, arena_deinit);
-
-        // The text of a declaration is never base64: it has a semicolon or a brace.
-        if (base64_read(text, &arena, &bytes) == STATUS_OK) {
-            read_descriptor(bytes, file);
-        } else {
-            read_text(text, file);
-        }
-        return status;
-    }
-};
 
 // The value of a boolean option that the parser has left uninterpreted, else `otherwise`.
 template <typename Options> bool option_of(const Options &options, const char *name, bool otherwise)
@@ -325,7 +80,7 @@ struct Simplifier {
 
     void simplify(pb::DescriptorProto &message, size_t scope, int depth)
     {
-        const bool is_map_entry = option_of(message.options(), MAP_ENTRY_ALIAS, message.options().map_entry());
+        const bool is_map_entry = message.options().map_entry();
 
         if (depth == SCHEMA_INDEXES_MAX) {
             reader.refuse_depth();
@@ -416,17 +171,6 @@ private:
     std::map<const pb::Descriptor *, protobuf_message *> messages_;
     std::map<const pb::EnumDescriptor *, protobuf_enum *> enums_;
 
-    // A reference takes precedence over a built-in file.
-    string text_of(const std::string &path) const
-    {
-        for (size_t i = 0; i + 1 < count_; i++) {
-            if (string_equal(files_[i].name, {path.data(), path.size()})) {
-                return files_[i].text;
-            }
-        }
-        return built_in(path);
-    }
-
     enum status load_import(const std::string &path, Reader &importer)
     {
         const pb::FileDescriptor *file = pool_.FindFileByName(path);
@@ -437,10 +181,10 @@ private:
         if (begun_.count(path) > 0) {
             return importer.fail(STATUS_INVALID, "the import of \"" + path + "\" is circular");
         }
-        if (text_of(path).data == nullptr) {
+        if (imported_text(files_, count_, path).data == nullptr) {
             return importer.fail(STATUS_INVALID, "the import \"" + path + "\" is not among the schema's references");
         }
-        return load(path, text_of(path), &file);
+        return load(path, imported_text(files_, count_, path), &file);
     }
 
     enum status load(const std::string &path, string text, const pb::FileDescriptor **file)
@@ -551,11 +295,12 @@ private:
 };
 
 } // namespace
+} // namespace proto
 
 enum status protobuf_model_load(const schema_file *files, size_t count, protobuf_schema *schema,
                                 schema_problem *problem)
 {
-    return guarded(problem, [=] { return Loader(files, count, schema, problem).run(); });
+    return proto::guarded(problem, [=] { return proto::Loader(files, count, schema, problem).run(); });
 }
 
 size_t protobuf_imports(string text, struct arena *arena, string **names)
@@ -565,7 +310,7 @@ size_t protobuf_imports(string text, struct arena *arena, string **names)
     schema_problem problem;
     size_t count = 0;
 
-    if (guarded(&problem, [&] { return Reader(path, &problem).read(text, &file); }) != STATUS_OK) {
+    if (proto::guarded(&problem, [&] { return proto::Reader(path, &problem).read(text, &file); }) != STATUS_OK) {
         return 0;
     }
     *names = static_cast<string *>(arena_alloc_array(arena, file.dependency_size(), sizeof(string)));
@@ -575,7 +320,7 @@ size_t protobuf_imports(string text, struct arena *arena, string **names)
         if (name == nullptr) {
             return 0;
         }
-        if (built_in(import).data == nullptr) {
+        if (proto::built_in(import).data == nullptr) {
             (*names)[count++] = {static_cast<char *>(memcpy(name, import.data(), import.size())), import.size()};
         }
     }

@@ -202,12 +202,13 @@ static enum status write_entry(struct encoder *encoder, const struct protobuf_fi
 static enum status write_field(struct encoder *encoder, const struct protobuf_field *field,
                                const struct json_value *value)
 {
-    const bool map = field->label == PROTOBUF_MAP;
+    /* A map may also be given as the list of its entries, which is how some registries declare it. */
+    const bool map = field->label == PROTOBUF_MAP && value->kind != JSON_ARRAY;
     struct field_path path = {.parent = encoder->path};
     enum status status = STATUS_OK;
     bool is_default;
 
-    if (!map && field->label != PROTOBUF_REPEATED) {
+    if (field->label != PROTOBUF_MAP && field->label != PROTOBUF_REPEATED) {
         return write_single(encoder, field, value, field->label == PROTOBUF_IMPLICIT);
     }
     if (value->kind != (map ? JSON_OBJECT : JSON_ARRAY)) {

@@ -274,12 +274,38 @@ static void hostile_schemas_are_refused(void **state UNUSED)
     buffer_deinit(&text);
 }
 
+#define TAGS_ENTRY "message TagsEntry { string key = 1; int32 value = 2; }"
+
+static void what_karapace_stores_is_understood(void **state UNUSED)
+{
+    static const char *const FORMS[] = {"{\"tags\":{\"a\":1}}", "{\"tags\":[{\"key\":\"a\",\"value\":1}]}"};
+    void *schema = parse_text(PROTO3 "package p; message M { repeated .p.M.TagsEntry tags = 1;" TAGS_ENTRY "}");
+    struct schema_problem problem;
+    struct buffer out = {0};
+
+    for (size_t i = 0; i < 2; i++) {
+        assert_int_equal(encode_text(schema, string_of(FORMS[i]), &out, &problem), STATUS_OK);
+        assert_int_equal(out.size, 7);
+        assert_memory_equal(out.data, "\x0a\x05\x0a\x01\x61\x10\x01", 7);
+    }
+    buffer_deinit(&out);
+    expect_json(schema, "0a05 0a0161 1001", FORMS[0]);
+    /* These two cannot have been maps. */
+    expect_json(parse_text(PROTO3 "message M { repeated TagsEntry tags = 1;" TAGS_ENTRY "}"), "0a05 0a0161 1001",
+                FORMS[1]);
+    expect_json(parse_text(PROTO3 "message M { repeated .M.TagsEntry tags = 1; .M.TagsEntry one = 2;" TAGS_ENTRY "}"),
+                "0a05 0a0161 1001", FORMS[1]);
+    expect_json(parse_text(PROTO3 "message M { reserved 2, 4 to 5, 'b', 'c', 7; int32 a = 1 [(pattern) = '\\d']; }"),
+                "0801", "{\"a\":1}");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_descriptor_in_base64_is_a_schema),
         cmocka_unit_test(errors_name_their_place),
         cmocka_unit_test(what_registries_accept_is_accepted),
+        cmocka_unit_test(what_karapace_stores_is_understood),
         cmocka_unit_test(the_version_of_the_library_does_not_matter),
         cmocka_unit_test(the_library_logs_nothing),
         cmocka_unit_test(every_built_in_file_can_be_imported),

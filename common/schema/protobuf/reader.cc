@@ -1,0 +1,343 @@
+// See reader.h.
+#include "common/schema/protobuf/reader.h"
+
+extern "C" {
+#include "common/base/base64.h"
+}
+
+#include <google/protobuf/compiler/parser.h>
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <vector>
+
+namespace proto {
+namespace {
+
+// Newer parsers refuse the option map_entry, which Confluent's registry prints, so they get it under this name. It has
+// the same length, which keeps the columns in error messages right.
+const char MAP_ENTRY_ALIAS[] = "mAp_eNtRy";
+
+const struct {
+    const char *path;
+    const char *text;
+} BUILT_IN[] = {
+#include "common/schema/protobuf/imports.inc"
+#include "google_protobuf.inc"
+};
+
+// A text that ends within one small block after an error. The parser must not go on: when it recovers from errors, it
+// recurses more deeply than the braces are nested.
+struct Input : pb::io::ZeroCopyInputStream {
+    pb::io::ArrayInputStream blocks;
+    const enum status &status;
+
+    Input(string text, const enum status &watched)
+        : blocks(text.data, static_cast<int>(text.size), 256), status(watched)
+    {
+    }
+
+    bool Next(const void **data, int *size) override { return status == STATUS_OK && blocks.Next(data, size); }
+    void BackUp(int count) override { blocks.BackUp(count); }
+    bool Skip(int count) override { return blocks.Skip(count); }
+    int64_t ByteCount() const override { return blocks.ByteCount(); }
+};
+
+// Finds the offsets of a text's tokens, in their order, by counting lines and columns as the tokenizer does.
+struct Cursor {
+    string text;
+    size_t offset = 0;
+    int line = 0;
+    int column = 0;
+
+    size_t advance(const pb::io::Tokenizer::Token &token)
+    {
+        for (; offset < text.size && (line < token.line || column < token.column); offset++) {
+            column += text.data[offset] == '\t' ? 8 - column % 8 : 1;
+            if (text.data[offset] == '\n') {
+                line++;
+                column = 0;
+            }
+        }
+        return offset;
+    }
+};
+
+// Sets map_entry where a text states it, and where Karapace dropped it when it printed a descriptor. Karapace names the
+// entry in full, with a leading dot. A list of entries that a person wrote has a relative name, and stays a list.
+struct MapMarker {
+    bool proto3;
+    std::map<std::string, int> uses; // by absolute type name, or by the last part of a relative one
+
+    void count(const pb::DescriptorProto &message)
+    {
+        for (const Field &field : message.field()) {
+            const std::string &type = field.type_name();
+
+            uses[type[0] == '.' ? type : type.substr(type.rfind('.') + 1)]++;
+        }
+        for (const pb::DescriptorProto &nested : message.nested_type()) {
+            count(nested);
+        }
+    }
+
+    static void interpret(pb::MessageOptions &options)
+    {
+        auto &list = *options.mutable_uninterpreted_option();
+        const auto take = [&](const pb::UninterpretedOption &option) {
+            const bool found = option.name(0).name_part() == MAP_ENTRY_ALIAS;
+
+            if (found && option.identifier_value() == "true") {
+                options.set_map_entry(true);
+            }
+            return found;
+        };
+
+        list.erase(std::remove_if(list.begin(), list.end(), take), list.end());
+    }
+
+    // `scope` ends with a dot, and is restored.
+    void mark(pb::DescriptorProto &message, std::string &scope)
+    {
+        const size_t outer = scope.size();
+        std::map<std::string, const Field *> users;
+
+        if (message.has_options()) {
+            interpret(*message.mutable_options());
+        }
+        scope += message.name() + ".";
+        for (const Field &field : message.field()) {
+            if (proto3 && field.type_name().compare(0, scope.size(), scope) == 0 && uses[field.type_name()] == 1) {
+                users[field.type_name().substr(scope.size())] = &field;
+            }
+        }
+        for (pb::DescriptorProto &nested : *message.mutable_nested_type()) {
+            const Field *user = users[nested.name()];
+
+            if (user != nullptr && uses[nested.name()] == 0 && !nested.has_options() && has_map_shape(*user, nested)) {
+                nested.mutable_options()->set_map_entry(true);
+            }
+            mark(nested, scope);
+        }
+        scope.resize(outer);
+    }
+};
+
+void mark_maps(pb::FileDescriptorProto &file)
+{
+    MapMarker marker{file.syntax() == "proto3", {}};
+    std::string scope = file.package().empty() ? "." : "." + file.package() + ".";
+
+    for (const pb::DescriptorProto &message : file.message_type()) {
+        marker.count(message);
+    }
+    for (pb::DescriptorProto &message : *file.mutable_message_type()) {
+        marker.mark(message, scope);
+    }
+}
+
+bool is_entry_field(const Field &field, const char *name, int number)
+{
+    return field.name() == name && field.number() == number && field.label() == Field::LABEL_OPTIONAL &&
+           field.type() != Field::TYPE_GROUP && !field.has_default_value();
+}
+
+} // namespace
+
+string built_in(const std::string &path)
+{
+    for (const auto &file : BUILT_IN) {
+        if (path == file.path) {
+            return string_of(file.text);
+        }
+    }
+    return {};
+}
+
+string imported_text(const schema_file *files, size_t count, const std::string &path)
+{
+    for (size_t i = 0; i + 1 < count; i++) {
+        if (string_equal(files[i].name, {path.data(), path.size()})) {
+            return files[i].text;
+        }
+    }
+    return built_in(path);
+}
+
+std::string camel_case(const std::string &name)
+{
+    std::string result;
+    char previous = 0;
+
+    for (const char c : name) {
+        if (c != '_') {
+            result += previous == '_' && c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+        }
+        previous = c;
+    }
+    return result;
+}
+
+bool has_map_shape(const Field &field, const pb::DescriptorProto &entry)
+{
+    const int others = entry.nested_type_size() + entry.enum_type_size() + entry.oneof_decl_size() +
+                       entry.extension_size() + entry.extension_range_size() + entry.reserved_range_size() +
+                       entry.reserved_name_size();
+
+    if (field.label() != Field::LABEL_REPEATED || field.type() == Field::TYPE_GROUP || entry.field_size() != 2 ||
+        others > 0 || entry.name() != camel_case("_" + field.name()) + "Entry") {
+        return false;
+    }
+    const Field &key = entry.field(0);
+
+    return is_entry_field(key, "key", 1) && is_entry_field(entry.field(1), "value", 2) && !key.has_type_name() &&
+           key.type() != Field::TYPE_DOUBLE && key.type() != Field::TYPE_FLOAT && key.type() != Field::TYPE_BYTES;
+}
+
+// libprotobuf's messages end with a period, and may quote a name that has zero bytes.
+enum status Reader::fail(enum status error, std::string what)
+{
+    if (status == STATUS_OK) {
+        std::replace(what.begin(), what.end(), '\0', '?');
+        status = schema_fail(problem, error, "%s%s%.*s", path.c_str(), path.c_str()[0] != 0 ? ": " : "",
+                             static_cast<int>(what.find_last_not_of('.') + 1), what.c_str());
+    }
+    return status;
+}
+
+void Reader::ON_ERROR(int line, int column, Text what)
+{
+    if (!strict && what == "Invalid escape sequence in string literal.") {
+        return;
+    }
+    // Newer parsers stop at the depth that the Simplifier refuses.
+    if (what == "Reached maximum recursion limit for nested messages.") {
+        refuse_depth();
+    }
+    fail(STATUS_INVALID,
+         "line " + std::to_string(line + 1) + ", column " + std::to_string(column + 1) + ": " + std::string(what));
+}
+
+void Reader::ON_ERROR(Text /* file */, Text element, const pb::Message * /* descriptor */,
+                      ErrorLocation /* location */, Text what)
+{
+    fail(STATUS_INVALID, std::string(element.substr(0, 100)) + ": " + std::string(what));
+}
+
+void Reader::refuse_editions()
+{
+    fail(STATUS_UNSUPPORTED, "Protobuf editions are not supported");
+}
+
+void Reader::refuse_depth()
+{
+    fail(STATUS_TOO_LARGE, "the schema is nested too deeply");
+}
+
+// Checks the limits, and returns the text for the parser.
+std::string Reader::prepare(string text)
+{
+    std::string prepared;
+    size_t copied = 0;
+    Cursor cursor{text};
+    Input input(text, status);
+    pb::io::Tokenizer tokens(&input, this);
+    std::vector<std::map<std::string, int>> scopes(1); // counts the names of optional fields
+    bool optional = false;
+    size_t statement = 0; // the number of its first token
+    bool reserved = false;
+    bool after_name = false; // the token before the previous one is a string
+    const auto replace = [&](const pb::io::Tokenizer::Token &token, const char *replacement) {
+        const size_t offset = std::max(cursor.advance(token), copied);
+
+        prepared.append(text.data + copied, offset - copied).append(replacement);
+        copied = std::min(offset + token.text.size(), text.size);
+    };
+
+    for (size_t count = 0; tokens.Next(); count++) {
+        const std::string &token = tokens.current().text;
+        const bool is_name = tokens.current().type == pb::io::Tokenizer::TYPE_STRING;
+
+        if (token == "{") {
+            scopes.emplace_back();
+        } else if (token == "}" && scopes.size() > 1) {
+            scopes.pop_back();
+        } else if (token == "=" && optional && ++scopes.back()[tokens.previous().text] > NAMESAKES_MAX) {
+            fail(STATUS_INVALID, "a message has several fields named " + tokens.previous().text);
+        } else if (count == statement + 1 && token == "map_entry" && tokens.previous().text == "option") {
+            replace(tokens.current(), MAP_ENTRY_ALIAS);
+        } else if (reserved && tokens.previous().text == "," && is_name != after_name) {
+            replace(tokens.previous(), ";reserved "); // Karapace mixes numbers and names, which the parser refuses
+        }
+        after_name = tokens.previous().type == pb::io::Tokenizer::TYPE_STRING;
+        reserved = count == statement ? token == "reserved" : reserved && token != "=" && token != ":";
+        statement = token == "{" || token == "}" || token == ";" ? count + 1 : statement;
+        optional = token == "optional" || (optional && token != "=");
+        if (count == 0 && token == "edition") {
+            refuse_editions();
+        } else if (scopes.size() > BRACES_MAX) {
+            refuse_depth();
+        } else if (count == TOKENS_MAX) {
+            fail(STATUS_TOO_LARGE, "the schema has more than " + std::to_string(TOKENS_MAX) + " tokens");
+        }
+    }
+    return prepared.append(text.data + copied, text.size - copied);
+}
+
+void Reader::read_text(string text, pb::FileDescriptorProto *file)
+{
+    const std::string prepared = prepare(text);
+    Input input({prepared.data(), prepared.size()}, status);
+    pb::io::Tokenizer tokens(&input, this);
+    pb::compiler::Parser parser;
+
+    parser.RecordErrorsTo(this);
+    if (!parser.Parse(&tokens, file)) {
+        fail(STATUS_INVALID, "the schema does not parse");
+    } else {
+        mark_maps(*file);
+    }
+}
+
+void Reader::read_descriptor(struct bytes bytes, pb::FileDescriptorProto *file)
+{
+    if (bytes.size > DESCRIPTOR_SIZE_MAX) {
+        fail(STATUS_TOO_LARGE, "the descriptor has more than " + std::to_string(DESCRIPTOR_SIZE_MAX) + " bytes");
+    } else if (!file->ParseFromArray(bytes.data, static_cast<int>(bytes.size))) {
+        fail(STATUS_INVALID, "the schema is base64, but not of a FileDescriptorProto");
+    } else if (file->syntax() == "editions") {
+        refuse_editions();
+    } else if (!file->syntax().empty() && file->syntax() != "proto2" && file->syntax() != "proto3") {
+        fail(STATUS_INVALID, "the descriptor's syntax is neither proto2 nor proto3");
+    }
+}
+
+enum status Reader::read(string text, pb::FileDescriptorProto *file)
+{
+    struct arena arena;
+    struct bytes bytes;
+
+    if (text.size > SCHEMA_TEXT_MAX) {
+        return fail(STATUS_TOO_LARGE, "the schema is too long");
+    }
+    if (string_starts_with(text, string_of("\xef\xbb\xbf"))) {
+        text = {text.data + 3, text.size - 3};
+    }
+    while (text.size > 0 && (text.data[text.size - 1] == '\n' || text.data[text.size - 1] == '\r')) {
+        text.size--;
+    }
+    arena_init(&arena, SIZE_MAX);
+    const std::unique_ptr<struct arena, void (*)(struct arena *)> owner(&arena, arena_deinit);
+
+    // The text of a declaration is never base64: it has a semicolon or a brace.
+    if (base64_read(text, &arena, &bytes) == STATUS_OK) {
+        was_descriptor = true;
+        read_descriptor(bytes, file);
+    } else {
+        read_text(text, file);
+    }
+    return status;
+}
+
+} // namespace proto
