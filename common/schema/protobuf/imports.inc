@@ -47,7 +47,13 @@ GOOGLE_TYPE("timeofday",
 {"confluent/meta.proto", PROTO3("confluent")
     "message Meta { string doc = 1; map<string, string> params = 2; repeated string tags = 3;"
     "    repeated Rule rules = 4; }"
-    "message Rule { string name = 1; string doc = 2; string expr = 3; string sql = 4; }"},
+    "message Rule { string name = 1; string doc = 2; string expr = 3; string sql = 4; }"
+    // Without the import of descriptor.proto, which would take longer to parse than most schemas.
+    "extend .google.protobuf.FileOptions { Meta file_meta = 1088; }"
+    "extend .google.protobuf.MessageOptions { Meta message_meta = 1088; }"
+    "extend .google.protobuf.FieldOptions { Meta field_meta = 1088; }"
+    "extend .google.protobuf.EnumOptions { Meta enum_meta = 1088; }"
+    "extend .google.protobuf.EnumValueOptions { Meta enum_value_meta = 1088; }"},
 {"confluent/type/decimal.proto", PROTO3("confluent.type")
     "message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; }"},
 {"confluent/type/variant.proto", PROTO3("confluent.type") "message Variant { bytes metadata = 1; bytes value = 2; }"},

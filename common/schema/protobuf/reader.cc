@@ -10,6 +10,7 @@ extern "C" {
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <utility>
 #include <vector>
 
 namespace proto {
@@ -18,6 +19,14 @@ namespace {
 // Newer parsers refuse the option map_entry, which Confluent's registry prints, so they get it under this name. It has
 // the same length, which keeps the columns in error messages right.
 const char MAP_ENTRY_ALIAS[] = "mAp_eNtRy";
+
+// Limits of one file. A registry stores a schema in one record, so real ones have less than a megabyte.
+const size_t BRACES_MAX = 64;
+// The parser takes cubic time for optional fields of one name. A few are left to the library, which reports them.
+const int NAMESAKES_MAX = 32;
+const size_t TOKENS_MAX = 500000;
+const size_t DESCRIPTOR_SIZE_MAX = 1U << 20;
+const size_t RANGES_WITH_OPTIONS_MAX = 8;
 
 const struct {
     const char *path;
@@ -61,6 +70,22 @@ struct Cursor {
             }
         }
         return offset;
+    }
+};
+
+// The parser copies the options of an `extensions` statement to each of its ranges, which takes quadratic memory.
+struct RangeCounter {
+    size_t ranges = 0; // 0 outside of such a statement
+
+    // Returns false if options begin after too many ranges.
+    bool accepts(const std::string &token, bool begins_statement)
+    {
+        if (begins_statement) {
+            ranges = token == "extensions" ? 1 : 0;
+        } else if (ranges > 0 && token == ",") {
+            ranges++;
+        }
+        return token != "[" || std::exchange(ranges, 0) <= RANGES_WITH_OPTIONS_MAX;
     }
 };
 
@@ -244,6 +269,7 @@ std::string Reader::prepare(string text)
     Input input(text, status);
     pb::io::Tokenizer tokens(&input, this);
     std::vector<std::map<std::string, int>> scopes(1); // counts the names of optional fields
+    RangeCounter ranges;
     bool optional = false;
     size_t statement = 0; // the number of its first token
     bool reserved = false;
@@ -259,7 +285,9 @@ std::string Reader::prepare(string text)
         const std::string &token = tokens.current().text;
         const bool is_name = tokens.current().type == pb::io::Tokenizer::TYPE_STRING;
 
-        if (token == "{") {
+        if (!ranges.accepts(token, count == statement)) {
+            fail(STATUS_TOO_LARGE, "too many extension ranges share their options; split the statement");
+        } else if (token == "{") {
             scopes.emplace_back();
         } else if (token == "}" && scopes.size() > 1) {
             scopes.pop_back();

@@ -45,12 +45,6 @@ template <typename Options> void allow_similar_names(Options * /* options */) {}
 
 using Field = pb::FieldDescriptorProto;
 
-// Limits of one file. A registry stores a schema in one record, so real ones have less than a megabyte.
-const size_t BRACES_MAX = 64;
-// The parser takes cubic time for optional fields of one name. A few are left to the library, which reports them.
-const int NAMESAKES_MAX = 32;
-const size_t TOKENS_MAX = 500000;
-const size_t DESCRIPTOR_SIZE_MAX = 1U << 20;
 // Limit of all files. libprotobuf stores the full name of every message, field and enum value.
 const size_t DECLARED_SIZE_MAX = 64U << 20;
 const size_t DECLARATION_SIZE = 256; // without the name
