@@ -1,8 +1,7 @@
 /* Parses an Avro schema and its references. A name may be used before its definition, so the order of the files does
  * not matter. The recursion follows the JSON, whose depth is limited. */
-#include "common/base/map.h"
-#include "common/json/json_deep.h"
 #include "common/schema/avro/types.h"
+#include "common/schema/tree.h"
 
 #define FULL_NAME_MAX 1024
 #define TREE_MEMORY_MAX (128U << 20)
@@ -19,7 +18,24 @@ struct avro_parser {
     struct avro_type *unions; /* they are completed when all names are defined */
     size_t file;
     enum status status;
+    bool keeps_json;
+    bool strict; /* for this file */
 };
+
+const char *avro_kind_name(enum avro_kind kind)
+{
+    return AVRO_KIND_NAMES[kind];
+}
+
+enum avro_kind avro_kind_of(struct string name)
+{
+    enum avro_kind kind = AVRO_NULL;
+
+    while (kind < AVRO_UNDEFINED && !string_is(name, AVRO_KIND_NAMES[kind])) {
+        kind++;
+    }
+    return kind;
+}
 
 static struct avro_type *parse_type(struct avro_parser *parser, const struct json_value *json, struct string space);
 
@@ -105,9 +121,9 @@ static bool has_full_name(const void *type, const void *name)
     return string_equal(((const struct avro_type *)type)->name, *(const struct string *)name);
 }
 
-static struct avro_type *find_named(const struct avro_parser *parser, struct string name)
+struct avro_type *avro_find_named(const struct map *names, struct string name)
 {
-    return map_find(&parser->names, hash_keyed(name.data, name.size), has_full_name, &name);
+    return map_find(names, hash_keyed(name.data, name.size), has_full_name, &name);
 }
 
 static struct avro_type *declare_named(struct avro_parser *parser, struct string name)
@@ -129,10 +145,10 @@ static struct avro_type *use_named(struct avro_parser *parser, struct string nam
     if (full.data == NULL) {
         return NULL;
     }
-    struct avro_type *type = find_named(parser, full);
+    struct avro_type *type = avro_find_named(&parser->names, full);
 
     /* As in Java, a simple name may also stand for a type without a namespace. */
-    type = type != NULL ? type : find_named(parser, name);
+    type = type != NULL ? type : avro_find_named(&parser->names, name);
     return type != NULL ? type : declare_named(parser, full);
 }
 
@@ -151,7 +167,7 @@ static struct avro_type *define_named(struct avro_parser *parser, enum avro_kind
     if (full.data == NULL) {
         return NULL;
     }
-    struct avro_type *type = find_named(parser, full);
+    struct avro_type *type = avro_find_named(&parser->names, full);
 
     if (type != NULL && type->kind != AVRO_UNDEFINED) {
         if (type->file == parser->file) {
@@ -185,6 +201,10 @@ static bool parse_field(struct avro_parser *parser, const struct avro_type *reco
     field->type = parse_type(parser, type, namespace_of(record->name));
     if (field->type == NULL || !copy_text(parser, name, &field->name)) {
         return false;
+    }
+    if (parser->keeps_json) {
+        field->default_value = given;
+        return true;
     }
     /* The default is parsed again, because the tree of the whole file is not kept. */
     if (given != NULL && (!copy_text(parser, given->source, &source) ||
@@ -260,26 +280,41 @@ static struct avro_type *parse_named(struct avro_parser *parser, enum avro_kind 
     return type;
 }
 
+/* `type` may be NULL. */
+static struct avro_type *keep_definition(struct avro_parser *parser, struct avro_type *type,
+                                         const struct json_value *json)
+{
+    if (type == NULL || !parser->keeps_json) {
+        return type;
+    }
+    type->definition = json;
+    if (type->kind >= AVRO_RECORD) {
+        parser->status = avro_read_attributes(type, parser->strict, parser->arena, parser->problem);
+    }
+    return parser->status == STATUS_OK ? type : NULL;
+}
+
 /* `json` is the string `name`, or an object whose "type" it is. */
 static struct avro_type *parse_by_name(struct avro_parser *parser, struct string name, const struct json_value *json,
                                        struct string space)
 {
     const enum avro_kind last = json->kind == JSON_OBJECT ? AVRO_FIXED : AVRO_STRING;
-    enum avro_kind kind = AVRO_NULL;
+    enum avro_kind kind = avro_kind_of(name);
 
-    while (kind <= last && !string_is(name, AVRO_KIND_NAMES[kind])) {
-        kind++;
-    }
     if (json->kind == JSON_OBJECT && string_is(name, "error")) {
         kind = AVRO_RECORD;
+    }
+    if (kind > last && parser->strict && json->kind == JSON_OBJECT) {
+        return refuse(parser, "the \"type\"", schema_excerpt(name),
+                      "is not one of Avro's; to refer to a named type, write its name without an object around it");
     }
     if (kind > last) {
         return use_named(parser, name, space);
     }
     if (kind >= AVRO_RECORD) {
-        return parse_named(parser, kind, json, space);
+        return keep_definition(parser, parse_named(parser, kind, json, space), json);
     }
-    struct avro_type *type = new_type(parser, kind);
+    struct avro_type *type = keep_definition(parser, new_type(parser, kind), json);
 
     if (type != NULL && kind >= AVRO_ARRAY) {
         const struct json_value *items = json_find(json, kind == AVRO_ARRAY ? "items" : "values");
@@ -303,7 +338,7 @@ static struct avro_type *parse_type(struct avro_parser *parser, const struct jso
     if (inner != NULL && inner->kind == JSON_STRING) {
         return parse_by_name(parser, inner->text, json, space);
     }
-    if (inner != NULL && inner != json) {
+    if (inner != NULL && inner != json && !parser->strict) {
         return parse_type(parser, inner, space);
     }
     if (json->kind != JSON_ARRAY) {
@@ -326,17 +361,15 @@ static const struct avro_type *parse_file(struct avro_parser *parser, struct str
     const struct avro_type *type = NULL;
     struct json_value *json;
     struct arena tree;
-    size_t error_at;
+    struct arena *arena = parser->keeps_json ? parser->arena : &tree;
 
     arena_init(&tree, TREE_MEMORY_MAX);
-    parser->status = json_read_deep(schema_blank_comments(text, &tree), &tree, &json, &error_at);
+    parser->status = schema_tree_read(schema_blank_comments(text, arena), arena, &json, parser->problem);
+    if (parser->status == STATUS_OK && parser->keeps_json) {
+        parser->status = schema_tree_clean(json, parser->problem);
+    }
     if (parser->status == STATUS_OK) {
         type = parse_type(parser, json, STRING_NULL);
-    } else if (parser->status == STATUS_TOO_LARGE) {
-        schema_fail(parser->problem, parser->status, "the schema is too large, or its JSON is nested more than %d deep",
-                    JSON_DEEP_MAX);
-    } else {
-        schema_fail(parser->problem, parser->status, "the schema is not valid JSON at byte %zu", error_at);
     }
     arena_deinit(&tree);
     return type;
@@ -363,8 +396,11 @@ enum status avro_parse(const struct schema_file *files, size_t count, struct avr
 {
     struct avro_parser parser = {.arena = &schema->arena, .problem = problem, .status = STATUS_OK};
 
+    parser.keeps_json = schema->purpose != AVRO_CODING;
+    schema->last_file = count - 1;
     map_init(&parser.names);
     for (; parser.file < count && parser.status == STATUS_OK; parser.file++) {
+        parser.strict = schema->purpose == AVRO_NEW && parser.file == schema->last_file;
         schema->root = parse_file(&parser, files[parser.file].text);
         if (schema->root == NULL && parser.file + 1 < count) {
             schema_fail(problem, parser.status, "in the reference %.*s: %s", STRING_ARGS(files[parser.file].name),
@@ -377,6 +413,10 @@ enum status avro_parse(const struct schema_file *files, size_t count, struct avr
     for (struct avro_type *type = parser.unions; type != NULL && parser.status == STATUS_OK; type = type->next_union) {
         avro_choose_wrappers(type);
     }
-    map_deinit(&parser.names);
+    if (parser.keeps_json) {
+        schema->names = parser.names;
+    } else {
+        map_deinit(&parser.names);
+    }
     return parser.status;
 }

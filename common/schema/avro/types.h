@@ -3,9 +3,10 @@
 #define SCHEMA_AVRO_TYPES_H
 
 #include "common/base/endian.h"
+#include "common/base/map.h"
 #include "common/base/varint.h"
 #include "common/json/json_text.h"
-#include "common/schema/format.h"
+#include "common/schema/rules.h"
 
 #define AVRO_JSON_KINDS (JSON_OBJECT + 1)
 #define AVRO_PATH_SIZE 100
@@ -54,6 +55,22 @@ struct avro_logical {
 /* When the decoder prints a union's value as {"BRANCH":value}. */
 enum avro_wrap { AVRO_WRAP_NEVER, AVRO_WRAP_NOT_FINITE, AVRO_WRAP_ALWAYS };
 
+struct avro_name {
+    struct string space; /* empty if there is none; never null */
+    struct string simple;
+};
+
+/* What only a registry needs of a named type or a field. */
+struct avro_attributes {
+    struct avro_name name;
+    struct avro_name *aliases; /* each once, in the order of the text */
+    size_t alias_count;
+    const struct json_value *definition;
+    const char *order;              /* of a field; NULL for ascending */
+    struct string default_symbol;   /* of an enum; null if it has none */
+    struct avro_attributes *fields; /* of a record, parallel to its members */
+};
+
 /* A record's field, an enum's symbol or a union's branch. */
 struct avro_member {
     struct string name;
@@ -70,12 +87,15 @@ struct avro_type {
     struct avro_member *members;        /* record, enum, union */
     const struct avro_member **sorted;  /* the members by name */
     struct avro_type *next_union;       /* used by the parser */
-    size_t file;                        /* used by the parser: the file that defines a named type */
+    size_t file;                        /* the file that defines a named type */
     enum avro_kind kind;
     uint32_t member_count;
     uint32_t size;     /* fixed */
     int32_t precision; /* decimal */
     int32_t scale;     /* decimal */
+    /* Both are NULL in a schema for AVRO_CODING. */
+    const struct json_value *definition; /* NULL for a union */
+    struct avro_attributes *attributes;  /* record, enum, fixed */
 };
 
 union avro_float {
@@ -88,9 +108,18 @@ union avro_double {
     uint64_t bits;
 };
 
+enum avro_purpose {
+    AVRO_CODING,
+    AVRO_REGISTERED, /* keeps the JSON, and so borrows the files */
+    AVRO_NEW,        /* also validates the last file */
+};
+
 struct avro_schema {
     struct arena arena; /* owns all types */
     const struct avro_type *root;
+    struct map names; /* the named types, unless the purpose is AVRO_CODING */
+    size_t last_file;
+    enum avro_purpose purpose;
 };
 
 /* The state that decoding and encoding share. Their functions return false after an error. */
@@ -103,9 +132,28 @@ struct avro_walk {
     char path[AVRO_PATH_SIZE]; /* to the error, built from its end while the recursion returns */
 };
 
-/* parse.c. `schema` has an empty arena, which the caller frees also after an error. */
+/* parse.c. `schema` has its purpose and an empty arena. The caller frees the arena and `names`, also after errors. */
 MUST_USE enum status avro_parse(const struct schema_file *files, size_t count, struct avro_schema *schema,
                                 struct schema_problem *problem);
+/* The type with this full name in a map such as `names`, or NULL. */
+struct avro_type *avro_find_named(const struct map *names, struct string name);
+/* AVRO_UNDEFINED if no kind has this name. */
+enum avro_kind avro_kind_of(struct string name);
+const char *avro_kind_name(enum avro_kind kind);
+
+/* attributes.c. Sets `attributes` of a named type. Without `strict`, invalid ones are ignored. */
+MUST_USE enum status avro_read_attributes(struct avro_type *type, bool strict, struct arena *arena,
+                                          struct schema_problem *problem);
+/* Orders two struct avro_name. */
+int avro_order_names(const void *a, const void *b);
+/* Whether the field is a float or double whose default is a finite number in quotes, which Java takes as a number. */
+bool avro_quoted_default(const struct avro_member *field, double *number);
+
+/* print.c and compare.c: the functions of AVRO_RULES. */
+MUST_USE enum status avro_print(void *parsed, enum schema_form form, struct buffer *out,
+                                struct schema_problem *problem);
+MUST_USE enum status avro_compare(void *reader, void *writer, struct schema_comparison *comparison,
+                                  struct schema_problem *problem);
 
 /* members.c */
 
