@@ -2,6 +2,7 @@
 #include "common/http/basic_auth.h"
 
 #include "common/audit/audit_log.h"
+#include "common/base/hash.h"
 #include "common/config/cluster/cluster_acls.h"
 #include "common/metadata/acls.h"
 #include "common/metadata/logins.h"
@@ -63,8 +64,8 @@ static bool make_digest(const struct basic_auth *auth, const struct basic_auth_r
 
 static bool is_remembered(const struct basic_auth *auth, const struct scram_key *digest)
 {
-    for (size_t i = 0; i < BASIC_AUTH_REMEMBERED && i < auth->remembered_total; i++) {
-        if (scram_equal(&auth->remembered[i], digest, sizeof(*digest))) {
+    for (size_t i = 0; i < BASIC_AUTH_SET_SIZE; i++) {
+        if (scram_equal(&auth->remembered[digest->data[0] % BASIC_AUTH_SETS][i], digest, sizeof(*digest))) {
             return true;
         }
     }
@@ -79,11 +80,14 @@ static enum basic_auth_result authenticate(struct basic_auth *auth, const struct
     struct basic_auth_penalty *unused = NULL;
     struct scram_key digest;
     const bool exists = make_digest(auth, request, plain, &digest);
+    const uint64_t user = hash_keyed(principal.data, principal.size);
+    unsigned failures = 0;
 
     for (size_t i = 0; i < BASIC_AUTH_PENALTIES; i++) {
         if (auth->penalties[i].until_ns <= request->now_ns) {
             unused = &auth->penalties[i];
-        } else if (strcmp(auth->penalties[i].address, request->address) == 0) {
+        } else if (strcmp(auth->penalties[i].address, request->address) == 0 &&
+                   (auth->penalties[i].user == user || ++failures > auth->failures_tolerated)) {
             return BASIC_AUTH_TOO_SOON;
         }
     }
@@ -97,9 +101,13 @@ static enum basic_auth_result authenticate(struct basic_auth *auth, const struct
         return BASIC_AUTH_TOO_SOON;
     }
     if (password_is_right(auth, request->image, plain)) {
-        auth->remembered[auth->remembered_total++ % BASIC_AUTH_REMEMBERED] = digest;
+        struct scram_key *set = auth->remembered[digest.data[0] % BASIC_AUTH_SETS];
+
+        memmove(set + 1, set, (BASIC_AUTH_SET_SIZE - 1) * sizeof(*set));
+        *set = digest;
     } else {
         (void)snprintf(unused->address, sizeof(unused->address), "%s", request->address);
+        unused->user = user;
         unused->until_ns = request->now_ns + BASIC_AUTH_PENALTY_NS;
         /* An unknown name may be a password that was typed into the wrong field. */
         login.actor.principal = exists ? principal : STRING_NULL;
@@ -110,17 +118,29 @@ static enum basic_auth_result authenticate(struct basic_auth *auth, const struct
     return login.failure == NULL ? BASIC_AUTH_ALLOWED : BASIC_AUTH_FAILED;
 }
 
+struct acl_settings basic_auth_acls_for(const struct basic_auth *auth, const struct image *image,
+                                        struct string principal, bool by_password)
+{
+    const size_t prefix = strlen(PRINCIPAL_PREFIX);
+    const struct string user = {principal.data + prefix, principal.size - prefix};
+    const bool member =
+        by_password && (string_equal(auth->member.name, user) || principal_list_has(auth->members, principal));
+    struct acl_settings acls = cluster_acls_in_force(&auth->acls, image, principal);
+
+    acls.enabled = acls.enabled && !member && !principal_list_has(acls.super_users, principal);
+    return acls;
+}
+
 static bool may_describe(const struct basic_auth *auth, const struct basic_auth_request *request,
                          struct string principal)
 {
     const struct audit_denial denial = {{principal, string_of(request->address), STRING_NULL}, API,
                                         acl_operation_name(ACL_DESCRIBE), acl_resource_type_name(ACL_CLUSTER),
                                         ACL_CLUSTER_NAME};
-    const struct acl_settings acls = cluster_acls_in_force(&auth->acls, request->image, principal);
+    const struct acl_settings acls = basic_auth_acls_for(auth, request->image, principal, true);
     struct acl_view view;
 
-    if (!acls.enabled || is_members_user(auth, request->user) || principal_list_has(auth->members, principal) ||
-        principal_list_has(acls.super_users, principal)) {
+    if (!acls.enabled) {
         return true;
     }
     /* Every other user was found in the image, so there is one. */

@@ -16,7 +16,9 @@
 #define BASIC_AUTH_PENALTY_NS NS_PER_SECOND
 /* While so many addresses wait, no further password is hashed. This bounds the thread's time for failures. */
 #define BASIC_AUTH_PENALTIES 16
-#define BASIC_AUTH_REMEMBERED 64
+/* Passwords are remembered in sets, by their digest. */
+#define BASIC_AUTH_SETS 256
+#define BASIC_AUTH_SET_SIZE 8
 
 struct audit_log;
 struct image;
@@ -36,14 +38,16 @@ struct basic_auth {
     struct acl_settings acls;
     struct audit_log *audit;          /* may be NULL */
     uint8_t secret[SASL_SECRET_SIZE]; /* random */
+    /* While no more than so many users of an address must wait, its other users need not. */
+    unsigned failures_tolerated;
 
     /* Private. */
-    struct scram_key remembered[BASIC_AUTH_REMEMBERED];
-    uint64_t remembered_total;
     struct basic_auth_penalty {
         char address[IP_ADDRESS_TEXT_MAX];
+        uint64_t user; /* a hash of the name */
         uint64_t until_ns;
     } penalties[BASIC_AUTH_PENALTIES];
+    struct scram_key remembered[BASIC_AUTH_SETS][BASIC_AUTH_SET_SIZE]; /* the newest first */
 };
 
 struct basic_auth_request {
@@ -59,5 +63,8 @@ enum basic_auth_result basic_auth_check(struct basic_auth *auth, const struct ba
 /* The same without the check of the ACLs. A login that begins a session is audited even if it is remembered. */
 enum basic_auth_result basic_auth_authenticate(struct basic_auth *auth, const struct basic_auth_request *request,
                                                bool begins_session);
+/* The ACL settings for `principal`. They are not enabled if it is a member or a super user. */
+struct acl_settings basic_auth_acls_for(const struct basic_auth *auth, const struct image *image,
+                                        struct string principal, bool by_password);
 
 #endif

@@ -18,6 +18,7 @@
 #include <poll.h>
 #include <pthread.h>
 #include <semaphore.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -30,6 +31,10 @@
 /* For a request's head. An application's query may be long. */
 #define APPLICATION_HEAD_BYTES (128 << 10)
 #define DEFAULT_HEAD_BYTES (32 << 10)
+/* An exclusive application has too many connections for each to hold a large body. While bodies hold so much together,
+ * only small ones are added. */
+#define HELD_BYTES_MAX ((size_t)128 << 20)
+#define SMALL_BODY_BYTES (32U << 10)
 
 struct http_server {
     struct http_options options;
@@ -39,6 +44,8 @@ struct http_server {
     struct http_workers *workers; /* NULL without an application */
     struct http_workers *pages;   /* one thread, for the costly paths */
     struct http_slots *slots;
+    bool exclusive;
+    size_t held; /* by the bodies of requests and responses; of the listener's thread */
     /* With TLS: */
     char *identity; /* PEM, which `daemon` borrows */
     pthread_t renewer;
@@ -60,6 +67,10 @@ struct exchange {
     char address[IP_ADDRESS_TEXT_MAX];
     char *user;
     char *password;
+    char *target;
+    size_t held;
+    bool overflowed;    /* its body was dropped for lack of memory */
+    atomic_int holders; /* the worker, and whoever has deferred the response */
 };
 
 void http_response_add_header(struct http_response *answer, const char *name, const char *value)
@@ -85,6 +96,36 @@ static void enter_phase(const struct exchange *exchange, enum http_slot_phase ph
     http_slot_enter(exchange->request.server->slots, slot_of(exchange), phase);
 }
 
+static void write_refusal(struct exchange *exchange, unsigned code, const char *name, const char *message)
+{
+    exchange->answer.code = code;
+    exchange->answer.type = "application/json";
+    if (exchange->request.server->exclusive) {
+        buffer_append_format(&exchange->body, "{\"error_code\":%u,\"message\":\"%s\"}", code, message);
+    } else {
+        buffer_append_format(&exchange->body, "{\"error\":\"%s\",\"message\":\"%s\"}\n", name, message);
+    }
+}
+
+static void write_busy(struct exchange *exchange)
+{
+    write_refusal(exchange, MHD_HTTP_TOO_MANY_REQUESTS, "TOO_MANY_REQUESTS",
+                  "The server is busy with other requests; try again.");
+}
+
+/* Counts `size` more bytes for the exchange, unless there is no room for them. */
+static bool exchange_hold(struct exchange *exchange, size_t size)
+{
+    struct http_server *server = exchange->request.server;
+
+    if (server->exclusive && server->held > HELD_BYTES_MAX && exchange->held + size > SMALL_BODY_BYTES) {
+        return false;
+    }
+    server->held += size;
+    exchange->held += size;
+    return true;
+}
+
 static enum MHD_Result answer_send(struct exchange *exchange)
 {
     const struct http_server *server = exchange->request.server;
@@ -94,6 +135,11 @@ static enum MHD_Result answer_send(struct exchange *exchange)
     enum MHD_Result result;
 
     enter_phase(exchange, HTTP_SLOT_TRANSFER);
+    if (!exchange_hold(exchange, body->size)) {
+        buffer_deinit(body);
+        buffer_init(body);
+        write_busy(exchange);
+    }
     (void)buffer_reserve(body, 1);
     response = MHD_create_response_from_buffer_with_free_callback(body->size, body->data, memory_free);
     if (response == NULL) {
@@ -120,7 +166,8 @@ static enum MHD_Result answer_send(struct exchange *exchange)
         add_default(response, MHD_HTTP_HEADER_RETRY_AFTER, "1");
     }
     /* Browsers keep several idle connections each, and a client that sends request after request is never slow. */
-    if ((exchange->claimed && http_slots_taken(server->slots) > server->options.connections_max / 4) ||
+    if ((exchange->claimed && !server->exclusive &&
+         http_slots_taken(server->slots) > server->options.connections_max / 4) ||
         http_slots_contended(server->slots)) {
         add_default(response, MHD_HTTP_HEADER_CONNECTION, "close");
     }
@@ -129,23 +176,10 @@ static enum MHD_Result answer_send(struct exchange *exchange)
     return result;
 }
 
-static void write_refusal(struct exchange *exchange, unsigned code, const char *name, const char *message)
-{
-    exchange->answer.code = code;
-    exchange->answer.type = "application/json";
-    buffer_append_format(&exchange->body, "{\"error\":\"%s\",\"message\":\"%s\"}\n", name, message);
-}
-
 static enum MHD_Result refuse(struct exchange *exchange, unsigned code, const char *name, const char *message)
 {
     write_refusal(exchange, code, name, message);
     return answer_send(exchange);
-}
-
-static void write_busy(struct exchange *exchange)
-{
-    write_refusal(exchange, MHD_HTTP_TOO_MANY_REQUESTS, "TOO_MANY_REQUESTS",
-                  "The server is busy with other requests; try again.");
 }
 
 static const char *client_address(struct MHD_Connection *connection, char text[IP_ADDRESS_TEXT_MAX])
@@ -167,7 +201,9 @@ static void *exchange_create(void *context, const char *uri, struct MHD_Connecti
     struct exchange *exchange = memory_alloc_zero(1, sizeof(*exchange));
 
     exchange->path_has_nul = uri != NULL && memmem(uri, strcspn(uri, "?"), "%00", 3) != NULL;
-    exchange->request = (struct http_request){.connection = connection, .server = context};
+    exchange->target = memory_copy_text(uri != NULL ? uri : "", uri != NULL ? strlen(uri) : 0);
+    exchange->request = (struct http_request){.target = exchange->target, .connection = connection, .server = context};
+    atomic_init(&exchange->holders, 1);
     exchange->answer =
         (struct http_response){.code = MHD_HTTP_OK, .type = "text/plain; charset=utf-8", .body = &exchange->body};
     return exchange;
@@ -183,6 +219,8 @@ static void exchange_destroy(void *context, struct MHD_Connection *connection, v
     (void)why;
     if (exchange != NULL) {
         enter_phase(exchange, HTTP_SLOT_HEAD);
+        exchange->request.server->held -= exchange->held;
+        memory_free(exchange->target);
         MHD_free(exchange->user);
         MHD_free(exchange->password);
         buffer_deinit(&exchange->upload);
@@ -239,6 +277,28 @@ static void exchange_suspend(struct http_job *job)
     MHD_suspend_connection(CONTAINER_OF(job, struct exchange, job)->request.connection);
 }
 
+static void exchange_release(struct exchange *exchange)
+{
+    if (atomic_fetch_sub(&exchange->holders, 1) == 1) {
+        exchange->state = EXCHANGE_HANDLED;
+        MHD_resume_connection(exchange->request.connection);
+    }
+}
+
+void http_request_defer(const struct http_request *request)
+{
+    atomic_fetch_add(&CONTAINER_OF(request, struct exchange, request)->holders, 1);
+    http_workers_hold(request->server->workers);
+}
+
+void http_request_finish(const struct http_request *request)
+{
+    struct http_workers *workers = request->server->workers;
+
+    exchange_release(CONTAINER_OF(request, struct exchange, request));
+    http_workers_release(workers);
+}
+
 static void exchange_run(struct http_job *job, unsigned worker)
 {
     struct exchange *exchange = CONTAINER_OF(job, struct exchange, job);
@@ -251,8 +311,7 @@ static void exchange_run(struct http_job *job, unsigned worker)
     } else {
         options->handle(options->context, &exchange->request, &exchange->answer);
     }
-    exchange->state = EXCHANGE_HANDLED;
-    MHD_resume_connection(exchange->request.connection);
+    exchange_release(exchange);
 }
 
 static void exchange_displaced(struct http_job *job)
@@ -260,8 +319,7 @@ static void exchange_displaced(struct http_job *job)
     struct exchange *exchange = CONTAINER_OF(job, struct exchange, job);
 
     write_busy(exchange);
-    exchange->state = EXCHANGE_HANDLED;
-    MHD_resume_connection(exchange->request.connection);
+    exchange_release(exchange);
 }
 
 static enum MHD_Result exchange_submit(struct exchange *exchange)
@@ -276,7 +334,8 @@ static enum MHD_Result exchange_submit(struct exchange *exchange)
                                       .accepted = exchange_suspend,
                                       .run = exchange_run,
                                       .displaced = exchange_displaced};
-    if (http_workers_submit(exchange->claimed ? request->server->workers : request->server->pages, &exchange->job)) {
+    if (!exchange->overflowed &&
+        http_workers_submit(exchange->claimed ? request->server->workers : request->server->pages, &exchange->job)) {
         return MHD_YES;
     }
     write_busy(exchange);
@@ -290,7 +349,7 @@ static enum MHD_Result exchange_dispatch(struct exchange *exchange)
     const char *costly = server->options.costly_paths;
 
     enter_phase(exchange, HTTP_SLOT_SERVING);
-    if (exchange->claimed && exchange->path_has_nul) {
+    if (exchange->claimed && exchange->path_has_nul && !server->exclusive) {
         return refuse(exchange, MHD_HTTP_NOT_FOUND, "NOT_FOUND", "The path contains a zero byte.");
     }
     if (exchange->claimed) {
@@ -329,7 +388,8 @@ static enum MHD_Result http_handle(void *context, struct MHD_Connection *connect
         if (exchange->upload.size + *upload_size > server->options.application->body_max) {
             return MHD_NO;
         }
-        buffer_append(&exchange->upload, upload, *upload_size);
+        exchange->overflowed = exchange->overflowed || !exchange_hold(exchange, *upload_size);
+        buffer_append(&exchange->upload, upload, exchange->overflowed ? 0 : *upload_size);
     }
     *upload_size = 0;
     return MHD_YES;
@@ -458,8 +518,8 @@ static struct MHD_Daemon *daemon_start(struct http_server *server, char *identit
         {MHD_OPTION_LISTEN_SOCKET, descriptor, NULL},
         {MHD_OPTION_CONNECTION_LIMIT, (intptr_t)options->connections_max, NULL},
         {MHD_OPTION_CONNECTION_TIMEOUT, (intptr_t)options->idle_seconds_max, NULL},
-        {MHD_OPTION_CONNECTION_MEMORY_LIMIT, server->workers != NULL ? APPLICATION_HEAD_BYTES : DEFAULT_HEAD_BYTES,
-         NULL},
+        {MHD_OPTION_CONNECTION_MEMORY_LIMIT,
+         server->workers != NULL && !server->exclusive ? APPLICATION_HEAD_BYTES : DEFAULT_HEAD_BYTES, NULL},
         {identity != NULL ? MHD_OPTION_HTTPS_MEM_KEY : MHD_OPTION_END, 0, identity},
         {MHD_OPTION_HTTPS_MEM_CERT, 0, identity},
         {MHD_OPTION_HTTPS_PRIORITIES, 0, priorities},
@@ -580,7 +640,11 @@ enum status http_server_start(const struct http_options *options, struct http_se
     server->port = port_of(descriptor);
     server->pages = http_workers_create(1, (options->connections_max + 3) / 4);
     if (options->application != NULL) {
-        server->workers = http_workers_create(options->application->workers, (options->connections_max + 1) / 2);
+        /* A worker's job may still count when the next request of its connection arrives. */
+        server->exclusive = options->application->exclusive;
+        server->workers =
+            http_workers_create(options->application->workers,
+                                server->exclusive ? 2 * options->connections_max : (options->connections_max + 1) / 2);
     }
     ASSERT(sem_init(&server->stopping, 0, 0) == 0);
     server->slots = http_slots_create(descriptor, options->connections_max);

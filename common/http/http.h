@@ -14,6 +14,7 @@ struct tls;
 struct http_request {
     const char *method;
     const char *path;     /* without the query */
+    const char *target;   /* the path and the query as they were sent */
     const char *accept;   /* the Accept header; "" if there is none */
     const char *address;  /* the client's, as in common/acl/ip_address.h */
     const char *user;     /* of HTTP Basic authentication, unchecked; NULL if the request has none */
@@ -44,6 +45,9 @@ struct http_application {
     /* The fair_user_id of the request's sender. On the listener's thread, so it must not block. If the function is NULL
      * or returns 0, the sender is the client's address. */
     uint64_t (*caller)(void *context, const struct http_request *request);
+    /* The application has the listener to itself, and its callers are many programs. Its requests may then take all
+     * connections, which stay open, and the listener's refusals are {"error_code": STATUS, "message": TEXT}. */
+    bool exclusive;
 };
 
 struct http_options {
@@ -81,6 +85,10 @@ const char *http_request_header(const struct http_request *request, const char *
 const char *http_request_cookie(const struct http_request *request, const char *name);
 /* Whether the client has closed its connection or the listener is stopping. Makes a system call. */
 bool http_request_is_cancelled(const struct http_request *request);
+/* For an application's `handle`: frees the worker, but holds the response back until http_request_finish, which any
+ * thread may call. The request and the response stay valid until then, and a stop of the listener waits for it. */
+void http_request_defer(const struct http_request *request);
+void http_request_finish(const struct http_request *request);
 /* Copies both. Replaces the listener's default for Cache-Control, Allow, WWW-Authenticate or Retry-After. */
 void http_response_add_header(struct http_response *answer, const char *name, const char *value);
 

@@ -208,6 +208,7 @@ struct basic_auth *monitor_auth_create(const struct monitor_server *server)
     if (member != NULL) {
         auth->member.name = member->name;
         auth->member.password = member->password;
+        auth->member.alternate = member->alternate;
     }
     auth->members = string_of(config_string(server->config, "cluster.members"));
     auth->acls = members_acl_settings(server->config);
@@ -216,11 +217,34 @@ struct basic_auth *monitor_auth_create(const struct monitor_server *server)
     return auth;
 }
 
+void monitor_accept_plain_users(const struct monitor_server *server, struct basic_auth *auth)
+{
+    const struct sasl_rules *const *rules = credentials_rules(server->credentials);
+    struct arena arena;
+    size_t count;
+
+    arena_init(&arena, SIZE_MAX / 2);
+    (void)server_config_listeners(server->config, &arena, &count);
+    arena_deinit(&arena);
+    for (size_t i = 0; i < count && auth->plain == NULL; i++) {
+        auth->plain = rules[i] != NULL && rules[i]->offered[SASL_PLAIN] ? rules[i]->plain : NULL;
+    }
+}
+
+void monitor_use_tls(const struct monitor_server *server, struct http_options *options)
+{
+    const struct config_value *versions =
+        &config_of_listener(server->config, HTTP_LISTENER_NAME, "ssl.enabled.protocols")->value;
+
+    options->tls = keystore_of_listener(server->keystore, HTTP_LISTENER_NAME);
+    options->tls_1_2 = versions->item_count == 0 || config_value_has(versions, STRING("TLSv1.2"));
+    options->tls_1_3 = versions->item_count == 0 || config_value_has(versions, STRING("TLSv1.3"));
+    ASSERT(options->tls != NULL);
+}
+
 struct monitor *monitor_start(const struct monitor_server *server, const struct monitor_pages *pages, void *context)
 {
     const struct config *config = server->config;
-    const struct config_value *versions =
-        &config_of_listener(config, HTTP_LISTENER_NAME, "ssl.enabled.protocols")->value;
     const char *host = config_string(config, "http.host");
     struct monitor *monitor = memory_alloc_zero(1, sizeof(*monitor));
     struct http_options options = {
@@ -229,9 +253,6 @@ struct monitor *monitor_start(const struct monitor_server *server, const struct 
         .costly_paths = "/metrics",
         .connections_max = (uint32_t)config_int32(config, "http.max.connections"),
         .idle_seconds_max = IDLE_SECONDS_MAX,
-        .tls = monitoring_config_http_tls(config) ? keystore_of_listener(server->keystore, HTTP_LISTENER_NAME) : NULL,
-        .tls_1_2 = versions->item_count == 0 || config_value_has(versions, STRING("TLSv1.2")),
-        .tls_1_3 = versions->item_count == 0 || config_value_has(versions, STRING("TLSv1.3")),
         .handle = monitor_handle,
         .context = monitor,
         .application = server->application,
@@ -242,7 +263,9 @@ struct monitor *monitor_start(const struct monitor_server *server, const struct 
     monitor->context = context;
     monitor->parts = *server;
     monitor->boot_time = process_metrics_boot_time();
-    ASSERT((options.tls != NULL) == monitoring_config_http_tls(config));
+    if (monitoring_config_http_tls(config)) {
+        monitor_use_tls(server, &options);
+    }
     if (strcmp(config_string(config, "http.authentication"), "basic") == 0) {
         monitor->auth = monitor_auth_create(server);
     }

@@ -18,6 +18,7 @@ struct basic_auth;
 struct credentials;
 struct handoffs;
 struct http_application;
+struct http_options;
 struct image;
 struct keystore;
 
@@ -82,5 +83,9 @@ uint16_t monitor_port(const struct monitor *monitor); /* 0 for NULL */
 
 /* A password check against this server's users, for memory_free. */
 struct basic_auth *monitor_auth_create(const struct monitor_server *server);
+/* Adds the PLAIN users in the configuration of the server's first listener that has some. */
+void monitor_accept_plain_users(const struct monitor_server *server, struct basic_auth *auth);
+/* Makes a listener serve HTTPS with this server's certificate for it, which must be configured. */
+void monitor_use_tls(const struct monitor_server *server, struct http_options *options);
 
 #endif

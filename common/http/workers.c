@@ -134,6 +134,22 @@ bool http_workers_submit(struct http_workers *workers, struct http_job *job)
     return accepted;
 }
 
+void http_workers_hold(struct http_workers *workers)
+{
+    pthread_mutex_lock(&workers->lock);
+    workers->jobs++;
+    pthread_mutex_unlock(&workers->lock);
+}
+
+void http_workers_release(struct http_workers *workers)
+{
+    pthread_mutex_lock(&workers->lock);
+    if (--workers->jobs == 0) {
+        pthread_cond_broadcast(&workers->empty);
+    }
+    pthread_mutex_unlock(&workers->lock);
+}
+
 void http_workers_pause(struct http_workers *workers, bool paused)
 {
     if (workers == NULL) {

@@ -25,6 +25,9 @@ void http_workers_destroy(struct http_workers *workers);
 /* Borrows `job` until its `run` or `displaced` is called. False if the queue is full or paused, or no thread can be
  * started. */
 bool http_workers_submit(struct http_workers *workers, struct http_job *job);
+/* Called by a running job: it counts as not ended until http_workers_release, which any thread may call. */
+void http_workers_hold(struct http_workers *workers);
+void http_workers_release(struct http_workers *workers);
 /* Pausing refuses new jobs and waits until the others have ended. NULL is allowed. */
 void http_workers_pause(struct http_workers *workers, bool paused);
 /* For a long job, which should then end. */

@@ -216,7 +216,8 @@ struct console *console_create(const struct console_options *options)
     struct api_service *service = &console->service;
 
     arena_init(&console->arena, SIZE_MAX / 2);
-    console->application = (struct http_application){claims, handle, console, REQUEST_WORKERS, BODY_MAX, caller_of};
+    console->application =
+        (struct http_application){claims, handle, console, REQUEST_WORKERS, BODY_MAX, caller_of, false};
     console->assets = assets_create();
     console->logins = logins_create(&options->server, options->env);
     admission_init(&console->admission, config, &console->arena);

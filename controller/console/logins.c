@@ -7,10 +7,10 @@
 #include "common/config/monitoring_config.h"
 #include "common/config/server_config.h"
 #include "common/http/basic_auth.h"
+#include "common/http/bearer_logins.h"
 #include "common/runtime/runtime.h"
 #include "common/security/credentials.h"
 #include "common/trace/trace.h"
-#include "controller/console/bearer_logins.h"
 #include "controller/console/sample/clock.h"
 
 #include <stdio.h>
@@ -41,19 +41,11 @@ struct logins {
 struct logins *logins_create(const struct monitor_server *server, struct env *env)
 {
     struct logins *logins = memory_alloc_zero(1, sizeof(*logins));
-    const struct sasl_rules *const *rules = credentials_rules(server->credentials);
     const struct bearer_rules *bearer = credentials_http_bearer(server->credentials);
-    struct arena arena;
-    size_t count;
 
     logins->auth = monitor_auth_create(server);
-    logins->bearer = bearer != NULL ? bearer_logins_create(bearer, env) : NULL;
-    arena_init(&arena, SIZE_MAX / 2);
-    (void)server_config_listeners(server->config, &arena, &count);
-    arena_deinit(&arena);
-    for (size_t i = 0; i < count && logins->auth->plain == NULL; i++) {
-        logins->auth->plain = rules[i] != NULL && rules[i]->offered[SASL_PLAIN] ? rules[i]->plain : NULL;
-    }
+    logins->bearer = bearer != NULL ? bearer_logins_create(bearer, env, server->audit) : NULL;
+    monitor_accept_plain_users(server, logins->auth);
     logins->encrypted = monitoring_config_http_tls(server->config);
     /* With http.authentication=basic the listener gives the warning. */
     atomic_init(&logins->warning_due,
@@ -158,18 +150,25 @@ static struct session *session_of(struct logins *logins, const struct http_reque
     return NULL;
 }
 
-/* Null if there is none. Where tokens are not accepted, the header may be a proxy's and is ignored. */
-static struct string bearer_token_of(const struct logins *logins, const struct http_request *http)
+/* If the verdict's `why` is set, the request has failed. */
+static struct jwt_verdict check_token(struct logins *logins, struct request *request, struct string token,
+                                      bool begins_session)
 {
-    const char *header = logins->bearer != NULL ? http_request_header(http, "Authorization") : NULL;
-    struct string token;
+    struct jwt_verdict verdict =
+        bearer_logins_check(logins->bearer, request->http, token, begins_session, request->arena);
 
-    return header != NULL && bearer_read_token(string_of(header), &token) ? token : STRING_NULL;
+    jwt_read_groups(&verdict, image_groups_claim(request->loop.image), request->arena);
+    if (verdict.unknown_key) {
+        (void)request_fail(request, 503, "UNAVAILABLE", "This controller " BEARER_KEY_MISSING);
+    } else if (verdict.why != NULL) {
+        (void)request_fail(request, 401, "LOGIN_FAILED", "The login failed: %s.", verdict.why);
+    }
+    return verdict;
 }
 
 uint64_t logins_caller(struct logins *logins, const struct http_request *http)
 {
-    const struct string bearer = bearer_token_of(logins, http);
+    const struct string bearer = bearer_logins_token(logins->bearer, http);
     const struct session *session;
     uint64_t caller;
 
@@ -184,21 +183,9 @@ uint64_t logins_caller(struct logins *logins, const struct http_request *http)
     return caller == 0 && bearer.data != NULL ? fair_user_id(bearer) : caller;
 }
 
-static struct jwt_verdict check_token(struct logins *logins, struct request *request, struct string token,
-                                      bool begins_session)
-{
-    struct jwt_verdict verdict = bearer_logins_check(logins->bearer, request, token, begins_session);
-
-    jwt_read_groups(&verdict, image_groups_claim(request->loop.image), request->arena);
-    if (verdict.why != NULL) {
-        (void)request_fail(request, 401, "LOGIN_FAILED", "The login failed: %s.", verdict.why);
-    }
-    return verdict;
-}
-
 struct string logins_identify(struct logins *logins, struct request *request, struct string *groups)
 {
-    const struct string bearer = bearer_token_of(logins, request->http);
+    const struct string bearer = bearer_logins_token(logins->bearer, request->http);
     struct string user = STRING_NULL;
     const struct session *session;
 
