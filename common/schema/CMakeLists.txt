@@ -1,4 +1,4 @@
-# Framing and the table of _schemas. Storage nodes link this library, but none of the formats in the subfolders.
+# Framing and the table of _schemas.
 millrace_library(schema
-    SOURCES framing.c guid.c registry_api.c rules.c schema.c table.c
+    SOURCES framing.c guid.c notes.c registry_api.c rules.c schema.c table.c
     LINK json batch base ${CRYPTO_LIBRARY})

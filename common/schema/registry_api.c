@@ -1,6 +1,17 @@
 /* See registry_api.h. Problems never quote the body, because a proxy's error page may repeat the credentials. */
 #include "common/schema/registry_api.h"
 
+void registry_escape(struct string text, struct buffer *out)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        const uint8_t c = (uint8_t)text.data[i];
+        const bool plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
+                           c == '_' || c == '.';
+
+        buffer_append_format(out, plain ? "%c" : "%%%02X", c);
+    }
+}
+
 void registry_request_path(const struct schema_key *key, struct buffer *out)
 {
     char guid[SCHEMA_GUID_TEXT_SIZE + 1];
@@ -14,13 +25,7 @@ void registry_request_path(const struct schema_key *key, struct buffer *out)
         return;
     }
     buffer_append_format(out, "/subjects/");
-    for (size_t i = 0; i < key->subject.size; i++) {
-        const uint8_t c = (uint8_t)key->subject.data[i];
-        const bool plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
-                           c == '_' || c == '.';
-
-        buffer_append_format(out, plain ? "%c" : "%%%02X", c);
-    }
+    registry_escape(key->subject, out);
     if (key->version == SCHEMA_VERSION_LATEST) {
         buffer_append_format(out, "/versions/latest");
     } else {

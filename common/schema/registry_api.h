@@ -6,6 +6,8 @@
 
 /* False for the subjects "", "." and "..", with which the path would name another resource. */
 bool registry_can_name(const struct schema_key *key);
+/* Appends `text` as one segment of a path, or one value of a query. */
+void registry_escape(struct string text, struct buffer *out);
 /* Appends the path and query to GET, from the first slash on. */
 void registry_request_path(const struct schema_key *key, struct buffer *out);
 

@@ -212,6 +212,7 @@ enum status schema_definition_read(const struct json_value *object, struct arena
     *definition = (struct schema_definition){.text = schema_member_text(object, "schema"),
                                              .id = id > 0 ? id : SCHEMA_ID_NONE,
                                              .type = type.size > 0 ? schema_type_parse(type) : SCHEMA_AVRO};
+    definition->ambiguous = json_find(object, "ambiguous") != NULL;
     schema_guid_parse(schema_member_text(object, "guid"), &definition->guid);
     if (definition->text.data == NULL) {
         return schema_fail(problem, STATUS_INVALID, "the member \"schema\" is missing");
@@ -222,6 +223,20 @@ enum status schema_definition_read(const struct json_value *object, struct arena
         definition->rule = find_write_transform(json_find(object, "ruleSet"), "domainRules");
     }
     return read_references(json_find(object, "references"), arena, definition, problem);
+}
+
+void schema_references_write(const struct schema_definition *definition, struct json_writer *json)
+{
+    json_name(json, "references");
+    json_begin_array(json);
+    for (size_t i = 0; i < definition->reference_count; i++) {
+        json_begin_object(json);
+        json_member_string(json, "name", definition->references[i].name);
+        json_member_string(json, "subject", definition->references[i].subject);
+        json_member_number(json, "version", definition->references[i].version);
+        json_end_object(json);
+    }
+    json_end_array(json);
 }
 
 void schema_definition_write(const struct schema_definition *definition, struct buffer *out)
@@ -235,16 +250,10 @@ void schema_definition_write(const struct schema_definition *definition, struct 
     json_member_text(&json, "guid", schema_guid_format(definition->guid, guid));
     json_member_text(&json, "schemaType", schema_type_name(definition->type));
     json_member_string(&json, "schema", definition->text);
-    json_name(&json, "references");
-    json_begin_array(&json);
-    for (size_t i = 0; i < definition->reference_count; i++) {
-        json_begin_object(&json);
-        json_member_string(&json, "name", definition->references[i].name);
-        json_member_string(&json, "subject", definition->references[i].subject);
-        json_member_number(&json, "version", definition->references[i].version);
-        json_end_object(&json);
+    schema_references_write(definition, &json);
+    if (definition->ambiguous) {
+        json_member_bool(&json, "ambiguous", true);
     }
-    json_end_array(&json);
     if (definition->rule.data != NULL) {
         json_name(&json, "ruleSet");
         json_begin_object(&json);
@@ -270,7 +279,7 @@ size_t schema_definition_size(const struct schema_definition *definition)
     return size;
 }
 
-static struct string move_text(struct string text, char **to)
+struct string schema_text_move(struct string text, char **to)
 {
     if (text.data == NULL) {
         return text;
@@ -287,10 +296,10 @@ void schema_definition_move(struct schema_definition *definition, void *memory)
 
     for (size_t i = 0; i < definition->reference_count; i++) {
         references[i] = definition->references[i];
-        references[i].name = move_text(references[i].name, &to);
-        references[i].subject = move_text(references[i].subject, &to);
+        references[i].name = schema_text_move(references[i].name, &to);
+        references[i].subject = schema_text_move(references[i].subject, &to);
     }
     definition->references = references;
-    definition->text = move_text(definition->text, &to);
-    definition->rule = move_text(definition->rule, &to);
+    definition->text = schema_text_move(definition->text, &to);
+    definition->rule = schema_text_move(definition->rule, &to);
 }

@@ -46,6 +46,7 @@ struct schema_definition {
     int32_t id;       /* SCHEMA_ID_NONE if unknown */
     enum schema_type type;
     bool rule_encodes; /* the rule applies to the whole payload, not to fields */
+    bool ambiguous;    /* a schema in a context has the same id */
 };
 
 /* Reads the object that is both a SCHEMA record's value and a registry's response. The definition borrows from `object`
@@ -58,6 +59,10 @@ void schema_definition_write(const struct schema_definition *definition, struct 
  * the definition point there. */
 void schema_definition_move(struct schema_definition *definition, void *memory);
 size_t schema_definition_size(const struct schema_definition *definition);
+/* Copies `text` to *to, and advances that. Null stays null. */
+struct string schema_text_move(struct string text, char **to);
+/* Writes the member "references". */
+void schema_references_write(const struct schema_definition *definition, struct json_writer *json);
 
 /* A member of a JSON object; null or 0 if it is absent or of another kind, or if `object` is no object. */
 struct string schema_member_text(const struct json_value *object, const char *name);

@@ -13,15 +13,16 @@
 
 struct table_entry {
     struct schema_entry shown;
-    void *memory; /* of the definition and the record's name */
+    void *memory; /* of the definition and the other texts */
     size_t cost;
     uint64_t text_hash;
+    _Atomic uint64_t identities[SCHEMA_IDENTITIES];
     struct table_entry *rival; /* the next schema that claims the same id */
-    struct buffer versions;    /* of struct schema_reference; only in a table that keeps the texts */
+    struct buffer versions;    /* of struct schema_reference; only in a SCHEMA_TABLE_TEXTS */
 };
 
 struct table_subject {
-    struct list versions;
+    struct list versions; /* ascending */
     struct string name;
     char text[];
 };
@@ -37,6 +38,8 @@ struct schema_table {
     struct map guids; /* the same entries; those with equal texts share a GUID, and a lookup finds any of them */
     struct map subjects;
     struct map versions;
+    struct schema_notes notes;
+    int32_t highest_id;
     size_t bytes;
     size_t bytes_max;
     enum schema_table_contents contents;
@@ -177,7 +180,7 @@ static void version_remove(struct schema_table *table, struct table_version *ver
 static size_t entry_cost(const struct schema_entry *entry)
 {
     return sizeof(struct table_entry) + schema_definition_size(&entry->definition) + entry->record_name.size +
-           TABLE_OVERHEAD;
+           entry->metadata.size + entry->rules.size + TABLE_OVERHEAD;
 }
 
 /* The entry with the same id and contents, or NULL. The GUID covers all contents, but may be unknown. */
@@ -209,15 +212,16 @@ static struct table_entry *entry_add(struct schema_table *table, const struct sc
         last->rival = entry;
     }
     entry->text_hash = text_hash;
-    entry->memory = memory_alloc(size + from->record_name.size);
+    entry->memory = memory_alloc(size + from->record_name.size + from->metadata.size + from->rules.size);
     entry->cost = entry_cost(from);
     entry->shown.definition = from->definition;
-    entry->shown.record_name = from->record_name;
+    entry->shown.identities = entry->identities;
     schema_definition_move(&entry->shown.definition, entry->memory);
-    if (from->record_name.data != NULL) {
-        entry->shown.record_name.data =
-            memcpy((char *)entry->memory + size, from->record_name.data, from->record_name.size);
-    }
+    char *to = (char *)entry->memory + size;
+
+    entry->shown.record_name = schema_text_move(from->record_name, &to);
+    entry->shown.metadata = schema_text_move(from->metadata, &to);
+    entry->shown.rules = schema_text_move(from->rules, &to);
     if (!uuid_is_zero(from->definition.guid)) {
         map_insert(&table->guids, hash_of_guid(from->definition.guid), entry);
     }
@@ -246,7 +250,13 @@ static void version_add(struct schema_table *table, struct table_entry *entry, c
                                              .deleted = from->deleted};
     entry->shown.versions = &version->shown;
     entry_list_version(table, entry, &version->shown);
-    list_append(&subject->versions, &version->link);
+    struct list *after = &subject->versions;
+
+    while (after->previous != &subject->versions &&
+           LIST_ENTRY(after->previous, struct table_version, link)->shown.version > from->version) {
+        after = after->previous;
+    }
+    list_insert_before(after, &version->link);
     map_insert(&table->versions, hash_of_version(subject->name, from->version), version);
     table->bytes += version_cost(subject->name);
 }
@@ -261,24 +271,6 @@ struct schema_table *schema_table_create(enum schema_table_contents contents, si
     map_init(&table->subjects);
     map_init(&table->versions);
     return table;
-}
-
-struct schema_table *schema_table_copy(const struct schema_table *table)
-{
-    struct schema_table *copy = schema_table_create(table->contents, table->bytes_max);
-    const struct table_entry *entry;
-
-    copy->overflowed = table->overflowed;
-    for (size_t at = 0; (entry = map_next(&table->ids, &at)) != NULL;) {
-        for (; entry != NULL; entry = entry->rival) {
-            struct table_entry *copied = entry_add(copy, &entry->shown, entry->text_hash);
-
-            for (const struct schema_version *each = entry->shown.versions; each != NULL; each = each->next) {
-                version_add(copy, copied, each);
-            }
-        }
-    }
-    return copy;
 }
 
 static void free_values(struct map *map)
@@ -308,6 +300,7 @@ void schema_table_destroy(struct schema_table *table)
     free_values(&table->subjects);
     free_values(&table->versions);
     map_deinit(&table->guids);
+    schema_notes_deinit(&table->notes);
     memory_free(table);
 }
 
@@ -338,6 +331,28 @@ static struct string read_record_name(const struct schema_definition *definition
     full[space.size] = '.';
     memcpy(full + space.size + 1, name.data, name.size);
     return (struct string){full, space.size + 1 + name.size};
+}
+
+static struct string read_member_object(const struct json_value *value, const char *name)
+{
+    const struct json_value *member = json_find(value, name);
+
+    return member != NULL && member->kind == JSON_OBJECT ? member->source : STRING_NULL;
+}
+
+static void entry_select_contents(const struct schema_table *table, struct schema_entry *entry,
+                                  const struct json_value *value, struct arena *arena)
+{
+    if (table->contents != SCHEMA_TABLE_TEXTS) {
+        entry->record_name = read_record_name(&entry->definition, arena);
+    }
+    if (table->contents == SCHEMA_TABLE_NAMES) {
+        entry->definition.text = STRING_NULL;
+        entry->definition.reference_count = 0;
+    } else if (table->contents == SCHEMA_TABLE_REGISTRY) {
+        entry->metadata = read_member_object(value, "metadata");
+        entry->rules = read_member_object(value, "ruleSet");
+    }
 }
 
 /* `value` is NULL for a tombstone, which deletes the version permanently. */
@@ -373,11 +388,7 @@ static enum status replay_schema(struct schema_table *table, struct schema_versi
     if (old != NULL) {
         version_remove(table, old);
     }
-    if (table->contents == SCHEMA_TABLE_NAMES) {
-        entry.record_name = read_record_name(&entry.definition, arena);
-        entry.definition.text = STRING_NULL;
-        entry.definition.reference_count = 0;
-    }
+    entry_select_contents(table, &entry, value, arena);
     if (table->bytes + (equal != NULL ? 0 : entry_cost(&entry)) + version_cost(version.subject) > table->bytes_max) {
         table->overflowed = true;
         return STATUS_FULL;
@@ -430,34 +441,55 @@ static bool lost_race(const struct json_value *key, const struct record *record)
            expected != record->offset;
 }
 
+/* Keeps what a table with these contents needs of the record. False if that does not fit. */
+static bool replay_note(struct schema_table *table, const struct schema_record_key *key, const struct record *record,
+                        int32_t id)
+{
+    const bool in_context = schema_subject_has_context(key->subject);
+
+    if (!in_context && id > table->highest_id) {
+        table->highest_id = id;
+    }
+    if (table->contents == SCHEMA_TABLE_NAMES || (table->contents == SCHEMA_TABLE_TEXTS && !in_context)) {
+        return true;
+    }
+    if (record->value.size > 0 && schema_table_bytes(table) > table->bytes_max) {
+        table->overflowed = true;
+        return false;
+    }
+    schema_notes_replay(&table->notes, key, record, id);
+    return true;
+}
+
 static enum status replay_record(struct schema_table *table, const struct record *record, struct arena *arena)
 {
-    struct json_value *key = NULL;
+    struct json_value *object = NULL;
     struct json_value *value = NULL;
 
-    if (!read_object(record->key, arena, &key)) {
+    if (!read_object(record->key, arena, &object)) {
         return STATUS_INVALID;
     }
-    const struct string type = schema_member_text(key, "keytype");
-    const struct schema_version version = {.subject = schema_member_text(key, "subject"),
-                                           .version = schema_member_int32(key, "version")};
-    const bool is_schema = string_is(type, "SCHEMA");
-    const bool is_deletion = string_is(type, "DELETE_SUBJECT");
+    const struct schema_record_key key = schema_record_key_read(record, object);
+    const bool is_schema = key.kind == SCHEMA_RECORD_VERSION;
+    const bool deletes = key.kind == SCHEMA_RECORD_DELETE_SUBJECT || key.kind == SCHEMA_RECORD_CLEAR_SUBJECT;
 
-    /* A context (":.name:subject") has ids of its own, which would collide with those of the default context. */
-    if ((!is_schema && !is_deletion && !string_is(type, "CLEAR_SUBJECT")) ||
-        string_starts_with(version.subject, STRING(":.")) || lost_race(key, record)) {
+    if (key.kind == SCHEMA_RECORD_OTHER || lost_race(object, record)) {
         return STATUS_OK;
     }
-    if (version.subject.data == NULL || (record->value.size > 0 && !read_object(record->value, arena, &value))) {
+    if (((is_schema || deletes) && key.subject.data == NULL) || (is_schema && key.version <= 0) ||
+        (record->value.size > 0 && !read_object(record->value, arena, &value))) {
         return STATUS_INVALID;
     }
-    if (is_schema) {
-        return version.version > 0 ? replay_schema(table, version, value, arena) : STATUS_INVALID;
+    if (!deletes && !replay_note(table, &key, record, value != NULL ? schema_member_int32(value, "id") : 0)) {
+        return STATUS_FULL;
     }
-    struct table_subject *subject = value != NULL ? find_subject(table, version.subject) : NULL;
+    if (is_schema && !schema_subject_has_context(key.subject)) {
+        return replay_schema(table, (struct schema_version){.subject = key.subject, .version = key.version}, value,
+                             arena);
+    }
+    struct table_subject *subject = deletes && value != NULL ? find_subject(table, key.subject) : NULL;
 
-    if (subject != NULL && is_deletion) {
+    if (subject != NULL && key.kind == SCHEMA_RECORD_DELETE_SUBJECT) {
         delete_subject(subject, schema_member_int32(value, "version"));
     } else if (subject != NULL) {
         clear_subject(table, subject);
@@ -476,35 +508,41 @@ enum status schema_table_replay(struct schema_table *table, const struct record 
     return status;
 }
 
-static const struct schema_version *find_latest(const struct schema_table *table, struct string name)
+const struct schema_version *schema_table_newest(const struct schema_table *table, struct string subject)
 {
-    const struct table_subject *subject = find_subject(table, name);
-    const struct schema_version *latest = NULL;
+    const struct table_subject *found = find_subject(table, subject);
 
-    if (subject == NULL) {
-        return NULL;
+    return found != NULL ? &LIST_ENTRY(found->versions.previous, struct table_version, link)->shown : NULL;
+}
+
+const struct schema_version *schema_version_older(const struct schema_version *version)
+{
+    const struct table_version *own = (const struct table_version *)version;
+    struct list *link = own->link.previous;
+
+    return link != &own->subject->versions ? &LIST_ENTRY(link, struct table_version, link)->shown : NULL;
+}
+
+const struct schema_version *schema_table_version(const struct schema_table *table, struct string subject,
+                                                  int32_t version)
+{
+    if (version != SCHEMA_VERSION_LATEST) {
+        return (const struct schema_version *)find_version(table, subject, version);
     }
-    for (struct list *link = subject->versions.next; link != &subject->versions; link = link->next) {
-        const struct schema_version *version = &LIST_ENTRY(link, struct table_version, link)->shown;
+    const struct schema_version *latest = schema_table_newest(table, subject);
 
-        if (!version->deleted && (latest == NULL || version->version > latest->version)) {
-            latest = version;
-        }
+    while (latest != NULL && latest->deleted) {
+        latest = schema_version_older(latest);
     }
     return latest;
 }
 
 const struct schema_entry *schema_table_find(const struct schema_table *table, const struct schema_key *key)
 {
-    if (key->subject.data != NULL && key->version == SCHEMA_VERSION_LATEST) {
-        const struct schema_version *latest = find_latest(table, key->subject);
-
-        return latest != NULL ? latest->entry : NULL;
-    }
     if (key->subject.data != NULL) {
-        const struct table_version *version = find_version(table, key->subject, key->version);
+        const struct schema_version *version = schema_table_version(table, key->subject, key->version);
 
-        return version != NULL ? version->shown.entry : NULL;
+        return version != NULL ? version->entry : NULL;
     }
     if (key->id != SCHEMA_ID_NONE) {
         return map_find(&table->ids, hash_of_id(key->id), entry_has_id, &key->id);
@@ -529,8 +567,12 @@ enum status schema_table_lookup(const struct schema_table *table, const struct s
     }
     /* What is encoded for a subject names only the id, so it must have the schema that readers find by that id. */
     const struct table_entry *first = find_entry(table, entry->definition.id);
+    const struct schema_note *note;
 
     *definition = key->subject.data != NULL ? first->shown.definition : entry->definition;
+    for (size_t at = 0; (note = schema_notes_next_in_context(&table->notes, &at)) != NULL;) {
+        definition->ambiguous |= note->id == definition->id;
+    }
     if (key->versions) {
         *definition = (struct schema_definition){.text = STRING(""), .references = (void *)first->versions.data};
         definition->reference_count = first->versions.size / sizeof(struct schema_reference);
@@ -546,4 +588,24 @@ const struct schema_version *schema_table_next(const struct schema_table *table,
 size_t schema_table_count(const struct schema_table *table)
 {
     return table->ids.count;
+}
+
+size_t schema_table_subject_count(const struct schema_table *table)
+{
+    return table->subjects.count;
+}
+
+const struct schema_notes *schema_table_notes(const struct schema_table *table)
+{
+    return &table->notes;
+}
+
+int32_t schema_table_highest_id(const struct schema_table *table)
+{
+    return table->highest_id;
+}
+
+size_t schema_table_bytes(const struct schema_table *table)
+{
+    return table->bytes + table->notes.bytes;
 }

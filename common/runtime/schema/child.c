@@ -2,6 +2,7 @@
  * It exits at the first thing that goes wrong with its parent. */
 #include "common/runtime/runtime.h"
 #include "common/runtime/schema/messages.h"
+#include "common/schema/registry/analysis.h"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -170,6 +171,9 @@ int schema_process_main(void)
             serve_decode(&child, &in);
         } else if (kind == PROCESS_ENCODE && child.codec != NULL) {
             serve_encode(&child, &in);
+        } else if (kind == PROCESS_ANALYZE) {
+            process_result_begin(&child.result, STATUS_OK, NULL);
+            analysis_run(read_bytes(&in, false), &child.result);
         } else {
             break;
         }

@@ -6,6 +6,7 @@
  *   SEARCH   records                               a verdict for each record, and the filter's findings
  *   DECODE   json_max, room, records               a `decoded` for each part of each record
  *   ENCODE   an encode_request                     data, header, id
+ *   ANALYZE  a task of the schema registry         its result
  *   RESULT   ..., a definition as JSON   FIND    a key; any number of them come before the child's RESULT */
 #ifndef RUNTIME_SCHEMA_MESSAGES_H
 #define RUNTIME_SCHEMA_MESSAGES_H
@@ -25,7 +26,15 @@
 #define PROCESS_MESSAGE_MAX (128U << 20)
 #define PROCESS_NO_DEADLINE UINT64_MAX
 
-enum process_message { PROCESS_SETUP, PROCESS_SEARCH, PROCESS_DECODE, PROCESS_ENCODE, PROCESS_FIND, PROCESS_RESULT };
+enum process_message {
+    PROCESS_SETUP,
+    PROCESS_SEARCH,
+    PROCESS_DECODE,
+    PROCESS_ENCODE,
+    PROCESS_ANALYZE,
+    PROCESS_FIND,
+    PROCESS_RESULT
+};
 
 /* Empties `out` and starts a message. */
 void process_message_begin(struct writer *out, enum process_message kind);

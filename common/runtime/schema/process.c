@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
@@ -404,4 +405,31 @@ enum status schema_process_encode(struct schema_process *process, const struct e
         return schema_fail(problem, STATUS_TOO_LARGE, "the encoded record is too large");
     }
     return STATUS_OK;
+}
+
+enum status schema_process_analyze(struct schema_process *process, struct bytes task, struct bytes *result,
+                                   struct schema_problem *problem)
+{
+    struct pollfd idle = {.fd = process->socket, .events = POLLIN};
+    struct reader in;
+
+    /* A child that has ended between two calls says nothing about this task. */
+    if (process->pid != 0 && poll(&idle, 1, 0) > 0) {
+        stop_child(process);
+    }
+    begin_call(process);
+    enum status status = start_child(process, problem);
+
+    if (status == STATUS_OK) {
+        process_message_begin(&process->out, PROCESS_ANALYZE);
+        write_bytes(&process->out, task, false);
+        status = exchange(process, &in, problem);
+    }
+    if (status == STATUS_OK) {
+        *result = bytes_of(in.at, reader_left(&in));
+    } else if (status != STATUS_IO) {
+        schema_fail(problem, status, "its parser was stopped, or needed more than %lld ms or %u MiB",
+                    (long long)process->options.timeout_ms, SCHEMA_PROCESS_MEMORY_MAX >> 20);
+    }
+    return status;
 }

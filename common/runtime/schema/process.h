@@ -49,6 +49,11 @@ MUST_USE enum status schema_process_encode(struct schema_process *process, const
                                            struct arena *arena, struct encoded *encoded,
                                            struct schema_problem *problem);
 
+/* analysis_run (common/schema/registry/analysis.h). The child remembers nothing of it, so one may serve all users. The
+ * result is valid until the next call. */
+MUST_USE enum status schema_process_analyze(struct schema_process *process, struct bytes task, struct bytes *result,
+                                            struct schema_problem *problem);
+
 /* The child. A program that uses this header calls it first in main if its only argument is SCHEMA_PROCESS_OPTION, and
  * exits with the result. */
 int schema_process_main(void);

@@ -142,6 +142,7 @@ static void load_schema(struct schema_cache *cache, struct parsed_schema *schema
     if (schema->status == STATUS_OK) {
         schema->id = definition.id;
         schema->type = definition.type;
+        schema->ambiguous = definition.ambiguous;
         schema->rule_encodes = definition.rule_encodes;
         if (definition.rule.data != NULL) {
             (void)snprintf(schema->rule, sizeof(schema->rule), "\"%.*s\"", STRING_ARGS(definition.rule));

@@ -12,6 +12,7 @@ struct parsed_schema {
     struct schema_problem problem;
     char rule[64]; /* the name of the definition's rule in quotes, cut to fit; empty if it has none */
     bool rule_encodes;
+    bool ambiguous;
     int32_t id;
     enum schema_type type;
     enum status status;

@@ -391,6 +391,18 @@ static void decode_without_schema(struct codec_part *part, bool is_key, const st
     }
 }
 
+/* Each context counts its ids from 1, and a record does not name its context. */
+static void warn_of_contexts(struct codec *codec, const struct record *record, enum record_part part,
+                             const struct schema_frame *frame, struct decoded *decoded)
+{
+    if (decoded->form != DECODED_RAW && frame->key.id != SCHEMA_ID_NONE &&
+        schema_cache_get(&codec->cache, &frame->key, part)->ambiguous &&
+        topic_subjects_relate(&codec->subjects, record, part, frame->key.id, decoded->name) != RELATION_OWN) {
+        decoded->doubt = STRING("its schema may be the wrong one: it is not this topic's, and a context has the same "
+                                "id; name the context's registry, as in URL/contexts/.NAME");
+    }
+}
+
 void codec_decode(struct codec *codec, const struct record *record, enum record_part part, struct decoded *decoded)
 {
     const struct bytes bytes = part == RECORD_KEY ? record->key : record->value;
@@ -415,6 +427,7 @@ void codec_decode(struct codec *codec, const struct record *record, enum record_
         if (may_be_integer(codec, part, frame)) {
             rule_out_chance(codec, record, part, frame, decoded);
         }
+        warn_of_contexts(codec, record, part, frame, decoded);
     } else if (framing == STATUS_INVALID) {
         schema_fail(&state->problem, framing, "the header %s is malformed", schema_header_name(part));
         decoded->problem = string_of(state->problem.text);

@@ -77,14 +77,10 @@ static struct schema_table *replay_all(struct bytes input, struct arena *arena)
             ASSERT(definition.text.data != NULL && definition.id == 1);
         }
     }
-    struct schema_table *copy = schema_table_copy(texts);
-
-    ASSERT(schema_table_count(copy) == schema_table_count(texts));
     check_table(texts);
     check_table(names);
-    schema_table_destroy(texts);
     schema_table_destroy(names);
-    return copy;
+    return texts;
 }
 
 /* The console embeds the decoded text in its responses unchecked. */

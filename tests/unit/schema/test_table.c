@@ -104,17 +104,14 @@ static void a_copy_has_names_and_guids_without_texts(void **state)
     put_schema(&s, "a", 1, 1, USER_SCHEMA, ",'guid':'" GUID "'");
     put_schema(&s, "b", 1, 2, "{'title':'Order'}", ",'schemaType':'JSON'");
     put_schema(&s, "c", 1, 3, "abc", ",'schemaType':'PROTOBUF','metadata':null");
-    struct schema_table *copy = schema_table_copy(s.table);
-
-    schemas_deinit(&s);
-    assert_text(by_id(copy, 1)->record_name, "shop.User");
-    assert_text(by_id(copy, 2)->record_name, "Order");
-    assert_null(by_id(copy, 1)->definition.text.data);
-    assert_int_equal(id_of_version(copy, "b", 1), 2);
-    assert_int_equal(id_of_guid(copy, GUID), 1);
+    assert_text(by_id(s.table, 1)->record_name, "shop.User");
+    assert_text(by_id(s.table, 2)->record_name, "Order");
+    assert_null(by_id(s.table, 1)->definition.text.data);
+    assert_int_equal(id_of_version(s.table, "b", 1), 2);
+    assert_int_equal(id_of_guid(s.table, GUID), 1);
     /* The MD5 of "abc", from RFC 1321. */
-    assert_int_equal(id_of_guid(copy, "90015098-3CD2-4FB0-D696-3F7D28E17F72"), 3);
-    schema_table_destroy(copy);
+    assert_int_equal(id_of_guid(s.table, "90015098-3CD2-4FB0-D696-3F7D28E17F72"), 3);
+    schemas_deinit(&s);
 }
 
 static void the_first_schema_keeps_a_contested_id(void **state)
@@ -130,11 +127,8 @@ static void the_first_schema_keeps_a_contested_id(void **state)
     put_schema(&s, "b", 1, 4, "second", "");
     put_schema(&s, "c", 1, 4, "third", "");
     put_schema(&s, "a", 1, 4, "first", ",'deleted':true");
-    struct schema_table *copy = schema_table_copy(s.table);
-
-    assert_int_equal(schema_table_lookup(copy, &loser, &definition, &problem), STATUS_OK);
+    assert_int_equal(schema_table_lookup(s.table, &loser, &definition, &problem), STATUS_OK);
     assert_text(definition.text, "first");
-    schema_table_destroy(copy);
     replay(&s, "{'keytype':'SCHEMA','subject':'b','version':1}", NULL);
     assert_text(by_id(s.table, 4)->definition.text, "first");
     replay(&s, "{'keytype':'SCHEMA','subject':'a','version':1}", NULL);

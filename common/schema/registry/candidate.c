@@ -1,0 +1,249 @@
+/* The schema in a request's body, and its equality with stored ones. */
+#include "common/schema/registry/pass.h"
+
+#include "common/json/json_text.h"
+
+#include <stdlib.h>
+
+/* Of the JSON of a schema's metadata, and of its rules. */
+#define ANNOTATION_BYTES_MAX (64U << 10)
+
+static int candidate_compare_items(const void *a, const void *b)
+{
+    const struct json_value *left = a;
+    const struct json_value *right = b;
+
+    return left->name.data != NULL ? string_compare(left->name, right->name) : string_compare(left->text, right->text);
+}
+
+/* Appends JSON without members that are null or empty. Maps and sets of strings are sorted, as Confluent's registry
+ * stores them. */
+static void candidate_append_sorted(struct arena *arena, const struct json_value *value, struct buffer *out)
+{
+    const bool object = value->kind == JSON_OBJECT;
+    bool sorts = true;
+    size_t count = 0;
+
+    if (value->kind < JSON_ARRAY) {
+        if (value->kind != JSON_STRING || !json_append_string(out, value->text)) {
+            json_append_raw(out, value->source);
+        }
+        return;
+    }
+    for (const struct json_value *item = value->first; item != NULL; item = item->next) {
+        count++;
+    }
+    struct json_value *items = arena_need(arena, count + 1, sizeof(*items));
+
+    count = 0;
+    for (const struct json_value *item = value->first; item != NULL; item = item->next) {
+        sorts = sorts && (object || item->kind == JSON_STRING);
+        if (item->kind != JSON_NULL && (item->kind < JSON_ARRAY || item->first != NULL)) {
+            items[count++] = *item;
+        }
+    }
+    qsort(items, sorts ? count : 0, sizeof(*items), candidate_compare_items);
+    json_append_char(out, object ? '{' : '[');
+    for (size_t i = 0; i < count; i++) {
+        json_append_raw(out, i > 0 ? STRING(",") : STRING(""));
+        if (object) {
+            json_append_raw(out, json_append_string(out, items[i].name) ? STRING(":") : STRING("\"\":"));
+        }
+        candidate_append_sorted(arena, &items[i], out);
+    }
+    json_append_char(out, object ? '}' : ']');
+}
+
+/* Null if `value` is NULL or has no contents. */
+static struct string candidate_sorted(const struct pass *pass, const struct json_value *value)
+{
+    struct buffer out = {0};
+    struct string text = STRING_NULL;
+
+    if (value != NULL) {
+        candidate_append_sorted(pass->arena, value, &out);
+    }
+    if (out.size > strlen("{}")) {
+        text = arena_copy_string(pass->arena, (struct string){(const char *)out.data, out.size});
+    }
+    buffer_deinit(&out);
+    return text;
+}
+
+static struct string candidate_read_annotation(struct pass *pass, const char *name)
+{
+    const struct json_value *value = registry_member(pass->body, name);
+
+    if (value != NULL && (value->kind != JSON_OBJECT || value->source.size > ANNOTATION_BYTES_MAX)) {
+        pass_fail(pass, REGISTRY_INVALID_SCHEMA, "Invalid schema: \"%s\" must be an object of at most %u KiB.", name,
+                  ANNOTATION_BYTES_MAX >> 10);
+        return STRING_NULL;
+    }
+    return candidate_sorted(pass, value);
+}
+
+/* Clients send 0 or -1 for "none". */
+static int32_t candidate_read_number(struct pass *pass, const char *name)
+{
+    const struct json_value *value = registry_member(pass->body, name);
+    int32_t number = 0;
+
+    if (value != NULL && !registry_parse_int32(value->kind == JSON_STRING ? value->text : value->source, &number)) {
+        pass_fail(pass, REGISTRY_BAD_REQUEST, "\"%s\" must be an integer below 2^31.", name);
+    }
+    return number > 0 ? number : 0;
+}
+
+static int candidate_compare_references(const void *a, const void *b)
+{
+    return string_compare(((const struct schema_reference *)a)->name, ((const struct schema_reference *)b)->name);
+}
+
+static bool candidate_resolve(struct pass *pass, bool lenient, struct schema_definition *definition)
+{
+    for (size_t i = 0; i < definition->reference_count; i++) {
+        struct schema_reference *reference = &definition->references[i];
+
+        reference->subject = pass_check_subject(pass, reference->subject);
+        const struct schema_version *version =
+            schema_table_version(pass->table, reference->subject, reference->version);
+
+        if (pass_is_stopped(pass) || !pass_authorize_version(pass, reference->subject, version)) {
+            return false;
+        }
+        if (version == NULL || (version->deleted && !lenient) || version->entry->definition.type != definition->type) {
+            pass->exchange->response.reports_absence = true;
+            return pass_fail(pass, REGISTRY_INVALID_SCHEMA,
+                             "Invalid schema: No schema reference found for subject \"%.*s\" and version %d of type "
+                             "%s. Register it first.",
+                             STRING_ARGS(reference->subject), reference->version, schema_type_name(definition->type));
+        }
+        reference->version = version->version;
+    }
+    return true;
+}
+
+bool candidate_read(struct pass *pass, bool lenient, struct candidate *candidate)
+{
+    const struct json_value *normalize = settings_find(pass, "normalize");
+    const struct json_value *type = registry_member(pass->body, "schemaType");
+    struct schema_definition *definition = &candidate->entry.definition;
+    struct schema_problem problem;
+
+    *candidate =
+        (struct candidate){.normalize = pass_flag(pass, "normalize") || (normalize != NULL && normalize->truth)};
+    if (schema_member_text(pass->body, "schema").size == 0) {
+        return pass_fail(pass, REGISTRY_INVALID_SCHEMA, "Empty schema: the member \"schema\" must be a string.");
+    }
+    if (schema_definition_read(pass->body, pass->arena, definition, &problem) != STATUS_OK) {
+        return pass_fail(pass, REGISTRY_INVALID_SCHEMA, "Invalid schema: %s.", problem.text);
+    }
+    if (definition->type == SCHEMA_UNKNOWN || (type != NULL && type->kind != JSON_STRING)) {
+        return pass_fail(pass, REGISTRY_INVALID_SCHEMA, "Invalid schema type: it must be AVRO, PROTOBUF or JSON.");
+    }
+    if (schema_definition_size(definition) > REGISTRY_SCHEMA_MAX || definition->reference_count >= SCHEMA_FILES_MAX) {
+        return pass_fail(pass, REGISTRY_SCHEMA_TOO_LARGE, "The schema exceeds %u MiB or %d references.",
+                         REGISTRY_SCHEMA_MAX >> 20, SCHEMA_FILES_MAX - 1);
+    }
+    definition->guid = UUID_ZERO;
+    definition->id = candidate_read_number(pass, "id");
+    candidate->version = candidate_read_number(pass, "version");
+    candidate->entry.metadata = candidate_read_annotation(pass, "metadata");
+    candidate->entry.rules = candidate_read_annotation(pass, "ruleSet");
+    if (candidate->normalize && definition->reference_count > 0) {
+        qsort(definition->references, definition->reference_count, sizeof(*definition->references),
+              candidate_compare_references);
+    }
+    return !pass_is_stopped(pass) && candidate_resolve(pass, lenient, definition);
+}
+
+/* Serializers differ in whether they register the files that every Protobuf compiler has. */
+static bool candidate_is_built_in(const struct schema_definition *definition, struct string name)
+{
+    return definition->type == SCHEMA_PROTOBUF &&
+           (string_starts_with(name, STRING("google/protobuf/")) || string_starts_with(name, STRING("google/type/")) ||
+            string_starts_with(name, STRING("confluent/")));
+}
+
+static bool candidate_has_references(const struct schema_definition *all, const struct schema_definition *some)
+{
+    bool found = true;
+
+    for (size_t i = 0; i < some->reference_count && found; i++) {
+        const struct schema_reference *wanted = &some->references[i];
+
+        found = candidate_is_built_in(some, wanted->name);
+        for (size_t j = 0; j < all->reference_count && !found; j++) {
+            const struct schema_reference *each = &all->references[(i + j) % all->reference_count];
+
+            found = each->version == wanted->version && string_equal(each->name, wanted->name) &&
+                    string_equal(each->subject, wanted->subject);
+        }
+    }
+    return found;
+}
+
+/* Everything but the texts. */
+static bool candidate_fits(const struct pass *pass, const struct schema_entry *own, const struct schema_entry *entry)
+{
+    const struct arena_mark mark = arena_mark(pass->arena);
+    const bool fits =
+        own->definition.type == entry->definition.type &&
+        candidate_has_references(&own->definition, &entry->definition) &&
+        candidate_has_references(&entry->definition, &own->definition) &&
+        (own->metadata.data == NULL ||
+         string_equal(own->metadata, candidate_sorted(pass, pass_parse(pass, entry->metadata)))) &&
+        (own->rules.data == NULL || string_equal(own->rules, candidate_sorted(pass, pass_parse(pass, entry->rules))));
+
+    arena_rewind(pass->arena, &mark);
+    return fits;
+}
+
+bool candidate_equals(struct pass *pass, const struct candidate *candidate, const struct schema_entry *entry,
+                      enum schema_form form)
+{
+    const uint64_t identity = pass_identity(pass, &candidate->entry, form);
+
+    return (identity != 0 ? identity == pass_identity(pass, entry, form)
+                          : string_equal(candidate->entry.definition.text, entry->definition.text)) &&
+           candidate_fits(pass, &candidate->entry, entry);
+}
+
+const struct schema_version *candidate_find(struct pass *pass, const struct candidate *candidate, bool deleted,
+                                            enum schema_form form)
+{
+    const struct schema_version *version = schema_table_newest(pass->table, pass->subject);
+    const uint64_t identity = version != NULL ? pass_identity(pass, &candidate->entry, form) : 0;
+
+    for (; version != NULL; version = schema_version_older(version)) {
+        if ((deleted || !version->deleted) && (candidate->version == 0 || candidate->version == version->version) &&
+            pass_identity(pass, version->entry, form) == identity && !pass_is_stopped(pass) &&
+            candidate_equals(pass, candidate, version->entry, form)) {
+            return version;
+        }
+    }
+    return NULL;
+}
+
+enum schema_form candidate_form(const struct candidate *candidate)
+{
+    return candidate->normalize ? SCHEMA_FORM_NORMALIZED_IDENTITY : SCHEMA_FORM_IDENTITY;
+}
+
+struct string candidate_validate(struct pass *pass, const struct candidate *candidate, bool strict)
+{
+    const struct analysis_question question = {
+        .kind = ANALYSIS_PRINT,
+        .form = (uint8_t)(candidate->normalize ? SCHEMA_FORM_NORMALIZED : SCHEMA_FORM_STORED),
+        .strict = strict};
+    const struct analysis *printed = pass_analyze(pass, question, &candidate->entry, NULL);
+
+    if (printed != NULL && printed->status != STATUS_OK) {
+        pass_fail(pass, REGISTRY_INVALID_SCHEMA, "Invalid schema of type %s: %.*s.",
+                  schema_type_name(candidate->entry.definition.type), STRING_ARGS(printed->text));
+    } else if (printed != NULL && printed->text.size > REGISTRY_SCHEMA_MAX) {
+        pass_fail(pass, REGISTRY_SCHEMA_TOO_LARGE, "The schema exceeds %u MiB in the form in which it is stored.",
+                  REGISTRY_SCHEMA_MAX >> 20);
+    }
+    return printed == NULL || pass_is_stopped(pass) ? STRING_NULL : printed->text;
+}

@@ -1,0 +1,180 @@
+/* Registers a schema under a subject, or looks it up there. */
+#include "common/schema/registry/pass.h"
+
+/* A failed look-up searches so many of the newest versions for the nearest. */
+#define NEAREST_VERSIONS 20
+
+static void registration_refuse_tags(struct pass *pass)
+{
+    static const char *const MEMBERS[] = {"schemaTagsToAdd", "schemaTagsToRemove"};
+
+    for (size_t i = 0; i < ARRAY_COUNT(MEMBERS); i++) {
+        const struct json_value *tags = registry_member(pass->body, MEMBERS[i]);
+
+        if (tags != NULL && tags->first != NULL) {
+            pass_fail(pass, REGISTRY_INVALID_SCHEMA, "%s is not supported: put the tags into the schema.", MEMBERS[i]);
+        }
+    }
+}
+
+/* Whether readers find this schema by its id. Another registry may have given that id twice. */
+static bool registration_owns_id(const struct pass *pass, const struct schema_entry *entry)
+{
+    return schema_table_find(pass->table, &(struct schema_key){.id = entry->definition.id}) == entry;
+}
+
+/* The schema to store in the mode IMPORT, or NULL. Its text stays as it is, and with it the GUID. */
+static const struct schema_entry *registration_import(struct pass *pass, struct candidate *candidate)
+{
+    const int32_t id = candidate->entry.definition.id;
+    const struct schema_entry *holder = schema_table_find(pass->table, &(struct schema_key){.id = id});
+    const struct schema_version *taken = schema_table_version(pass->table, pass->subject, candidate->version);
+
+    /* Ids are shared by all subjects. */
+    if (!pass_authorize(pass, ACL_ALTER, STRING_NULL) || candidate_validate(pass, candidate, false).data == NULL) {
+        return NULL;
+    }
+    if (holder != NULL && !candidate_equals(pass, candidate, holder, candidate_form(candidate))) {
+        pass_fail(pass, REGISTRY_NOT_PERMITTED, "Overwrite new schema with id %d is not permitted.", id);
+    } else if (taken != NULL && taken->entry != holder) {
+        pass_fail(pass, REGISTRY_NOT_PERMITTED, "Version %d of subject '%.*s' exists with the id %d.", taken->version,
+                  STRING_ARGS(pass->subject), taken->entry->definition.id);
+    }
+    candidate->entry.definition.guid = records_guid(pass, &candidate->entry);
+    return holder != NULL ? holder : &candidate->entry;
+}
+
+/* The schema to store in the mode READWRITE, or NULL. */
+static const struct schema_entry *registration_create(struct pass *pass, struct candidate *candidate)
+{
+    const struct schema_version *latest = schema_table_version(pass->table, pass->subject, SCHEMA_VERSION_LATEST);
+    struct schema_entry *entry = &candidate->entry;
+
+    if (entry->rules.data != NULL) {
+        pass_fail(pass, REGISTRY_INVALID_RULES, "New rules (ruleSet) are not supported; stored ones are served.");
+    }
+    const struct string text = candidate_validate(pass, candidate, true);
+
+    if (text.data == NULL || !compatibility_require(pass, candidate)) {
+        return NULL;
+    }
+    /* A new version inherits both, or it would end the encryption that a rule asks for. */
+    if (latest != NULL) {
+        entry->metadata = entry->metadata.data != NULL ? entry->metadata : latest->entry->metadata;
+        entry->rules = latest->entry->rules;
+    }
+    candidate->version = 0;
+    const struct schema_version *deleted = candidate_find(pass, candidate, true, candidate_form(candidate));
+
+    if (deleted != NULL && registration_owns_id(pass, deleted->entry)) {
+        /* As in Confluent's registry, the schema moves to its new version. */
+        if (deleted->deleted && deletion_find_referrer(pass, deleted->version, true) == NULL) {
+            records_remove(pass, (struct schema_record_key){SCHEMA_RECORD_VERSION, pass->subject, deleted->version});
+        }
+        return deleted->entry;
+    }
+    entry->definition.text = text;
+    entry->definition.guid = records_guid(pass, entry);
+    const struct schema_entry *equal =
+        schema_table_find(pass->table, &(struct schema_key){.guid = entry->definition.guid});
+
+    if (equal != NULL && equal->definition.type == entry->definition.type &&
+        string_equal(equal->definition.text, text) && registration_owns_id(pass, equal)) {
+        return equal;
+    }
+    entry->definition.id = records_next_id(pass);
+    return entry;
+}
+
+static void registration_add(struct pass *pass, struct candidate *candidate, bool importing)
+{
+    const struct schema_version *newest = schema_table_newest(pass->table, pass->subject);
+    const int64_t next = newest != NULL ? (int64_t)newest->version + 1 : 1;
+    const int64_t number = candidate->version > 0 ? candidate->version : next;
+
+    if (importing != (candidate->entry.definition.id != SCHEMA_ID_NONE)) {
+        pass_fail(pass, REGISTRY_NOT_PERMITTED, "Subject %.*s is not in %s.", STRING_ARGS(pass->subject),
+                  importing ? "read-write mode: the mode IMPORT needs an id" : "import mode, so it takes no id");
+    } else if (number > INT32_MAX || (!importing && number != next)) {
+        pass_fail(pass, REGISTRY_INVALID_SCHEMA, "Version is not one more than previous version, or exceeds 2^31-1.");
+    }
+    const struct schema_version version = {
+        .subject = pass->subject,
+        .version = (int32_t)number,
+        .entry = importing ? registration_import(pass, candidate) : registration_create(pass, candidate)};
+
+    if (version.entry != NULL && !pass_is_stopped(pass)) {
+        records_put_version(pass, &version);
+        pass_write_schema(pass, version.entry, &version);
+    }
+}
+
+void route_register(struct pass *pass)
+{
+    const bool importing = string_is(settings_mode(pass), "IMPORT");
+    struct candidate candidate;
+
+    registration_refuse_tags(pass);
+    if (!pass_authorize_registration(pass, false) || !candidate_read(pass, importing, &candidate)) {
+        return;
+    }
+    const int32_t id = candidate.entry.definition.id;
+    const struct schema_version *found = candidate_find(pass, &candidate, false, candidate_form(&candidate));
+
+    if (found != NULL && (id == SCHEMA_ID_NONE || id == found->entry->definition.id) &&
+        registration_owns_id(pass, found->entry)) {
+        pass_write_schema(pass, found->entry, found);
+    } else if (!pass_is_stopped(pass) && pass_authorize_registration(pass, true) && settings_allow_change(pass) &&
+               records_have_room(pass)) {
+        registration_add(pass, &candidate, importing);
+    }
+}
+
+static void look_up_fail(struct pass *pass, const struct candidate *candidate)
+{
+    const struct analysis_question question = {.kind = ANALYSIS_DIFFERENCES};
+    const struct schema_version *version = schema_table_newest(pass->table, pass->subject);
+    const struct schema_version *nearest = NULL;
+    const struct analysis *least = NULL;
+
+    for (size_t i = 0; version != NULL && i < NEAREST_VERSIONS; i++, version = schema_version_older(version)) {
+        const struct analysis *each = version->entry->definition.type == candidate->entry.definition.type
+                                          ? pass_analyze(pass, question, &candidate->entry, version->entry)
+                                          : NULL;
+
+        if (each != NULL && each->status == STATUS_OK && (least == NULL || each->count < least->count)) {
+            least = each;
+            nearest = version;
+        }
+    }
+    if (least == NULL) {
+        pass_fail(pass, REGISTRY_NO_SCHEMA, "Schema not found. The subject's newest versions are no %s schemas.",
+                  schema_type_name(candidate->entry.definition.type));
+        return;
+    }
+    const char *other = nearest->deleted ? "it is deleted" : "its references, metadata or rules differ";
+
+    pass_fail(pass, REGISTRY_NO_SCHEMA, "Schema not found. The nearest is version %d (id %d): %s.", nearest->version,
+              nearest->entry->definition.id, least->count > 0 ? least->text.data : other);
+}
+
+void route_look_up(struct pass *pass)
+{
+    const bool deleted = pass_flag(pass, "deleted");
+    struct candidate candidate;
+
+    if (!pass_require_subject(pass, deleted) || !candidate_read(pass, true, &candidate)) {
+        return;
+    }
+    candidate.version = 0;
+    const struct schema_version *found = candidate_find(pass, &candidate, deleted, candidate_form(&candidate));
+
+    if (found == NULL && !pass_is_stopped(pass)) {
+        found = candidate_find(pass, &candidate, deleted, SCHEMA_FORM_LOOSE_IDENTITY);
+    }
+    if (found != NULL) {
+        pass_write_schema(pass, found->entry, found);
+    } else if (!pass_is_stopped(pass) && candidate_validate(pass, &candidate, false).data != NULL) {
+        look_up_fail(pass, &candidate);
+    }
+}
