@@ -164,7 +164,7 @@ foreach(folder
         storage-node/server/transaction storage-node/server storage-node/lag storage-node/monitor storage-node/node
         storage-node/mirror/source storage-node/mirror/agent
         storage-node/mirror/copy
-        storage-node/schemas storage-node/scrub
+        storage-node/schemas storage-node/registry storage-node/registry/http storage-node/scrub
         storage-node/tier
         storage-node/tier/cache
         controller/store storage-node/backup

@@ -31,6 +31,35 @@ bool monitoring_config_http_tls(const struct config *config)
     return config_boolean(config, "http.ssl.enable") && config_int32(config, "http.port") != 0;
 }
 
+/* NULL unless the value is one listener of HTTP or HTTPS. */
+static const struct config_listener *registry_listener_parse(const struct config_value *value, struct arena *arena)
+{
+    struct config_listener *listener;
+    struct config_problem problem;
+    size_t count;
+
+    if (value->item_count != 1 || config_listeners_parse(value, arena, &listener, &count, &problem) != STATUS_OK) {
+        return NULL;
+    }
+    listener->protocol = string_is(listener->name, "HTTPS") ? SECURITY_SSL : SECURITY_PLAINTEXT;
+    return listener->protocol == SECURITY_SSL || string_is(listener->name, "HTTP") ? listener : NULL;
+}
+
+const struct config_listener *monitoring_config_registry(const struct config *config, struct arena *arena)
+{
+    const struct config_entry *entry = config_find(config, STRING(REGISTRY_LISTENER));
+
+    return entry != NULL ? registry_listener_parse(&entry->value, arena) : NULL;
+}
+
+enum status monitoring_config_check_registry(const struct config_value *value, struct arena *arena,
+                                             struct config_problem *problem)
+{
+    return value->item_count == 0 || registry_listener_parse(value, arena) != NULL
+               ? STATUS_OK
+               : config_invalid(problem, "expected one address such as http://:8081 or https://HOST:8081");
+}
+
 /* Only with --check-config; a server finds out when it opens the file. */
 static enum status check_audit_directory(const struct config *config, struct arena *arena,
                                          struct config_problem *problem)

@@ -14,6 +14,12 @@ extern const struct config_table server_monitoring_keys;
 
 /* Whether there is an HTTP listener and it uses TLS. */
 bool monitoring_config_http_tls(const struct config *config);
+
+#define REGISTRY_LISTENER "schema.registry.listener"
+/* The listener of a node's schema registry, in `arena`, with the protocol PLAINTEXT or SSL. NULL: it is off. */
+const struct config_listener *monitoring_config_registry(const struct config *config, struct arena *arena);
+MUST_USE enum status monitoring_config_check_registry(const struct config_value *value, struct arena *arena,
+                                                      struct config_problem *problem);
 /* For a schema's check: refuses TLS settings that are given for the HTTP listener but would have no effect. */
 MUST_USE enum status monitoring_config_check(const struct config *config, struct arena *arena,
                                              struct config_problem *problem);

@@ -27,6 +27,11 @@ static const struct config_definition rows[] = {
     CONFIG_LIST("advertised.listeners", NONE, NULL, NULL, config_check_listeners,
                 "Addresses advertised to clients, if they differ from listeners. A listener on all interfaces defaults "
                 "to the machine's host name or the address of its default route."),
+    CONFIG_LIST(REGISTRY_LISTENER, CONFIG_FLAG_OWN, NULL, NULL, monitoring_config_check_registry,
+                "Turns the schema registry on, at http://host:port or https://host:port. An empty host binds to all "
+                "interfaces. HTTPS uses the ssl.keystore settings or those with the prefix listener.name.http."),
+    CONFIG_BOOLEAN("schema.registry.require.alter", CONFIG_FLAG_OWN, "false",
+                   "Registering a new schema needs Alter on its topic instead of Write, so that producers cannot."),
     CONFIG_TEXT("broker.rack", NONE, NULL, NULL, "Rack or zone of this node. Replicas are spread across racks."),
     /* Kafka's default is a folder below /tmp. */
     CONFIG_TEXT("log.dir", NONE, "/var/lib/millrace/node", NULL,

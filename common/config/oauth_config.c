@@ -117,7 +117,7 @@ struct string oauth_config_of_http(const struct config *config, struct arena *ar
     size_t count;
     const struct config_listener *listeners = server_config_listeners(config, arena, &count);
 
-    if (config_find(config, STRING("console.enable")) == NULL) {
+    if (config_find(config, STRING("console.enable")) == NULL && monitoring_config_registry(config, arena) == NULL) {
         return STRING_NULL; /* a node, which may share its file with the controllers */
     }
     if (config_of_listener(config, HTTP_LISTENER_NAME, key) != config_find(config, string_of(key))) {

@@ -58,7 +58,8 @@ struct tls_listener *tls_config_listeners(const struct config *config, struct ar
     const struct config_listener *own = server_config_listeners(config, arena, &own_count);
     struct tls_listener *secured = arena_need(arena, own_count + 2, sizeof(*secured));
     bool has_controllers = false;
-    bool needs_http = monitoring_config_http_tls(config);
+    const struct config_listener *registry = monitoring_config_registry(config, arena);
+    bool needs_http = monitoring_config_http_tls(config) || (registry != NULL && registry->protocol == SECURITY_SSL);
 
     *count = 0;
     for (size_t i = 0; i < own_count; i++) {

@@ -37,6 +37,9 @@
  * by default, and runs of resolved dead letters. Release 0.5.0 would ignore each of them. */
 #define FEATURE_ACCESS "millrace.access.version"
 
+/* Level 1: the conditional append and the guards of a _schemas that the built-in schema registry manages. */
+#define FEATURE_REGISTRY "millrace.registry.version"
+
 /* Level 1: share groups (KIP-932). Level 2: their dead-letter queues (KIP-1191). */
 #define FEATURE_SHARE_GROUPS "share.version"
 #define SHARE_VERSION_WITH_GROUPS 1

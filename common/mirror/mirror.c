@@ -147,12 +147,12 @@ bool mirror_config_is_initial(struct string key)
     return config_is_among(mirror_initial_configs, key);
 }
 
-/* The exceptions depend on the source's brokers, or turn its tiering on or off. */
+/* The exceptions depend on the source's brokers, or turn its tiering or its schema registry on or off. */
 bool mirror_config_is_override(struct string key)
 {
     return !mirror_config_is_copied(key) && !string_is(key, "min.insync.replicas") &&
            !mirror_pattern_matches(STRING("*.throttled.replicas"), key) && !string_is(key, "remote.storage.enable") &&
-           !string_starts_with(key, STRING("remote.log."));
+           !string_starts_with(key, STRING("remote.log.")) && !string_is(key, "schema.registry.managed");
 }
 
 bool mirror_awaits_promotion(const struct image *image, struct string name, int64_t wall_ms)

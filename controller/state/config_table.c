@@ -468,7 +468,7 @@ static bool check_agreement(struct alteration *alteration)
 {
     struct topic_config_sources sources;
     struct config_problem problem;
-    bool changes = false;
+    bool changes = topic_is_managed_by_registry(alteration->decision->image, alteration->name);
 
     if (!check_tiering(alteration) || !check_config_policy(alteration)) {
         return false;
@@ -478,6 +478,7 @@ static bool check_agreement(struct alteration *alteration)
                    string_is(alteration->changes[i].name, "max.compaction.lag.ms") ||
                    string_is(alteration->changes[i].name, "cleanup.policy") ||
                    string_starts_with(alteration->changes[i].name, STRING("confluent.")) ||
+                   string_is(alteration->changes[i].name, REGISTRY_MANAGED) ||
                    string_is(alteration->changes[i].name, "delivery.headers.enable") ||
                    string_is(alteration->changes[i].name, "errors.deadletterqueue.group.enable");
     }

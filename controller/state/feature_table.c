@@ -33,6 +33,7 @@ static const struct feature_support supported[] = {
     {FEATURE_INTEGRITY, 0, INTEGRITY_VERSION_MAX},
     {FEATURE_STORE, 0, STORE_VERSION_WITH_BACKUP_STATE},
     {FEATURE_ACCESS, 0, 1},
+    {FEATURE_REGISTRY, 0, 1},
 };
 
 const struct feature_support *feature_table_supported(size_t *count)
@@ -234,6 +235,10 @@ static struct string judge(struct update *update, const struct update_features_r
     update->support = find_support(wanted->feature);
     const struct string problem = update_problem(update);
 
+    if (problem.data == NULL && string_is(update->name, FEATURE_REGISTRY) && update->level == 0 &&
+        topic_is_managed_by_registry(update->decision->image, STRING("_schemas"))) {
+        return STRING("Earlier versions have no schema registry; run `millrace schema release` first.");
+    }
     return problem.data == NULL && string_is(update->name, FEATURE_ACCESS) && update->level == 0
                ? access_downgrade_problem(update->decision)
                : problem;

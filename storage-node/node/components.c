@@ -12,6 +12,7 @@
 #include "storage-node/mirror/copy/copier.h"
 #include "storage-node/node/node_private.h"
 #include "storage-node/peer/peer_probe.h"
+#include "storage-node/registry/service.h"
 #include "storage-node/schemas/schema_reader.h"
 #include "storage-node/schemas/schema_view.h"
 #include "storage-node/scrub/scrub.h"
@@ -379,6 +380,9 @@ static const struct component COMPONENTS[] = {
     {groups_create, groups_stop, groups_destroy, groups_idle, NULL, groups_on_partition},
     {transactions_create, transactions_stop, transactions_destroy, transactions_idle, transactions_on_image,
      transactions_on_partition},
+    /* Before the reader, whose client must have no calls when it stops. */
+    {registry_service_create, registry_service_stop, registry_service_destroy, registry_service_idle,
+     registry_service_on_image, NULL},
     {schema_reader_create, schema_reader_stop, schema_reader_destroy, schema_reader_idle, schema_reader_on_image, NULL},
     {schema_view_create, schema_view_stop, schema_view_destroy, schema_view_idle, schema_view_on_image, NULL},
     {produce_create, produce_stop, produce_destroy, produce_idle, produce_on_image, NULL},

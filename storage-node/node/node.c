@@ -32,6 +32,7 @@
 #include "storage-node/server/produce/produce_relay.h"
 #include "storage-node/server/routes.h"
 #include "storage-node/server/shard/auto_topic_creation.h"
+#include "storage-node/registry/service.h"
 
 #include <stdio.h>
 
@@ -133,6 +134,7 @@ void node_published(struct node *node, const struct image *image)
     node->state = NODE_RUNNING;
     trace_info("node_ready", T_INT("node", node->id), T_STRING("cluster", string_of(node->service.cluster_id)),
                T_UINT("partitions", image_partition_count(node->image)));
+    registry_service_open(node->service.registry);
     directories_caught_up(node->service.directories);
     node_remove_strays(node);
     node_tell_strays(node);
@@ -392,6 +394,7 @@ static void node_create_shard(struct node *node, uint32_t index)
                             .count = node->service.shard_count,
                             .node_id = node->id,
                             .image = image_create()};
+    node->service.audit = node->audit;
     shard_components_create(shard);
     shard->server = node_create_server(node, shard);
 }

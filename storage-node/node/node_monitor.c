@@ -9,6 +9,7 @@
 #include "storage-node/monitor/node_pages.h"
 #include "storage-node/monitor/topic_metrics.h"
 #include "storage-node/node/node_private.h"
+#include "storage-node/registry/service.h"
 
 #include <time.h>
 
@@ -275,6 +276,7 @@ static void write_page(struct node_monitor *monitor, bool partitions, struct exp
     } else {
         node_pages_metrics(&view, &monitor->topics, out);
         quota_ledger_write_metrics(monitor->node->gate.quotas, out);
+        registry_service_write_metrics(node_registry(monitor->node), out);
     }
 }
 
@@ -296,12 +298,22 @@ static const struct image *node_image(void *context)
     return monitor->logins.last.image;
 }
 
+struct monitor_server node_monitor_server(struct node *node)
+{
+    return (struct monitor_server){node->options.config,    node->security,   node->logins, node->audit, NULL,
+                                   MONITOR_SPARE_PORT_NODE, &node->scraped_ms};
+}
+
+struct registry_service *node_registry(const struct node *node)
+{
+    return node->service.registry;
+}
+
 struct node_monitor *node_monitor_start(struct node *node, struct env *env)
 {
     static const struct monitor_pages pages = {
         .health = node_health, .metrics = node_metrics, .partitions = node_partitions, .image = node_image};
-    const struct monitor_server server = {node->options.config, node->security, node->logins, node->audit, NULL,
-                                          MONITOR_SPARE_PORT_NODE, &node->scraped_ms};
+    const struct monitor_server server = node_monitor_server(node);
     struct node_monitor *monitor = memory_alloc_zero(1, sizeof(*monitor));
 
     monitor->node = node;

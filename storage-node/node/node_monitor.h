@@ -2,9 +2,16 @@
 #ifndef NODE_NODE_MONITOR_H
 #define NODE_NODE_MONITOR_H
 
+#include "common/http/monitor.h"
+
 struct env;
 struct node;
 struct node_monitor;
+struct registry_service;
+
+/* For a further HTTP listener: the node's parts that it borrows, and the schema registry, or NULL if that is off. */
+struct monitor_server node_monitor_server(struct node *node);
+struct registry_service *node_registry(const struct node *node);
 
 /* Call after node_create and before the loops start. `env` is a loop that serves no clients and computes consumer
  * lag. */

@@ -3,6 +3,7 @@
 
 #include "common/base/memory.h"
 #include "common/client/schemas_log.h"
+#include "common/config/monitoring_config.h"
 #include "common/metadata/features.h"
 #include "common/metadata/records.h"
 #include "common/rpc/problems.h"
@@ -13,6 +14,8 @@
 #include "storage-node/server/shard/service.h"
 #include "wire/describe_quorum.h"
 #include "wire/list_offsets.h"
+
+#include <pthread.h>
 
 /* A round fails if it makes no progress for this long. */
 #define ROUND_PATIENCE_NS NS_PER_SECOND
@@ -42,7 +45,8 @@ enum reader_state {
 /* One call of schemas_log_replay on a worker. */
 struct replay_job {
     struct env_job job;
-    struct schema_index *index; /* a new one if the end was reached and something has changed; else NULL */
+    bool wants_index;
+    struct schema_index *index; /* if so, a new one if the end was reached and something has changed; else NULL */
     int64_t from; /* the replay's offset before it */
     enum status status;
 };
@@ -56,9 +60,13 @@ struct schema_reader {
     struct replay_job work;
     struct list queued; /* of struct schema_request, for the next round */
     struct list served; /* ... by this round */
-    struct schemas_log log; /* `changed`: the index is older; a zero `topic_id`: there is no topic */
+    struct schemas_log log; /* `changed`: since it was last at its end; a zero `topic_id`: there is no topic */
     struct kafka_fetch fetch;
     int64_t end; /* the last stable offset in the last response; -1: not known */
+    pthread_rwlock_t lock; /* of `snapshot` and its table; the loop never takes it */
+    struct schema_snapshot snapshot;
+    bool restarted;      /* since the last replay */
+    bool index_outdated;
     struct schema_index *index;
     const char *failure; /* why the last round could not read; static; NULL: it could */
     uint64_t progress_ns;
@@ -80,6 +88,7 @@ static void reader_cancel(struct schema_reader *reader)
 static void reader_restart(struct schema_reader *reader, struct uuid topic_id)
 {
     schemas_log_restart(&reader->log, topic_id);
+    reader->restarted = true;
     reader->end = -1;
 }
 
@@ -100,7 +109,8 @@ static void round_begin(struct schema_reader *reader)
 
 static void request_finish(const struct schema_reader *reader, struct schema_request *request, bool complete)
 {
-    request->index = schema_index_ref(reader->index);
+    request->index = request->table_only ? NULL : schema_index_ref(reader->index);
+    request->leader_epoch = reader->leader_epoch;
     request->complete = complete;
     shard_call_return(&request->call);
 }
@@ -259,10 +269,21 @@ static void replay_work(struct env_job *job)
 {
     struct schema_reader *reader = CONTAINER_OF(job, struct schema_reader, work.job);
 
+    pthread_rwlock_wrlock(&reader->lock);
     reader->work.status = schemas_log_replay(&reader->log, &reader->fetch);
-    if (reader->work.status == STATUS_OK && reader->log.offsets[0] >= reader->end && reader->log.changed) {
+    const bool at_end = reader->work.status == STATUS_OK && reader->log.offsets[0] >= reader->end;
+
+    reader->snapshot = (struct schema_snapshot){.table = reader->log.table,
+                                                .topic_id = reader->log.topic_id,
+                                                .end_offset = reader->log.offsets[0],
+                                                .loaded = at_end || (reader->snapshot.loaded && !reader->restarted)};
+    pthread_rwlock_unlock(&reader->lock);
+    reader->restarted = false;
+    reader->index_outdated |= reader->log.changed;
+    reader->log.changed &= !at_end;
+    if (at_end && reader->index_outdated && reader->work.wants_index) {
         reader->work.index = schema_index_create(reader->log.table);
-        reader->log.changed = false;
+        reader->index_outdated = false;
     }
 }
 
@@ -296,14 +317,19 @@ static void replay_done(struct env_job *job)
 /* After a restart of the replay, the present index stays until the log has been read to its end again. */
 static void replay_start(struct schema_reader *reader, int64_t end)
 {
+    bool wants_index = false;
+
+    LIST_EACH(link, &reader->served) {
+        wants_index |= !LIST_ENTRY(link, struct schema_request, link)->table_only;
+    }
     reader->end = end;
-    if (reader->log.offsets[0] >= end && !reader->log.changed) {
+    if (reader->log.offsets[0] >= end && !reader->log.changed && !(wants_index && reader->index_outdated)) {
         reader_reached_end(reader);
         return;
     }
     reader->state = READER_REPLAYING;
     reader->work = (struct replay_job){
-        .job = {.work = replay_work, .done = replay_done}, .from = reader->log.offsets[0]};
+        .job = {.work = replay_work, .done = replay_done}, .wants_index = wants_index, .from = reader->log.offsets[0]};
     env_submit(reader->shard->env, ENV_LANE_COMPUTE, &reader->work.job);
 }
 
@@ -435,6 +461,22 @@ void schema_reader_ask(struct shard *home, struct schema_request *request, void 
     shard_call(&request->call);
 }
 
+struct schema_snapshot schema_reader_lock(struct schema_reader *reader)
+{
+    pthread_rwlock_rdlock(&reader->lock);
+    return reader->snapshot;
+}
+
+void schema_reader_unlock(struct schema_reader *reader)
+{
+    pthread_rwlock_unlock(&reader->lock);
+}
+
+struct kafka_client *schema_reader_client(struct schema_reader *reader)
+{
+    return &reader->client;
+}
+
 /* --- the component --- */
 
 static enum status reader_address(void *context, const struct kafka_server *server, char host[NET_HOST_MAX + 1],
@@ -485,7 +527,12 @@ void schema_reader_create(struct shard *shard)
     env_timer_init(&reader->timer, reader_on_timer, reader);
     list_init(&reader->queued);
     list_init(&reader->served);
-    schemas_log_init(&reader->log, SCHEMA_TABLE_NAMES, TABLE_BYTES_MAX);
+    const bool registry = monitoring_config_registry(shard->service->config, &reader->arena) != NULL;
+
+    schemas_log_init(&reader->log, registry ? SCHEMA_TABLE_REGISTRY : SCHEMA_TABLE_NAMES, TABLE_BYTES_MAX);
+    /* A stream of look-ups must not keep the replay waiting. */
+    reader->lock = (pthread_rwlock_t)PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP;
+    reader->snapshot.table = reader->log.table;
     reader->end = -1;
     shard->schema_reader = reader;
 }
@@ -533,6 +580,7 @@ void schema_reader_destroy(struct shard *shard)
     kafka_client_deinit(&reader->client);
     arena_deinit(&reader->arena);
     schemas_log_deinit(&reader->log);
+    pthread_rwlock_destroy(&reader->lock);
     schema_index_unref(reader->index);
     memory_free(reader);
     shard->schema_reader = NULL;

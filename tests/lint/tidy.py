@@ -42,6 +42,7 @@ LAYERS = {
     "common/config": 4,
     "common/mirror": 4,
     "common/schema/codec": 4,
+    "common/schema/registry": 4,
     "common/tier": 4,
     "common/rpc": 5,
     "common/runtime": 5,
@@ -91,6 +92,8 @@ LAYERS = {
     "storage-node/coordinator/transaction": 23,
     "storage-node/server/shard": 24,
     "storage-node/schemas": 25,
+    "storage-node/registry": 26,
+    "storage-node/registry/http": 27,
     "storage-node/scrub": 25,
     "storage-node/tier": 25,
     "storage-node/tier/cache": 26,
@@ -151,7 +154,7 @@ LIBRARY_HEADERS = {
 
 # Who puts a program together, and so may name the real world.
 RUNTIME_USERS = ("cli", "cli/client", "cli/cluster", "cli/consume", "cli/produce", "controller", "controller/console",
-                 "cli/schemas", "cli/tools",
+                 "cli/schemas", "cli/tools", "storage-node/registry/http",
                  "controller/console/api", "controller/console/sample", "cli/bench", "cli/diagnose", "storage-node")
 
 # Folders that reach the world through common/env only, and the headers that would go around it.

@@ -15,6 +15,7 @@ static const struct internal_topic {
     {"__consumer_offsets", REPORTED_OFFSETS_FACTOR, NULL},
     {"__transaction_state", REPORTED_TRANSACTIONS_FACTOR, REPORTED_TRANSACTIONS_MIN_ISR},
     {"__share_group_state", REPORTED_SHARE_FACTOR, REPORTED_SHARE_MIN_ISR},
+    {"_schemas", REPORTED_TRANSACTIONS_FACTOR, REPORTED_TRANSACTIONS_MIN_ISR},
 };
 
 static int32_t lesser(int32_t a, int32_t b)
@@ -39,7 +40,8 @@ bool internal_topic_strength(const struct image *image, size_t index, struct int
     const struct topic_image *topic = image_topic_by_name(image, sources.topic);
     struct partition_image partition;
 
-    if (topic == NULL || !reported_by_all(image)) {
+    if (topic == NULL || !reported_by_all(image) ||
+        (string_is(sources.topic, "_schemas") && !topic_is_managed_by_registry(image, sources.topic))) {
         return false;
     }
     *strength = (struct internal_strength){.topic = topic,

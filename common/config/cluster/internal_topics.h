@@ -5,7 +5,8 @@
 
 #include "common/metadata/image.h"
 
-#define INTERNAL_TOPIC_COUNT 3
+/* With _schemas, which counts only while the built-in schema registry manages it. */
+#define INTERNAL_TOPIC_COUNT 4
 
 /* Counts are the least over the topic's partitions. */
 struct internal_strength {

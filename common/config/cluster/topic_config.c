@@ -197,6 +197,10 @@ static const struct topic_config_definition definitions[] = {
     {CONFIG_INT64("retention.ms", CONFIG_UNIT_MS, DYNAMIC, "604800000", -1, INT64_MAX,
                   "Age at which a segment is deleted; -1 means no limit."),
      {{"log.retention.ms", 1}, {"log.retention.minutes", MS_PER_MINUTE}, {"log.retention.hours", MS_PER_HOUR}}},
+    {CONFIG_BOOLEAN(REGISTRY_MANAGED, DYNAMIC | CONFIG_FLAG_OWN, "false",
+                    "For _schemas: only the built-in schema registry writes to it, and it cannot be deleted or grown. "
+                    "Set by millrace schema adopt."),
+     {{0}}},
     {CONFIG_INT32("segment.bytes", CONFIG_UNIT_BYTES, DYNAMIC, "1073741824", 1048576, INT32_MAX,
                   "Size at which a new segment is rolled."),
      SYNONYM("log.segment.bytes")},

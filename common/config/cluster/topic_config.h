@@ -151,6 +151,7 @@ struct topic_config {
     int64_t segment_jitter_ms;
     int64_t segment_ms;
     bool unclean_leader_election_enable;
+    bool registry_managed;
 };
 
 /* The effective configs of sources->topic. A topic that has nothing set, or is not in the image, has the brokers'
@@ -172,5 +173,11 @@ static inline bool topic_config_validates_schemas(const struct topic_config *con
 
 /* The name of a topic that has schema validation, borrowed from `image`; null if there is none. */
 struct string topic_with_schema_validation(const struct image *image);
+
+/* The config that marks _schemas as the built-in schema registry's, and why it protects the topic. */
+#define REGISTRY_MANAGED "schema.registry.managed"
+#define REGISTRY_MANAGED_TEXT                                                                                          \
+    "The built-in schema registry manages this topic. `millrace schema release` ends that, and its protection."
+bool topic_is_managed_by_registry(const struct image *image, struct string topic);
 
 #endif

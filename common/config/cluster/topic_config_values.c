@@ -344,6 +344,7 @@ void topic_config_effective(const struct topic_config_sources *sources, struct t
     config->segment_jitter_ms = effective_integer(&reader, "segment.jitter.ms");
     config->segment_ms = effective_integer(&reader, "segment.ms");
     config->unclean_leader_election_enable = effective_boolean(&reader, "unclean.leader.election.enable");
+    config->registry_managed = effective_boolean(&reader, REGISTRY_MANAGED);
     effective_tiering(&reader, config);
     arena_deinit(&reader.arena);
 }
@@ -402,6 +403,33 @@ static const char *schema_validation_obstacle(const struct topic_config_sources 
                : NULL;
 }
 
+bool topic_is_managed_by_registry(const struct image *image, struct string topic)
+{
+    return string_is(image_config(image, CONFIG_TOPIC, topic, STRING(REGISTRY_MANAGED)), "true");
+}
+
+/* What the topic lacks for the mark of the registry that is set on it, or NULL. The configs must be the topic's own, so
+ * that no change of a default weakens it. */
+static const char *registry_obstacle(const struct topic_config_sources *sources)
+{
+    if (!string_is(topic_value(sources, STRING(REGISTRY_MANAGED)), "true")) {
+        return NULL;
+    }
+    const struct topic_image *topic = image_topic_by_name(sources->image, sources->topic);
+
+    if (!string_is(sources->topic, "_schemas") || (topic != NULL && topic_image_partition_count(topic) != 1)) {
+        return "the topic _schemas, with one partition";
+    }
+    if (image_feature(sources->image, STRING(FEATURE_REGISTRY)) < 1) {
+        return FEATURE_REGISTRY " 1; upgrade all servers, then run `millrace upgrade`";
+    }
+    return string_is(topic_value(sources, STRING("cleanup.policy")), "compact") &&
+                   string_is(topic_value(sources, STRING("durability")), "fsync") &&
+                   string_is(topic_value(sources, STRING("unclean.leader.election.enable")), "false")
+               ? NULL
+               : "cleanup.policy=compact, durability=fsync and unclean.leader.election.enable=false on the topic";
+}
+
 enum status topic_config_agree(const struct topic_config_sources *sources, struct config_problem *problem)
 {
     const int64_t least = topic_config_integer(sources, "min.compaction.lag.ms");
@@ -409,6 +437,10 @@ enum status topic_config_agree(const struct topic_config_sources *sources, struc
     const char *obstacle = compaction_obstacle(sources);
     const char *no_validation = schema_validation_obstacle(sources);
 
+    if (registry_obstacle(sources) != NULL) {
+        return config_invalid(problem, "the schema registry (" REGISTRY_MANAGED ") needs %s",
+                              registry_obstacle(sources));
+    }
     if (no_validation != NULL) {
         return config_invalid(problem, "schema validation %s", no_validation);
     }

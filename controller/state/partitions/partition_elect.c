@@ -30,6 +30,9 @@ static enum kafka_error elect_one(const struct electing *electing, const struct 
     if (preferred ? partition.leader == partition.replicas[0] : partition.leader >= 0) {
         return ERROR_ELECTION_NOT_NEEDED;
     }
+    if (!preferred && topic_is_managed_by_registry(decision->image, topic_image_name(topic))) {
+        return ERROR_POLICY_VIOLATION;
+    }
     /* A download may be incomplete, and only restore_elect raises the leader epoch above those in the logs. */
     if (!preferred && image_partition_awaits_restore(decision->image, &partition)) {
         return ERROR_ELIGIBLE_LEADERS_NOT_AVAILABLE;
@@ -56,6 +59,8 @@ static struct string text_of(enum kafka_error error)
         return STRING("The preferred leader is not in sync, or its node is unavailable.");
     case ERROR_ELIGIBLE_LEADERS_NOT_AVAILABLE:
         return STRING("No replica of the partition is on an available node, or it is still being restored.");
+    case ERROR_POLICY_VIOLATION:
+        return STRING(REGISTRY_MANAGED_TEXT);
     case ERROR_INVALID_REQUEST:
         return STRING("The request contains this partition more than once.");
     default:

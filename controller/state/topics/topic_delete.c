@@ -84,7 +84,9 @@ static void delete_one(const struct deletion *deletion, const struct target *tar
     }
     row->name = topic_image_name(target->topic);
     row->topic_id = topic_image_id(target->topic);
-    const struct string protection = topic_policy_protection(deletion->policy, row->name, decision->arena);
+    const struct string protection = topic_is_managed_by_registry(decision->image, row->name)
+                                         ? STRING(REGISTRY_MANAGED_TEXT)
+                                         : topic_policy_protection(deletion->policy, row->name, decision->arena);
 
     if (protection.data != NULL) {
         fail(row, ERROR_POLICY_VIOLATION, protection);

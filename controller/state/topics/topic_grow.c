@@ -77,6 +77,8 @@ static bool may_grow(const struct growth *growth, const struct topic_image *topi
         fail(result, ERROR_INVALID_TOPIC_EXCEPTION,
              STRING("Partitions cannot be added to an internal topic: groups and transactions are mapped to its "
                     "partitions by their count, and would lose their state."));
+    } else if (topic_is_managed_by_registry(decision->image, name)) {
+        fail(result, ERROR_POLICY_VIOLATION, STRING(REGISTRY_MANAGED_TEXT));
     } else if (mirrored.data != NULL) {
         fail(result, ERROR_POLICY_VIOLATION, mirrored);
     } else if (violation.data != NULL) {

@@ -334,6 +334,9 @@ static void compare_setting(const struct planner *planner, const struct describe
     if (planner->plan.tiered && string_is(row->name, "remote.backup.enable")) {
         return; /* its records are in the store anyway */
     }
+    if (string_is(row->name, REGISTRY_MANAGED)) {
+        return; /* each cluster adopts _schemas for itself */
+    }
     if (!setting_differs(row->name, &source, &here)) {
         if (!overridden) {
             compare_default(planner, row->name, &source);

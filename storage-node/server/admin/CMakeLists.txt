@@ -7,3 +7,4 @@ millrace_library(server_admin
     LINK security
         backup
         scrub node_tier store tier server_shard cluster replica log_dirs rpc config topic_config metadata wire env base)
+target_link_libraries(server_admin PUBLIC node_registry)

@@ -1,4 +1,5 @@
 /* DescribeCluster (KIP-700, KIP-919): who is in the cluster, as a node sees it. */
+#include "storage-node/registry/service.h"
 #include "storage-node/backup/backups.h"
 #include "storage-node/server/admin/admin_handlers.h"
 
@@ -176,8 +177,12 @@ void handle_describe_cluster(struct rpc_request *request)
         rpc_request_complete(request);
         return;
     }
-    describe_hold_image(shard->image, request);
     response->cluster_id = string_of(shard->service->cluster_id);
+    if (body->registry_count > 0 && shard->service->registry != NULL) {
+        registry_handle_request(request);
+        return;
+    }
+    describe_hold_image(shard->image, request);
     list_brokers(request);
     if (body->include_deleted_topics) {
         response->deleted_topics_count =

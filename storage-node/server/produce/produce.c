@@ -283,14 +283,33 @@ static bool produce_awaits_commit(const struct produce_part *part, const struct 
            part->produce->timeout_ms > 0 && partition->role.isr_count > 1 && !partition_lacks_replicas(partition);
 }
 
+/* A topic that the schema registry manages takes only the batches that a node has decided on from its whole log. */
+static int16_t produce_check_condition(const struct produce_item *item, const struct partition *partition)
+{
+    const bool managed = partition->topic->config.registry_managed;
+
+    if (managed && (item->condition == NULL || !rpc_request_is_from_member(item->part->produce->scatter.request))) {
+        item->answer->error_message = STRING(REGISTRY_MANAGED_TEXT);
+        return ERROR_POLICY_VIOLATION;
+    }
+    if (item->condition != NULL && (!managed || item->condition->leader_epoch != partition->role.leader_epoch ||
+                                    item->condition->end_offset != partition_log_end_offset(partition->log))) {
+        return ERROR_FENCED_LEADER_EPOCH;
+    }
+    return ERROR_NONE;
+}
+
 void produce_item_append(struct produce_item *item, struct partition *partition)
 {
     struct produce_part *part = item->part;
     struct produce_response_responses_partition_responses *answer = item->answer;
-    const int16_t error = item->admitted ? transaction_verifier_check(partition, &item->visitor) : ERROR_NONE;
+    int16_t error = produce_check_condition(item, partition);
     struct append_result result;
     enum append_verdict verdict;
 
+    if (error == ERROR_NONE && item->admitted) {
+        error = transaction_verifier_check(partition, &item->visitor);
+    }
     if (error != ERROR_NONE) {
         produce_item_refuse(item, error);
         return;
@@ -615,6 +634,7 @@ static void produce_add(struct produce *produce, const struct image *image,
     /* The bytes lie in our receive block: offsets are patched where they are. */
     item->batch = (struct space){(uint8_t *)(uintptr_t)data->records.data, data->records.size};
     item->answer = answer;
+    item->condition = data->condition_count > 0 ? data->condition : NULL;
     produce_part_add(produce, item);
     /* The bytes are in this core's caches, not in the owner's. What is too much for this turn is left to the owner, who
      * also knows which batch is too large to be looked at. */

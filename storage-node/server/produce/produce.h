@@ -18,6 +18,7 @@ struct produce_item {
     struct produce_part *part;
     struct uuid topic_id;
     struct space batch;
+    const struct produce_request_topic_data_partition_data_condition *condition; /* NULL: there is none */
     struct produce_response_responses_partition_responses *answer;
     struct partition *partition;    /* while `waiting` or `parked` */
     struct conversion *conversion;  /* NULL: the producer's bytes are stored */

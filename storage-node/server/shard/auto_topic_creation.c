@@ -5,6 +5,7 @@
 #include "common/mirror/mirror.h"
 #include "common/rpc/client/client.h"
 #include "common/rpc/server/envelope.h"
+#include "common/tier/tier.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/cluster/controller_link.h"
@@ -24,7 +25,8 @@ struct topic_wish {
     struct service *service;
     struct rpc_call call;
     char *name;
-    int16_t replication; /* of one of the cluster's own topics; 0: it is none */
+    const struct internal_topic *internal; /* NULL: it is not one of the cluster's own topics */
+    int16_t replication;                   /* of such a topic, else 0 */
     struct create_topics_request_topics *wanted; /* in `arena`; NULL: as the settings say */
     const struct rpc_request *sender;            /* in `arena`; NULL: the node acts for itself */
     bool mirrored;                               /* a link selects the name; an empty topic would block its mirror */
@@ -81,6 +83,13 @@ static const struct internal_topic INTERNAL_TOPICS[] = {
      .pruned = true},
 };
 
+/* Not in that table: a client that asks for this name, such as another registry, gets an ordinary topic. */
+static const struct internal_topic REGISTRY_TOPIC = {.name = "_schemas",
+                                                     .replication = "transaction.state.log.replication.factor",
+                                                     .segment = "transaction.state.log.segment.bytes",
+                                                     .min_isr = "transaction.state.log.min.isr",
+                                                     .compression = "producer"};
+
 static const struct internal_topic *internal_topic_find(struct string name)
 {
     for (size_t i = 0; i < ARRAY_COUNT(INTERNAL_TOPICS); i++) {
@@ -99,7 +108,7 @@ static void topic_wish_describe_internal(const struct topic_wish *wish, struct a
                                         "segment.bytes", "min.insync.replicas", "unclean.leader.election.enable",
                                         "retention.ms",  "retention.bytes"};
     const struct config *config = wish->service->config;
-    const struct internal_topic *internal = internal_topic_find(topic->name);
+    const struct internal_topic *internal = wish->internal;
     const int32_t segment = config_int32(config, internal->segment);
     const int32_t min_isr = internal->min_isr != NULL ? config_int32(config, internal->min_isr) : 1;
     const struct string values[] = {STRING("fsync"), string_of(internal->pruned ? "delete" : "compact"),
@@ -109,16 +118,27 @@ static void topic_wish_describe_internal(const struct topic_wish *wish, struct a
                                                                                           : wish->replication),
                                     STRING("false"), STRING("-1"), STRING("-1")};
 
-    topic->num_partitions = config_int32(config, internal->partitions);
+    topic->num_partitions = internal->partitions != NULL ? config_int32(config, internal->partitions) : 1;
     topic->replication_factor = wish->replication;
     /* The minimum and the election are for what must be true whatever the cluster's defaults are, such as how
      * transactions ended. A pruned topic, which also has those, must not lose records to retention. */
     topic->configs_count =
         (int32_t)ARRAY_COUNT(NAMES) - (internal->pruned ? 0 : 2) - (internal->min_isr != NULL ? 0 : 2);
-    topic->configs = arena_need(arena, ARRAY_COUNT(NAMES), sizeof(*topic->configs));
+    topic->configs = arena_need(arena, ARRAY_COUNT(NAMES) + 1, sizeof(*topic->configs));
     for (size_t i = 0; i < ARRAY_COUNT(NAMES); i++) {
         topic->configs[i].name = string_of(NAMES[i]);
         topic->configs[i].value = values[i];
+    }
+    if (internal == &REGISTRY_TOPIC) {
+        const struct create_topics_request_topics_configs more[] = {
+            {.name = STRING(REGISTRY_MANAGED), .value = STRING("true")},
+            {.name = STRING("max.message.bytes"), .value = STRING("8388608")},
+            {.name = STRING("remote.backup.enable"), .value = STRING("true")}};
+        const bool has_store =
+            wish->service->store != NULL && !uuid_is_zero(tier_store_id(wish->service->shards->image));
+
+        memcpy(topic->configs + topic->configs_count, more, sizeof(more));
+        topic->configs_count += (int32_t)ARRAY_COUNT(more) - (has_store ? 0 : 1);
     }
 }
 
@@ -216,7 +236,6 @@ static void topic_wish_arrive(struct env_message *message)
     struct service *service = wish->service;
     const struct string name = string_of(wish->name);
     struct rpc_client *client = service->link != NULL ? controller_link_client(service->link) : NULL;
-    const struct internal_topic *internal;
     int16_t version;
 
     if (map_find(&service->topics_asked, topic_wish_hash(name), topic_wish_is, &name) != NULL) {
@@ -235,9 +254,8 @@ static void topic_wish_arrive(struct env_message *message)
         topic_wish_free(wish);
         return;
     }
-    internal = internal_topic_find(name);
-    if (internal != NULL) {
-        wish->replication = config_int16(service->config, internal->replication);
+    if (wish->internal != NULL) {
+        wish->replication = config_int16(service->config, wish->internal->replication);
     }
     map_insert(&service->topics_asked, topic_wish_hash(name), wish);
     topic_wish_send(wish, client, version);
@@ -249,6 +267,7 @@ static struct topic_wish *topic_wish_make(struct shard *shard, const struct rpc_
 
     wish->service = shard->service;
     wish->name = memory_copy_text(name.data, name.size);
+    wish->internal = internal_topic_find(name);
     wish->mirrored = mirror_link_selecting(shard->image, name).data != NULL;
     wish->message.deliver = topic_wish_arrive;
     arena_init(&wish->arena, WISH_ARENA_MAX);
@@ -259,6 +278,14 @@ static struct topic_wish *topic_wish_make(struct shard *shard, const struct rpc_
 void topic_wish(struct shard *shard, struct string name)
 {
     topic_wish_for(shard, NULL, name);
+}
+
+void topic_wish_for_registry(struct shard *shard)
+{
+    struct topic_wish *wish = topic_wish_make(shard, NULL, string_of(REGISTRY_TOPIC.name));
+
+    wish->internal = &REGISTRY_TOPIC;
+    env_post(shard_at(shard, 0)->env, &wish->message);
 }
 
 void topic_wish_for(struct shard *shard, const struct rpc_request *sender, struct string name)

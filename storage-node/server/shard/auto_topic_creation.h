@@ -11,6 +11,8 @@ struct service;
 /* Asks the controller for one of the cluster's internal topics, with the settings of the node's configuration, once
  * however often it is asked for; a failure shows only in the service's `failed_creations`. On any loop. */
 void topic_wish(struct shard *shard, struct string name);
+/* The same for _schemas, marked as the built-in schema registry's, and backed up if the cluster has a store. */
+void topic_wish_for_registry(struct shard *shard);
 /* The same for any topic, with default settings, on behalf of the sender of a request: the controller checks that
  * user's rights, charges its mutation quota and audits it. An internal topic is still created as the node. */
 void topic_wish_for(struct shard *shard, const struct rpc_request *sender, struct string name);

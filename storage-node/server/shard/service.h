@@ -14,9 +14,11 @@
 
 #define SERVICE_CLUSTER_ID_MAX 64
 
+struct audit_log;
 struct controller_link;
 struct directories;
 struct problems;
+struct registry_service;
 struct store;
 struct topic_listings;
 
@@ -49,6 +51,8 @@ struct service {
         struct loop_budget producers;          /* pairs of idempotent producer and partition */
         struct loop_budget remote_cache;       /* bytes of downloaded chunks */
     } budgets;
+    struct audit_log *audit;           /* NULL: there is no audit log */
+    struct registry_service *registry; /* NULL: the schema registry is off */
     struct disconnected_nodes lost;
     struct topic_listings *listings; /* for Metadata responses */
     struct peer_suspects suspects;
