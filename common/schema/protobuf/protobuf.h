@@ -7,6 +7,7 @@
  *   - A field without presence is printed even if it has its default value, so that a filter finds it.
  *   - 64-bit integers and confluent.type.Decimal are exact numbers. A FieldMask is an ordinary message, and so are an
  *     Any of a type that the schema lacks, and a Timestamp or Duration that is out of range.
+ *   - The encoder also takes a map as an array of objects with `key` and `value`.
  *   - A field that the schema lacks, or an extension, is named by its number: see numbered.h.
  *
  * A payload is refused if a field's wire type contradicts the schema, if a string is not UTF-8, or if a required field

@@ -40,7 +40,7 @@ void check_decodable(std::vector<schema_file> files)
     PROTOBUF_FORMAT.destroy(model);
 }
 
-// The registry stores text. A descriptor can hold what no text can, and printing can take a schema past a limit.
+// The registry stores text, and a descriptor can hold what no text can.
 void check_printable(const Tree &tree, std::vector<schema_file> files)
 {
     const std::string text = print(tree, SCHEMA_FORM_STORED);
@@ -49,9 +49,7 @@ void check_printable(const Tree &tree, std::vector<schema_file> files)
     if (print(Tree(files.data(), files.size(), true), SCHEMA_FORM_IDENTITY) != print(tree, SCHEMA_FORM_IDENTITY)) {
         tree.file->refuse("has no equivalent .proto text");
     }
-    if (tree.was_descriptor) {
-        check_decodable(files);
-    }
+    check_decodable(files);
 }
 
 enum status parse(const schema_file *files, size_t count, bool strict, void **parsed, schema_problem *problem)
@@ -68,7 +66,9 @@ enum status parse(const schema_file *files, size_t count, bool strict, void **pa
             }
             check_decodable({files, files + count});
             validate(*tree);
-            check_printable(*tree, {files, files + count});
+            if (tree->was_descriptor) {
+                check_printable(*tree, {files, files + count});
+            }
         }
         *parsed = tree.release();
     });
@@ -92,7 +92,7 @@ enum status print_form(void *parsed, enum schema_form form, buffer *out, schema_
         }
         const std::string text = print(tree, form);
 
-        if (form == SCHEMA_FORM_NORMALIZED) { // it is stored too, and absolute names have more tokens
+        if (form == SCHEMA_FORM_STORED || form == SCHEMA_FORM_NORMALIZED) { // printing can take it past a limit
             pb::FileDescriptorProto file;
             const enum status status = Reader(tree.file->name, problem).read({text.data(), text.size()}, &file);
 

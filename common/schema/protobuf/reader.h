@@ -1,4 +1,4 @@
-// Reads one Protobuf file, as text or as a descriptor in base64, within limits that protect libprotobuf. For C++ only.
+/* Reads one Protobuf file, as text or as a descriptor in base64, within limits that protect libprotobuf. C++ only. */
 #ifndef PROTOBUF_READER_H
 #define PROTOBUF_READER_H
 

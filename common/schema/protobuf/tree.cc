@@ -389,6 +389,9 @@ struct Builder {
         attach(*file, descriptor);
         load_imports(descriptor);
         declare_all(descriptor);
+        if (!path.empty() && text.data == built_in(path).data) {
+            pending.clear(); // nothing uses these options, and most schemas then need no definitions of any
+        }
         if (!pending.empty() && tree.standard_.named.empty()) {
             Builder{tree, files, count, false}.load(tree.standard_, "", string_of(STANDARD_OPTIONS));
         }

@@ -1,5 +1,5 @@
-// A schema for the registry: all that its files declare, with resolved names. libprotobuf's pool cannot serve for this,
-// because it refuses much that registries hold, and differently in each version. For C++ only; functions throw Failure.
+/* A schema for the registry: all that its files declare, with resolved names. libprotobuf's pool cannot serve for this,
+ * because it refuses much that registries hold, and differently in each version. C++ only; functions throw Failure. */
 #ifndef PROTOBUF_TREE_H
 #define PROTOBUF_TREE_H
 
