@@ -206,6 +206,11 @@ struct string schema_excerpt(struct string text)
     return text;
 }
 
+int schema_excerpt_size(struct string text)
+{
+    return (int)schema_excerpt(text).size;
+}
+
 struct tree_diff {
     struct buffer path;
     struct schema_problem *first;
@@ -225,7 +230,7 @@ static void diff_note(struct tree_diff *diff, struct string key, const struct js
 
     if (diff->count++ == 0) {
         schema_fail(diff->first, STATUS_OK, "%.*s has the %.*s %.*s in the %s, but %.*s in the %s", STRING_ARGS(place),
-                    STRING_ARGS(schema_excerpt(key)), STRING_ARGS(one), a != NULL ? "request" : "registry",
+                    EXCERPT(key), STRING_ARGS(one), a != NULL ? "request" : "registry",
                     STRING_ARGS(other), a != NULL ? "registry" : "request");
     }
 }

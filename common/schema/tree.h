@@ -39,6 +39,9 @@ void schema_tree_print_double(double number, enum schema_numbers numbers, struct
 
 /* At most 80 bytes of `text`, in whole characters, so that a message keeps room for its remedy. */
 struct string schema_excerpt(struct string text);
+int schema_excerpt_size(struct string text);
+/* The excerpt for "%.*s". It needs no temporary, which would enlarge the frames of recursive functions. */
+#define EXCERPT(text) schema_excerpt_size(text), ((text).data != NULL ? (text).data : "")
 
 /* schema_rules.differences for two identities that are JSON. With `named`, objects are matched and described by their
  * member "name", as Avro's are; otherwise by their JSON pointer. */

@@ -20,8 +20,8 @@ static void require(struct attribute_reader *reader, bool valid, const char *wha
 {
     if (!valid && reader->strict && reader->status == STATUS_OK) {
         reader->status = schema_fail(reader->problem, STATUS_INVALID, "in %.*s, the %s \"%.*s\" %s",
-                                     STRING_ARGS(schema_excerpt(reader->type->name)), what,
-                                     STRING_ARGS(schema_excerpt(name)), rule);
+                                     EXCERPT(reader->type->name), what,
+                                     EXCERPT(name), rule);
     }
 }
 

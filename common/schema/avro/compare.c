@@ -7,9 +7,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#define RESOLUTION_DEPTH_MAX 2000
+#define RESOLUTION_DEPTH_MAX 1000
 #define RESOLUTION_STEPS_MAX 20000000
-#define SHOWN(text) STRING_ARGS(schema_excerpt(text))
 
 struct type_pair {
     const struct avro_type *types[2]; /* the reader's and the writer's */
@@ -41,9 +40,10 @@ static bool conclude(struct resolution *state, bool compatible, const char *type
     if (state->quiet || state->steps < 0) {
         return compatible;
     }
-    const int size = state->field.simple.data == NULL ? snprintf(text, sizeof(text), "the top-level type ")
-                                                      : snprintf(text, sizeof(text), "the field %.*s.%.*s ",
-                                                                 SHOWN(state->field.space), SHOWN(state->field.simple));
+    const int size = state->field.simple.data == NULL
+                         ? snprintf(text, sizeof(text), "the top-level type ")
+                         : snprintf(text, sizeof(text), "the field %.*s.%.*s ",
+                                    EXCERPT(state->field.space), EXCERPT(state->field.simple));
 
     va_start(arguments, format);
     vsnprintf(text + size, sizeof(text) - (size_t)size, format, arguments);
@@ -104,7 +104,7 @@ static bool field_resolves(struct resolution *state, const struct avro_member *f
         if (aliased != NULL && source != NULL && aliased != source) {
             return conclude(state, false, "NAME_MISMATCH",
                             "matches both %.*s and %.*s of the %s schema; remove the alias or one of these fields",
-                            SHOWN(source->name), SHOWN(aliased->name), state->writer_age);
+                            EXCERPT(source->name), EXCERPT(aliased->name), state->writer_age);
         }
         source = aliased != NULL ? aliased : source;
     }
@@ -142,7 +142,7 @@ static bool enum_resolves(struct resolution *state, const struct avro_type *read
     for (uint32_t i = 0; i < writer->member_count && --state->steps >= 0; i++) {
         if (avro_find_member(reader, writer->members[i].name) == NULL) {
             return conclude(state, false, "MISSING_ENUM_SYMBOLS", "lacks the symbol %.*s of %.*s in the %s schema; %s",
-                            SHOWN(writer->members[i].name), SHOWN(writer->name), state->reader_age,
+                            EXCERPT(writer->members[i].name), EXCERPT(writer->name), state->reader_age,
                             remedy(state, "keep the symbol, or give the enum a default",
                                    "first register a version that gives the enum a default"));
         }
@@ -173,7 +173,7 @@ static bool branch_resolves(struct resolution *state, const struct avro_type *re
     }
     return found || conclude(state, false, "MISSING_UNION_BRANCH",
                              "has no branch in the %s schema that reads the %s schema's %.*s; %s", state->reader_age,
-                             state->writer_age, SHOWN(writer->name),
+                             state->writer_age, EXCERPT(writer->name),
                              nearest != NULL ? "make that branch compatible"
                                              : remedy(state, "add it to the union", "put it into a new field"));
 }
@@ -199,7 +199,7 @@ static bool pair_resolves(struct resolution *state, const struct avro_type *read
     }
     if (!name_resolves(state, reader, writer)) {
         all = conclude(state, false, "NAME_MISMATCH", "is a %.*s in the %s schema and a %.*s in the %s one; %s",
-                       SHOWN(writer->name), state->writer_age, SHOWN(reader->name), state->reader_age,
+                       EXCERPT(writer->name), state->writer_age, EXCERPT(reader->name), state->reader_age,
                        remedy(state, "keep the old name, or add it to the type's aliases", "keep the old name"));
     }
     if (reader->size != writer->size) {

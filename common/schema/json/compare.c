@@ -158,20 +158,20 @@ static bool refuse_keyword(struct js_prover *prover, const struct js_rule *rule,
 
     if (theirs == NULL) {
         return js_conclude(prover, false, rule->owner, facts->added != NULL ? facts->added : "KEYWORD_ADDED",
-                           "only the %s schema has \"%.*s\": %.*s; %s", prover->reader_age, JS_SHOWN(rule->json->name),
-                           JS_SHOWN(rule->json->source), js_remedy(prover, "remove it", "keep it"));
+                           "only the %s schema has \"%.*s\": %.*s; %s", prover->reader_age, EXCERPT(rule->json->name),
+                           EXCERPT(rule->json->source), js_remedy(prover, "remove it", "keep it"));
     }
     if (facts->changed == NULL) {
         return js_conclude(prover, false, rule->owner, "KEYWORD_CHANGED",
                            "\"%.*s\" or what it depends on has changed, and the effect cannot be judged; undo the "
                            "change, or register this version with the level NONE",
-                           JS_SHOWN(rule->json->name));
+                           EXCERPT(rule->json->name));
     }
     const bool expanded = rule->keyword == JS_MULTIPLE_OF && is_multiple(rule->number, theirs->number);
 
     return js_conclude(prover, false, rule->owner, expanded ? "MULTIPLE_OF_EXPANDED" : facts->changed,
                        "\"%s\" is %.*s in the %s schema and %.*s in the %s one; keep the old value", facts->name,
-                       JS_SHOWN(theirs->json->source), prover->writer_age, JS_SHOWN(rule->json->source),
+                       EXCERPT(theirs->json->source), prover->writer_age, EXCERPT(rule->json->source),
                        prover->reader_age);
 }
 
@@ -215,7 +215,7 @@ static bool type_holds(struct js_prover *prover, const struct js_rule *rule, con
                        "the %s schema allows %s%s, but the %s one has %.*s; keep the type, or %s", prover->writer_age,
                        view->types == JS_ANY ? "any type" : "the type ",
                        view->types == JS_ANY ? "" : js_type_name(lost), prover->reader_age,
-                       JS_SHOWN(rule->json->source), js_remedy(prover, "allow both", "add a new property"));
+                       EXCERPT(rule->json->source), js_remedy(prover, "allow both", "add a new property"));
 }
 
 static bool enum_holds(struct js_prover *prover, const struct js_rule *rule, const struct js_view *view)
@@ -241,7 +241,7 @@ static bool enum_holds(struct js_prover *prover, const struct js_rule *rule, con
         type = rule->count < theirs->count ? "ENUM_ARRAY_NARROWED" : "ENUM_ARRAY_CHANGED";
     }
     return js_conclude(prover, false, rule->owner, type, "the %s schema allows %.*s, which the %s one's %.*s lacks; %s",
-                       prover->writer_age, JS_SHOWN(missing), prover->reader_age, JS_SHOWN(rule->json->name),
+                       prover->writer_age, EXCERPT(missing), prover->reader_age, EXCERPT(rule->json->name),
                        js_remedy(prover, "keep all old values", "allow no new values"));
 }
 
@@ -400,7 +400,7 @@ static bool rules_hold(struct js_prover *prover, const struct js_node *reader, c
 static bool prove_acceptance(struct js_prover *prover, const struct js_node *reader, const void *other)
 {
     const struct js_view *view = other;
-    const struct js_rule *choice = js_view_open_choice(prover, view);
+    const struct js_rule *choice = js_view_open_choice(prover, view, reader->step);
     bool all = true;
 
     for (const struct js_view *at = view; at->rule != NULL && js_step(prover); at = at->rest) {
@@ -413,7 +413,8 @@ static bool prove_acceptance(struct js_prover *prover, const struct js_node *rea
         return rules_hold(prover, reader, view, prover->quiet);
     }
     /* The writer's alternatives are told apart only if need be, because several choices multiply. */
-    if (js_rule_of(reader, choice->keyword) == NULL && rules_hold(prover, reader, view, true)) {
+    if ((js_rule_of(reader, choice->keyword) == NULL || !string_equal(reader->step, choice->owner->step)) &&
+        rules_hold(prover, reader, view, true)) {
         return prover->quiet || rules_hold(prover, reader, view, false);
     }
     for (size_t i = 0; all && i < choice->count && js_step(prover); i++) {

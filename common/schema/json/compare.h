@@ -73,8 +73,8 @@ const struct js_rule *js_view_rule(struct js_prover *prover, const struct js_vie
 /* The item `name` of any such rule, or NULL. */
 const struct js_item *js_view_item(struct js_prover *prover, const struct js_view *view, enum js_keyword keyword,
                                    struct string name);
-/* An anyOf or oneOf of which no alternative is assumed yet, or NULL. */
-const struct js_rule *js_view_open_choice(struct js_prover *prover, const struct js_view *view);
+/* An anyOf or oneOf of which no alternative is assumed yet, or NULL. It prefers one whose node has this `step`. */
+const struct js_rule *js_view_open_choice(struct js_prover *prover, const struct js_view *view, struct string step);
 /* The views of an object's property and of an array's element. */
 const struct js_view *js_view_property(struct js_prover *prover, const struct js_view *view, struct string name);
 const struct js_view *js_view_element(struct js_prover *prover, const struct js_view *view, size_t index);

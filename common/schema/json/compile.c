@@ -90,8 +90,8 @@ static bool check_shape(struct js_compiler *compiler, const struct js_node *node
 
     if (!valid && node->resource->strict && compiler->status == STATUS_OK) {
         compiler->status = schema_fail(compiler->problem, STATUS_INVALID, "at %s, %.*s must be %s, but is %.*s",
-                                       js_place(node, place), JS_SHOWN(what), SHAPE_NAMES[shape],
-                                       JS_SHOWN(json->source));
+                                       js_place(node, place), EXCERPT(what), SHAPE_NAMES[shape],
+                                       EXCERPT(json->source));
     }
     return valid;
 }

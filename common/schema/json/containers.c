@@ -15,7 +15,7 @@ static bool is_closed(struct js_prover *prover, const struct js_node *node)
 /* An alternative that is still to be chosen may declare more properties. */
 static bool writes_only_declared(struct js_prover *prover, const struct js_view *view)
 {
-    return prover->comparison->lenient && !prover->exact && js_view_open_choice(prover, view) == NULL;
+    return prover->comparison->lenient && !prover->exact && js_view_open_choice(prover, view, STRING_NULL) == NULL;
 }
 
 /* Whether the writer names the property, or has a pattern that may match it. */
@@ -140,8 +140,8 @@ static bool covers_mentioned(struct js_prover *prover, const struct js_rule *rul
                                       ? "PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL"
                                       : "PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL",
                                   "the %s schema has the property \"%.*s\", which the %s one's %.*s may refuse; %s",
-                                  prover->writer_age, JS_SHOWN(theirs->items[i].name), prover->reader_age,
-                                  JS_SHOWN(rule->json->name),
+                                  prover->writer_age, EXCERPT(theirs->items[i].name), prover->reader_age,
+                                  EXCERPT(rule->json->name),
                                   js_remedy(prover, "keep it as an optional property",
                                             "leave it out, or use the level BACKWARD and upgrade consumers first"));
             }
@@ -166,7 +166,7 @@ static bool covers_undeclared(struct js_prover *prover, const struct js_rule *ru
     return js_conclude(prover, false, item->node,
                        closed ? "ADDITIONAL_PROPERTIES_REMOVED" : "ADDITIONAL_PROPERTIES_NARROWED",
                        "the %s schema refuses undeclared properties that the %s one allows; leave %.*s as it was%s",
-                       prover->reader_age, prover->writer_age, JS_SHOWN(rule->json->name),
+                       prover->reader_age, prover->writer_age, EXCERPT(rule->json->name),
                        is_open(rest) ? ", or set the subject's compatibilityPolicy to LENIENT" : "");
 }
 
@@ -203,7 +203,7 @@ bool js_required_holds(struct js_prover *prover, const struct js_rule *rule, con
         if (property != NULL && property->node->has_default && !prover->exact) {
             js_conclude(prover, true, rule->owner, "REQUIRED_ATTRIBUTE_WITH_DEFAULT_ADDED",
                         "only the %s schema requires \"%.*s\", so consumers that validate must fill in its default",
-                        prover->reader_age, JS_SHOWN(name));
+                        prover->reader_age, EXCERPT(name));
             continue;
         }
         const bool added = js_view_item(prover, view, JS_PROPERTIES, name) == NULL &&
@@ -211,7 +211,7 @@ bool js_required_holds(struct js_prover *prover, const struct js_rule *rule, con
 
         all = js_conclude(prover, false, rule->owner,
                           added ? "REQUIRED_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL" : "REQUIRED_ATTRIBUTE_ADDED",
-                          "only the %s schema requires the property \"%.*s\"; %s", prover->reader_age, JS_SHOWN(name),
+                          "only the %s schema requires the property \"%.*s\"; %s", prover->reader_age, EXCERPT(name),
                           js_remedy(prover, "make it optional, or give it a default", "keep it required"));
     }
     return all;
@@ -317,5 +317,5 @@ bool js_items_hold(struct js_prover *prover, const struct js_rule *rule, const s
     return js_covers(prover, items, rest) ||
            js_conclude(prover, false, items, closed ? "ADDITIONAL_ITEMS_REMOVED" : "ADDITIONAL_ITEMS_NARROWED",
                        "the %s schema refuses further items that the %s one allows; leave %.*s as it was",
-                       prover->reader_age, prover->writer_age, JS_SHOWN(rule->json->name));
+                       prover->reader_age, prover->writer_age, EXCERPT(rule->json->name));
 }

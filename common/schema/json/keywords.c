@@ -111,7 +111,7 @@ static void append_place(const struct js_node *node, struct buffer *out)
         append_place(node->parent, out);
         buffer_append_format(out, "/%.*s%s", STRING_ARGS(node->keyword), node->step.data != NULL ? "/" : "");
     }
-    buffer_append_format(out, "%.*s", JS_SHOWN(node->step));
+    buffer_append_format(out, "%.*s", EXCERPT(node->step));
 }
 
 const char *js_place(const struct js_node *node, char text[JS_PLACE_SIZE])

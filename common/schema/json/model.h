@@ -7,7 +7,6 @@
 #include "common/schema/rules.h"
 #include "common/schema/tree.h"
 
-#define JS_SHOWN(text) STRING_ARGS(schema_excerpt(text))
 #define JS_PLACE_SIZE 140
 
 /* Sets of types. */

@@ -237,7 +237,7 @@ static void resolve_reference(struct js_compiler *compiler, struct js_rule *rule
         memmem(rule->text.data, rule->text.size, "//json-schema.org/", strlen("//json-schema.org/")) == NULL) {
         compiler->status = schema_fail(compiler->problem, STATUS_INVALID,
                                        "at %s, the $ref \"%.*s\" is in neither the schema nor its references",
-                                       js_place(rule->owner, place), JS_SHOWN(rule->text));
+                                       js_place(rule->owner, place), EXCERPT(rule->text));
     }
 }
 
@@ -269,7 +269,7 @@ enum status js_parse(const struct schema_file *files, size_t count, bool strict,
     for (size_t i = 0; i < count && compiler.status == STATUS_OK; i++) {
         read_file(&compiler, &files[i], &resources[i]);
         if (compiler.status != STATUS_OK && i + 1 < count) {
-            schema_fail(problem, compiler.status, "in the reference %.*s: %s", JS_SHOWN(files[i].name), problem->text);
+            schema_fail(problem, compiler.status, "in the reference %.*s: %s", EXCERPT(files[i].name), problem->text);
         }
     }
     for (size_t i = 0; i < count && compiler.status == STATUS_OK; i++) {

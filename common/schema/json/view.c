@@ -113,15 +113,17 @@ const struct js_item *js_view_item(struct js_prover *prover, const struct js_vie
     return item;
 }
 
-const struct js_rule *js_view_open_choice(struct js_prover *prover, const struct js_view *view)
+const struct js_rule *js_view_open_choice(struct js_prover *prover, const struct js_view *view, struct string step)
 {
+    const struct js_rule *found = NULL;
+
     for (const struct js_view *at = view; at->rule != NULL && js_step(prover); at = at->rest) {
         if ((at->rule->keyword == JS_ANY_OF || at->rule->keyword == JS_ONE_OF) && at->chosen == 0 &&
-            cell_of(prover, view, at->rule) == at) {
-            return at->rule;
+            (found == NULL || string_equal(at->rule->owner->step, step)) && cell_of(prover, view, at->rule) == at) {
+            found = at->rule;
         }
     }
-    return NULL;
+    return found;
 }
 
 enum js_match js_match(struct js_prover *prover, struct string pattern, struct string name)
