@@ -14,7 +14,7 @@ millrace_library(test_box SOURCES server/box.c server/talk.c LINK test_replicas 
 
 foreach(folder
         audit hot_keys
-        avro
+        avro json_schema
         acl
         backup
         client

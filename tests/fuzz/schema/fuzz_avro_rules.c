@@ -1,0 +1,10 @@
+/* A registry's rules for Avro. rules_properties.h describes the input. */
+#include "common/schema/avro/avro_rules.h"
+#include "tests/fuzz/fuzz.h"
+#include "tests/fuzz/schema/rules_properties.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    fuzz_rules_properties(&AVRO_RULES, bytes_of(data, size));
+    return 0;
+}
