@@ -69,7 +69,7 @@ def venv_python():
 # Our programs by the pom whose jars they are compiled against.
 SOURCES = {'client': ('RoundTrip', 'Load', 'Follow', 'Member', 'MessageCheck', 'Remade', 'ShareWorker', 'SignIn',
                       'Transact'),
-           'avro': ('AvroCheck',),
+           'avro': ('AvroCheck', 'avro/AvroVerdicts'),
            'tools': ('ToolRunner', 'MessageCheck', 'AssignmentCheck', 'SignIn'), 'apps': ('WordCount', 'Translate')}
 
 

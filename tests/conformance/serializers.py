@@ -9,6 +9,7 @@ import struct
 import sys
 
 import clients
+import schema_rules
 from cluster import MILLRACE, Cluster
 from schema_registry import Registry
 from suite import BUILD, HANG_SECONDS, HERE, Failure, Skip, command, expect
@@ -148,6 +149,7 @@ class Serializers(LoadedCluster):
 
 
 def run(suite):
+    schema_rules.run(suite, python_client)
     cluster = Serializers()
     try:
         cluster.start()

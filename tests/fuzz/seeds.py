@@ -15,7 +15,9 @@ import sys
 
 import seeds_avro
 import seeds_protobuf
+import seeds_protobuf_rules
 import seeds_schema_codec
+import seeds_schema_rules
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.dont_write_bytecode = True
@@ -512,10 +514,14 @@ def main(into):
         save(into, 'avro', f'seed-{number}', data)
     for number, data in enumerate(seeds_protobuf.inputs()):
         save(into, 'protobuf', f'seed-{number}', data)
+    for number, data in enumerate(seeds_protobuf_rules.inputs()):
+        save(into, 'protobuf_rules', f'seed-{number}', data)
     for number, data in enumerate(seeds_schema_codec.inputs()):
         save(into, 'schema_codec', f'seed-{number}', data)
     for number, data in enumerate(seeds_schema_codec.filter_inputs()):
         save(into, 'filter', f'seed-{number}', data)
+    for number, (target, data) in enumerate(seeds_schema_rules.inputs()):
+        save(into, target, f'seed-{number}', data)
     save_share_records(into, messages)
     save_topic_configs(into)
     save_captured(into, requests, responses)
