@@ -16,6 +16,7 @@ import sys
 import seeds_avro
 import seeds_protobuf
 import seeds_protobuf_rules
+import seeds_registry
 import seeds_schema_codec
 import seeds_schema_rules
 
@@ -516,6 +517,8 @@ def main(into):
         save(into, 'protobuf', f'seed-{number}', data)
     for number, data in enumerate(seeds_protobuf_rules.inputs()):
         save(into, 'protobuf_rules', f'seed-{number}', data)
+    for number, data in enumerate(seeds_registry.inputs()):
+        save(into, 'registry', f'seed-{number}', data)
     for number, data in enumerate(seeds_schema_codec.inputs()):
         save(into, 'schema_codec', f'seed-{number}', data)
     for number, data in enumerate(seeds_schema_codec.filter_inputs()):

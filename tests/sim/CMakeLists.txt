@@ -41,7 +41,7 @@ millrace_test(test_sim_store_restore SOURCES tests/test_sim_store_restore.c
     LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 
 # The same run twice, on all workloads: seeds 1 to 5 and no more, so that a commit stays quick. Nights run --seeds 1..100000.
-foreach(workload chatter cluster replicas steady tenants queues mirror tier orders majority retention)
+foreach(workload chatter cluster replicas steady tenants queues mirror registry tier orders majority retention)
     add_test(NAME sim_${workload} COMMAND millrace-sim --workload ${workload} --seeds 1..5 --twice)
     set_tests_properties(sim_${workload} PROPERTIES LABELS sim TIMEOUT 900)
 endforeach()
@@ -64,6 +64,7 @@ else()
     sim_seeds(search replicas 1..40)
     sim_seeds(search steady 1..60)
     sim_seeds(search mirror 1..40)
+    sim_seeds(search registry 1..60)
     sim_seeds(search tier 1..40 41..80)
     sim_seeds(search tier 812000698..812000698) # one response makes a damaged follower due, and pauses it
 endif()

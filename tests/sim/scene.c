@@ -321,3 +321,16 @@ void scene_parts_close(struct scene *scene)
         free(scene->roles[i].state);
     }
 }
+
+void scene_lose_disks(struct scene *scene)
+{
+    sim_power_guard_set(scene->world, NULL, NULL);
+    for (unsigned i = 0; i < scene->shape.controllers + scene->shape.nodes; i++) {
+        struct sim_process *server = i < scene->shape.nodes
+                                         ? cluster_node(scene->cluster, i)
+                                         : cluster_controller(scene->cluster, i - scene->shape.nodes);
+
+        sim_process_crash(server, SIM_POWER_CUT);
+        sim_disk_replace(server);
+    }
+}

@@ -112,6 +112,8 @@ bool scene_wait_within(struct scene *scene, uint64_t limit_ns, bool (*reached)(v
 bool scene_wait(struct scene *scene, bool (*reached)(void *context), void *context, const char *what);
 /* Stops the nodes and then the controllers in order, and waits for that. Nothing may restart them. */
 bool scene_stop_servers(struct scene *scene);
+/* Cuts the power of all servers, and gives them empty disks. */
+void scene_lose_disks(struct scene *scene);
 /* Whether an ending has restored the metadata, and a node follows the restored controller. */
 bool scene_is_restored(const struct scene *scene);
 /* Whether the disk of node `index` has no room even for a small batch. */

@@ -125,6 +125,9 @@ static void site_configure(const struct pair *pair, struct scene *site)
     scene_set(&site->node_settings, "replica.lag.time.max.ms=%d", sim_bound_ms(pair->world, 2000));
     scene_set(&site->controller_settings, "broker.session.timeout.ms=%d", sim_bound_ms(pair->world, 2500));
     scene_set(&site->controller_settings, "metadata.log.max.record.bytes.between.snapshots=8000");
+    if (pair->plan.registry) {
+        scene_set(&site->node_settings, "schema.registry.listener=http://:8081");
+    }
     if (pair->plan.acls) {
         site_set_access(&site->node_settings);
         site_set_access(&site->controller_settings);
@@ -210,7 +213,9 @@ void pair_open(struct pair *pair, const struct sim_options *options)
 {
     pair->world = sim_world_create(options);
     ledger_init(&pair->ledger, pair->world);
-    plan_draw(pair);
+    if (!pair->plan.registry) {
+        plan_draw(pair);
+    }
     pair->ledger.tiered = pair->plan.tiered;
     pair_shorten_intervals(pair);
     for (unsigned i = 0; i < SITES; i++) {

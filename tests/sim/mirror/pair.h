@@ -35,6 +35,7 @@
 
 /* What a seed draws. A *leg* is one period of copying, which ends with a cut-over; the next begins with `reverse`. */
 struct plan {
+    bool registry; /* the nodes serve schemas, and the plan is given instead of drawn */
     bool tiered; /* each site has a store, and tiers the topics that are not compacted or scheduled */
     bool transactions;
     bool compaction;

@@ -257,19 +257,6 @@ static void ledger_accept_restore(struct scene *scene, const int64_t *copied)
     }
 }
 
-static void servers_lose_disks(struct scene *scene)
-{
-    sim_power_guard_set(scene->world, NULL, NULL);
-    for (unsigned i = 0; i < scene->shape.controllers + scene->shape.nodes; i++) {
-        struct sim_process *server = i < scene->shape.nodes
-                                         ? cluster_node(scene->cluster, i)
-                                         : cluster_controller(scene->cluster, i - scene->shape.nodes);
-
-        sim_process_crash(server, SIM_POWER_CUT);
-        sim_disk_replace(server);
-    }
-}
-
 static bool late_calls_have_landed(void *store)
 {
     return !sim_store_has_late_calls(store);
@@ -286,7 +273,7 @@ bool ending_lose_all_disks(struct scene *scene, struct tier_part *part)
         copied[i] = keyed->partitions[i].acknowledged_end;
     }
     offset = ending_prepare(scene, part, ledger_find_name(&scene->ledger, CURATOR_TOPIC));
-    servers_lose_disks(scene);
+    scene_lose_disks(scene);
     clients_stop(scene, part);
     bucket_rest(&part->bucket);
     if (!scene_wait(scene, late_calls_have_landed, part->bucket.store, "the last calls take effect")) {

@@ -17,6 +17,7 @@ static const struct workload workloads[] = {
     {"voters", "controllers are added and removed, under the same faults", workload_voters},
     {"restore", "the quorum is restored after the same faults", workload_restore},
     {"mirror", "one cluster mirrors another and takes over, under faults in both and between them", workload_mirror},
+    {"registry", "schemas are registered through faults, compaction, a restore and failovers", workload_registry},
     {"tier", "topics whose old records are in an object store that has faults too", workload_tier},
     {"orders", "a client gives orders to controllers that are being deposed", workload_orders},
     {"majority", "three controllers fall apart; then any two of them must do without the third", workload_majority},

@@ -49,5 +49,7 @@ void workload_tiered_mirror(const struct sim_options *options, struct verdict *v
 void workload_voters(const struct sim_options *options, struct verdict *verdict);
 void workload_restore(const struct sim_options *options, struct verdict *verdict);
 void workload_cluster(const struct sim_options *options, struct verdict *verdict);
+/* tests/sim/schemas */
+void workload_registry(const struct sim_options *options, struct verdict *verdict);
 
 #endif
