@@ -1,5 +1,3 @@
-# JSON Schema uses it too.
-millrace_library(schema_tree SOURCES ../tree.c LINK schema json_text)
 millrace_library(schema_avro
     SOURCES attributes.c avro.c avro_rules.c compare.c decode.c encode.c logical.c members.c parse.c print.c
     LINK schema_tree schema json_text)

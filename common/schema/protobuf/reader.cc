@@ -236,6 +236,11 @@ void Reader::ON_ERROR(int line, int column, Text what)
     if (!strict && what == "Invalid escape sequence in string literal.") {
         return;
     }
+    // Karapace prints a proto2 descriptor without the labels of singular fields. The parser takes them as optional.
+    if (!strict && what == R"(Expected "required", "optional", or "repeated".)") {
+        lacked_labels = true;
+        return;
+    }
     // Newer parsers stop at the depth that the Simplifier refuses.
     if (what == "Reached maximum recursion limit for nested messages.") {
         refuse_depth();
@@ -321,7 +326,7 @@ void Reader::read_text(string text, pb::FileDescriptorProto *file)
     pb::compiler::Parser parser;
 
     parser.RecordErrorsTo(this);
-    if (!parser.Parse(&tokens, file)) {
+    if (!parser.Parse(&tokens, file) && !(lacked_labels && status == STATUS_OK)) {
         fail(STATUS_INVALID, "the schema does not parse");
     } else {
         mark_maps(*file);

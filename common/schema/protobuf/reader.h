@@ -79,6 +79,7 @@ struct Reader : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCollector {
     enum status status = STATUS_OK;
     bool strict = false; // refuses invalid escapes, which Karapace stores in the options of fields
     bool was_descriptor = false;
+    bool lacked_labels = false;
 
     Reader(const std::string &file_path, schema_problem *first_problem) : path(file_path), problem(first_problem) {}
 

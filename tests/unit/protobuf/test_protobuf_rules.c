@@ -119,6 +119,7 @@ static void only_new_schemas_must_be_valid(void **state UNUSED)
 {
     static const char *const CASES[][2] = {
         {"", "is empty"},
+        {M2("bool a = 1;"), "Expected \"required\""}, /* as Karapace stores a proto2 descriptor */
         {M3("X a = 1;"), "M.a has the type \"X\", which is not defined"},
         {M3("bool a = 1; bool b = 1;"), "already been used"},
         {M3("bool a = 1; bool a = 2;"), "already defined"},
