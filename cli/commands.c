@@ -685,9 +685,10 @@ const struct command command_table[] = {
     {"produce", "TOPIC [FILE...]", 1, ARGUMENTS_ANY, "Write records to a topic",
      "Reads standard input or the given files in order (- is standard input), one record per line. Blank\n"
      "lines, byte-order marks and Windows line endings are dropped; a binary file is sent as one record.\n"
-     "Keyed records are partitioned like those of Kafka's Java client. The producer is idempotent by\n"
-     "default, so a retry never stores a record twice. Set producer properties with -X and their Kafka\n"
-     "names. The exit code is 1 if any record was not delivered, and 130 if interrupted.",
+     "Keys are placed as by Kafka's Java client. For librdkafka's placement, add -X partitioner=consistent_random,\n"
+     "and for Sarama's, fnv1a_random. A warning tells if a key is placed or encoded unlike the topic's recent keys.\n"
+     "The producer is idempotent by default, so a retry never stores a record twice. Set producer properties with\n"
+     "-X and their Kafka names. The exit code is 1 if any record was not delivered, and 130 if interrupted.",
      produce_options, produce_examples, produce_command},
     {"consume", "TOPIC", 1, 1, "Read records from a topic",
      "Reads all partitions in parallel from their leaders and verifies the checksum of every batch.\n"

@@ -31,7 +31,7 @@ static bool run_query(struct session *session, struct offsets_options options, s
     struct offsets_query query = {
         .options = options, .partitions = rows, .count = count, .done = session_flag_set, .context = &done};
 
-    query.options.timeout_ms = session->cli->timeout_ms;
+    query.options.timeout_ms = options.timeout_ms > 0 ? options.timeout_ms : session->cli->timeout_ms;
     offsets_query_start(session_client(session), &query);
     (void)session_await(session, &done.set);
     offsets_query_cancel(&query);

@@ -21,7 +21,7 @@ struct partition_offsets *offsets_find_now(struct session *session, const struct
                                            struct offsets_options options);
 /* Runs a lag query with the command's timeout for each request. */
 void offsets_measure(struct session *session, struct lag_query query);
-/* The session as a runner of common/client. Each request has the command's timeout. Prints nothing. */
+/* The session as a runner of common/client. The default timeout is the command's. Prints nothing. */
 struct kafka_runner session_runner(struct session *session);
 /* Error line: why the partition's offsets are unknown. `leader` may be NULL. */
 void offsets_complain(struct string topic, int32_t partition, struct kafka_server *leader, int16_t code);

@@ -151,6 +151,18 @@ static enum status level_set(struct client_properties *properties, const char *v
     return STATUS_OK;
 }
 
+static enum status partitioner_set(struct client_properties *properties, const char *value, const char **why)
+{
+    for (enum partitioner each = 0; each < PARTITIONERS; each++) {
+        if (strcmp(value, PARTITIONER_NAMES[each]) == 0) {
+            properties->producer.partitioner = each;
+            return STATUS_OK;
+        }
+    }
+    *why = "murmur2_random, consistent_random, fnv1a_random, murmur2, consistent, fnv1a or random";
+    return STATUS_INVALID;
+}
+
 static bool matches(const char *name, const char *pattern)
 {
     const size_t size = strlen(pattern);
@@ -198,6 +210,9 @@ static enum status word_set(struct client_properties *properties, const char *na
     }
     if (strcmp(name, "compression.level") == 0) {
         return level_set(properties, value, why);
+    }
+    if (strcmp(name, "partitioner") == 0) {
+        return partitioner_set(properties, value, why);
     }
     if (strcmp(name, "enable.idempotence") == 0) {
         return bool_set(value, &properties->producer.idempotent, why);
@@ -282,7 +297,7 @@ static bool only_tunes(const char *name)
     while (i < ARRAY_COUNT(numbers) && strcmp(name, numbers[i].name) != 0) {
         i++;
     }
-    return i < ARRAY_COUNT(numbers) || strcmp(name, "compression.level") == 0;
+    return i < ARRAY_COUNT(numbers) || strcmp(name, "compression.level") == 0 || strcmp(name, "partitioner") == 0;
 }
 
 static bool take_property(struct client_properties *properties, const struct property_option *given,

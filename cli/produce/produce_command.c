@@ -4,6 +4,7 @@
  *
  * Reading stops while the producer's memory is full, so a slow cluster slows the pipe in front of us. */
 #include "cli/client/configs.h"
+#include "cli/produce/key_warning.h"
 #include "cli/produce/produce_commands.h"
 #include "cli/produce/produce_source.h"
 #include "cli/text/times.h"
@@ -35,6 +36,7 @@ struct run {
     const struct produce_setup *setup;
     struct produce_source source;
     struct record_encoder encoder;
+    struct key_warning key_warning;
     bool interrupted;
     bool zone_noted;
 };
@@ -74,6 +76,7 @@ static void add_record(struct run *run, const struct produce_record *record)
     struct record_draft draft = record->draft;
     int32_t partition =
         run->setup->partition != PRODUCE_PARTITION_ANY ? (int32_t)run->setup->partition : record->partition;
+    const bool named = partition != PRODUCE_PARTITION_ANY;
 
     if (record->zone_assumed && !run->zone_noted) {
         run->zone_noted = true;
@@ -84,7 +87,7 @@ static void add_record(struct run *run, const struct produce_record *record)
     } else {
         produce_notice_age(produce, draft.timestamp);
     }
-    if (partition == PRODUCE_PARTITION_ANY) {
+    if (!named) {
         partition = producer_choose(&produce->producer, draft.key);
     }
     if (partition >= produce->producer.partition_count) {
@@ -92,6 +95,7 @@ static void add_record(struct run *run, const struct produce_record *record)
         produce_complain(produce, partition, "the metadata", ERROR_UNKNOWN_TOPIC_OR_PARTITION, STRING_NULL);
         return;
     }
+    key_warning_check(&run->key_warning, produce, draft.key, partition, named);
     if (producer_add(&produce->producer, partition, &draft, env_now_ns(produce->session->env)) != STATUS_OK) {
         if (produce_count_error(produce)) {
             cli_error("a record of %zu bytes, including key, headers and batch overhead, is larger than "
@@ -450,6 +454,7 @@ static int produce_prepared(struct produce *produce, const struct produce_setup 
     session_destroy(produce->session);
     produce_source_deinit(&run.source);
     record_encoder_close(&run.encoder);
+    memory_free(run.key_warning.keys);
     return code;
 }
 

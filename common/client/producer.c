@@ -4,7 +4,6 @@
 #include "common/base/assert.h"
 #include "common/base/endian.h"
 #include "common/base/memory.h"
-#include "common/batch/murmur2.h"
 #include "common/wire/error.h"
 
 /* Places of the batch header that are set when it is sent (record_batch.h). */
@@ -128,8 +127,10 @@ static int32_t choose_sticky(struct producer *producer)
 int32_t producer_choose(struct producer *producer, struct bytes key)
 {
     ASSERT(producer->partition_count > 0);
-    if (key.data != NULL) {
-        return murmur2_partition(key, producer->partition_count);
+    const int32_t placed = partitioner_place(producer->options.partitioner, key, producer->partition_count);
+
+    if (placed != PARTITIONER_ANYWHERE) {
+        return placed;
     }
     if (producer->sticky < 0 || producer->sticky_size >= producer->options.batch_size) {
         producer->sticky = choose_sticky(producer);

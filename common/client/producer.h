@@ -18,6 +18,7 @@
 #include "common/base/list.h"
 #include "common/base/prng.h"
 #include "common/batch/batch_builder.h"
+#include "common/client/partitioner.h"
 
 #define PRODUCER_LEADER_NONE (-1)
 
@@ -32,6 +33,7 @@ struct producer_options {
     bool idempotent;           /* enable.idempotence */
     enum compression compression;
     int compression_level;
+    enum partitioner partitioner;
 };
 
 struct producer_options producer_options_default(void);
@@ -92,7 +94,7 @@ void producer_deinit(struct producer *producer);
 void producer_set_partition_count(struct producer *producer, int32_t count);
 /* PRODUCER_LEADER_NONE: nobody leads, its batches wait. */
 void producer_set_leader(struct producer *producer, int32_t partition, int32_t leader_id);
-/* Kafka's default: murmur2 of the key; without key the same partition until batch_size bytes went there, then another
+/* By the partitioner. Where that has no preference: the same partition until batch_size bytes went there, then another
  * one that has a leader (KIP-794). */
 int32_t producer_choose(struct producer *producer, struct bytes key);
 /* Copies the record. TOO_LARGE: beyond max.request.size, not added, counts as failed. */

@@ -1,0 +1,69 @@
+/* See key_warning.h. */
+#include "cli/produce/key_warning.h"
+
+#include "cli/client/offsets.h"
+#include "common/acl/acl.h"
+#include "common/client/recent_keys.h"
+#include "wire/metadata.h"
+
+#define RIGHTS_VERSION_MIN 8
+#define RIGHTS_TIMEOUT_MS 2000
+
+/* A user who may only write must not leave a denied fetch in the audit log with every command. */
+static bool may_read_topic(struct produce *produce)
+{
+    struct metadata_request_topics topic = {.name = produce->routes.topic};
+    const struct metadata_request request = {
+        .topics = &topic, .topics_count = 1, .include_topic_authorized_operations = true};
+    const struct kafka_call call = {.route = {.kind = KAFKA_TO_ANY_NODE},
+                                    .key = API_METADATA,
+                                    .version_min = RIGHTS_VERSION_MIN,
+                                    .version_max = VERSION_ANY,
+                                    .request = &request,
+                                    .timeout_ms = RIGHTS_TIMEOUT_MS};
+    struct reply reply;
+
+    (void)session_call(produce->session, call, &reply);
+    const struct metadata_response *body = reply_body(&reply);
+    const bool allowed = body != NULL && body->topics_count == 1 &&
+                         ((uint32_t)body->topics->topic_authorized_operations & 1U << ACL_READ) != 0;
+
+    reply_deinit(&reply);
+    return allowed;
+}
+
+void key_warning_check(struct key_warning *warning, struct produce *produce, struct bytes key, int32_t partition,
+                       bool named)
+{
+    char text[KEY_WARNING_SIZE];
+
+    if (key.size > 0 && !warning->asked) {
+        const struct kafka_runner runner = session_runner(produce->session);
+
+        warning->asked = true;
+        if (may_read_topic(produce)) {
+            warning->keys = recent_keys_read(&runner, produce->routes.topic, produce->routes.partition_count);
+        }
+    }
+    if (key.size == 0 || warning->keys == NULL) {
+        return;
+    }
+    if (!warning->told_encoding && recent_keys_encoded_unlike(warning->keys, key, text)) {
+        warning->told_encoding = true;
+        cli_note("warning: %s", text);
+        cli_hint("only equal bytes are the same key; use --key-schema-id for a schema, or --json with "
+                 "\"key\": {\"base64\": ...} for binary keys");
+    }
+    if (!warning->told_placement && recent_keys_placed_unlike(warning->keys, key, partition, named, text)) {
+        const char *followed = recent_keys_partitioner(warning->keys);
+
+        warning->told_placement = true;
+        cli_note("warning: %s", text);
+        if (!named && followed != NULL && followed != PARTITIONER_NAMES[produce->producer.options.partitioner]) {
+            cli_hint("to place keys like the earlier ones, add -X partitioner=%s", followed);
+        } else {
+            cli_hint("to find a key's partition: millrace consume %.*s --key KEY --all-partitions --exit --json",
+                     STRING_ARGS(produce->routes.topic));
+        }
+    }
+}

@@ -1,0 +1,25 @@
+/* A sample of a topic's last keys, which tells whether a new record would miss the earlier ones with its key. Order
+ * and compaction apply only to equal bytes in one partition, and clients differ in both. */
+#ifndef KAFKA_RECENT_KEYS_H
+#define KAFKA_RECENT_KEYS_H
+
+#include "common/client/partitioner.h"
+#include "common/client/runner.h"
+
+#define KEY_WARNING_SIZE 256
+
+struct recent_keys;
+
+/* Reads the last 64 offsets of up to 8 partitions, and stops at the first fetch that fails. Nothing is retried, so the
+ * sample may be empty; it then causes no warning. Never NULL; free it with memory_free. */
+struct recent_keys *recent_keys_read(const struct kafka_runner *runner, struct string topic, int32_t partition_count);
+
+/* If these return true, `warning` has a sentence without a full stop, which holds no text of a record. `key` is not
+ * empty. `named` says that the user has chosen the partition, rather than a partitioner. */
+bool recent_keys_encoded_unlike(const struct recent_keys *keys, struct bytes key, char warning[KEY_WARNING_SIZE]);
+bool recent_keys_placed_unlike(const struct recent_keys *keys, struct bytes key, int32_t partition, bool named,
+                               char warning[KEY_WARNING_SIZE]);
+/* The name of the partitioner that most keys follow, or NULL. */
+const char *recent_keys_partitioner(const struct recent_keys *keys);
+
+#endif
