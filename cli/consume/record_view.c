@@ -218,7 +218,7 @@ void record_view_report_search(struct record_view *view)
     struct filter *filter = search_filter(view->search);
     struct string text;
 
-    while ((text = filter_take_notice(filter)).data != NULL) {
+    while ((text = filter_take_notice(filter)).data != NULL || (text = filter_take_caveat(filter)).data != NULL) {
         cli_note("warning: %.*s", STRING_ARGS(text));
     }
     while ((text = filter_take_absent_field(filter)).data != NULL) {

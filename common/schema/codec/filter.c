@@ -1,6 +1,8 @@
 /* Evaluates a filter. A comparison walks the JSON text and skips what its path does not name. */
 #include "common/schema/codec/filter_private.h"
 
+#include "common/base/base64.h"
+
 bool filter_examines(const struct filter *filter, enum record_part part)
 {
     for (size_t i = 0; i < filter->count; i++) {
@@ -127,6 +129,40 @@ static const char *branch_value(struct evaluation *evaluation, const char *at)
     return value;
 }
 
+/* Debezium writes a number without a fixed scale as {"scale":2,"value":"AfQ="}. Returns its digits, in the scratch
+ * buffer, or null if the object at `at` is something else. */
+static struct string variable_scale_decimal(const struct evaluation *evaluation, const char *at)
+{
+    const char *end = evaluation->end;
+    const char *scale_at = member_value(evaluation, STRING("scale"), at);
+    const char *value_at = scale_at != NULL ? member_value(evaluation, STRING("value"), at) : NULL;
+    struct buffer *scratch = evaluation->scratch;
+    struct json_value *json = NULL;
+    struct bytes unscaled;
+    struct arena arena;
+    size_t error_at = 0;
+    int64_t scale = 0;
+
+    if (value_at == NULL || value_at == end || *value_at != '"') {
+        return STRING_NULL;
+    }
+    const struct string object = {at, (size_t)(json_skip_value(at, end) - at)};
+
+    arena_init(&arena, SIZE_MAX / 2);
+    buffer_clear(scratch);
+    const bool parsed = object.size / 2 <= JSON_DECIMAL_BYTES_MAX &&
+                        json_read(object, &arena, &json, &error_at) == STATUS_OK;
+    const struct json_value *given_scale = parsed ? json_find(json, "scale") : NULL;
+    const struct json_value *value = given_scale != NULL ? json_find(json, "value") : NULL;
+    const bool valid = value != NULL && json->first->next->next == NULL &&
+                       json_integer(given_scale, &scale) == STATUS_OK && scale >= INT32_MIN && scale <= INT32_MAX &&
+                       base64_read(value->text, &arena, &unscaled) == STATUS_OK &&
+                       json_append_decimal(scratch, unscaled, (int32_t)scale);
+
+    arena_deinit(&arena);
+    return valid ? (struct string){(const char *)scratch->data, scratch->size} : STRING_NULL;
+}
+
 static bool evaluate_object(struct evaluation *evaluation, const struct path_step *step, const char *at, int depth)
 {
     const char *inner = step != NULL && step->name.data != NULL ? member_value(evaluation, step->name, at) : NULL;
@@ -141,7 +177,12 @@ static bool evaluate_object(struct evaluation *evaluation, const struct path_ste
     if (inner != NULL) {
         return evaluate(evaluation, step, inner, depth + 1);
     }
-    evaluation->findings |= step == NULL ? MET_OBJECT | MET_NOT_NULL : 0;
+    const struct string decimal = step == NULL ? variable_scale_decimal(evaluation, at) : STRING_NULL;
+
+    if (decimal.data != NULL) {
+        return filter_compare(evaluation->comparison, decimal, false, &evaluation->findings);
+    }
+    evaluation->findings |= step == NULL ? MET_OBJECT | MET_NOT_NULL : MET_ABSENT;
     return holds_if_absent(evaluation->comparison);
 }
 
@@ -239,19 +280,23 @@ static bool evaluate_part(struct evaluation *evaluation, struct string text)
 {
     const struct comparison *comparison = evaluation->comparison;
     const struct string literal = comparison->literal.text;
+    const struct string name = comparison->last_name;
 
     if (evaluation->source == FILTER_TEXT) {
         if (comparison->path != NULL) {
+            evaluation->findings |= MET_ABSENT;
             return holds_if_absent(comparison);
         }
         evaluation->findings |= MET_FIELD;
         return filter_compare(comparison, text, true, &evaluation->findings);
     }
     /* Most records lack the wanted text altogether, which is quicker to see than to follow a path. The path is followed
-     * until it has led to a value, so that a wrong name or type is noticed. */
+     * until it has led to a value, so that a wrong name or type is noticed, and where its name is missing. */
     if (comparison->verbatim && (evaluation->findings & MET_NOT_NULL) != 0 &&
         memchr(text.data, '\\', text.size) == NULL &&
-        memmem(text.data, text.size, literal.data, literal.size) == NULL) {
+        memmem(text.data, text.size, literal.data, literal.size) == NULL &&
+        (name.data == NULL || (evaluation->findings & MET_ABSENT) != 0 ||
+         memmem(text.data, text.size, name.data, name.size) != NULL)) {
         return false;
     }
     if (comparison->part == RECORD_KEY && comparison->path == NULL && !holds_if_absent(comparison) &&
@@ -270,26 +315,34 @@ static enum filter_result test_comparison(struct filter *filter, size_t index, c
     struct evaluation evaluation = begin_evaluation(filter, index, input);
     const bool holds = evaluate_part(&evaluation, input->text) != negated;
 
+    evaluation.findings |= holds != negated ? MET_MATCH : 0;
     if (input->partial || evaluation.undecided) {
         const bool by_absence = comparison->path != NULL && negated != holds_if_absent(comparison);
 
-        filter->findings[index] |= evaluation.findings & MET_FIELD;
+        filter->findings[index] |= evaluation.findings & (MET_FIELD | MET_MATCH);
         return holds && !by_absence && !evaluation.undecided ? FILTER_TRUE : FILTER_UNKNOWN;
     }
     filter->findings[index] = evaluation.findings | MET_RECORD | (input->doubtful ? MET_DOUBT : 0);
     return holds ? FILTER_TRUE : FILTER_FALSE;
 }
 
-/* Looks for the fields of a skipped operand until they are found, so that "no record has it" is true. */
+/* Looks for the fields and words of a skipped operand until they are found, so that "no record has it" is true. */
 static void probe_node(struct filter *filter, const struct filter_node *node, enum record_part part,
                        const struct filter_input *input)
 {
     if (node->left != NULL) {
         probe_node(filter, node->left, part, input);
         probe_node(filter, node->right, part, input);
-    } else if ((filter->findings[node->comparison] & MET_FIELD) == 0 &&
-               filter->comparisons[node->comparison].part == part) {
+        return;
+    }
+    const struct comparison *comparison = &filter->comparisons[node->comparison];
+    const uint32_t before = filter->findings[node->comparison];
+    const uint32_t sought = comparison->with_word ? MET_MATCH : MET_FIELD;
+
+    if ((before & sought) == 0 && comparison->part == part) {
         (void)test_comparison(filter, node->comparison, input);
+        /* What this record lacks has no effect on the result. */
+        filter->findings[node->comparison] &= before | ((before & MET_FIELD) != 0 ? sought : ~(uint32_t)MET_ABSENT);
     }
 }
 

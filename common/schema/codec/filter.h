@@ -59,6 +59,8 @@ size_t filter_findings(struct filter *filter, uint32_t **findings);
  * The first names a field that no record so far had; the second says what was not comparable, or was assumed. */
 struct string filter_take_absent_field(struct filter *filter);
 struct string filter_take_notice(struct filter *filter);
+/* Likewise for the end of a search: a field that only some records had, or an unquoted word that equalled no value. */
+struct string filter_take_caveat(struct filter *filter);
 /* Writes an array with the name, part, path and presence of each field: filter_fields in openapi.json. */
 void filter_write_fields(const struct filter *filter, struct json_writer *json);
 

@@ -22,6 +22,7 @@ struct filter_parser {
     struct arena *arena;
     struct schema_problem *problem;
     int depth; /* open parentheses */
+    bool in_list;
 };
 
 static bool expected(const struct filter_parser *parser, const char *what)
@@ -126,10 +127,16 @@ static bool parse_path(struct filter_parser *parser, struct comparison *comparis
     if (string_is(root, "key") || string_is(root, "value")) {
         comparison->path = comparison->path->next;
     }
+    struct string last = STRING_NULL;
+
+    for (const struct path_step *step = comparison->path; step != NULL; step = step->next) {
+        last = step->name.data != NULL ? step->name : last;
+    }
+    comparison->last_name = last.data != NULL ? arena_format(parser->arena, "\"%.*s\"", STRING_ARGS(last)) : last;
     return true;
 }
 
-/* A word may contain parentheses, as in f(x). Only one that closes a group ends it. */
+/* A word may contain parentheses, as in f(x). Only one that closes a group or a list ends it. */
 static struct string take_bare_word(struct filter_parser *parser)
 {
     const char *start = parser->at;
@@ -137,7 +144,7 @@ static struct string take_bare_word(struct filter_parser *parser)
 
     for (; parser->at < parser->end && json_skip_space(parser->at, parser->end) == parser->at; parser->at++) {
         open += (*parser->at == '(') - (*parser->at == ')');
-        if (open < 0 && parser->depth > 0) {
+        if ((open < 0 && (parser->depth > 0 || parser->in_list)) || (parser->in_list && *parser->at == ',')) {
             break;
         }
     }
@@ -169,6 +176,7 @@ static bool parse_literal(struct filter_parser *parser, struct comparison *compa
     comparison->verbatim =
         comparison->outcomes == IF_CONTAINS ||
         (!orders && literal->kind == JSON_STRING && !literal->is_number && !literal->is_time && !literal->is_duration);
+    comparison->with_word = comparison->verbatim && comparison->outcomes != IF_CONTAINS && !literal->quoted;
     return true;
 }
 
@@ -182,7 +190,7 @@ static bool parse_comparison(struct filter_parser *parser, struct comparison *co
         comparison->outcomes = take_token(parser, OPERATORS[i].text) ? OPERATORS[i].outcomes : 0;
     }
     if (comparison->outcomes == 0) {
-        return expected(parser, "one of = != < <= > >= contains");
+        return expected(parser, "one of = != < <= > >= contains in(...)");
     }
     parser->at = json_skip_space(parser->at, parser->end);
     return parse_literal(parser, comparison);
@@ -239,29 +247,6 @@ static struct filter_node *add_comparison(struct filter_parser *parser, const st
     return node;
 }
 
-/* A comparison is tried first, because a field may be named `not`. */
-static struct filter_node *parse_operand(struct filter_parser *parser)
-{
-    for (bool negated = false;; negated = !negated) {
-        const char *start = parser->at;
-        const bool group = take_spaced_token(parser, "(");
-        struct comparison comparison = {0};
-
-        if (group || parse_comparison(parser, &comparison)) {
-            struct filter_node *node = group ? parse_group(parser) : add_comparison(parser, &comparison);
-
-            if (node != NULL) {
-                node->negated = node->negated != negated;
-            }
-            return node;
-        }
-        parser->at = start;
-        if (!take_spaced_token(parser, "not")) {
-            return NULL;
-        }
-    }
-}
-
 /* `left` is NULL for the first operand. */
 static struct filter_node *join_nodes(struct arena *arena, struct filter_node *left, struct filter_node *right,
                                       enum filter_result decisive)
@@ -273,6 +258,73 @@ static struct filter_node *join_nodes(struct arena *arena, struct filter_node *l
 
     *node = (struct filter_node){.left = left, .right = right, .decisive = decisive};
     return node;
+}
+
+/* Takes `FIELD in (` or `FIELD not in (`, or else nothing. */
+static bool take_list_start(struct filter_parser *parser, struct comparison *field, bool *negated)
+{
+    const char *start = parser->at;
+
+    if (parse_path(parser, field)) {
+        const bool excludes = take_spaced_token(parser, "not");
+
+        if (take_spaced_token(parser, "in") && take_spaced_token(parser, "(")) {
+            *negated = *negated != excludes;
+            return true;
+        }
+    }
+    parser->at = start;
+    *field = (struct comparison){0};
+    return false;
+}
+
+/* A list stands for a comparison with each of its values, joined by `or`. */
+static struct filter_node *parse_value_list(struct filter_parser *parser, const struct comparison *field)
+{
+    struct filter_node *node = NULL;
+
+    parser->in_list = true;
+    do {
+        struct comparison comparison = *field;
+
+        comparison.outcomes = IF_EQUAL;
+        parser->at = json_skip_space(parser->at, parser->end);
+        node = join_nodes(parser->arena, node,
+                          parse_literal(parser, &comparison) ? add_comparison(parser, &comparison) : NULL, FILTER_TRUE);
+    } while (node != NULL && take_spaced_token(parser, ","));
+    parser->in_list = false;
+    return node != NULL && (take_token(parser, ")") || expected(parser, "a comma or \")\"")) ? node : NULL;
+}
+
+static struct filter_node *negate_node(struct filter_node *node, bool negated)
+{
+    if (node != NULL) {
+        node->negated = node->negated != negated;
+    }
+    return node;
+}
+
+/* A comparison is tried first, because a field may be named `not`. */
+static struct filter_node *parse_operand(struct filter_parser *parser)
+{
+    for (bool negated = false;; negated = !negated) {
+        const char *start = parser->at;
+        struct comparison comparison = {0};
+
+        if (take_spaced_token(parser, "(")) {
+            return negate_node(parse_group(parser), negated);
+        }
+        if (take_list_start(parser, &comparison, &negated)) {
+            return negate_node(parse_value_list(parser, &comparison), negated);
+        }
+        if (parse_comparison(parser, &comparison)) {
+            return negate_node(add_comparison(parser, &comparison), negated);
+        }
+        parser->at = start;
+        if (!take_spaced_token(parser, "not")) {
+            return NULL;
+        }
+    }
 }
 
 static struct filter_node *parse_operands(struct filter_parser *parser, enum filter_result decisive)

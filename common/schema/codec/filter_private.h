@@ -32,6 +32,9 @@ enum filter_finding {
     MET_DOUBT = 1 << 16,
     MET_FOREIGN_SYNTAX = 1 << 17, /* set by the parser */
     MET_LAST = MET_FOREIGN_SYNTAX,
+    /* These two mean something only for a whole search, not for one of its pages. */
+    MET_ABSENT = 1 << 18, /* a record lacked the field */
+    MET_MATCH = 1 << 19,  /* it held, without IF_NOT */
 };
 
 /* The right side of a comparison, in each way that it can be read. */
@@ -60,12 +63,14 @@ struct comparison {
     struct path_step *path;
     struct path_step *value_path; /* the path with its leading `value` as a field; NULL if it has none */
     struct string field;          /* the path as it was written */
+    struct string last_name;      /* of the path, in quotes; null if it has none */
     struct filter_literal literal;
     enum record_part part;
     enum filter_result result; /* of its last evaluation */
     unsigned outcomes;
     uint32_t reported; /* findings; MET_FIELD stands for the field's absence */
     bool verbatim;     /* it holds only where the literal's text occurs */
+    bool with_word;    /* it tests for equality with unquoted text, which may have been meant otherwise */
 };
 
 /* A comparison, or two operands. */

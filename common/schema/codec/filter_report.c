@@ -124,6 +124,64 @@ struct string filter_take_notice(struct filter *filter)
     return STRING_NULL;
 }
 
+/* A filter that compares the field with null has provided for its absence. */
+static bool is_lack_unexpected(const struct filter *filter, struct string field, uint32_t findings)
+{
+    for (const struct comparison *next = filter->comparisons; next < filter->comparisons + filter->count; next++) {
+        if (next->literal.kind == JSON_NULL && string_equal(next->field, field)) {
+            return false;
+        }
+    }
+    return (findings & MET_ABSENT) != 0;
+}
+
+struct string filter_take_caveat(struct filter *filter)
+{
+    const uint32_t explained = MET_MATCH | MET_NUMBER | MET_BOOLEAN | MET_OBJECT | MET_FOREIGN_SYNTAX;
+
+    for (size_t i = 0; filter != NULL && i < filter->count; i++) {
+        struct comparison *comparison = &filter->comparisons[i];
+        uint32_t findings;
+
+        if (field_findings(filter, i, &findings) && (findings & MET_FIELD) != 0 &&
+            is_lack_unexpected(filter, comparison->field, findings & ~comparison->reported)) {
+            comparison->reported |= MET_ABSENT;
+            return arena_format(&filter->arena, "some records lack the field %.*s; it counts as null there, even if a "
+                                                "newer schema has a default", STRING_ARGS(comparison->field));
+        }
+        if (comparison->with_word && (filter->findings[i] & (MET_FIELD | explained)) == MET_FIELD &&
+            (comparison->reported & MET_MATCH) == 0) {
+            comparison->reported |= MET_MATCH;
+            return arena_format(&filter->arena, "no value of %.*s equalled the text \"%.*s\"; case matters, also in "
+                                                "null, and a word never names a field",
+                                STRING_ARGS(comparison->field), STRING_ARGS(comparison->literal.text));
+        }
+    }
+    return STRING_NULL;
+}
+
+static void write_field_words(const struct filter *filter, struct string field, struct json_writer *json)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < filter->count; i++) {
+        if (!filter->comparisons[i].with_word || !string_equal(filter->comparisons[i].field, field)) {
+            continue;
+        }
+        if (count++ == 0) {
+            json_name(json, "words");
+            json_begin_array(json);
+        }
+        json_begin_object(json);
+        json_member_string(json, "word", filter->comparisons[i].literal.text);
+        json_member_bool(json, "equalled", (filter->findings[i] & MET_MATCH) != 0);
+        json_end_object(json);
+    }
+    if (count > 0) {
+        json_end_array(json);
+    }
+}
+
 static void write_field_path(struct json_writer *json, const struct path_step *step)
 {
     json_begin_array(json);
@@ -158,6 +216,10 @@ void filter_write_fields(const struct filter *filter, struct json_writer *json)
         } else {
             json_null(json);
         }
+        if (is_lack_unexpected(filter, comparison->field, findings)) {
+            json_member_bool(json, "lacking", true);
+        }
+        write_field_words(filter, comparison->field, json);
         json_end_object(json);
     }
     json_end_array(json);

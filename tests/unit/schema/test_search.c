@@ -91,7 +91,7 @@ static void malformed_filters_are_explained(void **state)
 {
     static const char *const cases[][2] = {
         {" ", "the filter needs the name of a field at its end"},
-        {"a", "one of = != < <= > >= contains at its end"},
+        {"a", "one of = != < <= > >= contains in(...) at its end"},
         {"a =", "a number, a word, or text in double quotes at its end"},
         {"a = 'b'", "text in double quotes before: 'b'"},
         {"a <> 1", "before: > 1"},
@@ -393,6 +393,62 @@ static void syntax_inside_a_word_is_reported(void **state UNUSED)
     }
 }
 
+static void lists_decimals_and_caveats(void **state)
+{
+    static const char *const values[] = {
+        "{'n':1,'s':'NEW','c':'CH','o':null,'d':{'scale':2,'value':'AfQ='},'in':1}",
+        "{'n':2,'s':'a, b','o':{'x':1},'d':{'value':'/w==','scale':-3},'in':2}",
+        "{'n':3,'s':'PAID','c':'DE','o':{'x':2},'d':{'scale':0,'value':'BQ==','unit':'kg'},'in':3}"};
+    static const struct {
+        const char *filter;
+        unsigned matches; /* a bit for each value */
+        const char *caveat;
+    } cases[] = {
+        {"n in (1,3)", 5, NULL},
+        {"(s IN ( NEW , 'a, b' )) and not n in (1)", 2, NULL},
+        {"n not in (1, 2) or not in not in (1)", 5, NULL},
+        {"d = 5", 1, NULL},
+        {"d = -1000", 2, NULL},
+        {"d.scale = 2", 1, NULL},
+        {"s in (NEW, paid)", 1, "equalled the text \"paid\""},
+        {"s != NULL", 7, "\"NULL\""},
+        {"s = 'paid'", 0, NULL},
+        {"n = 1 and s = PAID", 0, NULL},
+        {"c = CH", 1, "lack the field c"},
+        {"c > A and c < D", 1, "lack the field c"},
+        {"c in (CH, null)", 3, NULL},
+        {"n = 3 and c = DE", 4, NULL},
+        {"o.x = 1", 2, NULL},
+    };
+    static const char *const malformed[] = {"n in ()", "n in (1,)", "n in (1 2)", "n in (1", "n in 1", "n not (1)"};
+    struct schema_problem problem;
+    struct search *search = NULL;
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        const struct search_terms terms = {.filter = quoted(&schemas, cases[i].filter)};
+
+        assert_int_equal(search_create(&terms, &search, &problem), STATUS_OK);
+        for (size_t k = 0; k < ARRAY_COUNT(values); k++) {
+            const struct record record = {.value = bytes_of_string(quoted(&schemas, values[k]))};
+
+            if ((search_test(search, codec, &record) == SEARCH_MATCH) != (cases[i].matches >> k & 1U)) {
+                fail_msg("wrong verdict on value %zu for %s", k, cases[i].filter);
+            }
+        }
+        if (cases[i].caveat != NULL) {
+            assert_mentions(filter_take_caveat(search_filter(search)).data, cases[i].caveat);
+        }
+        assert_null(filter_take_caveat(search_filter(search)).data);
+        search_destroy(search);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(malformed); i++) {
+        const struct search_terms terms = {.filter = string_of(malformed[i])};
+
+        assert_int_equal(search_create(&terms, &search, &problem), STATUS_INVALID);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -402,6 +458,7 @@ int main(void)
         cmocka_unit_test(malformed_filters_are_explained),
         cmocka_unit_test(what_is_not_comparable_or_assumed_is_said),
         cmocka_unit_test(the_branch_of_a_union_may_be_named_or_left_out),
+        cmocka_unit_test(lists_decimals_and_caveats),
         cmocka_unit_test(listed_fields_are_visited),
         cmocka_unit_test(numbers_compare_exactly),
         cmocka_unit_test(an_exact_key_is_whole_and_may_be_decoded),
