@@ -506,7 +506,7 @@ static const struct example produce_examples[] = {
 
 static const struct option consume_options[] = {
     {"from", 'o', "POSITION",
-     "beginning (default), end, 123, -123 (before the end), 1h (ago), 2026-12-24T18:30 (UTC); e@TIME: stop there; "
+     "beginning (default), end, 123, -123 (last records), 1h (ago), 2026-12-24T18:30 (UTC); e@TIME: stop there; "
      "may be repeated for a start and a stop"},
     {"until", 0, "TIME", "stop before this time: 2026-12-24T18:30 (UTC), or 1h (ago)"},
     {"partition", 'p', "N", "only this partition; may be repeated"},

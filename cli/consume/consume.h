@@ -17,6 +17,7 @@ struct positions {
 
 struct consume_group;
 struct fetch_call;
+struct partition_offsets;
 
 struct consume_partition {
     int32_t index;
@@ -99,6 +100,10 @@ void consume_place(struct consume *consume);
 /* The same for all partitions, which are new: waits until they have leaders, as members of groups do, whose places
  * count for others. False after an error line. */
 bool consume_place_all(struct consume *consume);
+/* Moves the partitions back from `wanted` offsets before their ends until as many records follow. `rows` has their
+ * start and end offsets, indexed by partition. Fetches the records, and waits. */
+void consume_find_last_records(struct consume *consume, const int32_t *indexes, size_t count,
+                               const struct partition_offsets *rows, int64_t wanted);
 /* Sets the next offset of a partition whose stop is known, and whether it is done. */
 void consume_start_at(struct consume_partition *partition, int64_t offset);
 /* For --exit, when all partitions are done: asks the leaders for the end offsets, and resumes the partitions that have

@@ -48,7 +48,7 @@ static bool take_positions(const struct cli *cli, struct positions *positions)
         }
         if (position_parse(text, wall_ms(), &position) != STATUS_OK) {
             cli_error("--from: \"%s\" is not a valid position", text);
-            cli_hint("use beginning, end, 123 (offset), -123 (before the end), 1h (ago), 2026-12-24T18:30 (UTC), s@MS "
+            cli_hint("use beginning, end, 123 (offset), -123 (last records), 1h (ago), 2026-12-24T18:30 (UTC), s@MS "
                      "or e@TIME (stop time)");
             return false;
         }

@@ -67,6 +67,9 @@ static void find_bound(struct consume *consume, const int32_t *indexes, size_t c
             partition->done = partition->offset >= offset;
         }
     }
+    if (rows != NULL && kind == POSITION_TAIL) {
+        consume_find_last_records(consume, indexes, count, rows, position->value);
+    }
     memory_free(rows);
 }
 
