@@ -1,6 +1,7 @@
 /* From a command line to an exit code: see cli.h. */
 #include "cli/client/cli.h"
 
+#include "cli/client/confirm.h"
 #include "cli/client/profiles.h"
 #include "cli/client/properties.h"
 #include "cli/client/session.h"
@@ -203,6 +204,9 @@ static bool take_globals(struct cli *cli)
                     (works_alone(cli->arguments.command) || cli_find_servers(cli));
 
     client_properties_warn_of_typos(&cli->given);
+    if (ok) {
+        confirm_announce_cluster(cli);
+    }
     return ok;
 }
 

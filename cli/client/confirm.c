@@ -1,6 +1,7 @@
 /* See confirm.h. */
 #include "cli/client/confirm.h"
 
+#include "cli/client/profiles.h"
 #include "common/base/format.h"
 
 #include <stdarg.h>
@@ -68,7 +69,8 @@ bool confirm(const struct cli *cli, const char *what, ...)
 bool confirm_if_asked(const struct cli *cli, const char *what, ...)
 {
     char text[WHAT_MAX];
-    char question[WHAT_MAX + 32];
+    char cluster[WHAT_MAX] = "";
+    char question[2 * WHAT_MAX + 32];
     va_list list;
 
     va_start(list, what);
@@ -77,6 +79,45 @@ bool confirm_if_asked(const struct cli *cli, const char *what, ...)
     if (!confirm_will_ask(cli)) {
         return true;
     }
-    snprintf(question, sizeof(question), "This will %s.", text);
+    if (profile_is_implied(cli)) {
+        name_cluster(cli, cluster);
+    }
+    snprintf(question, sizeof(question), "This will %s%s%s.", text, cluster[0] != '\0' ? ", in " : "", cluster);
     return ask(question);
+}
+
+/* The commands that only read are listed, by their last word, so that a new command counts as a change. */
+static bool may_change_cluster(const struct arguments *arguments)
+{
+    static const char *const reading[] = {"ls",   "describe", "lag",    "watch",  "status", "check",
+                                          "test", "export",   "get",    "plan",   "quorum", "restart-check",
+                                          "disk", "top",      "doctor", "bundle", "api"};
+    const struct string name = string_of(arguments->command->name);
+    const char *blank = strrchr(name.data, ' ');
+
+    for (size_t i = 0; i < ARRAY_COUNT(reading); i++) {
+        if (strcmp(blank != NULL ? blank + 1 : name.data, reading[i]) == 0) {
+            return false;
+        }
+    }
+    for (size_t i = 0; i < arguments->option_count; i++) {
+        if (strcmp(arguments->options[i].option->name, "dry-run") == 0) {
+            return false;
+        }
+    }
+    if (string_is(name, "consume")) {
+        return arguments_has(arguments, "group") || arguments_has(arguments, "queue");
+    }
+    return !string_starts_with(name, STRING("generate ")) && !string_starts_with(name, STRING("profile ")) &&
+           !string_is(name, "quorum backup") && !(string_is(name, "log-level") && arguments->value_count == 0);
+}
+
+void confirm_announce_cluster(const struct cli *cli)
+{
+    char cluster[WHAT_MAX];
+
+    if (profile_is_implied(cli) && may_change_cluster(&cli->arguments)) {
+        name_cluster(cli, cluster);
+        cli_note("using %s", cluster);
+    }
 }

@@ -13,5 +13,7 @@ bool confirm(const struct cli *cli, const char *what, ...) PRINTF_LIKE(2, 3);
 bool confirm_if_asked(const struct cli *cli, const char *what, ...) PRINTF_LIKE(2, 3);
 /* Whether these two would put their question to a person. */
 bool confirm_will_ask(const struct cli *cli);
+/* Before a command runs: names the cluster on standard error, if it may be changed through an implied profile. */
+void confirm_announce_cluster(const struct cli *cli);
 
 #endif

@@ -40,5 +40,7 @@ MUST_USE bool profile_select(const char *name);
 struct cli;
 /* Prints a note if the command has left the selected profile unused because it was given servers (servers.c). */
 void profile_note_if_overridden(const struct cli *cli);
+/* Whether the servers come from a profile that neither the command line nor the current directory names. */
+bool profile_is_implied(const struct cli *cli);
 
 #endif

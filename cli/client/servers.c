@@ -16,6 +16,8 @@
 #define PROFILE_SIZE_MAX 65536
 #define FROM_OPTIONS "the options"
 #define FROM_ENVIRONMENT "the environment"
+#define FROM_PROFILE "the profile "
+#define FROM_HOME "~/.config/millrace/profile"
 
 /* Address lists as text; null: not given. */
 struct server_names {
@@ -133,7 +135,7 @@ static void take_properties(struct cli *cli, const struct property_options *prof
 static enum status take_named_profile(struct cli *cli, const char *name, struct server_names *names)
 {
     struct arena *arena = &cli->given.arena;
-    const char *from = arena_format(arena, "the profile %s", name).data;
+    const char *from = arena_format(arena, FROM_PROFILE "%s", name).data;
     struct property_options profile;
     bool ok = profile_read(name, &profile);
 
@@ -178,7 +180,7 @@ static enum status find_profile(struct cli *cli, struct buffer *text, struct ser
         return take_named_profile(cli, selected, names);
     }
     if (status == STATUS_NOT_FOUND && home != NULL) {
-        cli->servers_from = "~/.config/millrace/profile";
+        cli->servers_from = FROM_HOME;
         snprintf(path, sizeof(path), "%s/.config/millrace/profile", home);
         status = names_of_profile(path, cli->servers_from, text, names);
     }
@@ -270,4 +272,12 @@ void profile_note_if_overridden(const struct cli *cli)
         cli_note("the profile %s and its TLS and SASL settings were not used, because the servers come from %s; if "
                  "they belong to its cluster, add --profile %s", name, cli->servers_from, name);
     }
+}
+
+bool profile_is_implied(const struct cli *cli)
+{
+    const struct string from = string_of(cli->servers_from);
+
+    return arguments_global(&cli->arguments, "profile") == NULL &&
+           (string_starts_with(from, STRING(FROM_PROFILE)) || string_is(from, FROM_HOME));
 }
