@@ -133,18 +133,6 @@ static const struct example group_lag_examples[] = {
     {"group lag billing -o json", "show one group's lag per partition, as JSON"},
     NO_EXAMPLE,
 };
-static const struct option group_seek_options[] = {
-    {"to", 't', "POSITION", "beginning, end, 123, -123 (before the end), s@MS or s@-1h (time)"},
-    {"partition", 'p', "N", "only this partition; may be repeated"},
-    {"dry-run", 0, NULL, "show the new offsets without committing them"},
-    YES_OPTION,
-    NO_OPTION,
-};
-static const struct example group_seek_examples[] = {
-    {"group seek billing orders --to beginning --dry-run", "preview a reset to the beginning"},
-    {"group seek billing orders --to s@-1h --yes", "consume the last hour again"},
-    NO_EXAMPLE,
-};
 static const struct option group_delete_options[] = {YES_OPTION, NO_OPTION};
 
 static const struct option queue_create_options[] = {
@@ -606,8 +594,9 @@ const struct command command_table[] = {
      group_lag_options, group_lag_examples, group_lag_command},
     {"group watch", "[NAME...]", 0, ARGUMENTS_ANY, "Show consumer lag every second until interrupted", NULL, NULL, NULL,
      group_watch_command},
-    {"group seek", "NAME TOPIC", 2, 2, "Reset the offsets of a group that has no members", NULL, group_seek_options,
-     group_seek_examples, group_seek_command},
+    {"group seek", "NAME [TOPIC...]", 1, ARGUMENTS_ANY, "Reset the offsets of a group that has no members",
+     "Give one of --to, --shift and --copy-from. Without TOPIC, --copy-from copies the offsets of all topics.",
+     group_seek_options, group_seek_examples, group_seek_command},
     {"group delete", "NAME...", 1, ARGUMENTS_ANY, "Delete empty groups and their committed offsets", NULL,
      group_delete_options, NULL, group_delete_command},
     {"group delete-offsets", "NAME TOPIC", 2, 2, "Delete a group's offsets for a topic that it no longer reads",
@@ -630,7 +619,7 @@ const struct command command_table[] = {
      "All records from the new position on are delivered again, also those that were finished. A seek\n"
      "backwards keeps the scheduled records before that position. A seek forwards or to the end drops every\n"
      "unfinished record before it; --dry-run shows how many.",
-     group_seek_options, queue_seek_examples, group_seek_command},
+     queue_seek_options, queue_seek_examples, group_seek_command},
     {"queue delete", "NAME", 1, 1, "Delete a queue that has no consumers, with its records and dead letters", NULL,
      queue_delete_options, NULL, queue_delete_command},
     {"mirror check", "LINK [PATTERN...]", 1, ARGUMENTS_ANY, "Show what a link would copy, and what is in the way",

@@ -4,6 +4,10 @@
 
 #include "cli/client/cli.h"
 
+extern const struct option group_seek_options[];
+extern const struct option queue_seek_options[];
+extern const struct example group_seek_examples[];
+
 int group_ls_command(struct cli *cli);
 int group_describe_command(struct cli *cli);
 int group_lag_command(struct cli *cli);

@@ -14,6 +14,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 /* With names of topics. */
 #define COMMIT_VERSION 9
@@ -21,56 +22,75 @@
 /* An offset from here on is probably meant as a time: September 2001 in milliseconds. */
 #define TIME_LIKE_MIN 1000000000000
 
+#define SEEK_OPTIONS                                                                                                   \
+    {"to", 't', "POSITION", "beginning, end, 123, -123 (before the end), s@MS or s@-1h (time)"},                       \
+        {"shift", 0, "N", "move by N offsets in each partition; backwards if N is negative"},                          \
+        {"partition", 'p', "N", "only this partition; may be repeated"},                                               \
+        {"dry-run", 0, NULL, "show the new offsets without committing them"}
+
+const struct option queue_seek_options[] = {SEEK_OPTIONS, YES_OPTION, NO_OPTION};
+const struct option group_seek_options[] = {
+    SEEK_OPTIONS,
+    {"copy-from", 0, "OTHER", "take the offsets of this other group, which does not change"},
+    {"all-topics", 0, NULL, "instead of TOPIC: every topic in which the group has offsets"},
+    YES_OPTION,
+    NO_OPTION,
+};
+const struct example group_seek_examples[] = {
+    {"group seek billing orders --to beginning --dry-run", "preview a reset to the beginning"},
+    {"group seek billing --all-topics --to s@-1h --yes", "consume the last hour again"},
+    {"group seek billing orders -p 3 --shift 1", "skip one record"},
+    {"group seek billing-v2 --copy-from billing", "let a new group continue where billing is"},
+    NO_EXAMPLE,
+};
+
+/* A topic, and its range in the arrays of struct seek. */
+struct seek_topic {
+    struct routes routes;
+    size_t first;
+    size_t count;
+};
+
 struct seek {
     struct cli *cli;
     struct session *session;
     const char *group;
-    bool share; /* it is a share group */
-    bool creates; /* a consumer group without any offset; its name may be mistyped */
-    struct position to;
-    struct routes routes;
+    const char *source; /* --copy-from, or NULL */
+    bool queue;         /* the command is `queue seek` */
+    bool share;         /* it is a share group */
+    struct reset_target to;
+    struct group_positions committed;
+    struct group_positions copied; /* those of `source` */
+    struct seek_topic *topics;     /* by name */
+    size_t topic_count;
+    size_t count; /* of each of the following */
     int32_t *partitions;
-    size_t count;
     struct lag_position *positions;
     int64_t *offsets;
     int64_t *dropped; /* the unfinished records that the group will never get; -1: not known */
 };
 
-static bool seek_find_committed(struct seek *seek)
+/* -1 if there is none. */
+static int64_t seek_offset_in(const struct group_positions *positions, struct string topic, int32_t partition)
 {
-    const struct string group = string_of(seek->group);
-    struct group_positions all;
+    const struct lag_position *row = group_positions_find(positions, topic, partition);
 
-    if (!(seek->share ? share_positions_fetch : group_positions_fetch)(seek->session, group, &all)) {
-        return false;
-    }
-    for (size_t i = 0; i < seek->count; i++) {
-        const struct lag_position *row = group_positions_find(&all, seek->routes.topic, seek->partitions[i]);
-
-        seek->positions[i] = (struct lag_position){.topic = seek->routes.topic,
-                                                   .partition = seek->partitions[i],
-                                                   .facts.committed = row != NULL ? row->facts.committed : -1};
-    }
-    seek->creates = !seek->share && all.count == 0;
-    group_positions_free(&all);
-    return true;
+    return row != NULL ? row->facts.committed : -1;
 }
 
 static struct reset_plan seek_plan_at(const struct seek *seek, size_t index)
 {
-    static const enum reset_kind KINDS[] = {[POSITION_BEGINNING] = RESET_TO_EARLIEST,
-                                            [POSITION_END] = RESET_TO_LATEST,
-                                            [POSITION_OFFSET] = RESET_TO_OFFSET,
-                                            [POSITION_TAIL] = RESET_BEFORE_END,
-                                            [POSITION_TIME] = RESET_TO_TIME};
+    const struct lag_position *position = &seek->positions[index];
+    const struct reset_target copy = {RESET_TO_OFFSET,
+                                      seek_offset_in(&seek->copied, position->topic, position->partition)};
 
-    return reset_plan_of((struct reset_target){KINDS[seek->to.kind], seek->to.value}, &seek->positions[index]);
+    return reset_plan_of(seek->source != NULL ? copy : seek->to, position);
 }
 
 /* Finds the new offsets, and what a consumer group would drop. False after an error line. */
 static bool seek_plan(struct seek *seek)
 {
-    const struct lag_query query = {.options = {.by_time = seek->to.kind == POSITION_TIME,
+    const struct lag_query query = {.options = {.by_time = seek->to.kind == RESET_TO_TIME,
                                                 .time_ms = seek->to.value,
                                                 .patience_ms = seek->cli->timeout_ms},
                                     .positions = seek->positions,
@@ -115,25 +135,25 @@ static void seek_warn_of_clamps(const struct seek *seek)
 /* A seek to the end skips everything, even where the group has no other records left than scheduled ones. */
 static bool seek_drops_scheduled(const struct seek *seek)
 {
-    return seek->to.kind == POSITION_END;
+    return seek->to.kind == RESET_TO_LATEST;
 }
 
 /* Only the leaders know which of a share group's records are unfinished. False after an error line, if the seek must
  * wait for the end of an upgrade. */
-static bool seek_count_unfinished(struct seek *seek)
+static bool seek_count_unfinished(struct seek *seek, const struct seek_topic *topic)
 {
-    struct share_inspection *rows = memory_alloc_zero((size_t)seek->routes.partition_count, sizeof(*rows));
+    struct share_inspection *rows = memory_alloc_zero((size_t)topic->routes.partition_count, sizeof(*rows));
     bool needs_keeping = false;
 
-    for (size_t i = 0; i < seek->count; i++) {
+    for (size_t i = topic->first; i < topic->first + topic->count; i++) {
         rows[seek->partitions[i]] = (struct share_inspection){
             .wanted = true,
             .seeks = true,
             .seek = {.start_offset = seek->offsets[i], .drop_scheduled = seek_drops_scheduled(seek)},
             .dropped = -1};
     }
-    share_inspect(string_of(seek->group), &seek->routes, rows);
-    for (size_t i = 0; i < seek->count; i++) {
+    share_inspect(string_of(seek->group), &topic->routes, rows);
+    for (size_t i = topic->first; i < topic->first + topic->count; i++) {
         const struct share_inspection *row = &rows[seek->partitions[i]];
 
         seek->dropped[i] = row->dropped;
@@ -141,7 +161,7 @@ static bool seek_count_unfinished(struct seek *seek)
                          seek_guard_needs_keeping(row->seek, row->leader != NULL ? &row->counts : NULL, row->dropped);
     }
     memory_free(rows);
-    return !needs_keeping || share_nodes_keep_scheduled(&seek->routes, seek->cli->timeout_ms, "reset the offsets");
+    return !needs_keeping || share_nodes_keep_scheduled(&topic->routes, seek->cli->timeout_ms, "reset the offsets");
 }
 
 /* What the seek drops in all partitions, as the object of a sentence. */
@@ -172,7 +192,7 @@ static void seek_show(struct seek *seek)
     for (size_t i = 0; i < seek->count; i++) {
         if (cli->json) {
             json_begin_object(&cli->writer);
-            json_member_string(&cli->writer, "topic", seek->routes.topic);
+            json_member_string(&cli->writer, "topic", seek->positions[i].topic);
             json_member_number(&cli->writer, "partition", seek->partitions[i]);
             json_member_number(&cli->writer, "from", seek->positions[i].facts.committed);
             json_member_number(&cli->writer, "to", seek->offsets[i]);
@@ -180,7 +200,7 @@ static void seek_show(struct seek *seek)
             json_member_text(&cli->writer, "clamp", reset_clamp_text(seek_plan_at(seek, i).clamp));
             json_end_object(&cli->writer);
         }
-        table_string(&table, seek->routes.topic);
+        table_string(&table, seek->positions[i].topic);
         table_cell(&table, "%d", seek->partitions[i]);
         table_known(&table, seek->positions[i].facts.committed);
         table_cell(&table, "%" PRId64, seek->offsets[i]);
@@ -197,23 +217,22 @@ static int16_t seek_error(const void *response)
 
 static bool seek_commit(struct seek *seek)
 {
-    struct offset_commit_request_topics topic;
+    struct offset_commit_request_topics_partitions *rows = memory_alloc_zero(seek->count, sizeof(*rows));
     struct offset_commit_request request;
     struct reply reply;
     bool done;
 
     offset_commit_request_init(&request);
-    offset_commit_request_topics_init(&topic);
     request.group_id = string_of(seek->group);
-    request.topics = &topic;
-    request.topics_count = 1;
-    topic.name = seek->routes.topic;
-    topic.partitions = memory_alloc_zero(seek->count, sizeof(*topic.partitions));
-    topic.partitions_count = (int32_t)seek->count;
+    request.topics = memory_alloc_zero(seek->topic_count, sizeof(*request.topics));
+    for (const struct seek_topic *topic = seek->topics; topic < seek->topics + seek->topic_count; topic++) {
+        request.topics[request.topics_count++] = (struct offset_commit_request_topics){
+            .name = topic->routes.topic, .partitions = &rows[topic->first], .partitions_count = (int32_t)topic->count};
+    }
     for (size_t i = 0; i < seek->count; i++) {
-        offset_commit_request_topics_partitions_init(&topic.partitions[i]);
-        topic.partitions[i].partition_index = seek->partitions[i];
-        topic.partitions[i].committed_offset = seek->offsets[i];
+        offset_commit_request_topics_partitions_init(&rows[i]);
+        rows[i].partition_index = seek->partitions[i];
+        rows[i].committed_offset = seek->offsets[i];
     }
     done = group_call(seek->session, request.group_id, "reset the offsets", API_OFFSET_COMMIT, COMMIT_VERSION, &request,
                       seek_error, &reply);
@@ -223,70 +242,171 @@ static bool seek_commit(struct seek *seek)
         done = false;
     }
     reply_deinit(&reply);
-    memory_free(topic.partitions);
+    memory_free(request.topics);
+    memory_free(rows);
     return done;
 }
 
-/* The partitions of the command line, or all. False after an error line. */
-static bool seek_choose(struct seek *seek)
+static int seek_compare_names(const void *a, const void *b)
 {
-    size_t named;
+    return partition_order(*(const struct string *)a, 0, *(const struct string *)b, 0);
+}
 
-    if (!routes_learn(seek->session, &seek->routes, ROUTES_PATIENCE_MS) ||
-        !cli_option_ids(seek->cli, "partition", seek->routes.partition_count - 1, &named)) {
+/* The topics of the command line, or else all that have offsets. A queue's topic has the name of its group. */
+static void seek_list_topics(struct seek *seek)
+{
+    const struct arguments *arguments = &seek->cli->arguments;
+    const struct group_positions *all = seek->source != NULL ? &seek->copied : &seek->committed;
+    struct string *names = memory_alloc_zero((size_t)arguments->value_count + all->count, sizeof(*names));
+    size_t count = 0;
+
+    for (int i = seek->queue ? 0 : 1; i < arguments->value_count; i++) {
+        names[count++] = string_of(arguments->values[i]);
+    }
+    for (size_t i = 0; !seek->queue && arguments->value_count == 1 && i < all->count; i++) {
+        if (all->rows[i].facts.committed >= 0) {
+            names[count++] = all->rows[i].topic;
+        }
+    }
+    qsort(names, count, sizeof(*names), seek_compare_names);
+    seek->topics = memory_alloc_zero(count + 1, sizeof(*seek->topics));
+    for (size_t i = 0; i < count; i++) {
+        if (i == 0 || !string_equal(names[i], names[i - 1])) {
+            routes_init(&seek->topics[seek->topic_count++].routes, names[i]);
+        }
+    }
+    memory_free(names);
+}
+
+/* Appends the partitions of the command line, or all. False after an error line. */
+static bool seek_choose_partitions(struct seek *seek, struct seek_topic *topic)
+{
+    const struct string name = topic->routes.topic;
+    size_t uncopied = 0;
+
+    topic->first = seek->count;
+    for (int32_t partition = 0; partition < topic->routes.partition_count; partition++) {
+        if (!cli_option_selects(seek->cli, "partition", partition)) {
+            continue;
+        }
+        if (seek->source != NULL && seek_offset_in(&seek->copied, name, partition) < 0) {
+            uncopied++;
+            continue;
+        }
+        seek->partitions[seek->count] = partition;
+        seek->positions[seek->count] = (struct lag_position){.topic = name, .partition = partition};
+        seek->positions[seek->count++].facts.committed = seek_offset_in(&seek->committed, name, partition);
+    }
+    topic->count = seek->count - topic->first;
+    if (uncopied > 0 && topic->count == 0) {
+        cli_error("group %s has no offsets to copy in %.*s", seek->source, STRING_ARGS(name));
         return false;
     }
-    seek->count = named > 0 ? named : (size_t)seek->routes.partition_count;
-    seek->partitions = memory_alloc_zero(seek->count + 1, sizeof(*seek->partitions));
-    seek->positions = memory_alloc_zero(seek->count + 1, sizeof(*seek->positions));
-    seek->offsets = memory_alloc_zero(seek->count + 1, sizeof(*seek->offsets));
-    seek->dropped = memory_alloc_zero(seek->count + 1, sizeof(*seek->dropped));
-    for (int32_t partition = 0, chosen = 0; partition < seek->routes.partition_count; partition++) {
-        if (cli_option_selects(seek->cli, "partition", partition)) {
-            seek->partitions[chosen++] = partition;
+    if (uncopied > 0) {
+        cli_note("warning: group %s has no offset in %zu of the partitions of %.*s, so these do not change",
+                 seek->source, uncopied, STRING_ARGS(name));
+    }
+    return true;
+}
+
+/* False after an error line. */
+static bool seek_choose(struct seek *seek)
+{
+    size_t capacity = 1;
+    size_t named;
+    bool done = true;
+
+    seek_list_topics(seek);
+    if (seek->topic_count == 0 || (seek->to.kind == RESET_BY_SHIFT && seek->committed.count == 0)) {
+        cli_error("group %s does not exist or has no offsets", seek->source != NULL ? seek->source : seek->group);
+        cli_hint("check the name: millrace group ls");
+        return false;
+    }
+    for (struct seek_topic *topic = seek->topics; topic < seek->topics + seek->topic_count; topic++) {
+        if (!routes_learn(seek->session, &topic->routes, ROUTES_PATIENCE_MS) ||
+            !cli_option_ids(seek->cli, "partition", topic->routes.partition_count - 1, &named)) {
+            return false;
+        }
+        capacity += (size_t)topic->routes.partition_count;
+    }
+    seek->partitions = memory_alloc_zero(capacity, sizeof(*seek->partitions));
+    seek->positions = memory_alloc_zero(capacity, sizeof(*seek->positions));
+    seek->offsets = memory_alloc_zero(capacity, sizeof(*seek->offsets));
+    seek->dropped = memory_alloc_zero(capacity, sizeof(*seek->dropped));
+    for (size_t i = 0; i < seek->topic_count && done; i++) {
+        done = seek_choose_partitions(seek, &seek->topics[i]);
+    }
+    return done;
+}
+
+/* Finds a group's kind and offsets. False after an error line. */
+static bool seek_read_group(struct seek *seek, const char *name, bool *share, struct group_positions *positions)
+{
+    const struct share_group_describe_response_groups *group = NULL;
+    struct reply reply;
+    bool done = share_group_describe(seek->session, string_of(name), "reset the offsets", &reply, &group);
+
+    *share = group != NULL;
+    if (done && !*share && seek->queue) {
+        cli_error("queue %s does not exist", name);
+        cli_hint("check the name: millrace queue ls");
+        done = false;
+    }
+    reply_deinit(&reply);
+    return done && (*share ? share_positions_fetch : group_positions_fetch)(seek->session, string_of(name), positions);
+}
+
+static bool seek_apply(struct seek *seek)
+{
+    if (!seek->share) {
+        return seek_commit(seek);
+    }
+    for (const struct seek_topic *topic = seek->topics; topic < seek->topics + seek->topic_count; topic++) {
+        const struct share_seeks seeks = {string_of(seek->group), topic->routes.topic, &seek->partitions[topic->first],
+                                          &seek->offsets[topic->first], topic->count, seek_drops_scheduled(seek)};
+
+        if (!share_seeks_apply(seek->session, &seeks, "reset the offsets")) {
+            if (topic > seek->topics) {
+                cli_note("warning: the topics before %.*s have been reset", STRING_ARGS(topic->routes.topic));
+            }
+            return false;
         }
     }
     return true;
 }
 
-/* Sets seek->share. False after an error line. */
-static bool seek_find_kind(struct seek *seek)
+static bool seek_confirm(const struct seek *seek, const char *loss)
 {
-    const struct share_group_describe_response_groups *group;
-    struct reply reply;
-    bool done = share_group_describe(seek->session, string_of(seek->group), "reset the offsets", &reply, &group);
+    const struct arguments *arguments = &seek->cli->arguments;
+    const bool shifts = seek->to.kind == RESET_BY_SHIFT;
 
-    seek->share = group != NULL;
-    if (done && !seek->share && seek->cli->arguments.value_count == 1) {
-        cli_error("queue %s does not exist", seek->group);
-        cli_hint("check the name: millrace queue ls");
-        done = false;
+    if (seek->source != NULL) {
+        return confirm(seek->cli, "reset the offsets of group %s to those of group %s, and drop %s", seek->group,
+                       seek->source, loss);
     }
-    reply_deinit(&reply);
-    return done;
-}
-
-static bool seek_apply(struct seek *seek)
-{
-    const struct share_seeks seeks = {string_of(seek->group), seek->routes.topic, seek->partitions,
-                                      seek->offsets,          seek->count,        seek_drops_scheduled(seek)};
-
-    return seek->share ? share_seeks_apply(seek->session, &seeks, "reset the offsets") : seek_commit(seek);
+    return confirm(seek->cli, "reset the offsets of group %s %s %s, and drop %s", seek->group, shifts ? "by" : "to",
+                   seek->cli->json || shifts ? arguments_value(arguments, shifts ? "shift" : "to") : "those shown",
+                   loss);
 }
 
 static int seek_run(struct seek *seek)
 {
     char loss[LOSS_TEXT_SIZE];
+    bool source_shares;
 
-    if (!seek_find_kind(seek) || !seek_choose(seek) || !seek_find_committed(seek) || !seek_plan(seek)) {
+    if (!seek_read_group(seek, seek->group, &seek->share, &seek->committed) ||
+        (seek->source != NULL && !seek_read_group(seek, seek->source, &source_shares, &seek->copied)) ||
+        !seek_choose(seek) || !seek_plan(seek)) {
         return EXIT_FAILED;
     }
-    if (seek->creates) {
+    if (!seek->share && seek->committed.count == 0) {
         cli_note("warning: group %s does not exist or has no offsets; the reset creates it", seek->group);
     }
     seek_warn_of_clamps(seek);
-    if (seek->share && !seek_count_unfinished(seek)) {
-        return EXIT_FAILED;
+    for (size_t i = 0; seek->share && i < seek->topic_count; i++) {
+        if (!seek_count_unfinished(seek, &seek->topics[i])) {
+            return EXIT_FAILED;
+        }
     }
     seek_describe_loss(seek, loss);
     /* The table is a preview. JSON is a result, so it follows the commit. */
@@ -297,9 +417,7 @@ static int seek_run(struct seek *seek)
         cli_note("the reset would drop %s", loss);
         return EXIT_DONE;
     }
-    if (!confirm(seek->cli, "reset the offsets of group %s to %s, and drop %s", seek->group,
-                 seek->cli->json ? arguments_value(&seek->cli->arguments, "to") : "those shown", loss) ||
-        !seek_apply(seek)) {
+    if (!seek_confirm(seek, loss) || !seek_apply(seek)) {
         return EXIT_FAILED;
     }
     if (seek->cli->json) {
@@ -309,34 +427,75 @@ static int seek_run(struct seek *seek)
     return EXIT_DONE;
 }
 
-int group_seek_command(struct cli *cli)
+/* False after an error line. */
+static bool seek_take_position(struct seek *seek, const char *to)
 {
-    const char *to = arguments_value(&cli->arguments, "to");
-    struct seek seek = {.cli = cli, .session = cli_session(cli), .group = cli->arguments.values[0]};
-    int code;
+    static const enum reset_kind KINDS[] = {[POSITION_BEGINNING] = RESET_TO_EARLIEST,
+                                            [POSITION_END] = RESET_TO_LATEST,
+                                            [POSITION_OFFSET] = RESET_TO_OFFSET,
+                                            [POSITION_TAIL] = RESET_BEFORE_END,
+                                            [POSITION_TIME] = RESET_TO_TIME};
+    struct position position;
 
-    if (seek.session == NULL) {
-        return EXIT_FAILED;
-    }
-    if (to == NULL || position_parse(to, env_wall_ms(seek.session->env), &seek.to) != STATUS_OK || seek.to.stop) {
-        if (to == NULL) {
-            cli_error("%s needs --to", cli->arguments.command->name);
-        } else {
-            cli_error("--to is not a valid position");
-        }
+    if (position_parse(to, env_wall_ms(seek->session->env), &position) != STATUS_OK || position.stop) {
+        cli_error("--to is not a valid position");
         cli_hint("use beginning, end, 123, -123 (before the end), s@-1h (from an hour ago)");
-        return EXIT_USAGE;
+        return false;
     }
-    if (position_resembles_seconds(&seek.to)) {
+    if (position_resembles_seconds(&position)) {
         cli_note(SECONDS_NOTE, to);
     }
     if (time_lacks_zone(to)) {
         cli_note(ZONE_NOTE, to);
     }
-    /* A queue's topic has the name of its group. */
-    routes_init(&seek.routes, string_of(cli->arguments.values[cli->arguments.value_count - 1]));
-    code = seek_run(&seek);
-    routes_deinit(&seek.routes);
+    seek->to = (struct reset_target){KINDS[position.kind], position.value};
+    return true;
+}
+
+/* False after an error line. */
+static bool seek_take_options(struct seek *seek)
+{
+    const struct arguments *arguments = &seek->cli->arguments;
+    const char *to = arguments_value(arguments, "to");
+    const bool shifts = arguments_has(arguments, "shift");
+    const bool all = !seek->queue && arguments_has(arguments, "all-topics");
+
+    seek->source = seek->queue ? NULL : arguments_value(arguments, "copy-from");
+    if ((to != NULL) + shifts + (seek->source != NULL) != 1) {
+        cli_error("%s needs --to%s, and only one of them", arguments->command->name,
+                  seek->queue ? " or --shift" : ", --shift or --copy-from");
+        cli_hint("for example: --to beginning, --to end, --to s@-1h (from an hour ago), --shift -10");
+        return false;
+    }
+    if (!seek->queue && (arguments->value_count > 1 ? all : !all && seek->source == NULL)) {
+        cli_error("group seek needs either TOPIC or --all-topics");
+        return false;
+    }
+    if (shifts) {
+        seek->to.kind = RESET_BY_SHIFT;
+        return cli_option_integer(seek->cli, "shift", -INT64_MAX, INT64_MAX, 0, &seek->to.value);
+    }
+    return to == NULL || seek_take_position(seek, to);
+}
+
+int group_seek_command(struct cli *cli)
+{
+    struct seek seek = {.cli = cli,
+                        .session = cli_session(cli),
+                        .group = cli->arguments.values[0],
+                        .queue = cli->arguments.command->options == queue_seek_options};
+
+    if (seek.session == NULL) {
+        return EXIT_FAILED;
+    }
+    const int code = seek_take_options(&seek) ? seek_run(&seek) : EXIT_USAGE;
+
+    for (size_t i = 0; i < seek.topic_count; i++) {
+        routes_deinit(&seek.topics[i].routes);
+    }
+    group_positions_free(&seek.committed);
+    group_positions_free(&seek.copied);
+    memory_free(seek.topics);
     memory_free(seek.partitions);
     memory_free(seek.positions);
     memory_free(seek.offsets);
