@@ -2,6 +2,7 @@
 byte by byte here, so that the command's encoder is not checked against its own decoder only."""
 import base64
 import csv
+import functools
 import http.server
 import io
 import json
@@ -15,6 +16,7 @@ import threading
 import zlib
 
 import batch
+import daily_commands
 from cluster import MILLRACE, await_equal, wait_until
 from guarded_cluster import MEMBER_PASSWORD, NODE, GuardedCluster
 from suite import BUILD, HANG_SECONDS, expect, expect_in
@@ -395,8 +397,8 @@ class Records:
             process.wait(HANG_SECONDS)
         expect('warnings', 1, output.read_text().count('has the field town'))
 
-    def transact(self, name, value, commit):
-        """Writes one record to `deals`. `commit` None leaves the transaction open."""
+    def transact(self, name, value, commit, topic='deals'):
+        """Writes one record. `commit` None leaves the transaction open."""
         with self.cluster.login() as node:
             def succeed(api, version, error_of=lambda response: response['error_code'], **fields):
                 def attempt():
@@ -411,7 +413,7 @@ class Records:
                                   attributes=TRANSACTIONAL)
             succeed('Produce', 12, lambda response: response['responses'][0]['partition_responses'][0]['error_code'],
                     acks=-1, timeout_ms=60000,
-                    topic_data=[{'name': 'deals', 'partition_data': [{'index': 0, 'records': records}]}])
+                    topic_data=[{'name': topic, 'partition_data': [{'index': 0, 'records': records}]}])
             if commit is not None:
                 succeed('EndTxn', 5, committed=commit, **producer)
 
@@ -482,5 +484,7 @@ def run(suite):
                          records.uncommitted_records, records.table, records.a_repeated_setting, records.emptying,
                          records.an_end_time_warns_of_disorder, records.a_group_keeps_its_place):
                 suite.test(test.__name__, test)
+            for test in daily_commands.TESTS:
+                suite.test(test.__name__, functools.partial(test, records))
         finally:
             records.cluster.kill_all()
