@@ -15,6 +15,7 @@
 #include "cli/produce/produce_commands.h"
 #include "cli/queue/queue_commands.h"
 #include "cli/server/server_commands.h"
+#include "cli/setup/setup_commands.h"
 #include "cli/tools/tools_commands.h"
 #include "cli/topic/topic_commands.h"
 #include "cli/transaction/transaction_commands.h"
@@ -851,6 +852,11 @@ const struct command command_table[] = {
      "TOPIC it creates a temporary topic and deletes it afterwards; it never deletes any other. Set\n"
      "producer and consumer properties with -X. The exit code is 1 if a record failed or was not read back.",
      bench_options, bench_examples, bench_command},
+    {"generate cluster", "[HOST:RACK...]", 0, ARGUMENTS_ANY, "Write the files of a cluster with TLS, users and ACLs",
+     "Writes each host's configuration and certificate, the passwords, files for Prometheus and the\n"
+     "administrator's profile. Every host runs a node, and three also run a controller. Run it again to add\n"
+     "hosts or a store, or to renew certificates: passwords and your edits in hosts/ stay. It contacts no host.",
+     generate_cluster_options, generate_cluster_examples, generate_cluster_command},
     {"generate prometheus", "", 0, 0, "Print a Prometheus configuration that scrapes this cluster", NULL,
      generate_prometheus_options, generate_examples, generate_prometheus_command},
     {"generate grafana", "", 0, 0, "Print a Grafana dashboard", NULL, NULL, generate_examples,

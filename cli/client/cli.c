@@ -167,7 +167,8 @@ void cli_rows_end(struct cli *cli, struct table *table, bool whole)
 static bool works_alone(const struct command *command)
 {
     static const char *const beginnings[] = {"dev ",       "log ",        "explain",   "version",
-                                             "profile ls", "profile use", "profile rm", "server"};
+                                             "profile ls", "profile use", "profile rm", "server",
+                                             "generate cluster"};
 
     for (size_t i = 0; i < ARRAY_COUNT(beginnings); i++) {
         if (strncmp(command->name, beginnings[i], strlen(beginnings[i])) == 0) {

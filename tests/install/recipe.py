@@ -1,6 +1,6 @@
 """Follows docs/installation.md on three machines with systemd, and tries doctor --production. recipe.sh starts it.
 
-This process is the operator's machine, and runs MinIO and Prometheus. Only the recipe's variables are edited,
+This process is the operator's machine, and runs MinIO and Prometheus. Only addresses and keys are edited,
 and `ssh` enters a machine's namespaces."""
 import concurrent.futures
 import contextlib
@@ -23,6 +23,7 @@ HOST = Host(sys.argv[1])
 HOME = HOST.environment["HOME"]
 PROMETHEUS = "127.0.0.1:9090"
 BATCH = 50
+COMMANDS_MAX = 12
 
 
 class Machine:
@@ -92,8 +93,9 @@ def wait_until_ready(command: str) -> None:
 
 
 @contextlib.contextmanager
-def prometheus() -> Iterator[None]:
-    with subprocess.Popen([f"{ROOT}/build/prometheus/bin/prometheus", "--config.file=cluster/prometheus/prometheus.yml",
+def prometheus(command: str) -> Iterator[None]:
+    program, *options = command.split()
+    with subprocess.Popen([f"{ROOT}/build/prometheus/bin/{program}", *options,
                            f"--web.listen-address={PROMETHEUS}", "--log.level=warn"], cwd=HOME, env={}) as process:
         try:
             yield
@@ -162,7 +164,7 @@ def renew_certificates(machine: Machine) -> None:
         return ssl.get_server_certificate((machine.name, 9092), ca_certs=f"{HOME}/cluster/authority.pem")
 
     before = served()
-    shell("cd cluster\n" + re.search(r"(?s)```sh\n(.*?)```", read(f"{ROOT}/docs/tls.md"))[1])
+    shell(re.search(r"(?s)```sh\n(.*?)```", read(f"{ROOT}/docs/tls.md"))[1])
     wait_for("the new certificate", lambda: served() != before, 0.5)
 
 
@@ -178,19 +180,18 @@ def a_restore_as_root_names_the_remedy() -> None:
         assert ("chown -R" in output) == warns, output
 
 
-def wrong_machines_are_refused(setup: str) -> None:
-    for wrong, error in (("m2.example", "is not HOST:RACK"), ("m2.example:", "is not HOST:RACK"),
-                         ("m1.example:rack-b", "is listed twice")):
-        done = run("sh", "-c", setup.replace("m2.example:rack-b", wrong), cwd=HOME, check=False)
-        assert done.returncode == 1 and error in done.stderr, done
-        assert not os.path.exists(f"{HOME}/cluster")
+def add_a_machine(machine: Machine) -> None:
+    shell(re.search(r"(?s)## Adding or replacing.*?```sh\n(.*?)```", read(f"{ROOT}/docs/installation.md"))[1])
+    wait_for("the new node", lambda: machine.name in HOST.millrace("node", "ls").stdout)
 
 
 def the_recipe_passes_and_survives_a_machine() -> None:
     page = re.search(r"(?s)## Setting up a cluster.*## Starting and stopping.*?\n## ",
                      read(f"{ROOT}/docs/installation.md"))[0]
-    setup, *steps, check = re.findall(r"(?s)```\w*\n(.*?)```", page)
-    machines = [Machine(number) for number in (1, 2, 3)]
+    credentials, setup, start, monitor, check = re.findall(r"(?s)```\w*\n(.*?)```", page)
+    commands = re.findall(r"(?m)^(?!done)\S", setup + start + monitor + check)
+    assert 1 + len(commands) <= COMMANDS_MAX  # with the one that installs the packages
+    machines = [Machine(number) for number in (1, 2, 3, 4)]
     HOST.publish([(machine.name, machine.address) for machine in machines])
     for machine in machines:
         machine.boot()
@@ -198,26 +199,25 @@ def the_recipe_passes_and_survives_a_machine() -> None:
     with stores.Minio(HOST.work, tls=True) as store:
         for machine in machines:  # in place of a public CA
             shell(f"ssh root@{machine.name} 'cat >>/etc/ssl/certs/ca-certificates.crt' <{store.home}/ca.pem")
-        for name, value in (("ENDPOINT", store.endpoint), ("KEY", stores.ACCESS_KEY), ("SECRET", stores.SECRET_KEY)):
-            setup, count = re.subn(f"(?m)^S3_{name}=.*", f"S3_{name}={value}", setup)
-            assert count == 1, name
-        wrong_machines_are_refused(setup)
-        write(f"{HOME}/setup.sh", setup.replace(machines[1].name, machines[1].address))
-        shell("".join(steps))
-        shell("! sh setup.sh")  # it would replace the keys and the cluster's id
-        HOST.millrace("consume", "orders", "--group", "readers", "--exit")  # creates an internal topic
-        assert "<html" in download(re.search(r"console is at `(.*?)`", page)[1])
-        direct = ("quorum", "--controllers", "m1.example:9093")
-        assert "--profile prod" in HOST.millrace(*direct, check=False).stderr
-        HOST.millrace(*direct, "--profile", "prod")
+        write(f"{HOME}/s3.credentials",
+              credentials.replace("=KEY", f"={stores.ACCESS_KEY}").replace("=SECRET", f"={stores.SECRET_KEY}"))
+        setup = setup.replace("--store ", f"--store-endpoint {store.endpoint} --store ")
+        shell(setup.replace(machines[1].name, machines[1].address) + start)
         assert "scrapes" in doctor()["error"]
-        with prometheus():
+        with prometheus(monitor):
+            wait_until_ready(check)
+            shell(re.search(r"Create a topic with `(.*?)`", page)[1])
+            HOST.millrace("consume", "orders", "--group", "readers", "--exit")  # creates an internal topic
+            assert "<html" in download(re.search(r"console is at `(.*?)`", page)[1])
+            direct = ("quorum", "--controllers", "m1.example:9093")
+            assert "--profile prod" in HOST.millrace(*direct, check=False).stderr
+            HOST.millrace(*direct, "--profile", "prod")
             wait_until_ready(check)
             wait_for("six targets", lambda: len(ask_prometheus("query?query=up%3D%3D1")["result"]) == 6, 1)
             assert ask_prometheus("rules")["groups"]
             missing_rights_are_no_pass()
             leftovers_are_no_pass()
-            renew_certificates(machines[-1])
+            renew_certificates(machines[2])
 
             active = json.loads(HOST.millrace("quorum", "-o", "json").stdout)["leader"]
             lose_under_writes(machines[active - 1])
@@ -228,6 +228,7 @@ def the_recipe_passes_and_survives_a_machine() -> None:
 
             machines[active - 1].boot()
             wait_until_ready(check)
+            add_a_machine(machines[3])
             shell("ssh root@m1.example systemctl stop millrace-node millrace-controller\n"
                   "! ssh root@m1.example systemctl is-failed millrace-node millrace-controller")
             a_restore_as_root_names_the_remedy()

@@ -130,6 +130,7 @@ LAYERS = {
     "cli/bench": 12,
     "cli/mirror": 13,
     "cli/queue": 12,
+    "cli/setup": 12,
     "cli": 14,
 }
 # Subfolders that share a layer with their parent, because it calls them and they use its state: the only siblings that
@@ -154,7 +155,7 @@ LIBRARY_HEADERS = {
 
 # Who puts a program together, and so may name the real world.
 RUNTIME_USERS = ("cli", "cli/client", "cli/cluster", "cli/consume", "cli/produce", "controller", "controller/console",
-                 "cli/schemas", "cli/tools", "storage-node/registry/http",
+                 "cli/schemas", "cli/setup", "cli/tools", "storage-node/registry/http",
                  "controller/console/api", "controller/console/sample", "cli/bench", "cli/diagnose", "storage-node")
 
 # Folders that reach the world through common/env only, and the headers that would go around it.

@@ -16,3 +16,6 @@ millrace_test(test_cli_production SOURCES test_production.c LINK cli)
 millrace_test(test_cli_server SOURCES test_server.c LINK cli_server)
 millrace_test(test_cli_zone SOURCES test_zone.c LINK cli_text)
 millrace_test(test_cli_mirror_text SOURCES text/test_mirror_text.c LINK cli_text)
+add_test(NAME generate_cluster COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_SOURCE_DIR}/tests/install/test_generate.py
+    ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+set_tests_properties(generate_cluster PROPERTIES LABELS unit TIMEOUT 900)
