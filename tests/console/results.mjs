@@ -1,6 +1,6 @@
 // Working with what a search finds: the newest of all partitions, fields as columns, and single dead letters.
 import assert from "node:assert/strict";
-import { inTab } from "./browser.mjs";
+import { inTab, NARROW } from "./browser.mjs";
 import { eventually } from "./cluster.mjs";
 import { idle, search } from "./messages.mjs";
 import { exported, fill } from "./records.mjs";
@@ -129,7 +129,124 @@ async function deadLetters(tab, cluster) {
     await eventually(async () => assert.deepEqual([...new Set(await entries())], [":0:5:"]));
 }
 
+async function manyColumns(tab, cluster) {
+    const order = (n) => ({
+        id: 100_000 + n,
+        status: "SHIPPED",
+        total: 1234.5,
+        currency: "EUR",
+        placed: "2024-05-01",
+        customer: { name: "Ada Lovelace", city: "Winterthur", email: `ada${n}@example.com` },
+    });
+    await fill(
+        cluster,
+        "purchases",
+        Array.from({ length: 6 }, (_, n) => ({ key: `customer-${n}`, value: order(n) })),
+    );
+    await tab.go("topics/purchases");
+    await search(tab, { Columns: "id, status, total, currency, placed, customer.name, customer.city, customer.email" });
+    await tab.see("customer.email", tab.page.locator(".messages"));
+    await tab.inspect("results-wide");
+    await tab.look({ width: 1440, height: 800 }, "light");
+    await tab.screenshot("results-wide-1440-light");
+    const unreadable = await tab.page
+        .locator(".messages :is(.key, .cell)")
+        .evaluateAll((cells) =>
+            cells
+                .filter(
+                    (cell) =>
+                        cell.scrollWidth > cell.clientWidth ||
+                        cell.getBoundingClientRect().right > cell.closest("ol").getBoundingClientRect().right,
+                )
+                .map((cell) => cell.textContent),
+        );
+    assert.deepEqual(unreadable, []);
+    assert.ok((await tab.page.locator(".messages a .time").first().boundingBox()).width < 144);
+}
+
+async function counts(tab, cluster) {
+    const record = (n) => ({
+        partition: n % 6,
+        timestamp: NOON + n,
+        value: { hit: n % 163, word: n ? "late" : "first", ...(n && { added: 1 }) },
+    });
+    await fill(
+        cluster,
+        "readings",
+        Array.from({ length: 30_000 }, (_, n) => record(n)),
+        6,
+    );
+    const where = encodeURIComponent("hit = 0 and word in (first, late, Late) and added != 2");
+    for (const from of ["newest", "oldest"]) {
+        await tab.go(`topics/readings?from=${from}&where=${where}`);
+        for (const matched of [50, 100, 150]) {
+            await tab.see(new RegExp(`Paused after.*Matched ${matched},`));
+            const text = (await tab.page.locator(".scan").textContent()).replaceAll(",", "");
+            const [, scanned, left] = text.match(/scanned (\d+) .* (\d+) left/);
+            assert.equal(Number(scanned) + Number(left), 30_000, text);
+            await tab.press("Continue");
+        }
+        await tab.see("Matched 185, scanned 30,000 records");
+        await tab.see('No value of word equalled the text "Late".');
+        await tab.see("Some records lack the field added.");
+    }
+}
+
+async function reasonsAndBrokenJson(tab, cluster) {
+    await cluster.run("queue create telegrams -p 1 --attempts 2 --backoff 1ms");
+    for (const [n, acks] of [["reject"], ["release", "release"]].entries()) {
+        await cluster.run("produce telegrams", '{"to": "ann"}');
+        for (const ack of acks) await cluster.run(`consume telegrams --queue -c 1 --ack ${ack}`);
+        await eventually(async () => assert.equal((await cluster.get("queue?id=telegrams")).dead, n + 1));
+    }
+    await tab.go("topics/dlq.telegrams");
+    await lists(tab, ".reason", ["Reason", "out of attempts", "rejected"]);
+    await tab.inspect("results-reasons");
+    await tab.go("topics/dlq.telegrams?message=0-0");
+    await tab.press("Edit and return");
+    const form = tab.page.getByRole("dialog", { name: /^Return/ });
+    for (const Value of ['"to": "bob"}', '{"to": "bob"']) {
+        await tab.fill({ Value }, form);
+        await tab.press("Return", form);
+        await tab.see("The value is not valid JSON", form);
+    }
+    await tab.inspect("results-broken-json");
+    await tab.press("Return anyway", form);
+    await tab.see("Returned to telegrams, partition 0, offset 2.");
+}
+
+async function unusualKeys(tab, cluster) {
+    await cluster.run("topic create members -p 12");
+    await cluster.run(
+        "produce members -K : -X partitioner=consistent_random",
+        lines(60, (n) => `member-${n}:x`),
+    );
+    tab.expected = /status of 409/;
+    await tab.go("topics/members");
+    const warned = async (Key, warning) => {
+        await tab.press("Produce");
+        await tab.fill({ Key });
+        await tab.look(NARROW, "dark");
+        await tab.page.keyboard.press("Enter");
+        await tab.see(warning, tab.dialog);
+        const { y, height } = await tab.dialog.getByRole("alert").boundingBox();
+        assert.ok(y + height < NARROW.height);
+        await tab.screenshot("results-unusual-key-revealed");
+    };
+    await warned("foobar", "follow the partitioner consistent_random");
+    await tab.inspect("results-unusual-key");
+    await tab.submit("Produce", { Partitioner: "consistent_random" });
+    assert.equal(await cluster.run("consume members -e -k foobar -f %p"), "5");
+    await warned('"foobar"', "instead of plain text");
+    await tab.submit("Produce anyway");
+    assert.equal(await cluster.run('consume members -e -k "foobar" -f x'), "x");
+}
+
 export const resultTests = {
+    "eight columns are readable": inTab(idle, manyColumns),
+    "the counts and warnings of a search hold across its pages": inTab(idle, counts),
+    "dead letters show their reasons, and broken JSON needs consent": inTab(idle, reasonsAndBrokenJson),
+    "a key that is placed or encoded unlike the others needs consent": inTab(idle, unusualKeys),
     "an old timestamp hides no partition from the newest messages": inTab(idle, newest),
     "fields are columns in the list, in the export and in the command's CSV": inTab(idle, columns),
     "one dead letter is corrected or discarded, and no redrive returns it": inTab(idle, deadLetters),

@@ -416,6 +416,7 @@ static void write_page(struct reading *reading)
     struct json_writer *json = reading->request->json;
     const struct scan *scan = &reading->scan;
     const bool complete = scan_is_complete(scan);
+    const struct scan_counts passed = scan_passed(scan);
     const char *stopped = "end";
     int64_t remaining = 0;
 
@@ -445,12 +446,11 @@ static void write_page(struct reading *reading)
     member_open_transactions(reading);
     member_key_partitions(reading);
     decoding_write_columns(&reading->decoding);
-    json_member_number(json, "undecoded_records", scan->undecoded_records);
-    json_member_string(json, "decode_error",
-                       scan->undecoded_records > 0 ? reading->decoding.first_problem : STRING_NULL);
+    json_member_number(json, "undecoded_records", passed.undecoded);
+    json_member_string(json, "decode_error", passed.undecoded > 0 ? reading->decoding.first_problem : STRING_NULL);
     decoding_write_filter(&reading->decoding);
-    json_member_number(json, "scanned_records", scan->scanned_records);
-    json_member_number(json, "scanned_bytes", scan->scanned_bytes);
+    json_member_number(json, "scanned_records", passed.records);
+    json_member_number(json, "scanned_bytes", passed.bytes);
     json_member_number(json, "remaining_records", remaining);
     json_member_text(json, "stopped", stopped);
     member_cursor(reading, "cursor", scan->options.backward, scan_next_pace(scan));

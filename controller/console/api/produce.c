@@ -1,8 +1,9 @@
 /* Producing one message. It is sent again only after an error that proves that it was not appended. */
+#include "common/base/memory.h"
 #include "common/batch/batch_builder.h"
 #include "common/batch/dead_letter.h"
-#include "common/batch/murmur2.h"
 #include "common/client/dead_letter_reader.h"
+#include "common/client/recent_keys.h"
 #include "common/client/redrive.h"
 #include "common/json/json_record.h"
 #include "common/runtime/runtime.h"
@@ -65,15 +66,16 @@ static struct record_draft read_draft(struct request *request)
         .header_count = used};
 }
 
-/* Without a key: any partition, but one with a leader if there is one. */
-static int32_t choose_partition(const struct topic_image *topic, struct bytes key)
+/* If the partitioner has no preference: any partition, but one with a leader if there is one. */
+static int32_t choose_partition(const struct topic_image *topic, enum partitioner partitioner, struct bytes key)
 {
     const int32_t count = topic_image_partition_count(topic);
+    const int32_t placed = partitioner_place(partitioner, key, count);
     struct partition_image partition;
     uint32_t index;
 
-    if (key.data != NULL) {
-        return murmur2_partition(key, count);
+    if (placed != PARTITIONER_ANYWHERE) {
+        return placed;
     }
     runtime_fill_random(&index, sizeof(index));
     index %= (uint32_t)count;
@@ -83,6 +85,39 @@ static int32_t choose_partition(const struct topic_image *topic, struct bytes ke
         }
     }
     return (int32_t)index;
+}
+
+static void key_sample_call(void *context, struct kafka_call *calls, size_t count)
+{
+    struct request *request = context;
+
+    link_call(request->link, calls, count, CALL_TIMEOUT_MS);
+    request_note_throttle(request, API_FETCH);
+}
+
+static void key_sample_offsets(void *context, struct offsets_options options, struct partition_offsets *rows,
+                               size_t count)
+{
+    link_offsets(((struct request *)context)->link, options, rows, count);
+}
+
+/* Fails the request if the key is unlike the topic's recent keys, as far as the caller may read them now. */
+static bool check_key(struct request *request, const struct topic_image *topic, struct bytes key, int32_t partition,
+                      bool named)
+{
+    const struct kafka_runner runner = {key_sample_call, key_sample_offsets, request};
+    char warning[KEY_WARNING_SIZE];
+
+    if (key.size == 0 || !acl_view_allows(request->viewer.acls, ACL_READ, ACL_TOPIC, request->name) ||
+        !request_await_quota(request, API_FETCH, clock_now_ms())) {
+        return true;
+    }
+    struct recent_keys *keys = recent_keys_read(&runner, request->name, topic_image_partition_count(topic));
+    const bool unlike = recent_keys_encoded_unlike(keys, key, warning) ||
+                        recent_keys_placed_unlike(keys, key, partition, named, warning);
+
+    memory_free(keys);
+    return !unlike || request_fail(request, 409, "UNUSUAL_KEY", "Not sent: %s.", warning);
 }
 
 /* NULL if the request has failed. */
@@ -166,6 +201,9 @@ void produce_message(struct request *request)
 
 void produce_in_place_of(struct request *request, const struct record *letter)
 {
+    static const char *const truths[] = {"false", "true", NULL};
+    const bool checks_key = query_word(request, "check_key", truths) == 1;
+    const enum partitioner partitioner = (enum partitioner)query_word(request, "partitioner", PARTITIONER_NAMES);
     struct record_draft draft = read_draft(request);
     int64_t given = body_integer(request, "partition", (struct bounds){0, INT32_MAX, UNKNOWN}, OPTIONAL);
     const struct topic_image *topic = request_topic(request, request->name, ACL_WRITE);
@@ -177,14 +215,15 @@ void produce_in_place_of(struct request *request, const struct record *letter)
         !(letter != NULL ? encode_over(request, letter, &draft, &given) : request_encode(request, &draft))) {
         return;
     }
+    const int32_t index = given != UNKNOWN ? (int32_t)given : choose_partition(topic, partitioner, draft.key);
+
     batch_builder_init(&builder, &options);
     if (given >= topic_image_partition_count(topic)) {
         (void)request_check(request, ERROR_UNKNOWN_TOPIC_OR_PARTITION, STRING_NULL);
     } else if (batch_builder_append(&builder, &draft) != STATUS_OK) {
         (void)request_check(request, ERROR_MESSAGE_TOO_LARGE, STRING_NULL);
-    } else {
-        result = send_batch(request, given != UNKNOWN ? (int32_t)given : choose_partition(topic, draft.key),
-                            batch_builder_finish(&builder));
+    } else if (!checks_key || check_key(request, topic, draft.key, index, given != UNKNOWN)) {
+        result = send_batch(request, index, batch_builder_finish(&builder));
     }
     batch_builder_deinit(&builder);
     if (result != NULL) {

@@ -51,6 +51,7 @@ void scan_init(struct scan *scan, const struct scan_options *options, struct sca
     }
     for (struct scan_partition *partition = partitions; partition < partitions + count; partition++) {
         partition->rank = INT64_MIN;
+        partition->passed = (struct scan_counts){0};
         partition->window = (int64_t)options->limit;
         if (options->pace.window > 0 && options->pace.window < partition->window) {
             partition->window = options->pace.window;
@@ -92,6 +93,26 @@ int64_t scan_remaining(const struct scan *scan, const struct scan_partition *par
         return 0;
     }
     return scan->options.backward ? partition->position - partition->start : partition->end - partition->position;
+}
+
+static struct scan_counts counts_plus(struct scan_counts a, struct scan_counts b)
+{
+    return (struct scan_counts){a.records + b.records, a.bytes + b.bytes, a.undecoded + b.undecoded};
+}
+
+static struct scan_counts counts_minus(struct scan_counts a, struct scan_counts b)
+{
+    return (struct scan_counts){a.records - b.records, a.bytes - b.bytes, a.undecoded - b.undecoded};
+}
+
+struct scan_counts scan_passed(const struct scan *scan)
+{
+    struct scan_counts sum = {0};
+
+    for (size_t i = 0; i < scan->partition_count; i++) {
+        sum = counts_plus(sum, scan->partitions[i].passed);
+    }
+    return sum;
 }
 
 bool scan_is_in_window(const struct scan *scan)
@@ -158,6 +179,7 @@ static void begin_partition(struct scan *scan, struct scan_partition *partition)
         scan->window.latest = INT64_MIN;
         scan->window.bytes = 0;
         scan->window.matches = 0;
+        scan->window.counts = (struct scan_counts){0};
         scan->window.oldest_rank = INT64_MIN;
     }
 }
@@ -231,7 +253,8 @@ static struct scan_message *message_copy(const struct scan *scan, struct batch_f
                                      .partition = scan->current,
                                      .compression = facts.compression,
                                      .outcome = facts.outcome,
-                                     .rank = rank};
+                                     .rank = rank,
+                                     .passed = scan->options.backward ? scan->window.counts : scan->current->passed};
     move_data(&message->record, message->data);
     return message;
 }
@@ -263,6 +286,12 @@ static void close_at(const struct scan *scan, struct scan_partition *partition, 
     partition->position = scan->options.backward ? offset + 1 : offset;
 }
 
+static void close_at_message(const struct scan *scan, const struct scan_message *message)
+{
+    close_at(scan, message->partition, message->record.offset);
+    message->partition->passed = message->passed;
+}
+
 /* Takes a wanted message. The one that it displaces has a higher rank, so it is of another partition, and its last. */
 static void keep(struct scan *scan, struct scan_message *message)
 {
@@ -271,7 +300,7 @@ static void keep(struct scan *scan, struct scan_message *message)
     message->rank = message->rank > scan->current->rank ? message->rank : scan->current->rank;
     scan->current->rank = message->rank;
     if (at == scan->options.limit) {
-        close_at(scan, scan->messages[at - 1]->partition, scan->messages[at - 1]->record.offset);
+        close_at_message(scan, scan->messages[at - 1]);
         memory_free(scan->messages[--at]);
     } else {
         scan->message_count++;
@@ -286,14 +315,13 @@ static void keep(struct scan *scan, struct scan_message *message)
 static void take(struct scan *scan, struct batch_facts facts, const struct record *record, enum search_verdict verdict)
 {
     const int64_t rank = next_rank(scan, record->timestamp);
+    const struct scan_counts counts = {1, (int64_t)data_size(record), verdict == SEARCH_UNDECODED};
 
     if (!scan->options.backward && !is_wanted(scan, rank)) {
         close_at(scan, scan->current, record->offset);
         return;
     }
-    scan->scanned_records++;
-    scan->scanned_bytes += (int64_t)data_size(record);
-    scan->undecoded_records += verdict == SEARCH_UNDECODED ? 1 : 0;
+    scan->window.counts = counts_plus(scan->window.counts, counts);
     scan->window.oldest_rank = rank > scan->window.oldest_rank ? rank : scan->window.oldest_rank;
     if (verdict == SEARCH_MATCH && scan->options.backward) {
         struct scan_message **slot = &scan->window.ring[scan->window.matches++ % (scan->options.limit + 1)];
@@ -302,6 +330,9 @@ static void take(struct scan *scan, struct batch_facts facts, const struct recor
         *slot = message_copy(scan, facts, record, rank);
     } else if (verdict == SEARCH_MATCH) {
         keep(scan, message_copy(scan, facts, record, rank));
+    }
+    if (!scan->options.backward) {
+        scan->current->passed = counts_plus(scan->current->passed, counts);
     }
 }
 
@@ -361,14 +392,16 @@ static void window_finish(struct scan *scan)
     const size_t capacity = scan->options.limit + 1;
 
     partition->position = scan->window.low;
+    partition->passed = counts_plus(partition->passed, scan->window.counts);
     for (size_t i = 0; i < scan->window.matches && i < capacity && !partition->closed; i++) {
         struct scan_message **slot = &scan->window.ring[(scan->window.matches - 1 - i) % capacity];
 
+        (*slot)->passed = counts_minus(partition->passed, (*slot)->passed);
         if (is_wanted(scan, (*slot)->rank)) {
             keep(scan, *slot);
             *slot = NULL;
         } else {
-            close_at(scan, partition, (*slot)->record.offset);
+            close_at_message(scan, *slot);
         }
     }
     partition->closed = partition->closed || !is_wanted(scan, scan->window.oldest_rank);

@@ -33,6 +33,12 @@ struct scan_options {
     struct scan_pace pace;
 };
 
+struct scan_counts {
+    int64_t records;
+    int64_t bytes;     /* decompressed keys, values and headers */
+    int64_t undecoded; /* SEARCH_UNDECODED */
+};
+
 struct scan_partition {
     int32_t index;
     int16_t error; /* Kafka's code; unless 0, the partition is left alone */
@@ -44,6 +50,7 @@ struct scan_partition {
     bool closed; /* its further messages would not be among the best */
     int64_t rank;
     int64_t window;
+    struct scan_counts passed;
 };
 
 struct scan_message {
@@ -55,6 +62,7 @@ struct scan_message {
     enum record_outcome outcome; /* OUTCOME_NONE only outside a transaction */
     /* Private. */
     int64_t rank;
+    struct scan_counts passed; /* of its partition before it; while in the ring, of the window up to and with it */
     uint8_t data[];
 };
 
@@ -64,9 +72,6 @@ struct scan {
     size_t partition_count;
     struct scan_message **messages; /* in the order of the response */
     size_t message_count;
-    int64_t scanned_records;
-    int64_t scanned_bytes; /* decompressed keys, values and headers */
-    int64_t undecoded_records; /* SEARCH_UNDECODED */
     /* Private. */
     struct consumer consumer;
     struct scan_chunk *chunk;
@@ -83,6 +88,7 @@ struct scan {
         int64_t oldest_rank;
         struct scan_message **ring; /* its last limit + 1 matches */
         size_t matches;
+        struct scan_counts counts;
     } window;
 };
 
@@ -106,6 +112,8 @@ bool scan_is_complete(const struct scan *scan);
 int64_t scan_passed_over(const struct scan *scan, const struct scan_partition *partition);
 /* For the scan that continues this one. Call it after scan_next. */
 struct scan_pace scan_next_pace(const struct scan *scan);
+/* The records that the positions have passed. Those that the next page examines again do not count. */
+struct scan_counts scan_passed(const struct scan *scan);
 /* Offsets that are left in a partition. */
 int64_t scan_remaining(const struct scan *scan, const struct scan_partition *partition);
 

@@ -10,6 +10,7 @@ import { visible } from "../../text/visible";
 import { Empty } from "../../ui/states";
 import { Text } from "../../ui/text";
 import { Preview, readable } from "./data";
+import { deadReason } from "./dead_letter";
 import { Export } from "./export";
 import { Filters, scanQuery } from "./filters";
 import { MessageView, type Refusals, TransactionTag } from "./message";
@@ -21,20 +22,37 @@ import { SchemaFile } from "./schema_file";
 type Message = Schema<"Message">;
 
 const ROWS_WITHOUT_SECOND_BUTTON = 15;
+/** With more fields, the date and the time share a narrow column. */
+const ROOMY_FIELDS = 2;
 
 const position = (message: Message) => `${message.partition}-${message.offset}`;
 
-function Row({ message, columns, base }: { message: Message; columns: string[]; base: string }) {
+interface RowProps {
+    message: Message;
+    columns: string[];
+    reasons: boolean;
+    base: string;
+}
+
+function Row({ message, columns, reasons, base }: RowProps) {
     const error = message.value_decoded?.error;
+    const [day, ...clock] = dateTime(message.timestamp, true).split(" ");
     return (
         <li>
             <a href={`${base}${position(message)}`}>
-                <span class="time">{dateTime(message.timestamp, true)}</span>
+                <span class="time">
+                    <span>{day}</span> <span>{clock.join(" ")}</span>
+                </span>
                 <span class="partition">{message.partition}</span>
                 <span class="offset">{String(message.offset)}</span>
                 <span class="key">
                     <Preview data={readable(message.key, message.key_decoded)} max={60} />
                 </span>
+                {reasons && (
+                    <span class="reason">
+                        <Text value={deadReason(message) ?? ""} max={60} />
+                    </span>
+                )}
                 {message.cells?.map((cell, i) => (
                     <span key={columns[i]} class="cell" data-name={visible(columns[i] ?? "")}>
                         {cell && <Text value={cellText(cell)} max={60} />}
@@ -65,10 +83,16 @@ const heading = (title: string) => (
 function Rows({ messages, columns }: ScanState) {
     const base = hrefWith({ message: undefined });
     const prefix = `${base}${base.includes("?") ? "&" : "?"}message=`;
+    const reasons = messages.some(deadReason);
     return (
-        <ol class="messages" aria-label="Messages" style={{ "--fields": columns.length + 1 }}>
+        <ol
+            class={columns.length > ROOMY_FIELDS ? "messages dense" : "messages"}
+            aria-label="Messages"
+            style={{ "--fields": columns.length + (reasons ? 2 : 1) }}
+        >
             <li class="head" aria-hidden="true">
                 {["Time", "Partition", "Offset", "Key"].map(heading)}
+                {reasons && heading("Reason")}
                 {columns.map((name) => (
                     <span key={name} class="cell">
                         <Text value={name} max={60} />
@@ -77,7 +101,7 @@ function Rows({ messages, columns }: ScanState) {
                 {["Value", "Size"].map(heading)}
             </li>
             {messages.map((message) => (
-                <Row key={position(message)} message={message} columns={columns} base={prefix} />
+                <Row key={position(message)} {...{ message, columns, reasons }} base={prefix} />
             ))}
         </ol>
     );

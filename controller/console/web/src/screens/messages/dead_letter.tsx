@@ -6,13 +6,26 @@ import { Action } from "../../ui/action";
 import { FormDialog } from "../../ui/dialog";
 import { Notice } from "../../ui/states";
 import { Text } from "../../ui/text";
-import { MessageForm } from "./produce";
+import { MessageForm, type SendQuery } from "./produce";
 import type { Reader } from "./read";
 
 type Message = Schema<"Message">;
 
 /** As in a redrive: the queue's own headers, and the times that would delay or expire the record again. */
 const DROPPED_HEADER = /^(__dlq\.errors\.|millrace-(delay|deliver-at|ttl|expire-at)$)/;
+
+/** The texts of common/batch/dead_letter.h. */
+const REASONS = new Map([
+    ["Offset rejected by client.", "rejected"],
+    ["Offset expired before it was accepted.", "expired"],
+    ["Offset delivery count exceeded the threshold.", "out of attempts"],
+]);
+
+/** Why a dead letter failed, by its header; undefined for another message. */
+export function deadReason({ headers, dead_letter }: Message): string | undefined {
+    const text = headers.findLast(({ key }) => key?.data === "__dlq.errors.message")?.value?.data;
+    return text === undefined ? dead_letter && "see its headers" : (REASONS.get(text) ?? text);
+}
 
 interface LetterProps {
     topic: Schema<"Topic">;
@@ -28,8 +41,11 @@ export function DeadLetterActions({ topic, message, letter, files, refusal, edit
         return <Notice tone="info">This dead letter was returned or discarded. No redrive returns it.</Notice>;
     const query = { id: letter.queue, partition: message.partition, offset: message.offset };
     const headers = message.headers.filter(({ key }) => !DROPPED_HEADER.test(key?.data ?? ""));
-    const giveBack = async (body: Schema<"NewMessage">) => {
-        const stored = await send("post", "/queue/dead-letter", { query: { ...query, topic: letter.topic }, body });
+    const giveBack = async (body: Schema<"NewMessage">, options: SendQuery) => {
+        const stored = await send("post", "/queue/dead-letter", {
+            query: { ...query, ...options, topic: letter.topic },
+            body,
+        });
         return `Returned to ${letter.topic}, partition ${stored.partition}, offset ${stored.offset}.`;
     };
     const discard = async () => {

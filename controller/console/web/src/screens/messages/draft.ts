@@ -1,6 +1,6 @@
 // The texts of the form that produces a message: what they are for an existing message, and the request that they make.
 import type { BodyOf, Schema } from "../../api/types";
-import { escapeBytes, hexEscapes, toBase64, unescapeBytes } from "../../text/bytes";
+import { decodeBytes, escapeBytes, fromLatin1, hexEscapes, toBase64, unescapeBytes } from "../../text/bytes";
 import { indentJson } from "../../text/json";
 import { bytesOf, textOf } from "../../text/records";
 import { type FormValue, parsePairs } from "../../ui/form";
@@ -83,3 +83,32 @@ export const readDraft = (value: FormValue, encoding: Encoding, origin: Origin, 
     ...readPart(value, encoding, origin, "key"),
     ...(tombstone ? { value: null } : readPart(value, encoding, origin, "value")),
 });
+
+function jsonProblem(text: string): string | undefined {
+    try {
+        JSON.parse(text);
+        return undefined;
+    } catch (error) {
+        return (error as Error).message;
+    }
+}
+
+const LIKE_JSON = /^\s*(\{|\[\s*[[{"])/;
+
+/** A warning if the value resembles JSON or replaces JSON, but is none. With a schema, the server checks it. */
+export function brokenJson({ value, value_schema }: Body, { original }: Origin): string | undefined {
+    if (typeof value !== "string" || value_schema) return undefined;
+    const before = original?.value ? textOf(original.value) : "";
+    let text: string;
+    try {
+        text = decodeBytes(fromLatin1(atob(value)));
+    } catch {
+        return undefined; // the server explains what is not base64
+    }
+    const problem = (LIKE_JSON.test(text) || indentJson(before)) && jsonProblem(text);
+    return problem ? `The value is not valid JSON: ${problem}.` : undefined;
+}
+
+/** Whether the message has the key and the partition of the one that is edited. */
+export const keepsPlace = ({ key, partition }: Body, { original }: Origin) =>
+    !!original?.key && key === toBase64(bytesOf(original.key)) && partition === original.partition;
