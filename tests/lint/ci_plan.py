@@ -30,7 +30,7 @@ INPUTS = {
     "archive": (*BUILD, "deploy/CMakeLists.txt", "deploy/release/archive.sh", "deploy/release/bundle.sh",
                 "common/tls/system_trust.*", "common/runtime/libcurl.*", "tests/install/archive.*"),
     "recipe": ("docs/installation.md", "deploy/systemd/*", "cli/diagnose/production*", "*/self_report.*",
-               "cli/tools/generate_prometheus.c", "tests/install/recipe.*", "tests/install/boot.sh"),
+               "cli/setup/*", "cli/tools/generate_prometheus.c", "tests/install/recipe.*", "tests/install/boot.sh"),
     "debian13": (*BUILD, "docs/installation.md", "docs/local-cluster.md", "tests/install/fresh.sh"),
     "arm64": (*BUILD, "tests/install/arm64.sh", "deploy/release/cross_build.sh"),
     "container": ("deploy/container/*", "deploy/compose/*", "cli/server/*", "tests/container/*",

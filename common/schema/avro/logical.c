@@ -212,6 +212,13 @@ static const struct avro_logical LOGICAL_TYPES[] = {
     TIME_TYPE("local-timestamp-millis", AVRO_LONG, JSON_TIME_LOCAL, 3),
     TIME_TYPE("local-timestamp-micros", AVRO_LONG, JSON_TIME_LOCAL, 6),
     TIME_TYPE("local-timestamp-nanos", AVRO_LONG, JSON_TIME_LOCAL, 9),
+    TIME_TYPE("io.debezium.time.Date", AVRO_INT, JSON_TIME_DATE, 0),
+    TIME_TYPE("io.debezium.time.Time", AVRO_INT, JSON_TIME_OF_DAY, 3),
+    TIME_TYPE("io.debezium.time.MicroTime", AVRO_LONG, JSON_TIME_OF_DAY, 6),
+    TIME_TYPE("io.debezium.time.NanoTime", AVRO_LONG, JSON_TIME_OF_DAY, 9),
+    TIME_TYPE("io.debezium.time.Timestamp", AVRO_LONG, JSON_TIME_LOCAL, 3),
+    TIME_TYPE("io.debezium.time.MicroTimestamp", AVRO_LONG, JSON_TIME_LOCAL, 6),
+    TIME_TYPE("io.debezium.time.NanoTimestamp", AVRO_LONG, JSON_TIME_LOCAL, 9),
     BYTES_TYPE("decimal", AVRO_BYTES, 0, JSON_NUMBER, decimal),
     BYTES_TYPE("decimal", AVRO_FIXED, 0, JSON_NUMBER, decimal),
     BYTES_TYPE("big-decimal", AVRO_BYTES, 0, JSON_NUMBER, big_decimal),
@@ -243,6 +250,7 @@ void avro_set_logical(struct avro_type *type, const struct json_value *definitio
 {
     const struct json_value *name = json_find(definition, "logicalType");
 
+    name = name != NULL ? name : json_find(definition, "connect.name"); /* where Debezium names its types */
     for (size_t i = 0; i < ARRAY_COUNT(LOGICAL_TYPES) && name != NULL; i++) {
         const struct avro_logical *logical = &LOGICAL_TYPES[i];
 

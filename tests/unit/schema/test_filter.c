@@ -19,6 +19,7 @@ enum type { WHOLE, LARGE, REAL, TEXT, SYMBOL, BINARY, ID, TRUTH, DATE, CLOCK, LO
 enum shape { SINGLE, NULLABLE, LIST, NESTED, KEY };
 
 #define LOGICAL(base, name) "{'type':'" base "','logicalType':'" name "'}"
+#define DEBEZIUM(base, name) "{'type':'" base "','connect.name':'io.debezium.time." name "'}"
 #define INNER(name) "{'type':'record','name':'" name "','fields':[{'name':'x','type':'int'}]}"
 
 static const struct field {
@@ -48,6 +49,9 @@ static const struct field {
     {"at", INSTANT, SINGLE, LOGICAL("long", "timestamp-millis"), "google.protobuf.Timestamp", NULL},
     {"seen", INSTANT, LIST, "{'type':'array','items':" LOGICAL("long", "timestamp-nanos") "}",
      "repeated google.protobuf.Timestamp", NULL},
+    {"born", DATE, SINGLE, DEBEZIUM("int", "Date"), "string", NULL},
+    {"opens", CLOCK, SINGLE, DEBEZIUM("long", "NanoTime"), "string", NULL},
+    {"hired", LOCAL, SINGLE, DEBEZIUM("long", "MicroTimestamp"), "string", NULL},
     {"took", DURATION, SINGLE, "'string'", "google.protobuf.Duration", NULL},
     {"order", WHOLE, NESTED, INNER("A"), "Inner", NULL},
     {"labels", TEXT, NESTED, "{'type':'map','values':'string'}", "map<string,string>", NULL},
