@@ -91,7 +91,7 @@ static bool may_change_cluster(const struct arguments *arguments)
 {
     static const char *const reading[] = {"ls",   "describe", "lag",    "watch",  "status", "check",
                                           "test", "export",   "get",    "plan",   "quorum", "restart-check",
-                                          "disk", "top",      "doctor", "bundle", "api"};
+                                          "disk", "top",      "doctor", "bundle", "api",    "show"};
     const struct string name = string_of(arguments->command->name);
     const char *blank = strrchr(name.data, ' ');
 

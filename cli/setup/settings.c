@@ -165,6 +165,7 @@ static void copy_node(struct setup *setup, const struct setup_host *model, struc
     host->properties[SETUP_NODE] = model->properties[SETUP_NODE];
     move_listeners(setup, model, host, "listeners");
     move_listeners(setup, model, host, "advertised.listeners");
+    move_listeners(setup, model, host, "schema.registry.listener");
     set_property(setup, &host->properties[SETUP_NODE], "node.id", SETUP_TEXT(setup, "%d", host->id));
     set_property(setup, &host->properties[SETUP_NODE], "broker.rack", host->rack);
 }
