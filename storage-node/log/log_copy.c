@@ -4,6 +4,7 @@
 #include "common/base/memory.h"
 #include "common/env/disk.h"
 #include "storage-node/log/directory/partition_directory.h"
+#include "storage-node/log/directory/partition_files.h"
 #include "storage-node/log/directory/partition_metadata.h"
 #include "storage-node/log/directory/space_reserve.h"
 #include "storage-node/log/log_damage.h"
@@ -403,10 +404,7 @@ static void copy_remaining_file(void *context, const char *name, enum disk_kind 
             (segment != NULL && segment->whole && (part < SEGMENT_TXN_CHECK || part > SEGMENT_PRODUCERS))) {
             return;
         }
-    } else if (strcmp(name, EPOCH_FILE_NAME) != 0 && strcmp(name, PARTITION_METADATA_NAME) != 0 &&
-               strcmp(name, CUT_FILE_NAME) != 0 && strcmp(name, COMPACTED_FILE_NAME) != 0 &&
-               strcmp(name, TRIMMED_FILE_NAME) != 0 && strcmp(name, SIZES_FILE_NAME) != 0 &&
-               strcmp(name, DOUBT_FILE_NAME) != 0 && !start_mark_parse(name, &offset)) {
+    } else if (!partition_file_is_moved(partition_file_of(name)) && !start_mark_parse(name, &offset)) {
         return;
     }
     remainder->trimmed = remainder->trimmed || strcmp(name, TRIMMED_FILE_NAME) == 0;

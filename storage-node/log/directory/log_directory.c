@@ -5,13 +5,9 @@
 #include "common/base/memory.h"
 #include "common/env/disk.h"
 #include "common/metadata/topic_name.h"
-#include "storage-node/log/directory/epoch_cache.h"
 #include "storage-node/log/directory/partition_directory.h"
-#include "storage-node/log/directory/partition_metadata.h"
+#include "storage-node/log/directory/partition_files.h"
 #include "storage-node/log/directory/text_fields.h"
-#include "storage-node/log/segment/first_mark.h"
-#include "storage-node/log/segment/segment_name.h"
-#include "storage-node/log/wal/wal_format.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -510,44 +506,11 @@ enum status log_directory_list(struct disk *disk, const char *directory,
     return disk_list(disk, directory, directory_name, &walk);
 }
 
-/* A file that a partition may have: a part of a segment, one of the two others, or what is left of replacing or
- * deleting one. */
-static bool name_is_partitions(const char *name)
-{
-    static const char *const ENDINGS[] = {SEGMENT_DELETED, ".tmp", ".cleaned", ".swap", SEGMENT_JOINED};
-    char start[SEGMENT_NAME_ROOM];
-    size_t size = strlen(name);
-    struct wal_permit permit;
-    enum segment_part part;
-    int64_t offset;
-
-    if (size >= sizeof(start)) {
-        return false;
-    }
-    for (size_t i = 0; i < ARRAY_COUNT(ENDINGS); i++) {
-        const size_t ending = strlen(ENDINGS[i]);
-
-        if (size > ending && strcmp(name + size - ending, ENDINGS[i]) == 0) {
-            size -= ending;
-            break;
-        }
-    }
-    memcpy(start, name, size);
-    start[size] = '\0';
-    return segment_name_parse(start, &offset, &part) || strcmp(start, EPOCH_FILE_NAME) == 0 ||
-           strcmp(start, CUT_FILE_NAME) == 0 || strcmp(start, COMPACTED_FILE_NAME) == 0 ||
-           strcmp(start, JOINED_FILE_NAME) == 0 || strcmp(start, TRIMMED_FILE_NAME) == 0 ||
-           strcmp(start, PARTITION_METADATA_NAME) == 0 || strcmp(start, LOST_FILE_NAME) == 0 ||
-           strcmp(start, SIZES_FILE_NAME) == 0 || start_mark_parse(name, &offset) ||
-           strcmp(start, DOUBT_FILE_NAME) == 0 || wal_permit_name_parse(name, &permit) ||
-           first_mark_parse(name, &(struct first_mark){0});
-}
-
 static void partition_file(void *context, const char *name, enum disk_kind kind)
 {
     bool *all = context;
 
-    *all = *all && kind == DISK_FILE && name_is_partitions(name);
+    *all = *all && kind == DISK_FILE && partition_file_is_known(name);
 }
 
 enum status log_directory_check_partition(struct disk *disk, const char *path, bool *is_partition)

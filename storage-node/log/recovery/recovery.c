@@ -26,6 +26,7 @@
 #include "common/base/threshold.h"
 #include "common/env/disk.h"
 #include "storage-node/log/directory/log_journal.h"
+#include "storage-node/log/directory/partition_files.h"
 #include "storage-node/log/directory/space_reserve.h"
 #include "storage-node/log/log_copy.h"
 #include "storage-node/log/recovery/recovery.h"
@@ -34,14 +35,6 @@
 
 #define RECOVERY_BUFFER_SIZE THRESHOLD("recovery.buffer_bytes", 256U << 10, 128, 4000)
 #define RECOVERY_OPEN_MAX 8
-
-static bool name_ends(const char *name, const char *ending)
-{
-    const size_t size = strlen(name);
-    const size_t ending_size = strlen(ending);
-
-    return size > ending_size && strcmp(name + size - ending_size, ending) == 0;
-}
 
 /* One name of the directory. */
 static void recovery_name(void *context, const char *name, enum disk_kind kind)
@@ -62,18 +55,19 @@ static void recovery_name(void *context, const char *name, enum disk_kind kind)
     } else if (start_mark_parse(name, &offset)) {
         offset_list_add(&recovery->starts, offset);
     } else if (!segment_name_parse(name, &offset, &part)) {
+        const enum partition_file file = partition_file_of(name);
+
         if (segment_name_parse_deleted(name, &offset)) {
             offset_list_add(&recovery->hidden, offset);
         }
-        recovery->epochs_there = recovery->epochs_there || strcmp(name, EPOCH_FILE_NAME) == 0;
-        recovery->cutting = recovery->cutting || strcmp(name, CUT_FILE_NAME) == 0;
-        recovery->compacted = recovery->compacted || strcmp(name, COMPACTED_FILE_NAME) == 0;
-        recovery->joined = recovery->joined || strcmp(name, JOINED_FILE_NAME) == 0;
-        recovery->log->may_lack = recovery->log->may_lack || strcmp(name, LOST_FILE_NAME) == 0;
-        recovery->log->tail_doubtful = recovery->log->tail_doubtful || strcmp(name, DOUBT_FILE_NAME) == 0;
-        recovery->trimmed = recovery->trimmed || strcmp(name, TRIMMED_FILE_NAME) == 0;
-        if (name_ends(name, ".deleted") || name_ends(name, ".tmp") || name_ends(name, ".cleaned") ||
-            name_ends(name, SEGMENT_JOINED) || strcmp(name, LOG_MOVED_NAME) == 0) {
+        recovery->epochs_there = recovery->epochs_there || file == PARTITION_FILE_EPOCHS;
+        recovery->cutting = recovery->cutting || file == PARTITION_FILE_CUT;
+        recovery->compacted = recovery->compacted || file == PARTITION_FILE_COMPACTED;
+        recovery->joined = recovery->joined || file == PARTITION_FILE_JOINED;
+        recovery->log->may_lack = recovery->log->may_lack || file == PARTITION_FILE_LOST;
+        recovery->log->tail_doubtful = recovery->log->tail_doubtful || file == PARTITION_FILE_DOUBT;
+        recovery->trimmed = recovery->trimmed || file == PARTITION_FILE_TRIMMED;
+        if (partition_file_is_leftover(name) || strcmp(name, LOG_MOVED_NAME) == 0) {
             buffer_append(&recovery->leftovers, name, strlen(name) + 1);
         }
     } else if (part == SEGMENT_LOG) {
