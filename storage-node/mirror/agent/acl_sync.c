@@ -30,7 +30,7 @@ static void take_source_acls(struct round *round, struct round_call *call)
         }
     } else if (round->link.acls) {
         round->acl_sync->failed = true;
-        findings_add(&round->findings, finding_kind_of(error), "acls_unknown", STRING_NULL,
+        findings_add(&round->findings, finding_kind_of_read(error), "acls_unknown", STRING_NULL,
                      "cannot read the source's ACLs, which needs Describe on its cluster: %s",
                      round_call_text(call, error));
     } else if (finding_kind_of(error) == FINDING_TRANSIENT) {
@@ -146,7 +146,7 @@ static void take_origins(struct round *round, struct round_call *call)
     struct acl_sync *sync = round->acl_sync;
 
     if (error != ERROR_NONE && error != ERROR_UNSUPPORTED_VERSION) {
-        findings_add(&round->findings, finding_kind_of(error), "mirrors_unknown", STRING_NULL,
+        findings_add(&round->findings, finding_kind_of_read(error), "mirrors_unknown", STRING_NULL,
                      "cannot ask the source whether its topics come from this cluster: %s",
                      round_call_text(call, error));
     } else if (response != NULL && response->mirror_report_count > 0) {

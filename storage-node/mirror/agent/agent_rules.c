@@ -88,7 +88,7 @@ bool agent_settings_are_known(const struct describe_configs_response_results *so
                           "its settings are not copied, so a new mirror keeps all records and is not compacted; allow "
                           "DescribeConfigs on the topic at the source");
     } else if (source->error_code != ERROR_NONE) {
-        findings_add(findings, finding_kind_of(source->error_code), "settings_failed", source->resource_name,
+        findings_add(findings, finding_kind_of_read(source->error_code), "settings_failed", source->resource_name,
                      "cannot read its settings at the source: %s", kafka_error_name(source->error_code));
     }
     return source->error_code == ERROR_NONE;
@@ -133,13 +133,11 @@ struct copied_settings agent_copied_settings(const struct describe_configs_respo
     return settings;
 }
 
-bool agent_fit_earlier_controller(struct mirror_change *change, const struct mirror_change_result *result)
+bool agent_fit_earlier_controller(struct mirror_change *change, int16_t error, bool upgraded)
 {
     const int32_t count = change->configs_count;
 
-    /* Only the message tells this refusal from one of a value. */
-    if (change->operation != MIRROR_CREATE || result->error_code != ERROR_INVALID_CONFIG ||
-        !mirror_pattern_matches(STRING("* is not copied from a source."), result->error_message)) {
+    if (upgraded || change->operation != MIRROR_CREATE || error != ERROR_INVALID_CONFIG) {
         return false;
     }
     change->configs_count = 0;

@@ -42,9 +42,9 @@ bool agent_settings_are_known(const struct describe_configs_response_results *so
 struct copied_settings agent_copied_settings(const struct describe_configs_response_results *source,
                                              struct arena *arena, struct findings *findings);
 
-/* If a controller of an earlier release has refused a new mirror for its initial configs, drops those from the change
- * and returns true. The link then lists them as differences. */
-bool agent_fit_earlier_controller(struct mirror_change *change, const struct mirror_change_result *result);
+/* Controllers of release 0.4.0 refuse a new mirror's initial configs. If `error` may be that refusal, drops those from
+ * the change and returns true; the link then lists them as differences. `upgraded`: no controller is that old. */
+bool agent_fit_earlier_controller(struct mirror_change *change, int16_t error, bool upgraded);
 
 /* --- group offsets --- */
 

@@ -176,14 +176,17 @@ enum finding_kind finding_kind_of(int16_t error)
     return kafka_error_retriable(error) || error == ERROR_INVALID_UPDATE_VERSION ? FINDING_TRANSIENT : FINDING_ERROR;
 }
 
+enum finding_kind finding_kind_of_read(int16_t error)
+{
+    return finding_kind_of(error) == FINDING_TRANSIENT ? FINDING_TRANSIENT : FINDING_UNREADABLE;
+}
+
 bool findings_are_partial(const struct findings *findings)
 {
     for (size_t i = 0; i < findings->count; i++) {
         const struct finding *item = &findings->items[i];
 
-        if (item->kind == FINDING_TRANSIENT ||
-            (item->kind == FINDING_ERROR && (mirror_pattern_matches(STRING("*_unknown"), item->row.name) ||
-                                             mirror_pattern_matches(STRING("*_failed"), item->row.name)))) {
+        if (item->kind == FINDING_TRANSIENT || item->kind == FINDING_UNREADABLE) {
             return true;
         }
     }

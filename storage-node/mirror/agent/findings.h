@@ -16,6 +16,7 @@ enum finding_kind {
     FINDING_NOTICE,
     FINDING_TRANSIENT, /* an error that usually passes by itself, such as an election */
     FINDING_ERROR,
+    FINDING_UNREADABLE, /* a lasting error because of which something could not be compared */
     FINDING_LOSS /* from findings_add_loss */
 };
 
@@ -53,8 +54,9 @@ void findings_add_loss(struct findings *findings, struct loss loss, const char *
 bool findings_have(const struct findings *findings, const struct finding *finding);
 /* The kind of a failure with this Kafka error code. */
 enum finding_kind finding_kind_of(int16_t error);
-/* Whether something could not be read, so that losses may be missing: there is a transient error, or one whose name
- * ends in _unknown or _failed. */
+/* Likewise, if the failure has kept something from being read. */
+enum finding_kind finding_kind_of_read(int16_t error);
+/* Whether something could not be read, so that losses may be missing. */
 bool findings_are_partial(const struct findings *findings);
 /* Adds the losses of an earlier round, in place of those that this round could not look for. */
 void findings_keep_losses(struct findings *findings, const struct findings *earlier);

@@ -50,7 +50,7 @@ static void take_groups(struct round *round, struct round_call *call)
 
     if (error != ERROR_NONE) {
         round->group_sync->incomplete = true;
-        findings_add(&round->findings, finding_kind_of(error), "groups_unknown", STRING_NULL,
+        findings_add(&round->findings, finding_kind_of_read(error), "groups_unknown", STRING_NULL,
                      "cannot list the groups of broker %d %s: %s", node, side_text(call->local),
                      round_call_text(call, error));
     }
@@ -201,7 +201,7 @@ static void take_offsets(struct round *round, struct round_call *call)
         buffer_deinit(&reading.offsets);
         /* Nothing would be copied to a group that has committed here, so its errors hold nothing back. */
         if (presence->error != ERROR_NONE && !(groups[i]->own && round->task == NULL)) {
-            findings_add(&round->findings, finding_kind_of(presence->error), "offsets_unknown", groups[i]->id,
+            findings_add(&round->findings, finding_kind_of_read(presence->error), "offsets_unknown", groups[i]->id,
                          "cannot read the group's offsets %s: %s", side_text(call->local),
                          round_call_text(call, presence->error));
         }
@@ -373,7 +373,7 @@ static void take_coordinators(struct round *round, struct round_call *call)
 
         groups[i]->sides[SIDE_SOURCE] = found;
         if (found.error != ERROR_NONE) {
-            findings_add(&round->findings, finding_kind_of(found.error), "offsets_unknown", groups[i]->id,
+            findings_add(&round->findings, finding_kind_of_read(found.error), "offsets_unknown", groups[i]->id,
                          "cannot ask the source whether it has deleted the group: %s; if this lasts, allow the link's "
                          "user to Describe it there, or exclude it", round_call_text(call, found.error));
         }

@@ -100,7 +100,7 @@ static void plan_topics(struct round *round)
     size_t partitions = 0;
 
     if (round->status.error != ERROR_NONE) {
-        findings_add(&round->findings, FINDING_ERROR, "mirrors_unknown", STRING_NULL,
+        findings_add(&round->findings, FINDING_UNREADABLE, "mirrors_unknown", STRING_NULL,
                      "cannot read the other cluster's mirrors; it must be Millrace, and allow Describe on the "
                      "cluster: %s", kafka_error_name(round->status.error));
         round_abort(round);

@@ -281,6 +281,7 @@ static void changes_ended(void *context)
 {
     struct round *round = context;
     struct mirror_change *changes = (void *)round->change_list.data;
+    const bool upgraded = image_feature(round->image, STRING(FEATURE_INTEGRITY)) >= 1;
     size_t kept = 0;
 
     for (int32_t i = 0; i < round->changes.count; i++) {
@@ -289,7 +290,7 @@ static void changes_ended(void *context)
         const struct string why =
             result->error_message.size > 0 ? result->error_message : string_of(kafka_error_name(result->error_code));
 
-        if (agent_fit_earlier_controller(change, result)) {
+        if (agent_fit_earlier_controller(change, result->error_code, upgraded)) {
             changes[kept++] = *change;
         } else if (result->error_code != ERROR_NONE) {
             findings_add(&round->findings, finding_kind_of(result->error_code), "change_refused", change->topic,

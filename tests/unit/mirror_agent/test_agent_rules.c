@@ -250,15 +250,14 @@ static void an_earlier_controller_gets_a_mirror_without_its_initial_configs(void
     struct mirror_change_configs configs[] = {{.name = STRING("min.insync.replicas")},
                                               {.name = STRING("retention.ms")}};
     struct mirror_change change = {.operation = MIRROR_CREATE, .configs = configs, .configs_count = 2};
-    struct mirror_change_result result = {.error_code = ERROR_INVALID_CONFIG, .error_message = STRING("out of range")};
 
     (void)state;
-    assert_false(agent_fit_earlier_controller(&change, &result));
-    result.error_message = STRING("min.insync.replicas is not copied from a source.");
-    assert_true(agent_fit_earlier_controller(&change, &result));
+    assert_false(agent_fit_earlier_controller(&change, ERROR_INVALID_CONFIG, true));
+    assert_false(agent_fit_earlier_controller(&change, ERROR_NOT_CONTROLLER, false));
+    assert_true(agent_fit_earlier_controller(&change, ERROR_INVALID_CONFIG, false));
     assert_int_equal(change.configs_count, 1);
     assert_string_equal(configs[0].name.data, "retention.ms");
-    assert_false(agent_fit_earlier_controller(&change, &result));
+    assert_false(agent_fit_earlier_controller(&change, ERROR_INVALID_CONFIG, false));
 }
 
 int main(void)
