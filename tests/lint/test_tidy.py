@@ -117,6 +117,9 @@ class Tidy(unittest.TestCase):
         self.assertEqual(whats("controller/quorum/a.c", "/* a */\n#include <raft.h>\n"), [])
         self.assertEqual(whats("controller/state/a.c", "/* a */\n#include <time.h>\n"),
                          ["<time.h> in a folder without I/O"])
+        for folder in ("common/mirror", "storage-node/new", "common/http/new"):
+            self.assertEqual(whats(f"{folder}/a.c", "/* a */\n#include <poll.h>\n"),
+                             ["<poll.h> in a folder without I/O"])
         self.assertEqual(whats("common/runtime/a.c", "/* a */\n#include <unistd.h>\n"), [])
 
     def test_banned_calls_are_named_with_their_remedy(self):

@@ -158,17 +158,15 @@ RUNTIME_USERS = ("cli", "cli/client", "cli/cluster", "cli/consume", "cli/produce
                  "cli/schemas", "cli/setup", "cli/tools", "storage-node/registry/http",
                  "controller/console/api", "controller/console/sample", "cli/bench", "cli/diagnose", "storage-node")
 
-# Folders that reach the world through common/env only, and the headers that would go around it.
-PURE = ("cli/text", "common/balance", "common/base", "common/batch", "common/config", "common/env", "common/json",
-        "common/client", "common/oauth", "common/store",
-        "common/schema",
-        "common/metadata", "common/metrics", "common/rpc", "common/sasl", "common/security", "common/wire",
-        "controller/api", "controller/balancer", "controller/machine", "controller/quorum", "controller/state",
-        "storage-node/backup",
-        "storage-node/cluster", "storage-node/hot_keys", "storage-node/lag",
-        "storage-node/coordinator", "storage-node/fetcher", "storage-node/log", "storage-node/log_dirs",
-        "storage-node/peer", "storage-node/replica", "storage-node/scrub", "storage-node/server",
-        "storage-node/tier")
+# Every folder but these, including a subfolder of these, reaches the world through common/env only.
+IMPURE = ("cli/access", "cli/bench", "cli/client", "cli/cluster", "cli/consume", "cli/dev", "cli/diagnose", "cli/group",
+          "cli/mirror", "cli/produce", "cli/schemas", "cli/server", "cli/setup", "cli/tools", "common/audit",
+          "common/http", "common/runtime", "common/runtime/schema", "common/runtime/store", "common/tls",
+          "common/trace", "controller", "controller/console/sample", "controller/store", "storage-node",
+          "storage-node/node", "storage-node/registry/http")
+# A header from which a file of a pure folder takes something that is no I/O: inet_pton, or a mutex.
+PURE_USES = {("common/acl/ip_address.c", "arpa/inet.h"), ("storage-node/registry/service_private.h", "pthread.h"),
+             ("storage-node/schemas/schema_reader.c", "pthread.h")}
 IMPURE_HEADERS = {"time.h", "unistd.h", "pthread.h", "fcntl.h", "poll.h", "threads.h", "signal.h", "netdb.h",
                   "dirent.h", "sys/socket.h", "sys/epoll.h", "sys/stat.h", "sys/mman.h", "sys/time.h", "sys/types.h",
                   "sys/sendfile.h", "sys/random.h", "netinet/in.h", "arpa/inet.h"}
@@ -392,7 +390,8 @@ def check_layers(source):
             owners = LIBRARY_HEADERS.get(header)
             if owners and not below(source.path, owners):
                 yield number, f"<{header}> outside {owners[0]}", "go through that folder's headers"
-            if header in IMPURE_HEADERS and below(source.path, PURE):
+            pure = source.folder not in IMPURE and not source.in_tests()
+            if pure and header in IMPURE_HEADERS and (source.path, header) not in PURE_USES:
                 yield number, f"<{header}> in a folder without I/O", "common/env"
             continue
         if header.startswith("wire/"):
