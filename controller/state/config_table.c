@@ -619,7 +619,8 @@ void config_table_alter(const struct decision *decision, const struct incrementa
     topic_policy_destroy(alteration->policy);
 }
 
-/* What is set now and not named in the request goes. */
+/* What is set now and not named in the request goes, except the rules of access: a tool for Kafka that replaces the
+ * cluster's configs does not mean to lift the denials of groups or the protection of topics. */
 static bool remove_others(struct alteration *alteration, const struct alter_configs_request_resources *resource)
 {
     const struct image *image = alteration->decision->image;
@@ -627,7 +628,7 @@ static bool remove_others(struct alteration *alteration, const struct alter_conf
 
     for (size_t i = 0; i < image_config_count(image, type, alteration->name); i++) {
         const struct config_image set = image_config_at(image, type, alteration->name, i);
-        bool named = false;
+        bool named = controller_config_is_access_rule(set.name);
 
         for (int32_t j = 0; j < resource->configs_count; j++) {
             named = named || string_equal(resource->configs[j].name, set.name);

@@ -12,7 +12,7 @@ import access_shares
 import wire
 from access_cases import CASES, METADATA_TOPIC
 from access_matrix import read_table, run_matrix
-from access_world import GROUP_STATES, NODE_SETTINGS, PASSWORD, SETTINGS, World, literal
+from access_world import GROUP_STATES, NODE_SETTINGS, PASSWORD, World, literal
 from cluster import MILLRACE, UP_SECONDS, Cluster
 from issuer import Key
 from ports import cluster_port
@@ -50,7 +50,7 @@ def start(directory, key):
     cluster = Cluster(directory=os.path.join(directory, 'cluster'))
     words = ['up', '--port', str(cluster_port()), '--nodes', '1', '--controllers', '3', '-X',
              '@' + credentials]
-    for setting in (*SETTINGS, 'super.users=User:super', *access_groups.settings(key)):
+    for setting in (*access_groups.settings(key), 'super.users=User:super'):
         words += ['--set', setting, '--set-controller', setting]
     cluster.dev(*words, *(word for setting in NODE_SETTINGS for word in ('--set', setting)))
     controllers = cluster.controllers.split(',')

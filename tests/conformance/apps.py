@@ -88,7 +88,7 @@ def count_words(suite, guarantee, protocol):
     application = None
     try:
         for topic in (name, counts):
-            topics.create(suite.cluster, topic, 4)
+            topics.create(suite.cluster, topic, 4, replicas=3)
         for half, state in ((lines[:LINES // 2], 'first'), (lines[LINES // 2:], 'second')):
             application = Application([*words, os.path.join(folder, state), protocol], os.path.join(folder, 'log'))
             produce(suite.cluster, name, half)

@@ -49,7 +49,7 @@ def violations_are_refused(suite):
             ('queue create ledger.jobs.TAG -p 1',),
             ('queue delete ledger.jobs.TAG --yes', 'cannot delete the queue: topic.policy.protected.pattern'),
             ('topic create ledger.TAG -p 1 --config cleanup.policy=compact --config retention.ms=-1',),
-            ('topic unset ledger.TAG cleanup.policy', 'retention.ms<=30d'),
+            ('config unset topic ledger.TAG cleanup.policy', 'retention.ms<=30d'),
             ('topic grow ledger.TAG --partitions 101', 'partitions.max'),
             ('topic delete ledger.TAG --yes', 'protected.pattern'),
             ('config set cluster topic.policy.name.pattern=(', 'not a regular expression'),

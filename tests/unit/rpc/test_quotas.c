@@ -12,6 +12,7 @@
 #include "common/metrics/exposition.h"
 #include "common/rpc/server/auth/access.h"
 #include "common/rpc/server/auth/server_authenticator.h"
+#include "common/rpc/server/connection.h"
 #include "common/rpc/server/quota/throttling.h"
 #include "tests/support/route.h"
 #include "tests/unit/rpc/frames.h"
@@ -713,6 +714,21 @@ static void a_worker_that_holds_locks_is_not_idle(void **state)
     assert_true(fixture->gone[1] && !fixture->gone[0]);
 }
 
+static void a_job_may_outlast_the_idle_time(void **state)
+{
+    struct fixture *fixture = *state;
+
+    for (size_t i = 0; i < WORLD_LOOPS; i++) {
+        fixture->servers[i]->options.idle_ns_max = NS_PER_SECOND;
+    }
+    push_share_fetch(arrive(fixture, PLAIN_LISTENER, NULL));
+    (void)arrive(fixture, PLAIN_LISTENER, NULL);
+    world_sleep(&fixture->world, (LOCK_MS - 1) * NS_PER_MS);
+    assert_true(fixture->gone[1] && !fixture->gone[0]);
+    world_sleep(&fixture->world, 3 * NS_PER_SECOND);
+    assert_true(fixture->gone[0]);
+}
+
 static void connections_that_never_authenticate_keep_nobody_out(void **state)
 {
     struct fixture *fixture = *state;
@@ -752,6 +768,7 @@ int main(void)
         TEST(one_user_takes_all_slots_and_gives_half_to_another),
         TEST(a_worker_that_holds_locks_is_evicted_last),
         TEST(a_worker_that_holds_locks_is_not_idle),
+        TEST(a_job_may_outlast_the_idle_time),
         TEST(connections_that_never_authenticate_keep_nobody_out),
     };
 
