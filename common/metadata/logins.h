@@ -12,6 +12,23 @@
 #define SALT_SECRET_RESOURCE STRING("")
 #define SALT_SECRET_KEY STRING("scram.salt.secret")
 
+/* Sessions of the console are stored likewise, so that every controller accepts them (decision 95). The key is a hash
+ * of the cookie. The value begins with "END USER ": the time in ms since 1970, and the user's name in base64. */
+#define CONSOLE_SESSIONS_TYPE CONFIG_BROKER_LOGGER
+#define CONSOLE_SESSIONS_RESOURCE STRING("console.sessions")
+/* Beyond these, a login ends the user's session that would end first, or that of all. */
+#define CONSOLE_SESSIONS_PER_USER 16
+#define CONSOLE_SESSIONS_MAX 1024
+
+struct stored_session {
+    int64_t end_ms;
+    struct string user; /* in base64 */
+    struct string rest;
+};
+
+/* The parts of a value, which they borrow. One that is null or malformed has ended at 0. */
+struct stored_session stored_session_read(struct string value);
+
 /* The `find` of struct sasl_users, whose context is an image or NULL. The salt is borrowed from the image. */
 bool image_find_scram_credential(const void *image, enum sasl_mechanism mechanism, struct string user,
                                  struct scram_credential *credential);

@@ -116,3 +116,21 @@ const uint8_t *image_salt_secret(const struct image *image)
 
     return secret.size == SASL_SECRET_SIZE ? (const uint8_t *)secret.data : NULL;
 }
+
+struct stored_session stored_session_read(struct string value)
+{
+    int64_t end_ms = 0;
+    size_t at = 0;
+
+    for (; at < value.size && value.data[at] >= '0' && value.data[at] <= '9' && end_ms < INT64_MAX / 10; at++) {
+        end_ms = (end_ms * 10) + (value.data[at] - '0');
+    }
+    const char *space = ++at < value.size ? memchr(value.data + at, ' ', value.size - at) : NULL;
+
+    if (space == NULL) {
+        return (struct stored_session){0};
+    }
+    const size_t user_end = (size_t)(space - value.data);
+
+    return (struct stored_session){end_ms, {value.data + at, user_end - at}, {space + 1, value.size - user_end - 1}};
+}

@@ -17,6 +17,7 @@
 #include "controller/balancer/balancer.h"
 #include "controller/state/access/acl_table.h"
 #include "controller/state/access/quota_table.h"
+#include "controller/state/access/session_table.h"
 #include "controller/state/access/user_table.h"
 #include "controller/state/config_table.h"
 #include "controller/state/feature_table.h"
@@ -99,8 +100,29 @@ static void prepare_changes(struct decision *decision, struct rpc_request *reque
     }
 }
 
+/* Whoever stores a session can act as any user, as the sender of an Envelope can. */
+static void store_console_session(const struct decision *decision, struct rpc_request *request)
+{
+    const struct incremental_alter_configs_request *body = request->body;
+    struct incremental_alter_configs_response *response = request->response;
+
+    response->responses_count = 1;
+    response->responses = arena_need(decision->arena, 1, sizeof(*response->responses));
+    response->responses->resource_name = STRING("");
+    response->responses->error_code =
+        (int16_t)(rpc_request_is_from_member(request) && !request->enveloped
+                      ? session_table_store(decision, body->session_id, body->session_value)
+                      : ERROR_CLUSTER_AUTHORIZATION_FAILED);
+}
+
 static void incremental_alter_configs(const struct decision *decision, struct rpc_request *request)
 {
+    const struct incremental_alter_configs_request *body = request->body;
+
+    if (body->session_id.size > 0) {
+        store_console_session(decision, request);
+        return;
+    }
     if (is_about_mirrors(request)) {
         mirror_table_alter(decision, string_of(api_machine(request)->options.cluster_id), request->body,
                            request->response);

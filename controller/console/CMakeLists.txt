@@ -1,6 +1,6 @@
 # The web console and the JSON API: `sample` gathers, `api` has the handlers, this folder admits and routes.
 millrace_library(console
-    SOURCES admission.c assets.c console.c logins.c routes.c
+    SOURCES admission.c assets.c console.c logins.c routes.c sessions.c
         api/acls.c api/balancer.c api/calls.c api/cluster.c api/group_offsets.c api/groups.c
         api/hot_keys.c api/input.c
         api/messages.c api/overview.c api/produce.c api/quotas.c api/request.c api/scan.c api/settings.c

@@ -92,7 +92,9 @@ bool admission_admits(const struct admission *admission, struct request *request
     }
     /* Another site may link to the console's page, which holds no data and cannot be framed. */
     if (strcmp(request->http->path, "/") != 0 && !is_same_origin(request->http, host)) {
-        return request_fail(request, 403, "FOREIGN_ORIGIN", "Pages of other sites may not use this API.");
+        return request_fail(request, 403, "FOREIGN_ORIGIN",
+                            "Pages of other sites may not use this API. A proxy must pass on the browser's Host "
+                            "header: for nginx, proxy_set_header Host $http_host.");
     }
     return true;
 }

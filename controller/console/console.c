@@ -219,7 +219,7 @@ struct console *console_create(const struct console_options *options)
     console->application =
         (struct http_application){claims, handle, console, REQUEST_WORKERS, BODY_MAX, caller_of, false};
     console->assets = assets_create();
-    console->logins = logins_create(&options->server, options->env);
+    console->logins = logins_create(&options->server, options->env, options->cluster_id);
     admission_init(&console->admission, config, &console->arena);
     if (console->admission.authenticates && !console->admission.loopback) {
         logins_warn_of_plaintext(console->logins);

@@ -1,7 +1,7 @@
 /* Who a caller is: by the password of HTTP Basic, by an OAuth token, or by the cookie of a session. Users with a
  * password are the cluster's SCRAM users, the PLAIN users of this controller's configuration, and the members' user. No
- * password or token is kept. A session ends after SESSION_HOURS, with its user's password, when its token expires, or
- * with the process. Thread-safe.
+ * password or token is kept. A session ends after SESSION_HOURS, with its user's password, or when its token
+ * expires. Thread-safe.
  *
  * The functions that return a user return null if there is none, and fail the request if credentials are wrong. They
  * set `*groups` for a user with a token, in the request's arena. */
@@ -12,14 +12,11 @@
 #include "controller/console/api/request.h"
 
 #define SESSION_HOURS 12
-/* Beyond these, a login ends the user's oldest session, or the oldest of all. */
-#define SESSIONS_PER_USER 16
-#define SESSIONS_MAX 1024
 
 struct logins;
 
-/* Borrows the server's parts, and `env`, the controller's loop. */
-struct logins *logins_create(const struct monitor_server *server, struct env *env);
+/* Borrows the server's parts, the id, and `env`, the controller's loop. */
+struct logins *logins_create(const struct monitor_server *server, struct env *env, const char *cluster_id);
 /* After that loop has been drained. */
 void logins_destroy(struct logins *logins);
 bool logins_accept_tokens(const struct logins *logins);

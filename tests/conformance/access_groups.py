@@ -6,7 +6,7 @@ import subprocess
 import time
 import urllib.parse
 
-from access_world import DENY, GROUP_STATES, TOPIC_AUTHORIZATION_FAILED, acl, errors, poll
+from access_world import DENY, GROUP_STATES, SETTINGS, TOPIC_AUTHORIZATION_FAILED, acl, errors, poll
 from api_client import Api
 from cluster import MILLRACE, await_equal
 from issuer import AUDIENCE, NAME, token
@@ -20,7 +20,8 @@ CLAIM_KEY = 'sasl.oauthbearer.groups.claim.name'
 def settings(key):
     path = pathlib.Path(key.path + '.json')
     path.write_text(json.dumps({'keys': [key.public]}), encoding='utf-8')
-    return ('sasl.enabled.mechanisms=PLAIN,OAUTHBEARER', f'sasl.oauthbearer.expected.issuer={NAME}',
+    return (*(setting.replace('mechanisms=PLAIN', 'mechanisms=PLAIN,OAUTHBEARER') for setting in SETTINGS),
+            f'sasl.oauthbearer.expected.issuer={NAME}',
             f'sasl.oauthbearer.expected.audience={AUDIENCE}',
             f'sasl.oauthbearer.jwks.endpoint.url=file:{urllib.parse.quote(str(path))}')
 
@@ -109,7 +110,7 @@ def the_console_applies_groups(world, key, ports):
         bearer = token(key, groups=groups)
         headers = Api(ports[0]).raw('POST', '/api/v1/session', json.dumps({'token': bearer}),
                                     {'Content-Type': 'application/json'})[1]
-        browsers = [Api(port, Cookie=headers['Set-Cookie'].split(';')[0]) for port in ports[:1]]
+        browsers = [Api(port, Cookie=headers['Set-Cookie'].split(';')[0]) for port in ports]
         for api in (*browsers, Api(ports[1], Authorization=f'Bearer {bearer}')):
             expect('the groups', [f'Group:{name}' for name in groups], api.get('/session')['groups'])
             await_equal('a listed topic', code == 200, lambda api=api: 'm-topic' in api.column('/topics', 'name'))
@@ -121,6 +122,26 @@ def the_console_applies_groups(world, key, ports):
             resource_name='m-topic')['allowed'])
 
 
+def sessions_are_shared_and_bounded(world, key, ports):
+    def log_in(port):
+        return Api(port).raw('POST', '/api/v1/session', body, {'Content-Type': 'application/json'})[1]['Set-Cookie']
+
+    def users(cookie):
+        return {Api(port, Cookie=cookie).get('/session')['user'] for port in ports}
+
+    body = json.dumps({'token': token(key, subject='busy', seconds=100_000)})
+    first, second, third, *_ = [log_in(ports[number % 3]).split(';')[0] for number in range(17)]
+    await_equal('the oldest of 17 sessions', {None}, lambda: users(first))
+    expect('the next one', {'busy'}, users(second))
+    Api(ports[0], Cookie=second).must('DELETE', '/session')
+    await_equal('after a logout at another controller', {None}, lambda: users(second))
+    set_claim(world, 'roles')
+    await_equal('after a change of the claim', {None}, lambda: users(third))
+    for server in world.servers:
+        expect(f'a session from a client of the {server}', {31}, errors(
+            world.ask('super', server, 'IncrementalAlterConfigs', 1, session_id='a', session_value='1 YQ== p ')))
+
+
 def run(suite, world, key, directory):
     ports = [int(re.findall(r'http\.port=(\d+)', path.read_text())[-1])
              for path in pathlib.Path(directory, 'cluster').glob('controller-*.properties')]
@@ -128,3 +149,4 @@ def run(suite, world, key, directory):
     suite.test('open connections follow changes of groups', open_connections_follow_changes, world, key)
     suite.test('a team works under its prefix', a_team_works_under_its_prefix, world, key)
     suite.test('the console applies groups', the_console_applies_groups, world, key, ports)
+    suite.test("the console's sessions are shared and bounded", sessions_are_shared_and_bounded, world, key, ports)

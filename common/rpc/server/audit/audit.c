@@ -7,6 +7,7 @@
 #include "common/rpc/server/error_response.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
+#include "wire/incremental_alter_configs.h"
 
 /* The record of a request with more elements or memory than this is written on a worker. */
 #define LARGE_ELEMENTS 500
@@ -113,11 +114,20 @@ void rpc_audit_closed(const struct rpc_connection *connection, enum status why)
 
 /* --- changes --- */
 
+/* The console has recorded the login, and such a request changes nothing else. */
+static bool stores_console_session(const struct rpc_request *request)
+{
+    const struct incremental_alter_configs_request *body = request->body;
+
+    return request->api->key == API_INCREMENTAL_ALTER_CONFIGS && rpc_request_is_from_member(request) &&
+           body->session_id.size > 0 && body->resources_count == 0 && body->mirror_task_count == 0;
+}
+
 bool rpc_audit_begin_change(struct rpc_request *request)
 {
     struct audit_log *log = log_of(request->connection);
 
-    if (log == NULL || !audit_is_change(request)) {
+    if (log == NULL || !audit_is_change(request) || stores_console_session(request)) {
         return true;
     }
     /* A sender that no ACL restricts could as well delete all data, and must be able to repair the cluster. */

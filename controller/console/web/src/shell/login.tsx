@@ -1,10 +1,15 @@
 // The login form. The address stays as it is, so a link leads to its view after the login.
 import { useEffect, useState } from "preact/hooks";
-import { changed, send } from "../api/client";
+import { changed, load, send, source } from "../api/client";
 import type { Session } from "../api/session";
 import { Field, useSubmit } from "../ui/form";
 import { Notice } from "../ui/states";
 import { Text } from "../ui/text";
+
+const SESSION_LOST =
+    "The login succeeded, but the next request had no session. The browser must accept cookies, and a proxy must " +
+    "pass them on, over HTTPS if the controller uses it. Controllers share sessions only while they have a quorum, " +
+    "and after millrace upgrade.";
 
 export function Login({ session }: { session: Session }) {
     const [byToken, setByToken] = useState(false);
@@ -14,6 +19,7 @@ export function Login({ session }: { session: Session }) {
             .replace(/^Bearer +/i, "");
         const body = byToken ? { token } : { user: value("user"), password: value("password") };
         await send("post", "/session", { body });
+        if ((await load(source("/session", {}))).access === "none") throw new Error(SESSION_LOST);
         changed.emit();
     });
     useEffect(() => {
