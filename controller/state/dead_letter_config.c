@@ -10,7 +10,7 @@ struct string dead_letter_config_denial(const struct decision *decision, struct 
     const struct string denial = decision_denial(decision, ACL_WRITE, ACL_TOPIC, topic);
     const struct acl_view *rights = decision->rights;
 
-    if (denial.data != NULL || rights == NULL) {
+    if (denial.data != NULL || rights == NULL || rights->groups.size == 0) {
         return denial;
     }
     const struct acl_view own = acl_view_of(rights->set, rights->principal, rights->address, rights->allow_if_no_acl);

@@ -74,7 +74,7 @@ static void use_token(struct bytes input)
     const struct bytes name = fuzz_take(&input, fuzz_u16(&input) % SCRAM_NAME_MAX);
     const struct bytes extensions = fuzz_take(&input, input.size % SASL_MESSAGE_MAX);
     struct sasl_identity identity = {(flags & 1) != 0 ? SASL_SCRAM_SHA_512 : SASL_SCRAM_SHA_256,
-                                     {(const char *)name.data, name.size}, STRING_NULL, secret, NULL, false, NULL};
+                                     {(const char *)name.data, name.size}, STRING_NULL, secret, NULL, false, NULL, {0}};
     struct sasl_client client;
     struct sasl_server server;
     struct bytes message;

@@ -163,6 +163,9 @@ static void a_stored_credential_does_not_authenticate_the_member(void **state)
     assert_int_equal(try_plain(&users, STRING("\0user\0stored")), SASL_DONE);
     assert_int_equal(try_plain(&users, STRING("\0m\0configured")), SASL_DONE);
     assert_int_equal(try_plain(&users, STRING("\0m\0stored")), SASL_REFUSED);
+    member.alternate = STRING("next");
+    assert_int_equal(try_plain(&users, STRING("\0m\0next")), SASL_DONE);
+    assert_int_equal(try_plain(&users, STRING("\0user\0next")), SASL_REFUSED);
 }
 
 int main(void)

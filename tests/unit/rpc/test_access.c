@@ -151,7 +151,7 @@ static struct rpc_client *connect_as(struct fixture *fixture, int server, const 
                                                .response_size_max = 1000000};
 
     fixture->identities[at] =
-        (struct sasl_identity){SASL_PLAIN, string_of(user), STRING("p"), secret, NULL, false, NULL};
+        (struct sasl_identity){SASL_PLAIN, string_of(user), STRING("p"), secret, NULL, false, NULL, {0}};
     (void)rpc_client_open(world_env(&fixture->world, 0), &options, &handler, &fixture->clients[at]);
     world_run(&fixture->world);
     assert_non_null(fixture->clients[at]);

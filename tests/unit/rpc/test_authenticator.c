@@ -225,7 +225,7 @@ static enum status sign_in(struct fixture *fixture, enum sasl_mechanism mechanis
         world_run(&fixture->world);
     }
     fixture->identity =
-        (struct sasl_identity){mechanism, string_of(name), string_of(password), secret, NULL, false, NULL};
+        (struct sasl_identity){mechanism, string_of(name), string_of(password), secret, NULL, false, NULL, {0}};
     fixture->opened = false;
     fixture->why = STATUS_OK;
     fixture->client = rpc_client_open(world_env(&fixture->world, 0), &options, &HANDLER, fixture);
@@ -279,7 +279,7 @@ static void nothing_is_hashed_for_a_closed_connection(void **state)
     static struct sasl_key_cache cache;
 
     fixture->identity =
-        (struct sasl_identity){SASL_SCRAM_SHA_512, STRING("node"), STRING("shared"), secret, NULL, false, &cache};
+        (struct sasl_identity){SASL_SCRAM_SHA_512, STRING("node"), STRING("shared"), secret, NULL, false, &cache, {0}};
     for (uint32_t turns = 0; cache.iterations == 0; turns++) {
         assert_true(turns < 100);
         fixture->client = rpc_client_open(world_env(&fixture->world, 0), &options, &HANDLER, fixture);
@@ -305,7 +305,7 @@ static void each_message_of_a_login_has_its_own_timeout(void **state)
     uint32_t taken_ms = 0;
 
     fixture->identity =
-        (struct sasl_identity){SASL_SCRAM_SHA_512, STRING("node"), STRING("shared"), secret, NULL, false, NULL};
+        (struct sasl_identity){SASL_SCRAM_SHA_512, STRING("node"), STRING("shared"), secret, NULL, false, NULL, {0}};
     fixture->client = rpc_client_open(world_env(&fixture->world, 0), &options, &HANDLER, fixture);
     for (; !fixture->opened && fixture->client != NULL; taken_ms++) {
         fixture->world.now_ns += NS_PER_MS;

@@ -229,7 +229,7 @@ static void begin_scram(struct fixture *fixture, struct string name, struct stri
     struct bytes message;
 
     connect_with(fixture, MECHANISM);
-    fixture->identity = (struct sasl_identity){MECHANISM, name, password, secret, NULL, false, NULL};
+    fixture->identity = (struct sasl_identity){MECHANISM, name, password, secret, NULL, false, NULL, {0}};
     sasl_client_init(client, &fixture->identity, (uint64_t[2]){1, 2});
     assert_int_equal(sasl_client_step(client, BYTES_NULL, &message), STATUS_OK);
     client->first_bare = arena_format(&fixture->arena, "%.*s%s", STRING_ARGS(client->first_bare), extensions);

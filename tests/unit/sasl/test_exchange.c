@@ -77,7 +77,7 @@ static enum sasl_result talk(struct world *world, enum sasl_mechanism mechanism,
     struct bytes message;
 
     sasl_server_init(&world->server, mechanism, number);
-    world->identity = (struct sasl_identity){mechanism, name, password, secret, NULL, false, &world->cache};
+    world->identity = (struct sasl_identity){mechanism, name, password, secret, NULL, false, &world->cache, {0}};
     sasl_client_init(&world->client, &world->identity, number);
     while (result == SASL_CONTINUE) {
         *client = sasl_client_step(&world->client, answer, &message);
@@ -246,7 +246,7 @@ static void an_old_last_message_is_refused(void **state)
 
     keep(world, SASL_SCRAM_SHA_256);
     world->identity =
-        (struct sasl_identity){SASL_SCRAM_SHA_256, world->kept.name, STRING(PASSWORD), secret, NULL, false, NULL};
+        (struct sasl_identity){SASL_SCRAM_SHA_256, world->kept.name, STRING(PASSWORD), secret, NULL, false, NULL, {0}};
     sasl_client_init(&world->client, &world->identity, number);
     for (uint64_t i = 0; i < 2; i++) {
         sasl_server_init(&world->server, SASL_SCRAM_SHA_256, (uint64_t[2]){i, 0});
@@ -329,7 +329,7 @@ static void a_false_server_is_found_out(void **state)
 
     for (size_t i = 0; i < sizeof(answers) / sizeof(*answers); i++) {
         world->identity =
-            (struct sasl_identity){SASL_SCRAM_SHA_256, STRING("al"), STRING(PASSWORD), secret, NULL, false, NULL};
+            (struct sasl_identity){SASL_SCRAM_SHA_256, STRING("al"), STRING(PASSWORD), secret, NULL, false, NULL, {0}};
         sasl_client_init(&world->client, &world->identity, number);
         assert_int_equal(sasl_client_step(&world->client, BYTES_NULL, &message), STATUS_OK);
         challenge = arena_format(&world->client.arena, "r=%.*sxyz,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096",

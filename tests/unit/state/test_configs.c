@@ -626,6 +626,34 @@ static void what_only_kafka_has_is_kept_and_shown(void **state)
     assert_int_equal(alter(fixture, CONFIG_BROKER, "", "principal.builder.class", SET, "x"), ERROR_INVALID_CONFIG);
 }
 
+static void a_policy_needs_its_feature_and_spares_copies(void **state)
+{
+    struct fixture *fixture = *state;
+    struct create_topics_request_topics topic = {.name = STRING("t"), .num_partitions = 1, .replication_factor = 1};
+    const struct create_topics_request request = {.topics = &topic, .topics_count = 1};
+    struct create_topics_response response;
+
+    start_nodes(fixture, 1);
+    for (int16_t level = 0; level <= 1; level++) {
+        struct feature_level_record *record = record_list_add(decide(fixture)->records, METADATA_FEATURE_LEVEL_RECORD);
+
+        record->name = STRING(FEATURE_ACCESS);
+        record->feature_level = level;
+        commit(fixture);
+        assert_int_equal(alter(fixture, CONFIG_BROKER, "", "topic.policy.replicas.min", SET, "3"),
+                         level == 0 ? ERROR_INVALID_CONFIG : ERROR_NONE);
+    }
+    for (int kind = 0; kind < 4; kind++) {
+        struct decision decision = *decide(fixture);
+
+        decision.mirroring = kind == 1;
+        decision.undeleting = kind == 2;
+        topic.name = kind == 3 ? STRING("_schemas") : topic.name;
+        topic_table_create(&decision, &request, &response);
+        assert_int_equal(response.topics->error_code, kind == 0 ? ERROR_POLICY_VIOLATION : ERROR_NONE);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_setup, fixture_teardown)
 
 int run_config_tests(void)
@@ -640,6 +668,7 @@ int run_config_tests(void)
         TEST(wrong_resources_keys_and_operations_are_refused),
         TEST(a_resource_is_changed_as_a_whole_or_not_at_all),
         TEST(naming_a_dead_letter_topic_needs_the_right_to_write_to_it),
+        TEST(a_policy_needs_its_feature_and_spares_copies),
         TEST(replacing_removes_what_is_not_named),
         TEST(the_topic_wins_over_the_node_over_all_nodes_over_the_file),
         TEST(every_key_has_its_place_in_the_plain_values),
