@@ -761,13 +761,15 @@ const struct command command_table[] = {
      client_ls_options, NULL, client_ls_command},
     {"acl ls", "[RESOURCE]", 0, 1, "List ACLs", NULL, acl_ls_options, acl_ls_examples, acl_ls_command},
     {"acl add", "USER OPERATION RESOURCE...", 3, ARGUMENTS_ANY, "Allow or deny operations to a user",
-     "USER is a name, or * for everybody. RESOURCE is cluster, topic:NAME, group:NAME, transactional-id:NAME,\n"
+     "USER is a name, * for everybody, or Group:NAME for the users whose OAuth tokens list that group.\n"
+     "RESOURCE is cluster, topic:NAME, group:NAME, transactional-id:NAME,\n"
      "delegation-token:ID or user:NAME. A name that ends in * is a prefix, and * alone is every name.\n"
      "OPERATION is one or more of Kafka's operations, separated by commas: All, Read, Write, Create, Delete,\n"
      "Alter, Describe, DescribeConfigs, AlterConfigs, ClusterAction, IdempotentWrite, CreateTokens,\n"
      "DescribeTokens, TwoPhaseCommit. It may also be a preset: producer (takes topics), consumer (topics and\n"
-     "groups), transactional (transactional ids, topics to write, groups whose offsets it commits), or\n"
-     "streams (the application.id as a group, with --from and --to).",
+     "groups), transactional (transactional ids, topics to write, groups whose offsets it commits),\n"
+     "streams (the application.id as a group, with --from and --to), or team (a prefix of topics, which also\n"
+     "covers groups, transactional ids and dead letters).",
      acl_add_options, acl_add_examples, acl_add_command},
     {"acl rm", "USER [OPERATION] [RESOURCE...]", 1, ARGUMENTS_ANY, "Remove ACLs",
      "Takes the arguments of acl add and shows the ACLs before it removes them. USER and OPERATION may be\n"

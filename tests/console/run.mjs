@@ -9,6 +9,7 @@ import { groupTests } from "./groups.mjs";
 import { hostileTests } from "./hostile.mjs";
 import { messageTests } from "./messages.mjs";
 import { mirrorTests } from "./mirrors.mjs";
+import { proxyTests } from "./proxies.mjs";
 import { recordTests } from "./records.mjs";
 import { resultTests } from "./results.mjs";
 import { homeTests, screenTests } from "./screens.mjs";
@@ -30,6 +31,7 @@ const SUITES = {
     home: homeTests,
     access: accessTests,
     administration: administrationTests,
+    proxies: proxyTests,
     mirrors: mirrorTests,
     tiering: tieringTests,
 };

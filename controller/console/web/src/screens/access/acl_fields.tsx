@@ -21,7 +21,7 @@ const OPERATIONS: Record<ResourceType, [Operation, ...Operation[]]> = {
 const TYPES = Object.keys(OPERATIONS) as ResourceType[];
 const TYPE_LABELS = Object.fromEntries(TYPES.map((type) => [type, words(type)])) as Record<ResourceType, string>;
 
-export const principalOf = (user: string) => (user.startsWith("User:") ? user : `User:${user}`);
+export const principalOf = (user: string) => (/^(User|Group):/.test(user) ? user : `User:${user}`);
 
 /** Reads what ResourceFields has, from a form or from an address. */
 export function readResource(value: FormValue) {
