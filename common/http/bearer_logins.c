@@ -97,7 +97,8 @@ struct string bearer_logins_token(const struct bearer_logins *logins, const stru
 }
 
 struct jwt_verdict bearer_logins_check(struct bearer_logins *logins, const struct http_request *request,
-                                       struct string token, bool begins_session, struct arena *arena)
+                                       struct string token, struct string groups_claim, bool begins_session,
+                                       struct arena *arena)
 {
     const char *address = request->address;
     struct audit_authentication login = {.actor = {.address = string_of(address)}, .mechanism = BEARER_MECHANISM};
@@ -112,6 +113,7 @@ struct jwt_verdict bearer_logins_check(struct bearer_logins *logins, const struc
         return verdict;
     }
     verdict.unknown_key = false;
+    jwt_read_groups(&verdict, groups_claim, arena);
     if (verdict.why != NULL) {
         trace_info("login_failed", T_TEXT("peer", address), T_TEXT("mechanism", BEARER_MECHANISM));
         trace_info("bearer_token_refused", T_TEXT("peer", address), T_TEXT("why", verdict.why));

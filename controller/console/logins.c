@@ -136,10 +136,10 @@ static struct string check_password(struct logins *logins, struct request *reque
 static struct jwt_verdict check_token(struct logins *logins, struct request *request, struct string token,
                                       bool begins_session)
 {
-    struct jwt_verdict verdict =
-        bearer_logins_check(logins->bearer, request->http, token, begins_session, request->arena);
+    const struct string claim = image_groups_claim(request->loop.image);
+    const struct jwt_verdict verdict =
+        bearer_logins_check(logins->bearer, request->http, token, claim, begins_session, request->arena);
 
-    jwt_read_groups(&verdict, image_groups_claim(request->loop.image), request->arena);
     if (verdict.unknown_key) {
         (void)request_fail(request, 503, "UNAVAILABLE", "This controller " BEARER_KEY_MISSING);
     } else if (verdict.why != NULL) {

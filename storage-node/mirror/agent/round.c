@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/metadata/features.h"
 #include "common/wire/error.h"
 #include "storage-node/cluster/controller_link.h"
 #include "storage-node/mirror/agent/agent_rules.h"
