@@ -53,6 +53,17 @@ static uint64_t random_u64(void *context)
     return value;
 }
 
+/* Whether a later option sets the same key. A server refuses a file that has a key twice. */
+static bool is_overridden(const struct cli *cli, const char *option, const char *pair, size_t at)
+{
+    for (const char *later; (later = arguments_next(&cli->arguments, option, &at)) != NULL;) {
+        if (strncmp(pair, later, strcspn(pair, "=") + 1) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The lines of --set or --set-controller, each "key=value". */
 static bool extra_properties(const struct cli *cli, const char *option, struct buffer *out)
 {
@@ -63,7 +74,9 @@ static bool extra_properties(const struct cli *cli, const char *option, struct b
             cli_error("--%s: \"%s\" is not KEY=VALUE", option, pair);
             return false;
         }
-        buffer_append_format(out, "%s\n", pair);
+        if (!is_overridden(cli, option, pair, at)) {
+            buffer_append_format(out, "%s\n", pair);
+        }
     }
     return true;
 }
@@ -87,7 +100,8 @@ static void share_store_settings(const struct cli *cli, struct buffer *controlle
         char key[128];
 
         (void)snprintf(key, sizeof(key), "%.*s", (int)size, pair);
-        if (strcmp(key, STORE_URL_KEY) == 0 || strncmp(key, STORE_S3_PREFIX, strlen(STORE_S3_PREFIX)) == 0) {
+        if ((strcmp(key, STORE_URL_KEY) == 0 || strncmp(key, STORE_S3_PREFIX, strlen(STORE_S3_PREFIX)) == 0) &&
+            !is_overridden(cli, "set", pair, at)) {
             add_default(controller_lines, &(struct dev_default){DEV_CONTROLLER, key, pair + size + 1});
         }
     }

@@ -50,7 +50,8 @@ def start(directory, key):
     cluster = Cluster(directory=os.path.join(directory, 'cluster'))
     words = ['up', '--port', str(cluster_port()), '--nodes', '1', '--controllers', '3', '-X',
              '@' + credentials]
-    for setting in (*access_groups.settings(key), 'super.users=User:super'):
+    # Of a repeated key, the last value counts.
+    for setting in ('super.users=User:nobody', *access_groups.settings(key), 'super.users=User:super'):
         words += ['--set', setting, '--set-controller', setting]
     cluster.dev(*words, *(word for setting in NODE_SETTINGS for word in ('--set', setting)))
     controllers = cluster.controllers.split(',')
