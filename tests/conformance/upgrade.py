@@ -1,9 +1,10 @@
-"""A rolling upgrade from release 2 under load, back, and forward again: no record is lost, and the records of ACLs
-and quotas, the files of the write-ahead log and changes of the voters wait for `millrace upgrade`. The release is built
-from the repository's history, unless MILLRACE_PREVIOUS names its `millrace`.
+"""Rolling upgrades under load, back, and forward again: no record is lost, and whatever the earlier release cannot
+read waits for `millrace upgrade`. One starts from the previous release, and one from release 2. Both are built from
+the repository's history, unless MILLRACE_PREVIOUS and MILLRACE_RELEASE_2 name their `millrace`.
 
-If MILLRACE_RELEASE_3 names the `millrace` of release 3, seeks beside its nodes are tested too. Building a second
+If MILLRACE_RELEASE_3 names the `millrace` of release 3, seeks beside its nodes are tested too. Building a third
 release would take too long for every run."""
+import fcntl
 import glob
 import json
 import os
@@ -19,7 +20,8 @@ from cluster import MILLRACE, UP_SECONDS, wait_until
 from ports import cluster_port
 from suite import BUILD, HANG_SECONDS, ROOT, Failure, Skip, command, expect, expect_in
 
-RELEASE = '5edbf29'
+PREVIOUS_RELEASE = '95db52a'  # 0.5.0
+RELEASE_2 = '5edbf29'
 BUILD_SECONDS = 3000
 AUTHORIZER = ('authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n'
               'super.users=User:client\n')
@@ -42,6 +44,14 @@ def build_release(commit, *cmake_options):
                 BUILD_SECONDS)
     command(['nice', 'ninja', '-C', build, '-j2', 'millrace', 'millrace-controller', 'millrace-node'], BUILD_SECONDS)
     return os.path.join(build, 'bin', 'millrace')
+
+
+def previous_release():
+    """The part `ordinary` may ask for it at the same time."""
+    os.makedirs(BUILD, exist_ok=True)
+    with open(os.path.join(BUILD, 'previous-release.lock'), 'w', encoding='utf-8') as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        return build_release(PREVIOUS_RELEASE, '-DMILLRACE_QUICK_BUILD=ON', '-DMILLRACE_TESTS=OFF')
 
 
 class LoadedCluster:
@@ -119,7 +129,53 @@ class LoadedCluster:
             shutil.rmtree(self.home, ignore_errors=True)
 
 
-class Upgrade(LoadedCluster):
+class FromPrevious(LoadedCluster):
+    STEPS = ('start', 'there_and_back', 'mixed_releases', 'new_records_wait', 'nothing_is_lost')
+    FEATURES = ('millrace.access.version', 'millrace.integrity.version', 'millrace.registry.version',
+                'millrace.store.version')
+    NEW = (('config', 'set', 'cluster', 'topic.policy.replicas.min=2'),
+           ('config', 'set', 'topic', '_schemas', 'schema.registry.managed=true'),
+           ('config', 'set', 'group', 'jobs', 'share.record.lock.duration.ms=3600000'))
+    previous = None
+
+    def roll(self, program):
+        for number in (101, 102, 103, 1, 2, 3):
+            self.restart('controller' if number > 100 else 'node', number, program)
+
+    def start(self):
+        self.previous = os.environ.get('MILLRACE_PREVIOUS') or previous_release()
+        self.up(self.previous, '--secure')
+        self.run('topic', 'create', '_schemas', '-p', '1', '-c', 'cleanup.policy=compact', program=self.previous)
+        self.begin_load()
+
+    def there_and_back(self):
+        self.roll(MILLRACE)
+        self.run('topic', 'create', 'between', '-p', '1')
+        self.run('produce', 'between', input='trimmed\nkept\n')
+        self.run('topic', 'trim', 'between', '--before', '1', '--yes')
+        self.roll(self.previous)
+        expect('what this release has written', 'kept',
+               self.run('consume', 'between', '--exit', program=self.previous).strip())
+
+    def mixed_releases(self):
+        for role, number in (('node', 2), ('node', 3), ('controller', 101), ('controller', 102), ('controller', 103)):
+            self.restart(role, number)
+        rows = json.loads(self.run('upgrade', '--dry-run', '-o', 'json'))['features']
+        expect('the features that are held back', {name: ['node 1'] for name in self.FEATURES},
+               {row['name']: row['held_back_by'] for row in rows if row['held_back_by']})
+        self.restart('node', 1)
+
+    def new_records_wait(self):
+        for words in self.NEW:
+            expect_in(words[-1], 'millrace upgrade', self.refusal(*words))
+        self.run('upgrade')
+        for words in self.NEW:
+            self.run(*words)
+        self.restart_all()
+
+
+class FromRelease2(LoadedCluster):
+    STEPS = ('start', 'there_and_back', 'mixed_releases', 'new_records_wait', 'voters_change', 'nothing_is_lost')
     previous = None
 
     def wal_files(self):
@@ -139,7 +195,7 @@ class Upgrade(LoadedCluster):
         self.expect_no_wal()
 
     def start(self):
-        self.previous = os.environ.get('MILLRACE_PREVIOUS') or build_release(RELEASE)
+        self.previous = os.environ.get('MILLRACE_RELEASE_2') or build_release(RELEASE_2)
         self.up(self.previous, '--secure')
         self.run('user', 'create', 'alice', program=self.previous, input='secret\n')
         self.begin_load()
@@ -238,14 +294,11 @@ def run(suite):
     if os.environ.get('MILLRACE_RELEASE_3'):
         suite.test('seeks wait for the nodes of release 3',
                    lambda: seeks_wait_for_the_nodes_of_release_3(os.environ['MILLRACE_RELEASE_3']))
-    upgrade = Upgrade()
-    try:
-        for name, step in (('release 2 starts', upgrade.start), ('to this release and back', upgrade.there_and_back),
-                           ('releases side by side', upgrade.mixed_releases),
-                           ('new records wait for millrace upgrade', upgrade.new_records_wait),
-                           ('the voters of release 2 change', upgrade.voters_change),
-                           ('every record is there once', upgrade.nothing_is_lost)):
-            if not suite.test(name, step):
-                break
-    finally:
-        upgrade.stop()
+    for title, kind in (('from the previous release', FromPrevious), ('from release 2', FromRelease2)):
+        upgrade = kind()
+        try:
+            for step in kind.STEPS:
+                if not suite.test(f'{title}: {step}', getattr(upgrade, step)):
+                    break
+        finally:
+            upgrade.stop()

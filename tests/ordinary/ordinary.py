@@ -17,9 +17,7 @@ from machines import can_change_boot_id
 from processes import BIN
 from suite import ROOT, Skip
 from team import Team
-from upgrade import build_release
-
-PREVIOUS_RELEASE = '95db52a'  # 0.5.0
+from upgrade import previous_release
 
 
 class Suite(conformance.Suite):
@@ -38,8 +36,7 @@ class Suite(conformance.Suite):
         self.team = None
 
     def find_previous_release(self):
-        self.programs = os.environ.get('ORDINARY_PREVIOUS') or os.path.dirname(
-            build_release(PREVIOUS_RELEASE, '-DMILLRACE_QUICK_BUILD=ON', '-DMILLRACE_TESTS=OFF'))
+        self.programs = os.environ.get('ORDINARY_PREVIOUS') or os.path.dirname(previous_release())
 
     def set_up(self, chance):
         self.team = Team(self, chance, self.programs)
