@@ -21,7 +21,7 @@ void bearer_logins_destroy(struct bearer_logins *logins);
 
 /* The request's token, or null. Where tokens are not accepted (NULL), the header may be a proxy's and is ignored. */
 struct string bearer_logins_token(const struct bearer_logins *logins, const struct http_request *request);
-/* The token's subject, groups (in `arena`) and expiry; `why` is set if it is refused. A token with an unknown key blocks
+/* The subject, groups (in `arena`) and expiry; `why` is set if it is refused. A token with an unknown key blocks
  * until the key set has been loaded again, for about 10 seconds at most; `unknown_key` stays set only if that has not
  * happened. A login is audited if it begins a session, or if the token is new from this address. */
 struct jwt_verdict bearer_logins_check(struct bearer_logins *logins, const struct http_request *request,
