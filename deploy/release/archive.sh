@@ -1,14 +1,24 @@
 #!/bin/sh
-# Makes the archive for other distributions from a finished build, made on Debian 12, and prints its path.
+# Makes the archive for other distributions, on Debian 12, and prints its path.
 #
-#   deploy/release/archive.sh BUILD FOLDER
+#   deploy/release/archive.sh                 builds the programs, and puts the archive into build/
+#   deploy/release/archive.sh BUILD FOLDER    takes those of a finished build
 #
-# It runs wherever it is unpacked. Only its systemd units expect it in /usr/local.
+# It needs no root once `deploy/packages.sh bundle` has installed the packages.
+# The archive runs wherever it is unpacked. Only its systemd units expect it in /usr/local.
 set -eu
-[ $# = 2 ] || { echo "usage: deploy/release/archive.sh BUILD FOLDER" >&2; exit 2; }
+root=$(realpath "$(dirname "$0")/../..")
+if [ $# = 0 ]; then
+    cd "$root"
+    deploy/packages.sh bundle >&2
+    cmake --preset release -B build/amd64 >/dev/null
+    ninja -C build/amd64 -j "$(nproc)" millrace millrace-controller millrace-node pages >&2
+    set -- build/amd64 build
+fi
+[ $# = 2 ] || { echo "usage: deploy/release/archive.sh [BUILD FOLDER]" >&2; exit 2; }
 build=$(realpath "$1")
 folder=$(realpath -m "$2")
-cd "$(dirname "$0")/../.."
+cd "$root"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
@@ -17,7 +27,7 @@ name=millrace-${version##* }
 DESTDIR=$work cmake --install "$build" --prefix /usr/local >/dev/null
 mv "$work/usr/local" "$work/$name"
 deploy/release/bundle.sh "$build" "$work/$name" 2.34 >/dev/null # the glibc of Red Hat 9
-cp -R README.md docs "$work/$name/share/doc/millrace"
+cp -R README.md SECURITY.md docs "$work/$name/share/doc/millrace"
 
 archive=$name-linux-$(uname -m).tar.gz
 tar -c -z -f "$work/$archive" -C "$work" --sort=name --owner=0 --group=0 --mode=u+w,go=rX \
