@@ -104,6 +104,10 @@ node_tools() {
     done
 }
 
+workflow_tools() {
+    [ "$what" != extended ] || deploy/conda_forge.sh build/actionlint actionlint=1.7
+}
+
 # Debian has no packages of Helm and of Kubernetes' servers.
 kubernetes_tools() {
     [ "$what" = kubernetes ] || return 0
@@ -137,6 +141,7 @@ esac
 if [ -z "$missing" ]; then
     python_tools
     node_tools
+    workflow_tools
     container_tools
     kubernetes_tools
     echo "packages: all present"
@@ -175,6 +180,7 @@ for package in $missing; do
 done
 python_tools
 node_tools
+workflow_tools
 container_tools
 kubernetes_tools
 echo "packages: done"

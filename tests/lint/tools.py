@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Other people's checkers over the code that is new: clang-tidy, ruff and mypy, shellcheck, TypeScript's checker.
+"""Other people's checkers over the code that is new: clang-tidy, ruff, mypy, shellcheck, actionlint and tsc.
 
     tests/lint/tools.py BUILD [FILE...]     all new files, or only these (then old ones too)
     tests/lint/tools.py BUILD --since BASE  the new files that differ from a commit, or include a header that does
@@ -21,6 +21,7 @@ from ci_plan import changed_files, git
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 BEFORE = os.path.join(HERE, "tools-before.txt")
+HIDDEN = (".ci", ".github")
 SKIPPED = ("build", "__pycache__", "node_modules", "target")
 # It has its own compiler and linter: ./check console.
 CONSOLE = "controller/console/web/"
@@ -43,7 +44,7 @@ class Checker:
 
 def all_files():
     for folder, names, files in os.walk(ROOT):
-        names[:] = sorted(name for name in names if (not name.startswith(".") or name == ".ci") and name not in SKIPPED)
+        names[:] = sorted(name for name in names if (name[0] != "." or name in HIDDEN) and name not in SKIPPED)
         for name in sorted(files):
             yield os.path.relpath(os.path.join(folder, name), ROOT)
 
@@ -87,6 +88,7 @@ def checkers(build, files):
         Checker([*tidy, "--checks=-clang-analyzer-*"],
                 [path for path in files if path.endswith(".c") and path not in outside], alone=True),
         Checker(["shellcheck"], [path for path in files if is_shell(path)], alone=True),
+        Checker(["actionlint"], [path for path in files if path.startswith(".github/workflows/")]),
         Checker(["ruff", "check", "--no-cache", "--quiet"], [path for path in files if path.endswith(".py")]),
         Checker(["mypy", "--strict", "--cache-dir=/dev/null", "--follow-imports=silent", "--scripts-are-modules",
                  "--explicit-package-bases", "--no-error-summary"],
@@ -98,9 +100,9 @@ def checkers(build, files):
 
 
 def find_tool(name):
-    """From PyPI's packages, which deploy/packages.sh puts into build/tools, or the system's."""
-    own = os.path.join(ROOT, "build", "tools", "bin", name)
-    return own if os.access(own, os.X_OK) else shutil.which(name)
+    """Where deploy/packages.sh has put it, or the system's."""
+    own = os.pathsep.join(os.path.join(ROOT, "build", folder, "bin") for folder in ("tools", "actionlint"))
+    return shutil.which(name, path=own) or shutil.which(name)
 
 
 def run(command, files):
