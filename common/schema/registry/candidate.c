@@ -8,17 +8,45 @@
 /* Of the JSON of a schema's metadata, and of its rules. */
 #define ANNOTATION_BYTES_MAX (64U << 10)
 
+static struct string candidate_key_of(const struct json_value *item)
+{
+    return item->name.data != NULL ? item->name : item->text;
+}
+
+/* Items with one key keep the order of the text. */
 static int candidate_compare_items(const void *a, const void *b)
 {
     const struct json_value *left = a;
     const struct json_value *right = b;
+    const int order = string_compare(candidate_key_of(left), candidate_key_of(right));
 
-    return left->name.data != NULL ? string_compare(left->name, right->name) : string_compare(left->text, right->text);
+    return order != 0 ? order : (int)(left->source.data - right->source.data);
+}
+
+/* Sorts, keeps the last item with each key, and returns their count. `joins`: it takes over the others' contents. */
+static size_t candidate_sort_items(struct json_value *items, size_t count, bool joins)
+{
+    size_t kept = 0;
+
+    qsort(items, count, sizeof(*items), candidate_compare_items);
+    for (size_t i = 0; i < count; i++) {
+        if (i + 1 == count || !string_equal(candidate_key_of(&items[i]), candidate_key_of(&items[i + 1]))) {
+            items[kept++] = items[i];
+        } else if (joins && items[i].kind == items[i + 1].kind) {
+            struct json_value **end = &items[i + 1].first;
+
+            while (*end != NULL) {
+                end = &(*end)->next;
+            }
+            *end = items[i].first;
+        }
+    }
+    return kept;
 }
 
 /* Appends JSON without members that are null or empty. Maps and sets of strings are sorted, as Confluent's registry
  * stores them. */
-static void candidate_append_sorted(struct arena *arena, const struct json_value *value, struct buffer *out)
+static void candidate_append_sorted(struct arena *arena, const struct json_value *value, bool top, struct buffer *out)
 {
     const bool object = value->kind == JSON_OBJECT;
     bool sorts = true;
@@ -42,26 +70,26 @@ static void candidate_append_sorted(struct arena *arena, const struct json_value
             items[count++] = *item;
         }
     }
-    qsort(items, sorts ? count : 0, sizeof(*items), candidate_compare_items);
+    count = sorts ? candidate_sort_items(items, count, top) : count;
     json_append_char(out, object ? '{' : '[');
     for (size_t i = 0; i < count; i++) {
         json_append_raw(out, i > 0 ? STRING(",") : STRING(""));
         if (object) {
             json_append_raw(out, json_append_string(out, items[i].name) ? STRING(":") : STRING("\"\":"));
         }
-        candidate_append_sorted(arena, &items[i], out);
+        candidate_append_sorted(arena, &items[i], false, out);
     }
     json_append_char(out, object ? '}' : ']');
 }
 
-/* Null if `value` is NULL or has no contents. */
+/* Null if `value` is NULL or has no contents. Repeated members are joined, so `value` cannot be used again. */
 static struct string candidate_sorted(const struct pass *pass, const struct json_value *value)
 {
     struct buffer out = {0};
     struct string text = STRING_NULL;
 
     if (value != NULL) {
-        candidate_append_sorted(pass->arena, value, &out);
+        candidate_append_sorted(pass->arena, value, true, &out);
     }
     if (out.size > strlen("{}")) {
         text = arena_copy_string(pass->arena, (struct string){(const char *)out.data, out.size});
@@ -80,6 +108,26 @@ static struct string candidate_read_annotation(struct pass *pass, const char *na
         return STRING_NULL;
     }
     return candidate_sorted(pass, value);
+}
+
+static struct string candidate_merge_metadata(const struct pass *pass, struct string own)
+{
+    const struct schema_version *latest = schema_table_version(pass->table, pass->subject, SCHEMA_VERSION_LATEST);
+    const struct string base = own.data == NULL && latest != NULL ? latest->entry->metadata : own;
+    const struct json_value *layers[] = {settings_find(pass, "defaultMetadata"), pass_parse(pass, base),
+                                         settings_find(pass, "overrideMetadata")};
+    struct string members = STRING("");
+
+    if (layers[0] == NULL && layers[2] == NULL) {
+        return base;
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(layers); i++) {
+        if (layers[i] != NULL && layers[i]->kind == JSON_OBJECT && layers[i]->first != NULL) {
+            members = arena_format(pass->arena, "%s%s%.*s", members.data, members.size > 0 ? "," : "",
+                                   (int)(layers[i]->source.size - strlen("{}")), layers[i]->source.data + 1);
+        }
+    }
+    return candidate_sorted(pass, pass_parse(pass, arena_format(pass->arena, "{%s}", members.data)));
 }
 
 /* Clients send 0 or -1 for "none". */
@@ -138,7 +186,9 @@ bool candidate_read(struct pass *pass, bool lenient, struct candidate *candidate
     if (schema_definition_read(pass->body, pass->arena, definition, &problem) != STATUS_OK) {
         return pass_fail(pass, REGISTRY_INVALID_SCHEMA, "Invalid schema: %s.", problem.text);
     }
-    if (definition->type == SCHEMA_UNKNOWN || (type != NULL && type->kind != JSON_STRING)) {
+    if (definition->type == SCHEMA_UNKNOWN ||
+        (type != NULL && (type->kind != JSON_STRING ||
+                          (type->text.size > 0 && !string_is(type->text, schema_type_name(definition->type)))))) {
         return pass_fail(pass, REGISTRY_INVALID_SCHEMA, "Invalid schema type: it must be AVRO, PROTOBUF or JSON.");
     }
     if (schema_definition_size(definition) > REGISTRY_SCHEMA_MAX || definition->reference_count >= SCHEMA_FILES_MAX) {
@@ -149,6 +199,7 @@ bool candidate_read(struct pass *pass, bool lenient, struct candidate *candidate
     definition->id = candidate_read_number(pass, "id");
     candidate->version = candidate_read_number(pass, "version");
     candidate->entry.metadata = candidate_read_annotation(pass, "metadata");
+    candidate->merged = candidate_merge_metadata(pass, candidate->entry.metadata);
     candidate->entry.rules = candidate_read_annotation(pass, "ruleSet");
     if (candidate->normalize && definition->reference_count > 0) {
         qsort(definition->references, definition->reference_count, sizeof(*definition->references),
@@ -184,15 +235,17 @@ static bool candidate_has_references(const struct schema_definition *all, const 
 }
 
 /* Everything but the texts. */
-static bool candidate_fits(const struct pass *pass, const struct schema_entry *own, const struct schema_entry *entry)
+static bool candidate_fits(const struct pass *pass, const struct candidate *candidate, const struct schema_entry *entry)
 {
     const struct arena_mark mark = arena_mark(pass->arena);
+    const struct schema_entry *own = &candidate->entry;
+    const struct string stored = candidate_sorted(pass, pass_parse(pass, entry->metadata));
     const bool fits =
         own->definition.type == entry->definition.type &&
         candidate_has_references(&own->definition, &entry->definition) &&
         candidate_has_references(&entry->definition, &own->definition) &&
         (own->metadata.data == NULL ||
-         string_equal(own->metadata, candidate_sorted(pass, pass_parse(pass, entry->metadata)))) &&
+         string_equal(own->metadata, stored) || string_equal(candidate->merged, stored)) &&
         (own->rules.data == NULL || string_equal(own->rules, candidate_sorted(pass, pass_parse(pass, entry->rules))));
 
     arena_rewind(pass->arena, &mark);
@@ -206,7 +259,7 @@ bool candidate_equals(struct pass *pass, const struct candidate *candidate, cons
 
     return (identity != 0 ? identity == pass_identity(pass, entry, form)
                           : string_equal(candidate->entry.definition.text, entry->definition.text)) &&
-           candidate_fits(pass, &candidate->entry, entry);
+           candidate_fits(pass, candidate, entry);
 }
 
 const struct schema_version *candidate_find(struct pass *pass, const struct candidate *candidate, bool deleted,

@@ -54,6 +54,26 @@ static void verdict_compare(struct verdict *verdict, struct pass *pass, struct a
     }
 }
 
+/* The metadata's value of the property that the config names in compatibilityGroup, or null. */
+static struct string compatibility_group_of(const struct pass *pass, struct string metadata)
+{
+    const struct json_value *name = settings_find(pass, "compatibilityGroup");
+    const struct json_value *properties = registry_member(pass_parse(pass, metadata), "properties");
+
+    return name != NULL && name->text.size > 0 && properties != NULL
+               ? schema_member_text(properties, arena_copy_string(pass->arena, name->text).data)
+               : STRING_NULL;
+}
+
+static bool compatibility_applies(const struct pass *pass, const struct schema_version *version, struct string group)
+{
+    const struct arena_mark mark = arena_mark(pass->arena);
+    const bool same = group.data == NULL || string_equal(group, compatibility_group_of(pass, version->entry->metadata));
+
+    arena_rewind(pass->arena, &mark);
+    return same && !version->deleted;
+}
+
 /* Compares with `only`, or if that is NULL with the versions that the level names. */
 static void verdict_reach(struct verdict *verdict, struct pass *pass, const struct candidate *candidate,
                           const struct schema_version *only)
@@ -64,17 +84,20 @@ static void verdict_reach(struct verdict *verdict, struct pass *pass, const stru
                                                .backward = !string_starts_with(level, STRING("FORWARD")),
                                                .forward = !string_starts_with(level, STRING("BACKWARD")),
                                                .lenient = policy != NULL && string_is(policy->text, "LENIENT")};
+    const struct string group = compatibility_group_of(pass, candidate->merged);
     struct string stem;
-    const bool transitive = only == NULL && schema_name_split(level, '_', STRING("TRANSITIVE"), &stem);
+    const bool transitive = schema_name_split(level, '_', STRING("TRANSITIVE"), &stem);
     const struct schema_version *version =
         only != NULL ? only : schema_table_version(pass->table, pass->subject, SCHEMA_VERSION_LATEST);
 
     *verdict = (struct verdict){0};
     while (version != NULL && verdict->against == NULL && !string_is(level, "NONE")) {
-        if (!version->deleted) {
+        const bool applies = compatibility_applies(pass, version, group);
+
+        if (applies) {
             verdict_compare(verdict, pass, question, candidate, version);
         }
-        version = transitive ? schema_version_older(version) : NULL;
+        version = only == NULL && (transitive || !applies) ? schema_version_older(version) : NULL;
     }
     if (verdict->against != NULL) {
         verdict->reasons[verdict->reason_count++] =

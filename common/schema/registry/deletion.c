@@ -1,4 +1,4 @@
-/* Deletes versions and subjects: first softly, which keeps their ids readable, and then permanently. */
+/* Deletes versions and subjects: first softly, which keeps their ids and settings, and then permanently. */
 #include "common/schema/registry/pass.h"
 
 const struct schema_version *deletion_find_referrer(const struct pass *pass, int32_t version, bool deleted)
@@ -27,16 +27,6 @@ static bool deletion_is_allowed(struct pass *pass, int32_t version, bool permane
                   permanent ? " permanently" : "");
     }
     return !pass_is_stopped(pass);
-}
-
-static bool deletion_leaves_a_version(const struct pass *pass, const struct schema_version *deleted)
-{
-    const struct schema_version *each = schema_table_newest(pass->table, pass->subject);
-
-    while (each != NULL && (each->deleted || each == deleted)) {
-        each = schema_version_older(each);
-    }
-    return each != NULL;
 }
 
 void route_delete_version(struct pass *pass)
@@ -68,7 +58,8 @@ void route_delete_version(struct pass *pass)
     } else {
         records_put_version(pass, &deleted);
     }
-    if (!permanent && !deletion_leaves_a_version(pass, version)) {
+    if (permanent && version == schema_table_newest(pass->table, pass->subject) &&
+        schema_version_older(version) == NULL) {
         settings_forget(pass);
     }
     json_number(&pass->json, version->version);
@@ -92,7 +83,7 @@ static void deletion_put_subject(struct pass *pass, int32_t highest)
 void route_delete_subject(struct pass *pass)
 {
     const bool permanent = pass_flag(pass, "permanent");
-    const bool live = deletion_leaves_a_version(pass, NULL);
+    const bool live = schema_table_version(pass->table, pass->subject, SCHEMA_VERSION_LATEST) != NULL;
 
     if (!pass_require_subject(pass, true)) {
         return;
@@ -110,8 +101,9 @@ void route_delete_subject(struct pass *pass)
     }
     const struct schema_version *each = schema_table_newest(pass->table, pass->subject);
 
-    settings_forget(pass);
-    if (!permanent) {
+    if (permanent) {
+        settings_forget(pass);
+    } else {
         deletion_put_subject(pass, each->version);
     }
     for (; permanent && each != NULL; each = schema_version_older(each)) {

@@ -27,6 +27,7 @@ struct pass {
 /* A schema in a request, or one that is about to be stored. */
 struct candidate {
     struct schema_entry entry; /* without versions and identities */
+    struct string merged;      /* the metadata of a new version: its own or the inherited, and the config's */
     int32_t version;           /* that the request asks for; 0: none */
     bool normalize;
 };
@@ -103,6 +104,8 @@ bool compatibility_require(struct pass *pass, const struct candidate *candidate)
 
 /* A member of the subject's config, or else of the global one, or NULL. */
 const struct json_value *settings_find(const struct pass *pass, const char *name);
+/* The subject for which the pass's subject is an alias, or else that subject itself. Aliases form no chains. */
+struct string settings_resolve_alias(struct pass *pass);
 struct string settings_level(const struct pass *pass);
 struct string settings_mode(const struct pass *pass);
 /* Fails the pass if the registry or the subject is read-only. */
@@ -155,6 +158,7 @@ void route_get_version_text(struct pass *pass);
 void route_get_by_metadata(struct pass *pass);
 void route_get_referrers(struct pass *pass);
 void route_get_overview(struct pass *pass);
+void route_get_cluster(struct pass *pass);
 void route_register(struct pass *pass);
 void route_look_up(struct pass *pass);
 void route_check(struct pass *pass);

@@ -271,6 +271,23 @@ void route_get_overview(struct pass *pass)
     json_end_object(&pass->json);
 }
 
+void route_get_cluster(struct pass *pass)
+{
+    json_begin_object(&pass->json);
+    json_name(&pass->json, "scope");
+    json_begin_object(&pass->json);
+    json_name(&pass->json, "path");
+    json_begin_array(&pass->json);
+    json_end_array(&pass->json);
+    json_name(&pass->json, "clusters");
+    json_begin_object(&pass->json);
+    json_member_string(&pass->json, "kafka-cluster", string_of(pass->state->cluster_id));
+    json_member_text(&pass->json, "schema-registry-cluster", "schema-registry");
+    json_end_object(&pass->json);
+    json_end_object(&pass->json);
+    json_end_object(&pass->json);
+}
+
 /* --- by id --- */
 
 static const struct schema_entry *query_find_schema(struct pass *pass, bool by_guid)

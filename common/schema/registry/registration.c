@@ -59,8 +59,8 @@ static const struct schema_entry *registration_create(struct pass *pass, struct 
         return NULL;
     }
     /* A new version inherits both, or it would end the encryption that a rule asks for. */
+    entry->metadata = candidate->merged;
     if (latest != NULL) {
-        entry->metadata = entry->metadata.data != NULL ? entry->metadata : latest->entry->metadata;
         entry->rules = latest->entry->rules;
     }
     candidate->version = 0;
@@ -163,7 +163,10 @@ void route_look_up(struct pass *pass)
     const bool deleted = pass_flag(pass, "deleted");
     struct candidate candidate;
 
-    if (!pass_require_subject(pass, deleted) || !candidate_read(pass, true, &candidate)) {
+    if (pass_require_subject(pass, deleted) && schema_member_text(pass->body, "schema").size == 0) {
+        pass_fail(pass, REGISTRY_NO_SCHEMA, "Schema not found. The member \"schema\" is empty or no string.");
+    }
+    if (pass_is_stopped(pass) || !candidate_read(pass, true, &candidate)) {
         return;
     }
     candidate.version = 0;

@@ -64,6 +64,7 @@ struct registry_request {
 struct registry_state {
     const struct schema_table *table; /* a SCHEMA_TABLE_REGISTRY */
     const struct image *image;        /* tells which topics exist; may be NULL */
+    const char *cluster_id;           /* may be NULL */
     const char *read_only;            /* why nothing may be written, with the remedy; NULL: it may */
     const char *lineage;              /* changes with each event in which the log may have lost its newest records */
     bool original;                    /* there has been no such event */

@@ -55,6 +55,7 @@ static const struct registry_route REGISTRY_ROUTES[] = {
     {"GET", "", ACL_DESCRIBE, NULL, NULL, "{}"},
     {"GET", "schemas/types", ACL_DESCRIBE, NULL, NULL, "[\"JSON\",\"PROTOBUF\",\"AVRO\"]"},
     {"GET", "contexts", ACL_DESCRIBE, NULL, NULL, "[\".\"]"},
+    {"GET", "v1/metadata/id", ACL_DESCRIBE, NULL, route_get_cluster, NULL},
     {"GET", "v1/metadata/version", ACL_DESCRIBE, NULL, NULL,
      "{\"version\":\"" MILLRACE_VERSION "\",\"commitId\":\"\"}"},
 };
@@ -171,6 +172,9 @@ static void routes_run(struct pass *pass, const struct registry_route *route)
     arena_init(&body, BODY_ARENA_MAX);
     if (pass->subject.data != NULL) {
         pass->subject = pass_check_subject(pass, pass->subject);
+    }
+    if (strstr(route->pattern, "subjects/$") != NULL) {
+        pass->subject = settings_resolve_alias(pass); /* first, so that the target's ACLs apply */
     }
     response->api = route->api;
     response->subject = pass->subject;

@@ -7,17 +7,26 @@
 
 #define LEVEL "compatibilityLevel"
 #define POLICY "compatibilityPolicy"
+/* Of a setting's JSON. Most requests parse the config. */
+#define SETTING_BYTES_MAX 4096
 
 static const char *const LEVELS[] = {"BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE",
                                      "FULL",     "FULL_TRANSITIVE",     "NONE",    NULL};
 static const char *const MODES[] = {"READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT", NULL};
 static const char *const POLICIES[] = {"STRICT", "LENIENT", NULL};
 
+/* The members of a config that are stored as they are given. */
+static const struct {
+    const char *name;
+    enum json_kind kind;
+} VERBATIM[] = {{"normalize", JSON_BOOL},         {"alias", JSON_STRING},           {"compatibilityGroup", JSON_STRING},
+                {"defaultMetadata", JSON_OBJECT}, {"overrideMetadata", JSON_OBJECT}};
+
 /* The members of a config that a request sets; NULL where it does not. */
 struct config_change {
     const char *level;
     const char *policy;
-    const struct json_value *normalize;
+    const struct json_value *verbatim[ARRAY_COUNT(VERBATIM) + 1]; /* the last is always NULL */
 };
 
 static const struct json_value *settings_stored(const struct pass *pass, enum schema_record_kind kind,
@@ -45,6 +54,15 @@ const struct json_value *settings_find(const struct pass *pass, const char *name
     const struct json_value *own = registry_member(settings_stored(pass, SCHEMA_RECORD_CONFIG, pass->subject), name);
 
     return own != NULL ? own : registry_member(settings_stored(pass, SCHEMA_RECORD_CONFIG, STRING_NULL), name);
+}
+
+struct string settings_resolve_alias(struct pass *pass)
+{
+    const struct json_value *to = registry_member(settings_stored(pass, SCHEMA_RECORD_CONFIG, pass->subject), "alias");
+
+    /* The response's subject outlives the lock on the table. */
+    return to != NULL && to->text.size > 0 ? pass_check_subject(pass, arena_copy_string(pass->arena, to->text))
+                                           : pass->subject;
 }
 
 struct string settings_level(const struct pass *pass)
@@ -99,6 +117,17 @@ void settings_forget(struct pass *pass)
 
 /* --- the config --- */
 
+/* The index in VERBATIM, or its count. */
+static size_t config_index_of(struct string name)
+{
+    size_t index = 0;
+
+    while (index < ARRAY_COUNT(VERBATIM) && !string_is(name, VERBATIM[index].name)) {
+        index++;
+    }
+    return index;
+}
+
 /* Writes the change, and the other members of `stored`, which may be NULL. */
 static void config_write(const struct pass *pass, struct json_writer *json, const char *level_name,
                          struct config_change change, const struct json_value *stored)
@@ -109,14 +138,17 @@ static void config_write(const struct pass *pass, struct json_writer *json, cons
     if (change.policy != NULL) {
         json_member_text(json, POLICY, change.policy);
     }
-    if (change.normalize != NULL) {
-        json_member_bool(json, "normalize", change.normalize->truth);
+    for (size_t i = 0; i < ARRAY_COUNT(VERBATIM); i++) {
+        if (change.verbatim[i] != NULL) {
+            json_name(json, VERBATIM[i].name);
+            json_verbatim(json, change.verbatim[i]->source);
+        }
     }
     for (const struct json_value *each = stored != NULL ? stored->first : NULL; each != NULL; each = each->next) {
         if (each->kind != JSON_NULL && !string_is(each->name, "subject") &&
             !(change.level != NULL && string_is(each->name, LEVEL)) &&
             !(change.policy != NULL && string_is(each->name, POLICY)) &&
-            !(change.normalize != NULL && string_is(each->name, "normalize"))) {
+            change.verbatim[config_index_of(each->name)] == NULL) {
             json_name(json, arena_copy_string(pass->arena, each->name).data);
             json_verbatim(json, each->source);
         }
@@ -142,6 +174,8 @@ static struct config_change config_read_change(struct pass *pass)
     struct config_change change = {0};
 
     for (const struct json_value *each = pass->body->first; each != NULL; each = each->next) {
+        const size_t index = config_index_of(each->name);
+
         if (each->kind == JSON_NULL) {
             continue;
         }
@@ -154,12 +188,14 @@ static struct config_change config_read_change(struct pass *pass)
             }
         } else if (string_is(each->name, POLICY) && settings_word(each, POLICIES) != NULL) {
             change.policy = settings_word(each, POLICIES);
-        } else if (string_is(each->name, "normalize") && each->kind == JSON_BOOL) {
-            change.normalize = each;
+        } else if (index < ARRAY_COUNT(VERBATIM) && each->kind == VERBATIM[index].kind &&
+                   each->source.size <= SETTING_BYTES_MAX) {
+            change.verbatim[index] = each;
         } else if (each->truth || each->text.size > 0 || each->first != NULL || each->kind == JSON_NUMBER) {
             pass_fail(pass, REGISTRY_INVALID_LEVEL,
-                      "The setting \"%.*s\" or its value is not supported. There are compatibility, normalize, and "
-                      POLICY " (STRICT or LENIENT).", STRING_ARGS(each->name));
+                      "The setting \"%.*s\" or its value is not supported. There are compatibility, normalize, "
+                      POLICY " (STRICT or LENIENT), compatibilityGroup, alias, defaultMetadata and overrideMetadata, "
+                      "each of at most %d bytes.", STRING_ARGS(each->name), SETTING_BYTES_MAX);
         }
     }
     return change;
@@ -186,10 +222,16 @@ static void settings_put(struct pass *pass, enum schema_record_kind kind, const 
 
 void route_put_config(struct pass *pass)
 {
-    const struct config_change change = config_read_change(pass);
+    struct config_change change = config_read_change(pass);
+    const struct json_value *alias = change.verbatim[config_index_of(STRING("alias"))];
 
+    /* An alias directs other users' registrations and deletions to its target. */
+    if (alias != NULL && alias->text.size > 0) {
+        pass_authorize(pass, ACL_ALTER_CONFIGS, pass_check_subject(pass, alias->text));
+    }
     if (settings_allow_change(pass)) {
         settings_put(pass, SCHEMA_RECORD_CONFIG, LEVEL, change);
+        change.level = pass->body->first != NULL ? change.level : settings_level(pass).data;
         json_begin_object(&pass->json);
         config_write(pass, &pass->json, "compatibility", change, NULL);
         json_end_object(&pass->json);
