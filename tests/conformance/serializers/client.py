@@ -1,9 +1,13 @@
 """Confluent's Python serializers: client.py write|read BOOTSTRAP REGISTRY NAME, in this folder. For each of the topics
 NAME-avro, NAME-protobuf and NAME-json, `write` produces one record with ids in prefixes and one with GUIDs in headers.
-`read` fails unless every record has the key and the value that `write` produces, and prints each topic's count."""
+`read` fails unless every record has the key and the value that `write` produces, and prints each topic's count.
+
+With CLIENT_USER, CLIENT_PASSWORD and CLIENT_CA in the environment, it logs in over TLS. CLIENT_DESCRIPTORS names a file
+in which it leaves the compiled Protobuf schemas, for client.js."""
 import datetime
 import decimal
 import functools
+import os
 import pathlib
 import sys
 import tempfile
@@ -22,11 +26,15 @@ FIELDS = (MessageField.KEY, MessageField.VALUE)
 PLACED = datetime.datetime(2026, 1, 31, 23, 59, 59, 123456, datetime.UTC)
 COMMON = {'id': 2**53 + 1, 'address': {'city': 'Zürich', 'zip': 8001}, 'weights': [0.5, -2.25]}
 BINARY = {**COMMON, 'status': 'PAID', 'placed': PLACED, 'counts': {'a': -1}, 'token': b'\0\xff'}
+USER, PASSWORD, CA = (os.environ.get('CLIENT_' + name) for name in ('USER', 'PASSWORD', 'CA'))
+LOGIN = {'security.protocol': 'SASL_SSL', 'sasl.mechanism': 'PLAIN', 'sasl.username': USER, 'sasl.password': PASSWORD,
+         'ssl.ca.location': CA} if USER else {}
 
 
 def order_schema(registry, name, kind, extension, reference):
     subject = f'{name}-address.{extension}'
-    registry.register_schema(subject, registries.Schema(pathlib.Path(f'address.{extension}').read_text(), kind))
+    if sys.argv[1] == 'write':
+        registry.register_schema(subject, registries.Schema(pathlib.Path(f'address.{extension}').read_text(), kind))
     return registries.Schema(pathlib.Path(f'order.{extension}').read_text(), kind,
                              [registries.SchemaReference(reference, subject, 1)])
 
@@ -59,9 +67,13 @@ def protobuf_parts(registry, _name):
             sys.exit('protoc failed')
         for file in descriptor_pb2.FileDescriptorSet.FromString(pathlib.Path(folder, 'out').read_bytes()).file:
             pool.AddSerializedFile(file.SerializeToString())
+            known.file.append(file)
+    if 'CLIENT_DESCRIPTORS' in os.environ:
+        pathlib.Path(os.environ['CLIENT_DESCRIPTORS']).write_bytes(known.SerializeToString())
     key, order = (message_factory.GetMessageClass(pool.FindMessageTypeByName(message))
                   for message in ('shop.Key', 'shop.Events.Order'))
     total = protobuf_types.decimal_to_protobuf(decimal.Decimal('-12.30'), 2)
+    total = {field.name: value for field, value in total.ListFields()}  # the schema may have a type of its own
     data = (key(customer='customer-1'), order(**BINARY, total=total, account=2**64 - 1,
                                               due={'year': 2024, 'month': 2, 'day': 29}))
     return [(functools.partial(protobuf.ProtobufSerializer, type(datum), registry),
@@ -69,7 +81,7 @@ def protobuf_parts(registry, _name):
 
 
 def write(bootstrap, topic, parts):
-    producer = Producer({'bootstrap.servers': bootstrap})
+    producer = Producer({'bootstrap.servers': bootstrap, 'enable.idempotence': True, **LOGIN})
     for framing in (registries.prefix_schema_id_serializer, registries.header_schema_id_serializer):
         headers = []
         key, value = (make(conf={'schema.id.serializer': framing})(datum, SerializationContext(topic, field, headers))
@@ -80,7 +92,7 @@ def write(bootstrap, topic, parts):
 
 def read(bootstrap, topic, parts):
     consumer = Consumer({'bootstrap.servers': bootstrap, 'group.id': 'unused', 'enable.auto.commit': False,
-                         'enable.partition.eof': True, 'fetch.wait.max.ms': 10})
+                         'enable.partition.eof': True, 'fetch.wait.max.ms': 10, **LOGIN})
     consumer.assign([TopicPartition(topic, 0, OFFSET_BEGINNING)])
     count = 0
     while not (record := consumer.poll()).error():
@@ -96,7 +108,9 @@ def read(bootstrap, topic, parts):
 
 
 def main(action, bootstrap, url, name):
-    registry = registries.SchemaRegistryClient({'url': url})
+    login = {'basic.auth.user.info': f'{USER}:{PASSWORD}', 'ssl.ca.location': CA} if USER else {}
+    # Every request retries a dead first URL before it tries the next, by default for several seconds.
+    registry = registries.SchemaRegistryClient({'url': url, 'retries.wait.ms': 10, **login})
     for kind, parts in (('avro', avro_parts), ('protobuf', protobuf_parts), ('json', json_parts)):
         {'write': write, 'read': read}[action](bootstrap, f'{name}-{kind}', parts(registry, name))
 

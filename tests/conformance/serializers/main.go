@@ -77,6 +77,9 @@ func must[T any](value T, err error) T {
 }
 
 func register(registry schemaregistry.Client, topic, kind, extension, reference, key string) {
+	if os.Args[1] != "write" {
+		return
+	}
 	add := func(subject, text string, references ...schemaregistry.Reference) {
 		info := schemaregistry.SchemaInfo{Schema: text, SchemaType: kind, References: references}
 		must(registry.Register(topic+subject, info, false))
@@ -134,8 +137,17 @@ func protobufParts(registry schemaregistry.Client, _ string) (parts []part) {
 	return parts
 }
 
+func withLogin(config kafka.ConfigMap) *kafka.ConfigMap {
+	if user := os.Getenv("CLIENT_USER"); user != "" {
+		config["security.protocol"], config["sasl.mechanism"] = "SASL_SSL", "PLAIN"
+		config["sasl.username"], config["sasl.password"] = user, os.Getenv("CLIENT_PASSWORD")
+		config["ssl.ca.location"] = os.Getenv("CLIENT_CA")
+	}
+	return &config
+}
+
 func write(bootstrap, topic string, parts []part) {
-	producer := must(kafka.NewProducer(&kafka.ConfigMap{"bootstrap.servers": bootstrap}))
+	producer := must(kafka.NewProducer(withLogin(kafka.ConfigMap{"bootstrap.servers": bootstrap})))
 	defer producer.Close()
 	for _, framing := range []serde.SchemaIDSerializerFunc{serde.PrefixSchemaIDSerializer,
 		serde.HeaderSchemaIDSerializer} {
@@ -164,8 +176,8 @@ func (p part) isIn(record *kafka.Message, data []byte) bool {
 }
 
 func read(bootstrap, topic string, parts []part) {
-	consumer := must(kafka.NewConsumer(&kafka.ConfigMap{"bootstrap.servers": bootstrap, "group.id": "unused",
-		"enable.auto.commit": false, "enable.partition.eof": true, "fetch.wait.max.ms": 10}))
+	consumer := must(kafka.NewConsumer(withLogin(kafka.ConfigMap{"bootstrap.servers": bootstrap, "group.id": "unused",
+		"enable.auto.commit": false, "enable.partition.eof": true, "fetch.wait.max.ms": 10})))
 	defer consumer.Close()
 	check(consumer.Assign([]kafka.TopicPartition{{Topic: &topic, Offset: kafka.OffsetBeginning}}))
 	for count := 0; ; {
@@ -185,7 +197,13 @@ func read(bootstrap, topic string, parts []part) {
 func main() {
 	action := map[string]func(string, string, []part){"write": write, "read": read}[os.Args[1]]
 	bootstrap, name := os.Args[2], os.Args[4]
-	registry := must(schemaregistry.NewClient(schemaregistry.NewConfig(os.Args[3])))
+	config := schemaregistry.NewConfig(os.Args[3])
+	if user := os.Getenv("CLIENT_USER"); user != "" {
+		config = schemaregistry.NewConfigWithBasicAuthentication(os.Args[3], user, os.Getenv("CLIENT_PASSWORD"))
+		config.SslCaLocation = os.Getenv("CLIENT_CA")
+	}
+	config.RetriesWaitMs = 10
+	registry := must(schemaregistry.NewClient(config))
 	action(bootstrap, name+"-avro", avroParts(registry, name+"-avro"))
 	action(bootstrap, name+"-protobuf", protobufParts(registry, name+"-protobuf"))
 	action(bootstrap, name+"-json", jsonParts(registry, name+"-json"))

@@ -1,0 +1,173 @@
+"""The registry of a cluster with HTTPS, passwords, tokens and ACLs, and Confluent's serializers as its clients."""
+import json
+import os
+import pathlib
+import shutil
+
+import access_groups
+import clients
+from cluster import await_equal
+from issuer import Key, token
+from registry_cluster import PASSWORD, Error, RegistryCluster, record, referring
+from serializers import FOLDER, go_client, python_client
+from suite import BUILD, HANG_SECONDS, command, expect
+
+DENIED = Error(40301)
+FORMATS = ('avro', 'protobuf', 'json')
+JAVASCRIPT_PACKAGES = ('@confluentinc/schemaregistry@1.10.1', clients.KAFKAJS)
+# Compatible changes after which the clients' records have the same values.
+EVOLUTION = (('order.avsc', '"NEW", ', '"NEW", "HELD", '), ('order.json', '["id", "address"]', '["id"]'),
+             ('order.proto', 'bytes token = 9;', 'bytes token = 9; string coupon = 12;'))
+# The Go client knows Confluent's decimal only under another path than the other clients.
+OWN_DECIMAL = (('order.proto', 'import "confluent/type/decimal.proto";', ''),
+               ('order.proto', 'confluent.type.', 'common.'),
+               ('address.proto', '}', '} message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; }'))
+# Each of these users has the operation of its name on the topic `orders`.
+OPERATIONS = ('Describe', 'Write', 'Delete', 'AlterConfigs', 'Alter')
+ORDER = record('Order')
+
+
+def javascript_client():
+    folder = os.path.join(BUILD, 'js-serializers')
+    clients.fetched('js-serializers', ' '.join(JAVASCRIPT_PACKAGES), lambda: command(
+        [clients.needs('npm', 'npm'), 'install', '--silent', '--no-audit', '--no-fund', '--ignore-scripts', '--prefix',
+         folder, *JAVASCRIPT_PACKAGES], clients.FETCH_SECONDS))
+    return ['env', f'NODE_PATH={folder}/node_modules', clients.needs('node', 'nodejs'), 'client.js']
+
+
+def copy_schemas(target, changes):
+    """Makes a folder for the serializers to run in."""
+    shutil.copytree(FOLDER, target)
+    for name, old, new in changes:
+        path = pathlib.Path(target, name)
+        path.write_text(path.read_text().replace(old, new))
+    return target
+
+
+class Secured(RegistryCluster):
+    def __init__(self):
+        super().__init__()
+        self.key = Key(self.home, 'issuer')
+
+    def start_with_users(self):
+        oauth = ('--set=' + each.replace('=PLAIN', '=SCRAM-SHA-512,PLAIN') for each in access_groups.settings(self.key))
+        self.launch(3, '--secure', '--set=group.initial.rebalance.delay.ms=0', *oauth)
+        self.restart_with(1, f'audit.log.file={self.home}/audit')
+        self.run('config', 'set', 'cluster', access_groups.CLAIM_KEY + '=groups')
+        self.run('acl', 'add', 'Group:sales', 'Write', 'topic:orders')
+        for operation in OPERATIONS:
+            self.add_user(operation, f'{operation} topic:orders')
+        self.add_user('operator', 'Alter cluster')
+        self.add_user('stranger', 'producer topic:other')
+        self.add_user('writer', 'producer topic:by-*')
+        self.add_user('reader', 'consumer topic:by-* group:unused')
+
+    def restart_with(self, node, line):
+        with (self.local / f'node-{node}.properties').open('a') as file:
+            print(line, file=file)
+        self.restart('node', node)
+
+    def each_route_needs_its_right(self):
+        guid = self.client(1, 'Write').ask('POST /subjects/orders-value/versions', ORDER)['guid']
+        everybody, subject = (*OPERATIONS, 'operator', 'stranger'), '/subjects/orders-value'
+        readers = ('Describe', 'Write', 'Delete', 'Alter')  # as in Kafka, AlterConfigs does not imply Describe
+        settings = (('config', {'compatibility': 'FULL'}), ('mode', {'mode': 'READWRITE'}))
+        for allowed, *request in (
+                *((everybody, f'GET /{path}') for path in ('config', 'mode', 'schemas/types')),
+                *((readers, f'GET /schemas/{path}') for path in (
+                    'ids/1', 'ids/1/schema', 'ids/1/subjects', 'ids/1/versions', f'guids/{guid}', f'guids/{guid}/ids')),
+                *((readers, f'GET {subject}/versions{tail}') for tail in ('', '/1', '/1/schema', '/1/referencedby')),
+                *((readers, f'GET /{name}/orders-value?defaultToGlobal=true') for name, _ in settings),
+                *((readers, f'POST /compatibility{subject}/versions{tail}', ORDER) for tail in ('', '/1')),
+                (readers, f'POST {subject}', ORDER),
+                *((['Write'], f'POST /subjects/orders-{tail}/versions', record(metadata={'properties': {'a': 'b'}}))
+                  for tail in ('key', 'shop.Order')),
+                (readers, 'GET /subjects/orders-key/metadata?key=a&value=b'),
+                *(([user], f'{method} /{name}{tail}', body) for name, body in settings for method in ('PUT', 'DELETE')
+                  for user, tail in (('AlterConfigs', '/orders-value'), ('operator', ''))),
+                *((['Delete'], f'DELETE /subjects/orders-{tail}{query}')
+                  for tail in ('key/versions/1', 'shop.Order') for query in ('', '?permanent=true'))):
+            expect(request[0], {None: 401} | {user: 200 if user in allowed else 403 for user in everybody},
+                   {user: self.client(1, user).status(*request) for user in (None, *everybody)})
+
+    def lists_are_filtered_and_imports_shared(self):
+        shared = '/subjects/shop%2Fmoney'
+        self.client(1, 'Describe').check((f'POST {shared}/versions', record('Money'), DENIED))
+        self.client(1, 'Write').check((f'POST {shared}/versions', record('Money'), {}),
+                                      ('POST /subjects/orders-key/versions', referring('K', 'Money', 'shop/money'), {}))
+        self.client(2, 'stranger').check(
+            ('GET /subjects', ['shop/money']), ('GET /schemas', [{'subject': 'shop/money'}]),
+            ('GET /millrace/overview', {'total': 1}), (f'GET {shared}/versions/1/referencedby', []),
+            (f'POST {shared}/versions', record('Money'), {}), (f'DELETE {shared}', DENIED),
+            (f'POST {shared}/versions', record('Money', 'a?'), DENIED), ('GET /subjects/no-key/versions/1', DENIED),
+            ('POST /subjects/other-key/versions', referring('K', 'Order', 'orders-value'), DENIED),
+            ('POST /subjects/other-value/versions', ORDER, {'id': 1}), ('GET /schemas/ids/1/subjects', ['other-value']))
+        self.client(1, 'AlterConfigs').check(('PUT /config/orders-Old', {'alias': 'other-value'}, DENIED),
+                                             ('PUT /config/orders', {'alias': 'orders-value'}, {}),
+                                             ('PUT /mode/orders-New', {'mode': 'IMPORT'}, {}))
+        self.client(1, 'stranger').check(('GET /subjects/orders/versions/1', DENIED))
+        self.client(1, 'Write').check(('POST /subjects/orders-New/versions', record(id=900), Error(40301, 'cluster')))
+
+    def tokens_and_their_groups(self):
+        for claims, expected in (({'subject': 'Write'}, {'id': 1}), ({'groups': ['sales']}, {'id': 1}),
+                                 ({'groups': ['other']}, DENIED), ({'subject': 'Write', 'seconds': -600}, Error(40101)),
+                                 ({'subject': 'Write', 'aud': 'another'}, Error(40101))):
+            api = self.client(token=token(self.key, **claims))
+            api.check(('POST /subjects/orders-value/versions', ORDER, expected))
+
+    def a_wrong_password_does_not_hinder_another_user(self):
+        response, body = self.client(1, 'stranger', 'wrong').exchange('GET /subjects')
+        expect('the refusal', (40101, 'Basic'), (body['error_code'], response.headers.get('WWW-Authenticate', '')[:5]))
+        self.client(1, 'Describe').check(('GET /schemas/ids/1', ORDER))
+
+    def changes_and_denials_are_audited(self):
+        def entries():
+            return [json.loads(line) for line in pathlib.Path(self.home, 'audit').read_text().split('\n')[:-1]]
+
+        changes = [each for each in entries() if 'resources' in each]
+        expect('the first change', [('Subject', 'orders-value', 1)],
+               [(each['type'], each['name'], each['id']) for each in
+                next(each for each in changes if each['api'] == 'RegisterSchema')['resources']])
+        wanted = {('User:Write', 'RegisterSchema'), ('User:Delete', 'DeleteSubject'),
+                  ('User:Delete', 'DeleteSchemaVersion'),
+                  *((f'User:{user}', f'{verb}Schema{kind}') for user in ('operator', 'AlterConfigs')
+                    for verb in ('Set', 'Delete') for kind in ('Config', 'Mode'))}
+        expect('changes that are missing', set(), wanted - {(each['principal'], each['api']) for each in changes})
+        await_equal('a denial', True, lambda: any(
+            {'principal': 'User:stranger', 'api': 'GetSchema'}.items() <= each.items() for each in entries()))
+        expect('a password is in the logs', False, PASSWORD in str(entries()) + self.log(1))
+
+    def serializers_work_through_a_killed_node(self, full):
+        programs = {'python': python_client()} | ({'go': go_client(), 'js': javascript_client()} if full else {})
+        changes = OWN_DECIMAL if full else ()
+        old, new = copy_schemas(self.local / 'old', changes), copy_schemas(self.local / 'new', changes + EVOLUTION)
+        victim, authority = self.partition()['leader'], str(self.local / 'tls/authority.pem')
+        nodes = sorted(self.nodes, key=lambda node: node != victim)
+        urls = ','.join(self.client(node).url for node in nodes)
+
+        def call(name, action, folder, author):
+            login = {'CLIENT_USER': 'writer' if action == 'write' else 'reader', 'CLIENT_PASSWORD': PASSWORD,
+                     'CLIENT_CA': authority, 'NODE_EXTRA_CA_CERTS': authority}
+            return command([*programs[name], action, self.profile('bootstrap'), urls, f'by-{author}'], HANG_SECONDS,
+                           cwd=folder, env=os.environ | login | {'CLIENT_DESCRIPTORS': 'order.pb'}).splitlines()
+
+        topics = [f'by-{name}-{kind}' for name in programs for kind in FORMATS]
+        self.run('topic', 'create', *topics, '-p', '1')
+        for name in programs:
+            call(name, 'write', old, name)
+        self.run('dev', 'kill', 'node', str(victim))
+        for name in programs:
+            call(name, 'write', new, name)
+        self.client(nodes[1], 'reader').check(*((f'GET /subjects/{topic}-value/versions', [1, 2]) for topic in topics))
+        for name in programs:
+            for author in programs:
+                expect(f'what {name} reads', [f'by-{author}-{kind} 4' for kind in FORMATS],
+                       call(name, 'read', new, author))
+        self.restart('node', victim)
+
+    def a_setting_requires_alter(self):
+        add = 'POST /subjects/orders-value/versions'
+        self.restart_with(2, 'schema.registry.require.alter=true')
+        self.client(2, 'Write').check((add, ORDER, {'id': 1}), (add, record('Order', 'a?'), Error(40301, 'Alter')),
+                                      ('POST /subjects/shared/versions', ORDER, DENIED))
+        self.client(2, 'Alter').check((add, record('Order', 'a?'), {'version': 2}))
