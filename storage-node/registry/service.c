@@ -56,6 +56,7 @@ void registry_service_decide(const struct registry_service *service, struct regi
                     &(struct registry_state){.table = call->basis.table,
                                              .image = image,
                                              .read_only = service_read_only_reason(image),
+                                             .cluster_id = service->shard->service->cluster_id,
                                              .lineage = lineage,
                                              .original = restored < 0 && promoted < 0 && unclean <= 0,
                                              .registration_needs_alter = service->registration_needs_alter,

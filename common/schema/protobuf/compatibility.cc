@@ -111,7 +111,8 @@ private:
     schema_comparison *comparison_;
     const bool backward_;
     std::deque<std::pair<const Element *, const Element *>> pending_;
-    std::set<const Element *> paired_; // the writer's messages
+    std::map<const Element *, const Element *> reader_of_;
+    std::set<const Element *> readers_;
 
     void refuse(const char *type, const std::string &text)
     {
@@ -129,11 +130,16 @@ private:
                " in the new one";
     }
 
-    void pair(const Element *read, const Element *written)
+    // False if either has another partner, which keeps the work linear.
+    bool pair(const Element *read, const Element *written)
     {
-        if (read != nullptr && written != nullptr && paired_.insert(written).second) {
+        const Element *&partner = reader_of_[written];
+
+        if (partner == nullptr && readers_.insert(read).second) {
+            partner = read;
             pending_.emplace_back(read, written);
         }
+        return partner == read;
     }
 
     // A record may be any message of the writer's file, except for the entry of a map.
@@ -175,10 +181,14 @@ private:
             return key != nullptr ? key : compare_types(*read.type.element->find(2), *written.type.element->find(2));
         }
         if (!is_scalar(read)) {
-            if (read.type.absolute() != written.type.absolute()) {
+            const Element *to = read.type.element;
+            const Element *from = written.type.element;
+
+            // An imported message may move to another package, because its fields are compared.
+            if (to != nullptr && from != nullptr ? to->name != from->name || !pair(to, from)
+                                                 : read.type.absolute() != written.type.absolute()) {
                 return "FIELD_NAMED_TYPE_CHANGED";
             }
-            pair(read.type.element, written.type.element);
         }
         return nullptr;
     }
