@@ -134,7 +134,8 @@ class FromPrevious(LoadedCluster):
     FEATURES = ('millrace.access.version', 'millrace.integrity.version', 'millrace.registry.version',
                 'millrace.store.version')
     NEW = (('config', 'set', 'cluster', 'topic.policy.replicas.min=2'),
-           ('config', 'set', 'topic', '_schemas', 'schema.registry.managed=true'),
+           ('config', 'set', 'topic', '_schemas', 'schema.registry.managed=true', 'durability=fsync',
+            'unclean.leader.election.enable=false'),
            ('config', 'set', 'group', 'jobs', 'share.record.lock.duration.ms=3600000'))
     previous = None
 
