@@ -12,6 +12,32 @@ void registry_escape(struct string text, struct buffer *out)
     }
 }
 
+struct string registry_target(struct arena *arena, const char *root, struct string subject, const char *rest)
+{
+    struct buffer path = {0};
+
+    buffer_append_format(&path, "%s%s", root, subject.data != NULL ? "/" : "");
+    registry_escape(subject, &path);
+    const struct string target = arena_format(arena, "%.*s%s", (int)path.size, (const char *)path.data, rest);
+
+    buffer_deinit(&path);
+    return target;
+}
+
+bool registry_flag(const struct json_value *object, const char *name)
+{
+    const struct json_value *member = object != NULL ? json_find(object, name) : NULL;
+
+    return member != NULL && member->truth;
+}
+
+const struct json_value *registry_first(const struct json_value *object, const char *name)
+{
+    const struct json_value *member = object != NULL ? json_find(object, name) : NULL;
+
+    return member != NULL ? member->first : NULL;
+}
+
 void registry_request_path(const struct schema_key *key, struct buffer *out)
 {
     char guid[SCHEMA_GUID_TEXT_SIZE + 1];

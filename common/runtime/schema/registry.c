@@ -49,20 +49,25 @@ static bool set_credentials(const struct registry *registry)
     return options->user_info == NULL || curl->set(registry->handle, CURLOPT_USERPWD, options->user_info) == CURLE_OK;
 }
 
-/* Leaves the response in registry->body. */
-static enum status registry_get(struct registry *registry, const struct schema_key *key, long *http_status,
-                                struct schema_problem *problem)
+enum status registry_fetch(struct schema_source *source, struct string target, int *http_status, struct string *body,
+                           struct schema_problem *problem)
 {
+    struct registry *registry = CONTAINER_OF(source, struct registry, source);
     const struct libcurl *curl = &registry->curl;
     char message[CURL_ERROR_SIZE] = "";
     CURLcode code = CURLE_FAILED_INIT;
     struct buffer url = {0};
+    long response_code = 0;
 
+    if (registry->handle == NULL && (!libcurl_load(&registry->curl) ||
+                                     (registry->handle = registry->curl.init()) == NULL)) {
+        return schema_fail(problem, STATUS_UNREACHABLE, LIBCURL_MISSING);
+    }
     buffer_append_format(&url, "%s", registry->options.url);
     while (url.data[url.size - 1] == '/') {
         url.size--;
     }
-    registry_request_path(key, &url);
+    buffer_append(&url, target.data, target.size);
     buffer_append(&url, "", 1);
     const struct libcurl_transfer transfer = {.url = (const char *)url.data,
                                               .authorities = registry->options.authorities,
@@ -76,10 +81,12 @@ static enum status registry_get(struct registry *registry, const struct schema_k
     if (libcurl_prepare(curl, registry->handle, &transfer) && set_credentials(registry) &&
         curl->set(registry->handle, CURLOPT_TIMEOUT_MS, (long)registry->options.timeout_ms) == CURLE_OK) {
         code = curl->perform(registry->handle);
-        (void)curl->get(registry->handle, CURLINFO_RESPONSE_CODE, http_status);
+        (void)curl->get(registry->handle, CURLINFO_RESPONSE_CODE, &response_code);
     }
     curl->reset(registry->handle);
     buffer_deinit(&url);
+    *http_status = (int)response_code;
+    *body = (struct string){(const char *)buffer_bytes(&registry->body).data, registry->body.size};
     if (registry->too_large) {
         return schema_fail(problem, STATUS_INVALID, "the registry's response is larger than %zu MiB",
                            REGISTRY_RESPONSE_MAX >> 20);
@@ -95,7 +102,9 @@ static enum status registry_find(struct schema_source *source, const struct sche
                                  struct schema_definition *definition, struct schema_problem *problem)
 {
     struct registry *registry = CONTAINER_OF(source, struct registry, source);
-    long http_status = 0;
+    struct buffer path = {0};
+    struct string body = STRING("");
+    int http_status = 0;
 
     if (!registry_can_name(key)) {
         return schema_fail(problem, STATUS_NOT_FOUND, "\"%.*s\" is not a valid subject", STRING_ARGS(key->subject));
@@ -104,16 +113,13 @@ static enum status registry_find(struct schema_source *source, const struct sche
         *problem = registry->outage;
         return STATUS_UNREACHABLE;
     }
-    if (registry->handle == NULL && (!libcurl_load(&registry->curl) ||
-                                     (registry->handle = registry->curl.init()) == NULL)) {
-        return schema_fail(problem, STATUS_UNREACHABLE, LIBCURL_MISSING);
-    }
-    enum status status = registry_get(registry, key, &http_status, problem);
+    registry_request_path(key, &path);
+    enum status status =
+        registry_fetch(source, (struct string){(const char *)path.data, path.size}, &http_status, &body, problem);
 
+    buffer_deinit(&path);
     if (status == STATUS_OK) {
-        const struct string body = {(const char *)buffer_bytes(&registry->body).data, registry->body.size};
-
-        status = registry_response_read(key, (int)http_status, body, arena, definition, problem);
+        status = registry_response_read(key, http_status, body, arena, definition, problem);
     }
     if (status == STATUS_UNREACHABLE) {
         registry->paused_until_ns = uv_hrtime() + REGISTRY_PAUSE_NS;

@@ -22,6 +22,10 @@ struct registry_options {
  * cost one timeout for each id. */
 MUST_USE enum status registry_open(const struct registry_options *options, struct schema_source **source,
                                    struct schema_problem *problem);
+/* GETs any `target`, a path with its query, from such a source. STATUS_OK with any HTTP status; the body is valid until
+ * the source's next use. STATUS_UNREACHABLE, or STATUS_INVALID if the body exceeds 16 MiB. */
+MUST_USE enum status registry_fetch(struct schema_source *source, struct string target, int *http_status,
+                                    struct string *body, struct schema_problem *problem);
 /* NULL is allowed. */
 void registry_close(struct schema_source *source);
 

@@ -4,3 +4,4 @@ millrace_test(test_resolved_letters SOURCES test_resolved_letters.c LINK kafka_c
 millrace_test(test_mirror_rules SOURCES test_mirror_rules.c LINK kafka_client mirror)
 millrace_test(test_lag_details SOURCES test_lag_details.c LINK kafka_client)
 millrace_test(test_client_records SOURCES test_records.c LINK kafka_client)
+millrace_test(test_registry_calls SOURCES test_registry_calls.c LINK kafka_client)
