@@ -10,6 +10,7 @@
 #include "cli/dev/dev_control.h"
 #include "cli/dev/dev_create.h"
 #include "cli/dev/dev_files.h"
+#include "cli/dev/dev_registry.h"
 #include "cli/dev/dev_report.h"
 #include "cli/dev/dev_restore.h"
 #include "cli/text/text.h"
@@ -134,6 +135,40 @@ static bool sizes_fit(const struct cli *cli, const struct dev_cluster *cluster)
     return true;
 }
 
+static bool restart_member(struct cli *cli, const struct dev_cluster *cluster, const struct dev_member *member,
+                           enum dev_presence *presence)
+{
+    presence[member - cluster->members] = DEV_STARTED;
+    (void)dev_ask_stop(cluster, member);
+    return dev_await_end(cluster, member) && dev_start(cluster, member) && dev_wait_ready(cli, cluster, presence);
+}
+
+/* Applies --registry to the nodes that are stopped, or to those that are `running`, which restart one at a time. */
+static bool add_registry(struct cli *cli, const struct dev_cluster *cluster, bool running)
+{
+    enum dev_presence presence[DEV_MEMBERS_MAX];
+    char url[DEV_URL_SIZE];
+    bool ok = true;
+
+    if (!arguments_has(&cli->arguments, "registry")) {
+        return true;
+    }
+    dev_find_members(cluster, presence);
+    for (size_t i = 0; i < cluster->member_count && ok; i++) {
+        const struct dev_member *node = &cluster->members[i];
+
+        if (node->role != DEV_NODE || (!running && presence[i] != DEV_DOWN) || dev_registry_url(cluster, node, url)) {
+            continue;
+        }
+        ok = dev_registry_set(cluster, node, dev_registry_port(cluster, node));
+        if (ok && running) {
+            cli_note("restarting node %d with the registry", node->id);
+            ok = restart_member(cli, cluster, node, presence);
+        }
+    }
+    return ok;
+}
+
 int dev_up_command(struct cli *cli)
 {
     const uint64_t began_ms = dev_now_ms();
@@ -158,7 +193,7 @@ int dev_up_command(struct cli *cli)
     if (!ok && status != STATUS_OK) {
         dev_files_leave(&cluster);
     }
-    ok = ok && dev_start_all(cli, &cluster);
+    ok = ok && add_registry(cli, &cluster, false) && dev_start_all(cli, &cluster) && add_registry(cli, &cluster, true);
     if (ok) {
         dev_report(cli, &cluster, dev_now_ms() - began_ms, false);
     }
@@ -230,12 +265,15 @@ int dev_status_command(struct cli *cli)
     struct dev_cluster cluster;
     struct table table;
     struct json_writer *json = NULL;
+    char url[DEV_URL_SIZE];
     bool all = true;
 
     if (!open_cluster(cli, &cluster)) {
         return EXIT_FAILED;
     }
-    table_init(&table, "ROLE ID> STATE PID> ADDRESS LOG");
+    const bool registry = dev_registry_first_url(&cluster, url);
+
+    table_init(&table, registry ? "ROLE ID> STATE PID> ADDRESS REGISTRY LOG" : "ROLE ID> STATE PID> ADDRESS LOG");
     if (cli->json) {
         json = cli_json_begin(cli);
         json_member_text(json, "cluster_id", cluster.cluster_id);
@@ -257,15 +295,13 @@ int dev_status_command(struct cli *cli)
             json_member_text(json, "role", dev_role_name(member->role));
             json_member_number(json, "id", member->id);
             json_member_bool(json, "running", runs);
-            json_name(json, "pid");
-            if (runs) {
-                json_number(json, id.pid);
-            } else {
-                json_null(json);
-            }
+            json_member_known(json, "pid", runs ? id.pid : -1);
             json_member_number(json, "port", member->port);
             json_member_text(json, "log", log);
             json_member_bool(json, "paused", paused);
+            if (dev_registry_url(&cluster, member, url)) {
+                json_member_text(json, "registry", url);
+            }
             json_end_object(json);
         }
         table_cell(&table, "%s", dev_role_name(member->role));
@@ -273,6 +309,9 @@ int dev_status_command(struct cli *cli)
         table_cell(&table, "%s", paused ? "paused" : state);
         table_cell(&table, runs ? "%d" : "-", runs ? id.pid : 0);
         table_cell(&table, DEV_HOST ":%u", member->port);
+        if (registry) {
+            table_cell(&table, "%s", dev_registry_url(&cluster, member, url) ? url : "-");
+        }
         table_cell(&table, "%s", log);
     }
     cli_rows_end(cli, &table, true);
@@ -363,10 +402,7 @@ int dev_restart_command(struct cli *cli)
     /* One after the other, as in an upgrade: the cluster stays up. */
     for (size_t i = 0; i < cluster.member_count && ok; i++) {
         if (member == NULL || member == &cluster.members[i]) {
-            presence[i] = DEV_STARTED;
-            (void)dev_ask_stop(&cluster, &cluster.members[i]);
-            ok = dev_await_end(&cluster, &cluster.members[i]) && dev_start(&cluster, &cluster.members[i]) &&
-                 dev_wait_ready(cli, &cluster, presence);
+            ok = restart_member(cli, &cluster, &cluster.members[i], presence);
         }
     }
     close(lock);

@@ -4,6 +4,7 @@
 
 #include "cli/client/cli.h"
 #include "cli/client/replace_file.h"
+#include "cli/dev/dev_registry.h"
 #include "cli/dev/dev_secure.h"
 
 #include <errno.h>
@@ -229,6 +230,7 @@ bool dev_files_drop_voters(const struct dev_cluster *cluster)
 bool dev_files_add(const struct dev_cluster *cluster, const struct dev_member *member)
 {
     char path[FILE_PATH_MAX];
+    char url[DEV_URL_SIZE];
     struct buffer own;
     struct buffer text;
     bool ok;
@@ -242,6 +244,9 @@ bool dev_files_add(const struct dev_cluster *cluster, const struct dev_member *m
     dev_member_path(cluster, member, ".properties", path);
     ok = ok && name_free(path) && dev_write_text(path, &text, cluster->secure) &&
          dev_make_directory(data_path(cluster, member, path));
+    if (ok && dev_registry_url(cluster, member, url)) {
+        ok = dev_registry_set(cluster, member, dev_registry_port(cluster, member));
+    }
     buffer_clear(&text);
     dev_cluster_format(cluster, &text);
     (void)snprintf(path, sizeof(path), "%s/cluster", cluster->directory);

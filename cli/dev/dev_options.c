@@ -10,6 +10,7 @@ const struct option dev_up_options[] = {
     {"secure", 0, NULL, "enable TLS, SASL and ACLs, with a generated certificate authority and administrator"},
     {"tiered", 0, NULL, "enable tiered storage, with a folder in the cluster's directory as the object store"},
     {"store", 0, "PATH|URL", "like --tiered, with this folder or s3:// URL; its objects outlive the cluster"},
+    {"registry", 0, NULL, "serve a schema registry, by default on port 8081; also for an existing cluster"},
     {"restore-from-store", 0, "CLUSTER-ID",
      "begin with one controller and the contents of this cluster, which has written to --store"},
     {"set", 0, "KEY=VALUE", "a setting for the nodes; may be repeated"},
@@ -33,6 +34,7 @@ const struct option dev_run_options[] = {
     {"store", 0, "PATH|URL", "like --tiered, with this folder or s3:// URL; its objects outlive the cluster"},
     {"set", 0, "KEY=VALUE", "a setting for the nodes; may be repeated"},
     {"set-controller", 0, "KEY=VALUE", "a setting for the controllers; may be repeated"},
+    {"registry", 0, NULL, "serve a schema registry"},
     {"dir", 0, "PATH", "directory of the cluster (default: a temporary one, in memory if space allows)"},
     NO_OPTION,
 };

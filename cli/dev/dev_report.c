@@ -2,6 +2,7 @@
 #include "cli/dev/dev_report.h"
 
 #include "cli/dev/dev_files.h"
+#include "cli/dev/dev_registry.h"
 #include "cli/text/text.h"
 
 #include <limits.h>
@@ -165,6 +166,7 @@ void dev_report(struct cli *cli, const struct dev_cluster *cluster, uint64_t too
     struct buffer nodes;
     struct buffer controllers;
     char console[ADDRESS_TEXT_MAX + 16];
+    char registry[DEV_URL_SIZE];
     char text[PROPERTIES_READ_MAX];
     const struct string properties = controller_properties(cluster, text);
     const struct string store = properties_find(properties, "remote.storage.url");
@@ -185,6 +187,9 @@ void dev_report(struct cli *cli, const struct dev_cluster *cluster, uint64_t too
         if (store.size > 0) {
             json_member_string(json, "store", store);
         }
+        if (dev_registry_first_url(cluster, registry)) {
+            json_member_text(json, "registry", registry);
+        }
         json_member_number(json, "ready_ms", (int64_t)took_ms);
         cli_json_end(cli);
     } else {
@@ -193,6 +198,9 @@ void dev_report(struct cli *cli, const struct dev_cluster *cluster, uint64_t too
                              (const char *)controllers.data, cluster->directory);
         if (console[0] != '\0') {
             buffer_append_format(&cli->text, "Console      %s\n", console);
+        }
+        if (dev_registry_first_url(cluster, registry)) {
+            buffer_append_format(&cli->text, "Registry     %s\n", registry);
         }
         if (store.size > 0) {
             buffer_append_format(&cli->text, "Store        %.*s\n", STRING_ARGS(store));

@@ -9,6 +9,7 @@
 #include "cli/dev/dev_create.h"
 #include "cli/dev/dev_files.h"
 #include "cli/dev/dev_outlive.h"
+#include "cli/dev/dev_registry.h"
 #include "cli/dev/dev_report.h"
 
 #include <arpa/inet.h>
@@ -61,8 +62,8 @@ static void await_end(int command)
     }
 }
 
-/* Adds a member on a free port. The socket that reserves the port stays open until the process exits. */
-static bool add_member(struct dev_cluster *cluster, enum dev_role role, int id)
+/* A free port, or 0 after an error line. The socket that reserves it stays open until the process exits. */
+static uint16_t reserve_port(void)
 {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t size = sizeof(address);
@@ -77,11 +78,17 @@ static bool add_member(struct dev_cluster *cluster, enum dev_role role, int id)
         if (holder >= 0) {
             close(holder);
         }
-        return false;
+        return 0;
     }
-    cluster->members[cluster->member_count++] =
-        (struct dev_member){.role = role, .id = id, .port = ntohs(address.sin_port)};
-    return true;
+    return ntohs(address.sin_port);
+}
+
+static bool add_member(struct dev_cluster *cluster, enum dev_role role, int id)
+{
+    const uint16_t port = reserve_port();
+
+    cluster->members[cluster->member_count++] = (struct dev_member){.role = role, .id = id, .port = port};
+    return port != 0;
 }
 
 static bool add_members(const struct cli *cli, struct dev_cluster *cluster)
@@ -173,7 +180,13 @@ int dev_run_command(struct cli *cli)
     }
     ok = dev_create(cli, &cluster, run_defaults, ARRAY_COUNT(run_defaults));
     if (ok) {
-        ok = dev_start_all(cli, &cluster);
+        for (size_t i = 0; i < cluster.member_count && ok && arguments_has(&cli->arguments, "registry"); i++) {
+            char url[DEV_URL_SIZE];
+
+            ok = cluster.members[i].role != DEV_NODE || dev_registry_url(&cluster, &cluster.members[i], url) ||
+                 dev_registry_set(&cluster, &cluster.members[i], reserve_port());
+        }
+        ok = ok && dev_start_all(cli, &cluster);
         if (ok) {
             dev_report(cli, &cluster, dev_now_ms() - began_ms, true);
             /* Others may stop and start its members. */
