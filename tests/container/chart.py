@@ -103,6 +103,24 @@ def gives_link_files_to_the_nodes_only():
     assert users(values) == dict.fromkeys(["kafka-node-a", "kafka-node-b"], ("sources", "/etc/millrace/links"))
 
 
+def serves_the_registry_on_the_nodes_only():
+    def rendered(values):
+        found = {}
+        for item in filter(None, yaml.safe_load_all(helm("template", "kafka", values=values).stdout)):
+            spec = item.get("spec", {})
+            part = spec["template"]["spec"]["containers"][0] if "template" in spec else spec
+            for each in part.get("env", []) + part.get("ports", []):
+                if each["name"] in ("KAFKA_SCHEMA_REGISTRY_LISTENER", "registry"):
+                    value = each.get("value") or each.get("containerPort") or each["port"]
+                    found.setdefault(item["metadata"]["name"], []).append(value)
+        return found
+
+    on = {"schemaRegistry": {"enabled": True}}
+    assert rendered({}) == {}
+    assert rendered(on) == {"kafka": [8081], "kafka-node": ["http://:8081", 8081]}
+    assert rendered(on | {"tls": {"secret": "tls"}})["kafka-node"] == ["https://:8081", 8081]
+
+
 def gives_all_servers_the_same_store():
     def check(store, settings, mounts, account=None):
         manifests = helm("template", "kafka", values={"store": store, "mirror": {"secret": "links"}}).stdout
@@ -183,5 +201,5 @@ def keeps_the_stages_of_a_restore_in_order():
 
 run_tests(host, [names_the_release_of_the_programs, refuses_values_that_cannot_work, gives_each_node_a_load_balancer,
                  gives_link_files_to_the_nodes_only, gives_all_servers_the_same_store, keeps_each_id_on_its_claim,
-                 frees_the_ids_of_a_zone_only_with_its_claims,
+                 frees_the_ids_of_a_zone_only_with_its_claims, serves_the_registry_on_the_nodes_only,
                  guards_the_claims_of_an_uninstalled_release, keeps_the_stages_of_a_restore_in_order])

@@ -86,6 +86,11 @@ auth:
   secret: ""
   username: member
 
+schemaRegistry:
+  # The nodes serve a schema registry (docs/schema-registry.md) on port 8081 of the clients' Service, with HTTPS if
+  # tls.secret is set.
+  enabled: false
+
 mirror:
   # A Secret with a key NAME.properties for each link (docs/mirroring.md), and the certificates that they name. Only the
   # nodes get it, in /etc/millrace/links. They take up changes of its keys without a restart.

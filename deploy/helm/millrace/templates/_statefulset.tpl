@@ -6,6 +6,7 @@ firstId and perhaps zone) and rolls (whether Kubernetes replaces outdated pods).
 {{- $node := eq .component "node" }}
 {{- $external := and $node $values.external.type }}
 {{- $links := and $node ($values.mirror | default dict).secret }}
+{{- $registry := and $node ($values.schemaRegistry | default dict).enabled }}
 {{- $protocol := include "millrace.protocol" $root }}
 {{- $config := mergeOverwrite (deepCopy $values.config) .role.config (include "millrace.storeConfig" $root | fromYaml) }}
 {{- $scheme := ternary "HTTPS" "HTTP" (eq (toString (index $config "http.ssl.enable")) "true") }}
@@ -89,6 +90,9 @@ spec:
             {{- else }}
             - {name: KAFKA_CONSOLE_NODE_LISTENER_NAME, value: INTERNAL}
             {{- end }}
+            {{- if $registry }}
+            - {name: KAFKA_SCHEMA_REGISTRY_LISTENER, value: "http{{ if $values.tls.secret }}s{{ end }}://:8081"}
+            {{- end }}
             {{- with .set.zone }}
             - {name: KAFKA_BROKER_RACK, value: {{ quote . }}}
             {{- end }}
@@ -121,6 +125,9 @@ spec:
           ports:
             - {name: kafka, containerPort: {{ ternary 9092 9093 $node }}}
             - {name: http, containerPort: {{ ternary 9644 9645 $node }}}
+            {{- if $registry }}
+            - {name: registry, containerPort: 8081}
+            {{- end }}
             {{- if $external }}
             - {name: external, containerPort: 9094}
             {{- end }}

@@ -27,6 +27,9 @@ spec:
     app.kubernetes.io/component: node
   ports:
     - {name: kafka, port: 9092, targetPort: kafka}
+    {{- if (.Values.schemaRegistry | default dict).enabled }}
+    - {name: registry, port: 8081, targetPort: registry}
+    {{- end }}
 
 {{- $external := .Values.external }}
 {{- if $external.type }}
