@@ -1,8 +1,10 @@
 /* The codec of a command, with the source that its options name: the registry of --registry or schema.registry.url,
- * or else the topic _schemas. The codec may block, and may run the session's loop (schemas_topic.h). */
+ * or else the cluster's own registry, or else the topic _schemas. The codec may block, and may run the session's loop
+ * (schemas_topic.h). */
 #ifndef CLI_SCHEMAS_H
 #define CLI_SCHEMAS_H
 
+#include "cli/schemas/cluster_registry.h"
 #include "cli/schemas/schemas_topic.h"
 #include "common/schema/codec/codec.h"
 
@@ -11,9 +13,18 @@ struct cli_schemas {
     struct schema_source *source;
     /* Private. */
     struct schema_source *registry;
+    struct schema_source cluster; /* asks the next two */
+    struct cluster_registry own;
     struct schemas_topic topic;
+    struct arena found;      /* has the last definition from `own` */
+    enum status own_status;  /* of the last lookup there */
+    struct schema_problem own_problem;
     uint64_t forgotten_ns;
 };
+
+/* Opens the registry at `url` with the credentials among the command's properties, for registry_close. With NULL it is
+ * that of schema.registry.url, if any. False after an error line. */
+bool cli_registry_open(const struct cli *cli, const char *url, uint32_t timeout_ms, struct schema_source **registry);
 
 /* Asks no server yet. `given` has RECORD_PARTS entries and is borrowed for the call, or is NULL. Returns NULL after an
  * error line if the URL or a given schema is invalid. */
