@@ -124,6 +124,35 @@ static enum status find_in_topic(struct request_schemas *schemas, const struct s
     return status;
 }
 
+static void own_registry_call(void *context, struct kafka_call *call, size_t count)
+{
+    struct request *request = context;
+    /* Leaves time for a second node if the first one hangs. */
+    const int64_t deadline_ms = request->begun_ms + REGISTRY_CALL_MS + CALL_TIMEOUT_MS;
+
+    call->status = STATUS_TIMEOUT;
+    if (clock_now_ms() < deadline_ms && !http_request_is_cancelled(request->http) &&
+        request_await_quota(request, call->key, deadline_ms)) {
+        link_call(request->link, call, count, REGISTRY_CALL_MS);
+        request_note_throttle(request, call->key);
+    }
+}
+
+struct registry_client request_registry(struct request *request)
+{
+    const size_t count = image_broker_count(request->loop.image);
+    const int32_t responsive = request_any_node(request);
+    int32_t *nodes = arena_need(request->arena, count + 1, sizeof(*nodes));
+    struct registry_client client = {
+        .runner = {.call = own_registry_call, .context = request}, .nodes = nodes, .node_count = count};
+
+    for (size_t i = 0; i < count; i++) {
+        nodes[i] = image_broker_at(request->loop.image, i)->id;
+        client.current = nodes[i] == responsive ? i : client.current;
+    }
+    return client;
+}
+
 /* NULL if it is empty. */
 static const char *registry_setting(const struct request *request, const char *key)
 {
@@ -145,6 +174,16 @@ static enum status find_schema(struct schema_source *source, const struct schema
         .timeout_ms = REGISTRY_TIMEOUT_MS};
 
     if (!acl_view_allows(request->viewer.acls, ACL_READ, ACL_TOPIC, STRING(SCHEMAS_TOPIC))) {
+        if (options.url == NULL && !schemas->own_is_off) {
+            schemas->own = schemas->own.nodes != NULL ? schemas->own : request_registry(schemas->request);
+            arena_reset(&schemas->found);
+            const enum status status = registry_client_find(&schemas->own, key, &schemas->found, definition, problem);
+
+            if (status != STATUS_UNSUPPORTED) {
+                return status;
+            }
+            schemas->own_is_off = true;
+        }
         return schema_fail(problem, STATUS_DENIED, "the user needs Read on the topic " SCHEMAS_TOPIC " to use schemas");
     }
     if (clock_now_ms() >= request->begun_ms + LOOKUPS_MS || http_request_is_cancelled(request->http)) {
