@@ -172,7 +172,7 @@ foreach(folder
         cli/text cli/client cli/reassignment cli/cluster cli/consume cli/dev cli/group cli/produce cli/tools cli/topic
         cli/mirror
         cli/schemas
-        cli/transaction cli/server cli/access cli/diagnose cli/bench cli/queue cli/setup cli
+        cli/transaction cli/server cli/access cli/diagnose cli/bench cli/queue cli/registry cli/setup cli
         tests/bench tests/hostile)
     if(EXISTS ${CMAKE_SOURCE_DIR}/${folder}/CMakeLists.txt)
         add_subdirectory(${folder})

@@ -14,6 +14,7 @@
 #include "cli/mirror/mirror_commands.h"
 #include "cli/produce/produce_commands.h"
 #include "cli/queue/queue_commands.h"
+#include "cli/registry/schema_commands.h"
 #include "cli/server/server_commands.h"
 #include "cli/setup/setup_commands.h"
 #include "cli/tools/tools_commands.h"
@@ -623,6 +624,28 @@ const struct command command_table[] = {
      queue_seek_options, queue_seek_examples, group_seek_command},
     {"queue delete", "NAME", 1, 1, "Delete a queue that has no consumers, with its records and dead letters", NULL,
      queue_delete_options, NULL, queue_delete_command},
+    {"schema ls", "[PREFIX]", 0, 1, "List the subjects of the schema registry", NULL, schema_ls_options, NULL,
+     schema_ls_command},
+    {"schema show", "[SUBJECT [VERSION]]", 0, 2, "Print a registered schema", NULL, schema_show_options,
+     schema_show_examples, schema_show_command},
+    {"schema add", "SUBJECT FILE", 2, 2, "Register a schema as the next version of a subject",
+     "The exit code is 3 if the schema is invalid or incompatible.", schema_file_options, schema_add_examples,
+     schema_add_command},
+    {"schema check", "SUBJECT FILE", 2, 2, "Test whether a schema is compatible, without storing it",
+     "The exit code is 3 if the schema is invalid or incompatible, and 1 if it could not be checked.",
+     schema_file_options, NULL, schema_check_command},
+    {"schema rm", "SUBJECT [VERSION]", 1, 2, "Delete a subject, or one of its versions", NULL, schema_rm_options, NULL,
+     schema_rm_command},
+    {"schema level", "[SUBJECT]", 0, 1, "Show or set the level of compatibility", NULL, schema_level_options,
+     schema_level_examples, schema_level_command},
+    {"schema mode", "[SUBJECT]", 0, 1, "Show or set whether schemas can be changed", NULL, schema_mode_options, NULL,
+     schema_mode_command},
+    {"schema adopt", "", 0, 0, "Take over the topic _schemas from a registry that has stopped", NULL,
+     schema_adopt_options, NULL, schema_adopt_command},
+    {"schema release", "", 0, 0, "Let another registry write to the topic _schemas", NULL, NULL, NULL,
+     schema_release_command},
+    {"schema import", "URL", 1, 1, "Copy the schemas of another registry, with their ids", NULL, NULL,
+     schema_import_examples, schema_import_command},
     {"mirror check", "LINK [PATTERN...]", 1, ARGUMENTS_ANY, "Show what a link would copy, and what is in the way",
      MIRROR_DETAILS "The command changes nothing. The exit code is 1 on an error or a loss.", mirror_check_options,
      mirror_check_examples, mirror_check_command},

@@ -7,7 +7,7 @@ millrace_library(console
         api/topics.c api/users.c
         api/queue/dead_letters.c api/queue/queue.c api/queue/resolve.c
         sample/queue_counts.c sample/survey_queues.c sample/survey_trends.c
-        api/decoding.c api/fetch.c api/schemas.c
+        api/decoding.c api/fetch.c api/schemas.c api/subjects.c
         api/mirror_changes.c api/mirrors.c sample/mirror_rows.c
         api/deleted_topics.c
         sample/catalog.c sample/journal.c sample/link.c sample/positions.c sample/pulse.c sample/rows.c

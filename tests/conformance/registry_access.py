@@ -50,7 +50,8 @@ class Secured(RegistryCluster):
         self.key = Key(self.home, 'issuer')
 
     def start_with_users(self):
-        oauth = ('--set=' + each.replace('=PLAIN', '=SCRAM-SHA-512,PLAIN') for each in access_groups.settings(self.key))
+        oauth = ('--set=' + each.replace('=PLAIN', '=SCRAM-SHA-512,PLAIN') for each in access_groups.settings(self.key)
+                 if 'oauthbearer' in each.lower())
         self.launch(3, '--secure', '--set=group.initial.rebalance.delay.ms=0', *oauth)
         self.restart_with(1, f'audit.log.file={self.home}/audit')
         self.run('config', 'set', 'cluster', access_groups.CLAIM_KEY + '=groups')

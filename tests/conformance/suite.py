@@ -17,7 +17,7 @@ BUILD = os.path.join(ROOT, 'build', 'conformance')
 # The dump comes last: it reads what all the others left, and what was recovered.
 PARTS = ('schemas', 'roundtrip', 'tools', 'traps', 'changes', 'groups', 'group_tools', 'group_kills', 'transactions',
          'drills', 'replicas', 'replica_tools', 'commands', 'group_commands', 'health', 'apps', 'mirrors', 'logins',
-         'store_backups', 'registry',
+         'store_backups', 'registry', 'schema_commands',
          'topic_undelete', 'record_commands', 'validation', 'queues', 'oauth', 'secure', 'acl_commands', 'principals',
          'access', 'tokens', 'quotas', 'audit', 'https', 'http_api', 'http_api_access', 'http_api_schema', 'upgrade',
          'quorum', 'restores', 'power_failure', 'serializers', 'mirror_commands', 'mirror_switch', 'tiering',

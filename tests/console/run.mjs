@@ -12,6 +12,7 @@ import { mirrorTests } from "./mirrors.mjs";
 import { proxyTests } from "./proxies.mjs";
 import { recordTests } from "./records.mjs";
 import { resultTests } from "./results.mjs";
+import { schemaTests } from "./schemas.mjs";
 import { homeTests, screenTests } from "./screens.mjs";
 import { textTests } from "./text.mjs";
 import { tieringTests } from "./tiering.mjs";
@@ -32,6 +33,7 @@ const SUITES = {
     access: accessTests,
     administration: administrationTests,
     proxies: proxyTests,
+    schemas: schemaTests,
     mirrors: mirrorTests,
     tiering: tieringTests,
 };

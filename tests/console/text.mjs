@@ -9,7 +9,7 @@ const WEB = join(ROOT, "controller/console/web");
 
 const compiled = lazy(async () => {
     const { build } = createRequire(join(WEB, "package.json"))("esbuild");
-    const contents = ["bytes", "format", "json", "visible"]
+    const contents = ["bytes", "diff", "format", "json", "visible"]
         .map((name) => `export * from "./src/text/${name}";`)
         .join("");
     const { outputFiles } = await build({
@@ -21,7 +21,7 @@ const compiled = lazy(async () => {
     return import(`data:text/javascript,${encodeURIComponent(outputFiles[0].text)}`);
 });
 
-const withText = (test) => async () => test(await compiled());
+export const withText = (test) => async () => test(await compiled());
 
 /** Every sequence of four bytes from the edges of UTF-8's ranges. */
 function* edgeSequences() {

@@ -123,6 +123,7 @@ LAYERS = {
     "cli/diagnose": 11,
     "cli/group": 11,
     "cli/produce": 11,
+    "cli/registry": 11,
     "cli/server": 11,
     "cli/tools": 11,
     "cli/topic": 11,
@@ -155,7 +156,7 @@ LIBRARY_HEADERS = {
 
 # Who puts a program together, and so may name the real world.
 RUNTIME_USERS = ("cli", "cli/client", "cli/cluster", "cli/consume", "cli/produce", "controller", "controller/console",
-                 "cli/schemas", "cli/setup", "cli/tools", "storage-node/registry/http",
+                 "cli/registry", "cli/schemas", "cli/setup", "cli/tools", "storage-node/registry/http",
                  "controller/console/api", "controller/console/sample", "cli/bench", "cli/diagnose", "storage-node")
 
 # Every folder but these, including a subfolder of these, reaches the world through common/env only.

@@ -115,6 +115,15 @@ void pass_write_schema(struct pass *pass, const struct schema_entry *entry, cons
     if (version != NULL && version->deleted) {
         json_member_bool(json, "deleted", true);
     }
+    /* Ours: tells the command and the console that a context gives this id to another schema. */
+    const struct schema_note *note;
+
+    for (size_t at = 0; (note = schema_notes_next_in_context(schema_table_notes(pass->table), &at)) != NULL;) {
+        if (note->id == entry->definition.id) {
+            json_member_bool(json, "ambiguous", true);
+            break;
+        }
+    }
     if (version == NULL && pass_flag(pass, "fetchMaxId")) {
         json_member_number(json, "maxId", schema_table_highest_id(pass->table));
     }

@@ -111,4 +111,10 @@ void import_acls(struct request *request);
 void list_quotas(struct request *request);
 void change_quotas(struct request *request);
 
+/* subjects.c */
+void get_registry(struct request *request);
+void list_subjects(struct request *request);
+void get_subject(struct request *request);
+void get_subject_version(struct request *request);
+
 #endif

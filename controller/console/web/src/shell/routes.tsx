@@ -20,6 +20,8 @@ import { QueueScreen, Queues } from "../screens/groups/queues";
 import { Transactions } from "../screens/groups/transactions";
 import { Home } from "../screens/home/home";
 import { MirrorScreen, Mirrors } from "../screens/mirrors/mirrors";
+import { Schemas } from "../screens/schemas/schemas";
+import { SubjectScreen } from "../screens/schemas/subject";
 import { DeletedTopics } from "../screens/topics/deleted";
 import { TopicScreen } from "../screens/topics/topic";
 import { Topics } from "../screens/topics/topics";
@@ -54,10 +56,15 @@ function route({ path: [first = "", second, tab], params }: Address): Route | un
         const screen = <MirrorScreen key={`${second}/${topic}`} link={second} topic={topic} tab={tab} />;
         return { title: "Mirror", screen, needs: "Describe" };
     }
+    if (first === "schemas" && params.subject) {
+        const screen = <SubjectScreen key={params.subject} name={params.subject} />;
+        return { title: "Subject", screen, needs: "details" };
+    }
     const routes: Record<string, Route> = {
         "": { title: "Home", screen: <Home /> },
         topics: { title: "Topics", screen: <Topics /> },
         "deleted-topics": { title: "Deleted topics", screen: <DeletedTopics />, needs: "details" },
+        schemas: { title: "Schemas", screen: <Schemas />, needs: "details" },
         groups: { title: "Groups", screen: <Groups />, needs: "details" },
         queues: { title: "Queues", screen: <Queues />, needs: "details" },
         mirrors: { title: "Mirrors", screen: <Mirrors />, needs: "Describe" },

@@ -11,7 +11,14 @@ import { toggleTheme } from "./theme";
 
 const SECTIONS: Record<string, Partial<Record<IconName, string>>> = {
     "": { home: "Home" },
-    Data: { topics: "Topics", groups: "Groups", queues: "Queues", mirrors: "Mirrors", transactions: "Transactions" },
+    Data: {
+        topics: "Topics",
+        groups: "Groups",
+        queues: "Queues",
+        schemas: "Schemas",
+        mirrors: "Mirrors",
+        transactions: "Transactions",
+    },
     Cluster: {
         nodes: "Nodes",
         disks: "Disks",

@@ -13,6 +13,7 @@ const PATHS = {
     topics: "M8 2l6 3-6 3-6-3ZM2 8l6 3 6-3M2 11l6 3 6-3",
     groups: "M2 8h4M6 8l3-4.5h2M6 8h5M6 8l3 4.5h2M13.5 3.5h.1M13.5 8h.1M13.5 12.5h.1",
     queues: "M2 4v8M5 4v8M8 4v8M10.5 8h4l-2-2M14.5 8l-2 2",
+    schemas: "M3.5 2h6l3 3v9h-9ZM6 8h4M6 11h4",
     mirrors: "M5.5 5.5H14V14H5.5ZM10.5 5.5V2H2v8.5h3.5",
     transactions: "M4.5 2.5h-2v11h2M11.5 2.5h2v11h-2M5.5 8.2l1.8 1.8 3.2-3.8",
     nodes: "M2 2.5h12V7H2ZM2 9h12v4.5H2ZM4.5 4.75h.1M4.5 11.25h.1",

@@ -14,6 +14,7 @@ import { Loaded, Notice, Refused } from "../../ui/states";
 import { GroupList } from "../groups/groups";
 import { Browser } from "../messages/browser";
 import { Produce } from "../messages/produce";
+import { topicSchemasHref } from "../schemas/schemas";
 import { Settings } from "../settings";
 import { Health } from "./health";
 import { HotKeys } from "./hot_keys";
@@ -182,7 +183,14 @@ export function TopicScreen({ name, tab }: { name: string; tab?: string }) {
         <Page
             title={name}
             parent={{ title: "Topics", href: href(["topics"]) }}
-            status={health && <Health state={health} />}
+            status={
+                health && (
+                    <>
+                        <Health state={health} />
+                        <a href={topicSchemasHref(name)}>Schemas</a>
+                    </>
+                )
+            }
             actions={resource.data && <Actions detail={resource.data} />}
         >
             <Loaded resource={resource}>
