@@ -24,7 +24,7 @@
 static const struct option topic_create_options[] = {
     {"partitions", 'p', "N", "number of partitions (default: the cluster's num.partitions)"},
     {"replicas", 'r', "N", "replication factor (default: the cluster's default.replication.factor)"},
-    {"config", 'c', "KEY=VALUE", "a topic setting; may be repeated"},
+    {"config", 'c', "KEY=VALUE", "a topic setting" MAY_BE_REPEATED},
     {"if-not-exists", 0, NULL, "succeed if the topic already exists"},
     DRY_OPTION,
     NO_OPTION,
@@ -86,12 +86,12 @@ static const struct example topic_describe_examples[] = {
 };
 static const struct option topic_trim_options[] = {
     {"before", 0, "OFFSET|end", "delete the records before this offset"},
-    {"partition", 'p', "N", "only this partition; may be repeated"},
+    {"partition", 'p', "N", "only this partition" MAY_BE_REPEATED},
     YES_OPTION,
     NO_OPTION,
 };
 static const struct option topic_empty_options[] = {
-    {"partition", 'p', "N", "only this partition; may be repeated"},
+    {"partition", 'p', "N", "only this partition" MAY_BE_REPEATED},
     YES_OPTION,
     NO_OPTION,
 };
@@ -145,7 +145,7 @@ static const struct option queue_create_options[] = {
     {"max-backoff", 0, "DURATION", "longest delay before a retry (default 15m)"},
     {"lock", 0, "DURATION", "time that a consumer has for a record before it is delivered again (default 30s)"},
     {"ordered", 0, NULL, "deliver the records of each key one at a time, in order"},
-    {"config", 'c', "KEY=VALUE", "a setting of the topic; remote.* also applies to the dead letters; may be repeated"},
+    {"config", 'c', "KEY=VALUE", "a setting of the topic; remote.* also applies to the dead letters" MAY_BE_REPEATED},
     {"if-not-exists", 0, NULL, "keep the parts that exist, and add those that the queue lacks"},
     DRY_OPTION,
     NO_OPTION,
@@ -180,10 +180,10 @@ static const struct option queue_delete_options[] = {
     NO_OPTION,
 };
 
-#define EXCLUDE_OPTION {"exclude", 0, "PATTERN", "do not mirror these topics; may be repeated"}
+#define EXCLUDE_OPTION {"exclude", 0, "PATTERN", "do not mirror these topics" MAY_BE_REPEATED}
 #define GROUP_OPTIONS                                                                                                  \
-    {"group", 0, "PATTERN", "copy the offsets of these groups only (default: all); may be repeated"},                  \
-        {"exclude-group", 0, "PATTERN", "do not copy the offsets of these groups; may be repeated"}
+    {"group", 0, "PATTERN", "copy the offsets of these groups only (default: all)" MAY_BE_REPEATED},                  \
+        {"exclude-group", 0, "PATTERN", "do not copy the offsets of these groups" MAY_BE_REPEATED}
 #define ACLS_OPTION {"acls", 0, NULL, "also copy the ACLs of topics, groups and transactional ids"}
 #define START_OPTION {"from", 0, "TIME", "begin new mirrors at this time: 7d (ago) or 2026-12-24T18:30 (UTC)"}
 #define FACTOR_OPTION {"replicas", 0, "N", "replicas of new mirrors, or source (the default) for as many as there"}
@@ -371,7 +371,7 @@ static const struct example top_examples[] = {
 };
 static const struct option doctor_options[] = {
     {"production", 0, NULL, "also check replication, racks, security, backups and metrics; what is unknown fails"},
-    {"accept", 0, "CHECK[:PATTERN]", "let a production check fail, or only these topics or listeners; may be repeated"},
+    {"accept", 0, "CHECK[:PATTERN]", "let a production check fail, or only these topics or listeners" MAY_BE_REPEATED},
     NO_OPTION,
 };
 static const struct example doctor_examples[] = {
@@ -395,12 +395,12 @@ static const struct example log_level_examples[] = {
     NO_EXAMPLE,
 };
 static const struct option log_level_options[] = {
-    {"node", 0, "NODE", "only this storage node; may be repeated"},
-    {"controller", 0, "N", "only the controller with this id; may be repeated"},
+    {"node", 0, "NODE", "only this storage node" MAY_BE_REPEATED},
+    {"controller", 0, "N", "only the controller with this id" MAY_BE_REPEATED},
     NO_OPTION,
 };
 static const struct option log_scrub_options[] = {
-    {"node", 0, "NODE", "only this storage node; may be repeated"},
+    {"node", 0, "NODE", "only this storage node" MAY_BE_REPEATED},
     {"wait", 0, NULL, "wait for the pass, and then up to --timeout for repairs; report what was found"},
     NO_OPTION,
 };
@@ -463,7 +463,7 @@ static const struct option produce_options[] = {
     {"whole", 'w', NULL, "send each file as one record"},
     {"key-delimiter", 'K', "TEXT", "delimiter between the key and the value of a record"},
     {"key", 'k', "TEXT", "key for records that have none"},
-    {"header", 'H', "NAME=VALUE", "add a header to every record; may be repeated"},
+    {"header", 'H', "NAME=VALUE", "add a header to every record" MAY_BE_REPEATED},
     {"delay", 0, "DURATION", "in a queue, deliver the records after this time, such as 90s or 2h"},
     {"at", 0, "TIME", "in a queue, deliver the records at this time, such as 2026-12-24T18:30 (UTC)"},
     {"ttl", 0, "DURATION", "in a queue, do not deliver records that are older than this"},
@@ -497,23 +497,25 @@ static const struct example produce_examples[] = {
 static const struct option consume_options[] = {
     {"from", 'o', "POSITION",
      "beginning (default), end, 123, -123 (last records), 1h (ago), 2026-12-24T18:30 (UTC); e@TIME: stop there; "
-     "may be repeated for a start and a stop"},
+     "may be repeated for a start and a stop",
+     true},
     {"until", 0, "TIME", "stop before this time: 2026-12-24T18:30 (UTC), or 1h (ago)"},
-    {"partition", 'p', "N", "only this partition; may be repeated"},
+    {"partition", 'p', "N", "only this partition" MAY_BE_REPEATED},
     {"key", 'k', "TEXT",
-     "only records with exactly this key; reads the partitions where producers put it by default; may be repeated"},
-    {"key-base64", 0, "BASE64", "like --key, for a binary key; may be repeated"},
+     "only records with exactly this key; reads the partitions where producers put it by default" MAY_BE_REPEATED},
+    {"key-base64", 0, "BASE64", "like --key, for a binary key" MAY_BE_REPEATED},
     {"all-partitions", 0, NULL, "with --key: read every partition"},
-    {"contains", 0, "TEXT", "only records whose value contains this text; may be repeated"},
-    {"header", 'H', "TEXT", "only records with a header whose NAME=VALUE contains this text; may be repeated"},
+    {"contains", 0, "TEXT", "only records whose value contains this text" MAY_BE_REPEATED},
+    {"header", 'H', "TEXT", "only records with a header whose NAME=VALUE contains this text" MAY_BE_REPEATED},
     {"where", 0, "FILTER",
-     "only records whose fields match, such as 'city = Bern or total > 100'; implies --decode; may be repeated"},
+     "only records whose fields match, such as 'city = Bern or total > 100'; implies --decode" MAY_BE_REPEATED},
     {"uncommitted", 0, NULL, "include the records of aborted and open transactions, and mark them"},
     {"decode", 0, NULL, "print Avro, Protobuf and JSON Schema records as JSON, with the schemas in topic _schemas"},
     {"registry", 0, "URL", "decode with the schemas of this registry"},
-    {"schema", 0, "FILE", "decode the values with this schema; may be repeated for Avro schemas that it refers to"},
+    {"schema", 0, "FILE", "decode the values with this schema; may be repeated for Avro schemas that it refers to",
+     true},
     {"message", 0, "NAME", "with --schema: the Protobuf message of the values"},
-    {"key-schema", 0, "FILE", "like --schema, for keys; may be repeated"},
+    {"key-schema", 0, "FILE", "like --schema, for keys" MAY_BE_REPEATED},
     {"key-message", 0, "NAME", "like --message, for keys"},
     {"group", 'G', "NAME", "consume as a member of this group, from its committed offsets"},
     {"queue", 0, NULL, "consume from the queue: the share group with the topic's name, or that of --group"},
@@ -550,7 +552,7 @@ static const struct example consume_examples[] = {
 
 static const struct option server_options[] = {
     {"config", 0, "FILE", "a properties file with Kafka's keys, for either role or both"},
-    {"set", 0, "KEY=VALUE", "a setting; may be repeated"},
+    {"set", 0, "KEY=VALUE", "a setting" MAY_BE_REPEATED},
     {"container", 0, NULL, "use the defaults of the container image, which listen on every interface"},
     {"check-config", 0, NULL, "validate the settings and print those of each role instead of running"},
     {"recover", 0, NULL, "instead of running, make the stopped controller the only voter, with its own metadata"},

@@ -1,9 +1,9 @@
 /* See access_options.h. */
 #include "cli/access/access_options.h"
 
-#define TOKEN_USER_OPTION {"user", 'u', "USER", "the tokens that this user owns or has requested; may be repeated"}
-#define FROM_OPTION {"from", 0, "TOPIC", "with streams: a topic that the application reads; may be repeated"}
-#define TO_OPTION {"to", 0, "TOPIC", "with streams: a topic that the application writes; may be repeated"}
+#define TOKEN_USER_OPTION {"user", 'u', "USER", "the tokens that this user owns or has requested" MAY_BE_REPEATED}
+#define FROM_OPTION {"from", 0, "TOPIC", "with streams: a topic that the application reads" MAY_BE_REPEATED}
+#define TO_OPTION {"to", 0, "TOPIC", "with streams: a topic that the application writes" MAY_BE_REPEATED}
 
 const struct option user_create_options[] = {
     {"password-file", 0, "PATH", "read the password from the first line of this file (- for standard input)"},
@@ -24,7 +24,7 @@ const struct option token_ls_options[] = {TOKEN_USER_OPTION, NO_OPTION};
 const struct option token_revoke_options[] = {TOKEN_USER_OPTION, YES_OPTION, NO_OPTION};
 
 const struct option acl_ls_options[] = {
-    {"user", 'u', "USER", "only the ACLs of this user and those of everybody (User:*); may be repeated"},
+    {"user", 'u', "USER", "only the ACLs of this user and those of everybody (User:*)" MAY_BE_REPEATED},
     NO_OPTION,
 };
 
@@ -36,7 +36,7 @@ const struct example acl_ls_examples[] = {
 
 const struct option acl_add_options[] = {
     {"deny", 0, NULL, "deny the operations; a denial wins over every ACL that allows"},
-    {"host", 0, "ADDRESS", "only for clients at this IP address; may be repeated"},
+    {"host", 0, "ADDRESS", "only for clients at this IP address" MAY_BE_REPEATED},
     FROM_OPTION,
     TO_OPTION,
     {"dry-run", 0, NULL, "show the ACLs without adding them"},
@@ -55,7 +55,7 @@ const struct example acl_add_examples[] = {
 
 const struct option acl_rm_options[] = {
     {"deny", 0, NULL, "remove ACLs that deny, instead of those that allow"},
-    {"host", 0, "ADDRESS", "only ACLs with this host (default: any); may be repeated"},
+    {"host", 0, "ADDRESS", "only ACLs with this host (default: any)" MAY_BE_REPEATED},
     FROM_OPTION,
     TO_OPTION,
     {"dry-run", 0, NULL, "show the ACLs without removing them"},
@@ -72,7 +72,7 @@ const struct example acl_rm_examples[] = {
 
 const struct option acl_test_options[] = {
     {"host", 0, "ADDRESS", "the client's IP address (default: one that no ACL names)"},
-    {"member-of", 0, "GROUP", "a group that the user's OAuth token lists; may be repeated"},
+    {"member-of", 0, "GROUP", "a group that the user's OAuth token lists" MAY_BE_REPEATED},
     NO_OPTION,
 };
 

@@ -25,7 +25,7 @@
 #define SEEK_OPTIONS                                                                                                   \
     {"to", 't', "POSITION", "beginning, end, 123, -123 (before the end), s@MS or s@-1h (time)"},                       \
         {"shift", 0, "N", "move by N offsets in each partition; backwards if N is negative"},                          \
-        {"partition", 'p', "N", "only this partition; may be repeated"},                                               \
+        {"partition", 'p', "N", "only this partition" MAY_BE_REPEATED},                                               \
         {"dry-run", 0, NULL, "show the new offsets without committing them"}
 
 const struct option queue_seek_options[] = {SEEK_OPTIONS, YES_OPTION, NO_OPTION};

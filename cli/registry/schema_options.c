@@ -17,7 +17,7 @@ const struct example schema_show_examples[] = {
 };
 const struct option schema_file_options[] = {
     {"type", 0, "TYPE", "avro, protobuf or json (default: by the extension .avsc, .proto or .json)"},
-    {"reference", 0, "NAME=SUBJECT[:VERSION]", "where a type, import or $ref is registered; may be repeated"},
+    {"reference", 0, "NAME=SUBJECT[:VERSION]", "where a type, import or $ref is registered" MAY_BE_REPEATED},
     {"normalize", 0, NULL, "normalize the schema, as serializers do with normalize.schemas"},
     NO_OPTION,
 };

@@ -6,3 +6,5 @@ millrace_library(cli_text
         text_file.c
     LINK mirror acl wire batch json base)
 target_link_libraries(cli_text PUBLIC schema_codec schema json_text)
+# The tables of options leave out `repeatable` where it is false.
+target_compile_options(cli_text PUBLIC -Wno-missing-field-initializers)

@@ -16,7 +16,7 @@ const struct option global_options[] = {
     {"profile", 0, "PROFILE", "take servers and client properties from this named profile (MILLRACE_PROFILE)"},
     {"output", 'o', "table|json", "output format; with json, standard output contains only JSON"},
     {"timeout", 0, "SECONDS", "how long to wait for a response (default 30); also accepts durations such as 5m"},
-    {"property", 'X', "KEY=VALUE|@FILE", "a client property by its Kafka name, or a file of them; may be repeated"},
+    {"property", 'X', "KEY=VALUE|@FILE", "a client property by its Kafka name, or a file of them" MAY_BE_REPEATED},
     {"trace", 'v', NULL, "print every request and its duration to standard error"},
     {"help", 'h', NULL, "print this help"},
     {"version", 'V', NULL, "print the version of this program"},
@@ -472,7 +472,7 @@ bool arguments_overrides(const struct arguments *arguments, size_t index, struct
     const char *equals = string_starts_with(string_of(option->value), STRING("KEY=")) ? strchr(value, '=') : NULL;
     const size_t key_size = equals != NULL ? (size_t)(equals - value) : 0;
 
-    if (equals == NULL && strstr(option->help, "may be repeated") != NULL) {
+    if (equals == NULL && option->repeatable) {
         return false;
     }
     while (index-- > 0) {

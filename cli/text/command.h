@@ -5,7 +5,7 @@
  *
  * A command's options hide global ones of the same letter (consume's -o is kcat's, not the output format).
  *
- * Repetition follows the help. If it says "may be repeated", the command reads each value with arguments_next. The
+ * If an option is `repeatable`, the command reads each value with arguments_next. The
  * values of a command's list ("TOPIC,...") are joined. Otherwise the last value counts, with a warning. That includes
  * --bootstrap and --controllers, because two lists of servers may belong to two clusters. */
 #ifndef CLI_COMMAND_H
@@ -22,7 +22,11 @@ struct option {
     char letter;       /* 0: none */
     const char *value; /* what stands for the value in help; NULL: a flag */
     const char *help;
+    bool repeatable;
 };
+
+/* Ends an option's help, and sets `repeatable`. */
+#define MAY_BE_REPEATED "; may be repeated", true
 
 struct example {
     const char *line; /* without "millrace "; NULL ends a list */
