@@ -3,7 +3,7 @@
 
 #include "cli/client/offsets.h"
 #include "common/acl/acl.h"
-#include "common/client/recent_keys.h"
+#include "common/client/keys/recent_keys.h"
 #include "wire/metadata.h"
 
 #define RIGHTS_VERSION_MIN 8

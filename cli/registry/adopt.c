@@ -9,8 +9,6 @@
 #include "common/wire/error.h"
 
 #define ADOPT "adopt " SCHEMAS_TOPIC
-/* How the only reason for being read-only that the mark ends begins (storage-node/registry/service.c). */
-#define UNMARKED "another registry"
 /* The last version in which a missing group is no error. */
 #define DESCRIBE_GROUPS_VERSION 5
 
@@ -84,7 +82,7 @@ static bool may_adopt(struct schema_run *run, const struct json_value *overview,
 {
     const struct string read_only = schema_member_text(overview, "read_only");
 
-    if (!string_starts_with(read_only, STRING(UNMARKED))) {
+    if (!registry_flag(overview, "adoptable")) {
         cli_error("cannot " ADOPT ": %.*s", STRING_ARGS(read_only));
         return false;
     }

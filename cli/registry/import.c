@@ -15,7 +15,8 @@
 
 /* What is copied of a version besides its numbers and its type, and of a config. */
 static const char *const VERSION_MEMBERS[] = {"references", "metadata", "ruleSet", NULL};
-static const char *const CONFIG_MEMBERS[] = {"compatibilityLevel", "compatibilityPolicy", "normalize", NULL};
+static const char *const CONFIG_MEMBERS[] = {"compatibilityLevel", "compatibilityPolicy", "compatibilityGroup",
+                                             "normalize", "defaultMetadata", "overrideMetadata", NULL};
 
 struct import {
     struct schema_run *run;
@@ -181,7 +182,7 @@ static void compare_config(struct import *import, const struct source_subject *s
         if (*known != NULL && each->kind != JSON_NULL) {
             same = same && here.json != NULL && json_digest(each) == json_digest(json_find(here.json, *known));
         } else if (import->verifying && json_digest(each) != 0) {
-            cli_note("warning: the setting %.*s of %s is not supported, and was left out", STRING_ARGS(each->name),
+            cli_note("warning: the setting %.*s of %s was not copied", STRING_ARGS(each->name),
                      name);
         }
     }
@@ -261,7 +262,6 @@ static void copy_versions(struct import *import)
     }
 }
 
-/* After the versions, because the deletion of a subject's last version removes its config. */
 static void copy_configs(struct import *import)
 {
     for (size_t i = 0; i < import->contents.subject_count && !import->stopped; i++) {

@@ -18,7 +18,7 @@
 #include "common/base/list.h"
 #include "common/base/prng.h"
 #include "common/batch/batch_builder.h"
-#include "common/client/partitioner.h"
+#include "common/client/keys/partitioner.h"
 
 #define PRODUCER_LEADER_NONE (-1)
 

@@ -16,6 +16,9 @@
 #define REGISTRY_REFRESH_NS NS_PER_SECOND
 #define LINEAGE_SIZE (SERVICE_CLUSTER_ID_MAX + 64)
 
+static const char UNADOPTED[] =
+    "another registry may write to " SCHEMAS_TOPIC "; stop that one, then run `millrace schema adopt`";
+
 static const char *service_read_only_reason(const struct image *image)
 {
     const struct string name = STRING(SCHEMAS_TOPIC);
@@ -31,15 +34,14 @@ static const char *service_read_only_reason(const struct image *image)
     if (mirror_is_read_only((int8_t)mirror_topic_state(image, name))) {
         return SCHEMAS_TOPIC " is a mirror; register at the source, or promote it and run `millrace schema adopt`";
     }
-    return topic_is_managed_by_registry(image, name)
-               ? NULL
-               : "another registry may write to " SCHEMAS_TOPIC "; stop that one, then run `millrace schema adopt`";
+    return topic_is_managed_by_registry(image, name) ? NULL : UNADOPTED;
 }
 
 void registry_service_decide(const struct registry_service *service, struct registry_call *call,
                              const struct image *image, int64_t now_ms)
 {
     struct schema_reader *reader = service->shard->schema_reader;
+    const char *read_only = service_read_only_reason(image);
     struct mirror_topic mirror;
     char lineage[LINEAGE_SIZE];
 
@@ -55,7 +57,8 @@ void registry_service_decide(const struct registry_service *service, struct regi
     registry_decide(&call->exchange,
                     &(struct registry_state){.table = call->basis.table,
                                              .image = image,
-                                             .read_only = service_read_only_reason(image),
+                                             .read_only = read_only,
+                                             .adoptable = read_only == UNADOPTED,
                                              .cluster_id = service->shard->service->cluster_id,
                                              .lineage = lineage,
                                              .original = restored < 0 && promoted < 0 && unclean <= 0,

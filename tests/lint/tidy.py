@@ -164,7 +164,7 @@ IMPURE = ("cli/access", "cli/bench", "cli/client", "cli/cluster", "cli/consume",
           "cli/mirror", "cli/produce", "cli/schemas", "cli/server", "cli/setup", "cli/tools", "common/audit",
           "common/http", "common/runtime", "common/runtime/schema", "common/runtime/store", "common/tls",
           "common/trace", "controller", "controller/console/sample", "controller/store", "storage-node",
-          "storage-node/node", "storage-node/registry/http")
+          "storage-node/node", "storage-node/registry/http", "cli/registry")
 # A header from which a file of a pure folder takes something that is no I/O: inet_pton, or a mutex.
 PURE_USES = {("common/acl/ip_address.c", "arpa/inet.h"), ("storage-node/registry/service_private.h", "pthread.h"),
              ("storage-node/schemas/schema_reader.c", "pthread.h")}

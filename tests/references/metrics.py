@@ -104,6 +104,7 @@ class Cluster:
             self.run('dev', 'up', '--secure', '--tiered', '--controllers', '1', '--nodes', '1', '--port',
                      str(cluster_port()), '--set', 'offsets.topic.num.partitions=1',
                      '--set', 'group.initial.rebalance.delay.ms=0', '--set', f'audit.log.file={self.directory}/node',
+                     '--set', 'schema.registry.listener=https://127.0.0.1:0',
                      '--set-controller', f'audit.log.file={self.directory}/controller')
             logs = ''.join(path.read_text() for path in pathlib.Path(self.directory).glob('.local/*.log'))
             ports = dict(re.findall(r'from=(\w+)-\d+ event=http_listening .*port=(\d+)', logs))

@@ -261,6 +261,7 @@ void route_get_overview(struct pass *pass)
     version_list_offer_all(&list, pass, true);
     json_begin_object(&pass->json);
     json_member_string(&pass->json, "read_only", string_of(pass->state->read_only));
+    json_member_bool(&pass->json, "adoptable", pass->state->adoptable);
     json_member_string(&pass->json, "compatibility", settings_level(pass));
     json_member_bool(&pass->json, "compatibility_is_stored", settings_find(pass, "compatibilityLevel") != NULL);
     json_member_string(&pass->json, "mode", settings_mode(pass));

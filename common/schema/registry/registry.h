@@ -66,6 +66,7 @@ struct registry_state {
     const struct image *image;        /* tells which topics exist; may be NULL */
     const char *cluster_id;           /* may be NULL */
     const char *read_only;            /* why nothing may be written, with the remedy; NULL: it may */
+    bool adoptable;                   /* `schema adopt` would end that */
     const char *lineage;              /* changes with each event in which the log may have lost its newest records */
     bool original;                    /* there has been no such event */
     bool registration_needs_alter;

@@ -3,7 +3,7 @@
 #include "common/batch/batch_builder.h"
 #include "common/batch/dead_letter.h"
 #include "common/client/dead_letter_reader.h"
-#include "common/client/recent_keys.h"
+#include "common/client/keys/recent_keys.h"
 #include "common/client/redrive.h"
 #include "common/json/json_record.h"
 #include "common/runtime/runtime.h"

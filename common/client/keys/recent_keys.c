@@ -1,5 +1,5 @@
 /* See recent_keys.h. */
-#include "common/client/recent_keys.h"
+#include "common/client/keys/recent_keys.h"
 
 #include "common/base/crc32c.h"
 #include "common/base/encoding.h"

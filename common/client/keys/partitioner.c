@@ -1,5 +1,5 @@
 /* See partitioner.h. */
-#include "common/client/partitioner.h"
+#include "common/client/keys/partitioner.h"
 
 #include "common/batch/murmur2.h"
 

@@ -3,7 +3,7 @@
 #ifndef KAFKA_RECENT_KEYS_H
 #define KAFKA_RECENT_KEYS_H
 
-#include "common/client/partitioner.h"
+#include "common/client/keys/partitioner.h"
 #include "common/client/runner.h"
 
 #define KEY_WARNING_SIZE 256
