@@ -40,6 +40,7 @@ void schemas_log_restart(struct schemas_log *log, struct uuid topic_id)
     }
     log->topic_id = topic_id;
     log->last_epoch = -1;
+    log->records_end = 0;
     log->full = false;
     log->changed = log->stale = true;
     log->restarts++;
@@ -65,6 +66,7 @@ static enum consumer_verdict replay_record(void *context, const struct batch_hea
     struct schemas_log *log = context;
 
     log->full |= schema_table_replay(log->table, record) == STATUS_FULL;
+    log->records_end = record->offset + 1;
     log->changed = true;
     return CONSUMER_MORE;
 }

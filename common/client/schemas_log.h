@@ -14,6 +14,7 @@ struct schemas_log {
     struct schema_table *table; /* never NULL; the first replay after a restart replaces it */
     struct uuid topic_id;
     int64_t *offsets; /* the next to read in each partition; -1 after a restart, until it is set to the log's start */
+    int64_t records_end; /* the offset after the last record that was replayed */
     bool full;        /* a schema did not fit into `table` */
     bool changed;     /* set by a restart and by each record; the owner may clear it */
     /* Private. */

@@ -620,7 +620,7 @@ void config_table_alter(const struct decision *decision, const struct incrementa
 }
 
 /* What is set now and not named in the request goes, except the rules of access: a tool for Kafka that replaces the
- * cluster's configs does not mean to lift the denials of groups or the protection of topics. */
+ * configs does not mean to lift the denials of groups, or the protection of topics or of the registry's schemas. */
 static bool remove_others(struct alteration *alteration, const struct alter_configs_request_resources *resource)
 {
     const struct image *image = alteration->decision->image;
@@ -628,7 +628,7 @@ static bool remove_others(struct alteration *alteration, const struct alter_conf
 
     for (size_t i = 0; i < image_config_count(image, type, alteration->name); i++) {
         const struct config_image set = image_config_at(image, type, alteration->name, i);
-        bool named = controller_config_is_access_rule(set.name);
+        bool named = controller_config_is_access_rule(set.name) || string_is(set.name, REGISTRY_MANAGED);
 
         for (int32_t j = 0; j < resource->configs_count; j++) {
             named = named || string_equal(resource->configs[j].name, set.name);

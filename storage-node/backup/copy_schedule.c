@@ -188,6 +188,11 @@ static bool schedule_visit(struct copy_schedule *schedule, const struct partitio
     if (schedule->request > target->request) {
         target->due_ns = target->backoff_ns = 0;
     }
+    /* Records that are in the store cannot be decoded without their schemas, so a new schema does not wait. */
+    if (target->finished && partition->high_watermark > target->extent.end &&
+        topic_is_managed_by_registry(shard->image, string_of(partition->topic->name))) {
+        target->due_ns = 0;
+    }
     if (now_ns < target->due_ns || partition->state != PARTITION_ONLINE || !partition_end_is_known(partition) ||
         shard->replicas.unregistered || tier_store(shard) == NULL || (!erase && !tier_may_upload(shard)) ||
         (erase && (target->finished || !copies_may_be_erased(shard->image, target->key.topic_id)))) {

@@ -61,6 +61,7 @@ void registry_service_decide(const struct registry_service *service, struct regi
                                              .adoptable = read_only == UNADOPTED,
                                              .cluster_id = service->shard->service->cluster_id,
                                              .lineage = lineage,
+                                             .final_gap = call->basis.end_offset - call->basis.records_end,
                                              .original = restored < 0 && promoted < 0 && unclean <= 0,
                                              .registration_needs_alter = service->registration_needs_alter,
                                              .now_ms = now_ms});

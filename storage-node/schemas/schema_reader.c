@@ -276,6 +276,7 @@ static void replay_work(struct env_job *job)
     reader->snapshot = (struct schema_snapshot){.table = reader->log.table,
                                                 .topic_id = reader->log.topic_id,
                                                 .end_offset = reader->log.offsets[0],
+                                                .records_end = reader->log.records_end,
                                                 .loaded = at_end || (reader->snapshot.loaded && !reader->restarted)};
     pthread_rwlock_unlock(&reader->lock);
     reader->restarted = false;

@@ -35,6 +35,7 @@ struct schema_snapshot {
     const struct schema_table *table;
     struct uuid topic_id; /* zero: there is no topic */
     int64_t end_offset;
+    int64_t records_end; /* below `end_offset` if the log ends with a gap */
     bool loaded; /* it has reached what was then the end of this log */
 };
 

@@ -3,8 +3,10 @@ import concurrent.futures
 import contextlib
 import http.client
 import itertools
+import json
 import os
 import pathlib
+import shutil
 import signal
 
 import registry_api
@@ -65,6 +67,8 @@ class Open(RegistryCluster):
         with Connection(self.profile('controllers')) as connection:
             downgrade = connection.ask('UpdateFeatures', 1, feature_updates=[
                 {'feature': 'millrace.registry.version', 'max_version_level': 0, 'upgrade_type': 2}])
+            replaced = connection.ask('AlterConfigs', 2, resources=[{'resource_type': 2, 'resource_name': '_schemas'}])
+        expect_in('a replacement of all configs', 'schema registry', str(replaced))
         expect_in('a downgrade', 'schema release', downgrade['error_message'])
 
     def an_unmarked_topic_is_read_only(self):
@@ -145,20 +149,38 @@ def known_ids_are_served_without_a_leader():
 
 
 def expect_one_gap(cluster):
-    """For a cluster that has the id 1, and has lost the id 2."""
+    """For a cluster that has the id 1, and may have lost the id 2."""
     cluster.client().check(('GET /schemas/ids/1', record('Kept')), ('GET /schemas/ids/2', Error(40403)),
                            ('POST /subjects/a/versions', record('A'), {'id': ID_GAP + 2}))
     cluster.run('dev', 'restart', 'node', '1')
     cluster.client().check(('POST /subjects/b/versions', record('B'), {'id': ID_GAP + 3}))
 
 
+def ids_stay_unique_through_lost_files():
+    with RegistryCluster() as cluster:
+        cluster.launch(1)
+        cluster.client().register('lost', record('Lost'))
+        cluster.run('dev', 'down')
+        shutil.rmtree(cluster.local / 'data/node-1/_schemas-0')
+        cluster.run('dev', 'up')
+        first, second = (cluster.client().register(name, record(name)) for name in 'AB')
+        expect(f'{first} follows a gap, and the next id', (True, first + 1), (first > ID_GAP, second))
+
+
 def ids_stay_unique_through_a_restore():
+    def copies():
+        topic_id = json.loads(old.run('topic', 'describe', '_schemas', '-o', 'json'))['topics'][0]['id']
+        return {name for folder, _, names in os.walk(store[1]) if topic_id in folder for name in names}
+
     with RegistryCluster() as old, RegistryCluster() as new:
         store = ('--store', os.path.join(old.home, 'store'))
         old.launch(1, *store, '--set=remote.backup.topic.interval.ms=3600000')
-        old.client().register('kept', record('Kept'))
+        old.client().ask('PUT /config', {'compatibility': 'FULL'})
         old.run('store', 'backup')
-        expect('the id that will be lost', 2, old.client().register('lost', record('Lost')))
+        before = copies()
+        old.client().register('kept', record('Kept'))
+        wait_until('a copy that nobody has asked for', HANG_SECONDS, lambda: copies() - before)
+        old.run('store', 'backup')
         old.run('dev', 'kill', 'node', '1')
         old.run('dev', 'down')
         new.launch(1, *store, '--restore-from-store', old.profile('cluster.id'))
@@ -209,5 +231,5 @@ def run(suite):
     with concurrent.futures.ThreadPoolExecutor(3) as pool:
         for job in [pool.submit(with_logins), pool.submit(without_logins), *(pool.submit(test, each) for each in (
                 known_ids_are_served_without_a_leader, ids_stay_unique_through_a_restore,
-                ids_stay_unique_through_a_failover))]:
+                ids_stay_unique_through_a_failover, ids_stay_unique_through_lost_files))]:
             job.result()

@@ -13,9 +13,13 @@ static int32_t records_highest_id(const struct pass *pass)
     const struct json_value *counter = note != NULL ? pass_parse(pass, note->value) : NULL;
     const bool complete = counter != NULL ? string_is(schema_member_text(counter, "lineage"), pass->state->lineage)
                                           : pass->state->original;
+    int64_t skipped = complete ? 0 : REGISTRY_ID_GAP;
 
-    return (int32_t)int64_min((int64_t)schema_table_highest_id(pass->table) + (complete ? 0 : REGISTRY_ID_GAP),
-                              INT32_MAX);
+    /* Compaction keeps the last counter, so a final gap is what a salvage or lost files have left. */
+    if (pass->state->final_gap > 0) {
+        skipped = REGISTRY_ID_GAP + int64_min(pass->state->final_gap, INT32_MAX);
+    }
+    return (int32_t)int64_min(schema_table_highest_id(pass->table) + skipped, INT32_MAX);
 }
 
 int32_t records_next_id(struct pass *pass)

@@ -69,6 +69,7 @@ struct registry_state {
     bool adoptable;                   /* `schema adopt` would end that */
     const char *lineage;              /* changes with each event in which the log may have lost its newest records */
     bool original;                    /* there has been no such event */
+    int64_t final_gap;                /* if positive: offsets without records at the end of the log */
     bool registration_needs_alter;
     int64_t now_ms;
 };
