@@ -21,6 +21,10 @@
 struct schema_selection {
     struct string names[SCHEMA_SELECTION_MAX];
     size_t count; /* 0: the whole value is needed */
+    /* Debezium's dates and times are printed as text, except in fields with these names, at any depth. */
+    bool marked_times;
+    struct string numbers[SCHEMA_SELECTION_MAX];
+    size_t number_count;
 };
 
 /* NULL selects everything. */

@@ -74,6 +74,15 @@ def filters_tell_what_they_may_miss(records):
     expect_in('warning', 'equalled the text "de"', errors)
 
 
+def times_of_debezium_stay_numbers(records):
+    day = {'type': 'int', 'connect.name': 'io.debezium.time.Date'}
+    schema = records.folder / 'days.avsc'
+    schema.write_text(json.dumps({'type': 'record', 'name': 'R', 'fields': [{'name': n, 'type': day} for n in 'ab']}))
+    records.topic('days', {'value': '\2\4'}, {'value': '\6\6'})
+    for where in ('a = 1', 'a = 1970-01-02', 'a = 1 and b < 1970-01-04'):
+        expect(where, [{'a': 1, 'b': 2}], records.read('days', '--schema', str(schema), '--where', where)[0])
+
+
 def a_change_names_the_selected_profile(records):
     def errors(*words):
         return subprocess.run([MILLRACE, *words], env={'HOME': str(records.folder), 'PATH': os.defpath}, input='1',
@@ -122,4 +131,5 @@ def seeks_shift_and_copy(records):
 
 
 TESTS = (partitioners_agree_with_librdkafka, unusual_keys_are_warned_of, last_records_are_counted,
-         filters_tell_what_they_may_miss, a_change_names_the_selected_profile, seeks_shift_and_copy)
+         filters_tell_what_they_may_miss, a_change_names_the_selected_profile, seeks_shift_and_copy,
+         times_of_debezium_stay_numbers)

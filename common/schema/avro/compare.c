@@ -77,14 +77,16 @@ static bool name_resolves(struct resolution *state, const struct avro_type *read
 
 static void warn_of_meaning(struct resolution *state, const struct avro_type *reader, const struct avro_type *writer)
 {
-    if (reader->logical == NULL || writer->logical == NULL) {
+    const struct avro_logical *read = reader->logical != NULL ? reader->logical : reader->marked;
+    const struct avro_logical *written = writer->logical != NULL ? writer->logical : writer->marked;
+
+    if (read == NULL || written == NULL) {
         return;
     }
-    if (reader->logical != writer->logical) {
-        conclude(state, true, reader->logical->digits != writer->logical->digits ? "TIME_UNIT_CHANGED"
-                                                                                 : "LOGICAL_TYPE_CHANGED",
+    if (read != written) {
+        conclude(state, true, read->digits != written->digits ? "TIME_UNIT_CHANGED" : "LOGICAL_TYPE_CHANGED",
                  "is a %s in the %s schema and a %s in the %s one, and values are not converted; add a field instead",
-                 writer->logical->name, state->writer_age, reader->logical->name, state->reader_age);
+                 written->name, state->writer_age, read->name, state->reader_age);
     } else if (reader->scale != writer->scale) {
         conclude(state, true, "DECIMAL_SCALE_CHANGED",
                  "has the scale %d in the %s schema and %d in the %s one, so values are read with the decimal point in "

@@ -9,6 +9,7 @@ struct avro_decoder {
     struct avro_walk *walk;
     struct buffer *out;
     const struct schema_selection *selection;
+    struct string field; /* the name of the last one that was entered */
     const uint8_t *at;
     const uint8_t *end;
 };
@@ -185,6 +186,17 @@ static bool decode_boolean(struct avro_decoder *decoder, const struct avro_type 
     return true;
 }
 
+static bool prints_marked_time(const struct avro_decoder *decoder)
+{
+    const struct schema_selection *selection = decoder->selection;
+    bool prints = selection != NULL && selection->marked_times;
+
+    for (size_t i = 0; prints && i < selection->number_count; i++) {
+        prints = !string_equal(selection->numbers[i], decoder->field);
+    }
+    return prints;
+}
+
 static bool decode_integer(struct avro_decoder *decoder, const struct avro_type *type)
 {
     int64_t number;
@@ -194,6 +206,8 @@ static bool decode_integer(struct avro_decoder *decoder, const struct avro_type 
     }
     if (type->logical != NULL) {
         type->logical->print_integer(type->logical, number, decoder->out);
+    } else if (type->marked != NULL && prints_marked_time(decoder)) {
+        type->marked->print_integer(type->marked, number, decoder->out);
     } else {
         json_append_int64(decoder->out, number);
     }
@@ -280,6 +294,7 @@ static bool decode_record(struct avro_decoder *decoder, const struct avro_type *
         const struct avro_member *field = &type->members[i];
         const bool selected = decoder->walk->depth > 1 || schema_selects(decoder->selection, field->name);
 
+        decoder->field = field->name;
         if (selected) {
             if (printed++ > 0) {
                 json_append_char(decoder->out, ',');

@@ -46,7 +46,8 @@ static bool fail_expected(struct avro_encoder *encoder, const char *expected, co
 
 static bool encode_integer(struct avro_encoder *encoder, const struct avro_type *type, const struct json_value *value)
 {
-    const struct avro_logical *logical = encoder->in_default ? NULL : type->logical;
+    const struct avro_logical *meaning = type->logical != NULL ? type->logical : type->marked;
+    const struct avro_logical *logical = encoder->in_default ? NULL : meaning;
     const char *expected = type->kind == AVRO_INT ? "an integer of 32 bits" : "an integer of 64 bits";
     int64_t number;
 

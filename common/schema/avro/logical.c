@@ -249,6 +249,7 @@ static bool set_decimal(struct avro_type *type, const struct json_value *definit
 void avro_set_logical(struct avro_type *type, const struct json_value *definition)
 {
     const struct json_value *name = json_find(definition, "logicalType");
+    const struct avro_logical **found = name != NULL ? &type->logical : &type->marked;
 
     name = name != NULL ? name : json_find(definition, "connect.name"); /* where Debezium names its types */
     for (size_t i = 0; i < ARRAY_COUNT(LOGICAL_TYPES) && name != NULL; i++) {
@@ -257,7 +258,7 @@ void avro_set_logical(struct avro_type *type, const struct json_value *definitio
         if (string_is(name->text, logical->name) && logical->kind == type->kind &&
             (logical->size == 0 || logical->size == type->size) &&
             (logical->print_bytes != print_decimal || set_decimal(type, definition))) {
-            type->logical = logical;
+            *found = logical;
         }
     }
 }

@@ -83,6 +83,7 @@ struct avro_member {
 struct avro_type {
     struct string name;                 /* the full name, or the name of the kind */
     const struct avro_logical *logical; /* may be NULL */
+    const struct avro_logical *marked;  /* likewise: what connect.name says in its place */
     const struct avro_type *items;      /* array, map */
     struct avro_member *members;        /* record, enum, union */
     const struct avro_member **sorted;  /* the members by name */

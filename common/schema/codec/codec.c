@@ -19,6 +19,7 @@
 struct codec_part {
     struct parsed_schema given;     /* its `parsed` is NULL if none is given */
     struct message_indexes message; /* that was given with it; none if the count is 0 */
+    const struct schema_selection *times; /* during codec_decode_times, else NULL */
     /* The results. The name is copied, because decoding the other part may evict the schema. */
     struct buffer json;
     struct buffer name;
@@ -227,7 +228,7 @@ static bool decode_by_schema(struct codec_part *part, const struct parsed_schema
         rival = protobuf_settle_indexes(schema->parsed, rest.payload, preferred, &named);
     }
     buffer_clear(&part->json);
-    if (schema->format->decode(schema->parsed, indexes, rest.payload, NULL, &part->json, problem) != STATUS_OK) {
+    if (schema->format->decode(schema->parsed, indexes, rest.payload, part->times, &part->json, problem) != STATUS_OK) {
         return false;
     }
     const struct string name = schema->format->name(schema->parsed, indexes);
@@ -438,6 +439,17 @@ void codec_decode(struct codec *codec, const struct record *record, enum record_
     if (decoded->form != DECODED_RAW) {
         decoded->json = text_of_buffer(&state->json);
     }
+}
+
+void codec_decode_times(struct codec *codec, const struct record *record, enum record_part part,
+                        const struct schema_selection *selection, struct decoded *decoded)
+{
+    struct schema_selection whole = *selection;
+
+    whole.count = 0;
+    codec->parts[part].times = &whole;
+    codec_decode(codec, record, part, decoded);
+    codec->parts[part].times = NULL;
 }
 
 /* Writes the prefix or the header. A header has the GUID only if the request does, because not every registry can look

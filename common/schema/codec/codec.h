@@ -77,6 +77,9 @@ void codec_destroy(struct codec *codec);
 void codec_set_topic(struct codec *codec, struct string topic);
 /* The views in *decoded live until the next call for the same part. */
 void codec_decode(struct codec *codec, const struct record *record, enum record_part part, struct decoded *decoded);
+/* The same, with Debezium's times printed as the selection says. */
+void codec_decode_times(struct codec *codec, const struct record *record, enum record_part part,
+                        const struct schema_selection *selection, struct decoded *decoded);
 /* False if codec_decode without a given schema would return DECODED_RAW and nothing else: the part is null, or text
  * without a schema's header. Parses nothing. */
 bool codec_is_needed(const struct record *record, enum record_part part);

@@ -13,9 +13,24 @@ bool filter_examines(const struct filter *filter, enum record_part part)
     return false;
 }
 
+/* Debezium's times are printed as numbers, so a filter may compare them with numbers as well as with times. */
+static void select_marked_times(const struct filter *filter, struct schema_selection *selection)
+{
+    _Static_assert(FILTER_COMPARISONS_MAX <= SCHEMA_SELECTION_MAX, "each comparison may add a name");
+    for (const struct comparison *next = filter->comparisons; next < filter->comparisons + filter->count; next++) {
+        const struct string quoted = next->last_name;
+
+        selection->marked_times |= next->literal.is_time;
+        if (next->literal.is_number && quoted.data != NULL) {
+            selection->numbers[selection->number_count++] = (struct string){quoted.data + 1, quoted.size - 2};
+        }
+    }
+}
+
 void filter_select(const struct filter *filter, enum record_part part, struct schema_selection *selection)
 {
-    selection->count = 0;
+    *selection = (struct schema_selection){.count = 0};
+    select_marked_times(filter, selection);
     for (const struct comparison *next = filter->comparisons; next < filter->comparisons + filter->count; next++) {
         if (next->part != part) {
             continue;

@@ -228,6 +228,9 @@ static enum search_verdict test_part(struct search *search, struct codec *codec,
                                             first_missing_text(search, missing->next, raw, decoded.json) == NULL));
 
     if (search->filtered[part] && (found || undecoded)) {
+        if (search->selections[part].marked_times && decoded.form == DECODED_SCHEMA && decoded.type == SCHEMA_AVRO) {
+            codec_decode_times(codec, record, part, &search->selections[part], &decoded);
+        }
         struct filter_input input = search_input(bytes, &decoded);
 
         input.partial = undecoded;
