@@ -463,6 +463,7 @@ static const struct option produce_options[] = {
     {"whole", 'w', NULL, "send each file as one record"},
     {"key-delimiter", 'K', "TEXT", "delimiter between the key and the value of a record"},
     {"key", 'k', "TEXT", "key for records that have none"},
+    {"no-key-check", 0, NULL, "do not read the topic's recent keys to warn of unusual ones"},
     {"header", 'H', "NAME=VALUE", "add a header to every record" MAY_BE_REPEATED},
     {"delay", 0, "DURATION", "in a queue, deliver the records after this time, such as 90s or 2h"},
     {"at", 0, "TIME", "in a queue, deliver the records at this time, such as 2026-12-24T18:30 (UTC)"},

@@ -41,7 +41,7 @@ void key_warning_check(struct key_warning *warning, struct produce *produce, str
         const struct kafka_runner runner = session_runner(produce->session);
 
         warning->asked = true;
-        if (may_read_topic(produce)) {
+        if (!arguments_has(&produce->session->cli->arguments, "no-key-check") && may_read_topic(produce)) {
             warning->keys = recent_keys_read(&runner, produce->routes.topic, produce->routes.partition_count);
         }
     }

@@ -3,6 +3,7 @@
 
 #include "common/base/crc32c.h"
 #include "common/base/encoding.h"
+#include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/batch/consumer.h"
 #include "common/batch/murmur2.h"
@@ -17,6 +18,8 @@
 #define SAMPLE_OFFSETS 64
 #define SAMPLE_KEYS_MAX 512
 #define SAMPLE_FETCH_BYTES 65536
+/* A fetch returns at least one whole batch, which counts against the user's quota. None begins after this much. */
+#define SAMPLE_BYTES (256U << 10U)
 #define SAMPLE_BATCH_BYTES_MAX (8U << 20U)
 #define SAMPLE_TIMEOUT_MS 2000
 /* Fewer keys often fit a hash by chance. */
@@ -29,6 +32,7 @@ struct key_form {
     enum key_kind kind;
     int32_t schema_id; /* 0 unless KEY_FRAMED */
     size_t size;
+    uint32_t layout; /* 0 unless KEY_JSON_OBJECT */
 };
 
 struct sampled_key {
@@ -44,7 +48,25 @@ struct recent_keys {
     const struct key_form *usual;    /* the form of most keys, or NULL */
     int32_t partition_count;
     int32_t reading; /* the partition */
+    size_t fetched_bytes;
+    bool saw_tombstone;
 };
+
+/* A hash of the blanks and quotes outside of strings. Writers of the same JSON key differ in these. */
+static uint32_t json_key_layout(struct bytes key)
+{
+    uint32_t layout = 0;
+    bool in_string = false;
+
+    for (size_t i = 0; i < key.size; i++) {
+        const uint8_t next = key.data[i];
+
+        layout = !in_string && (next == '"' || next <= ' ') ? (layout * 31) + next : layout;
+        in_string ^= next == '"';
+        i += next == '\\';
+    }
+    return layout;
+}
 
 static struct key_form key_form_of(struct bytes key)
 {
@@ -54,6 +76,7 @@ static struct key_form key_form_of(struct bytes key)
     if (utf8_is_plain_text(key)) {
         form.kind = key.data[0] == '"' ? KEY_JSON_STRING : KEY_TEXT;
         form.kind = key.data[0] == '{' ? KEY_JSON_OBJECT : form.kind;
+        form.layout = form.kind == KEY_JSON_OBJECT ? json_key_layout(key) : 0;
     } else if (schema_frame_read(&(struct record){.key = key}, RECORD_KEY, &frame) == STATUS_OK) {
         form.kind = KEY_FRAMED;
         form.schema_id = frame.key.id;
@@ -66,7 +89,7 @@ static struct key_form key_form_of(struct bytes key)
 /* A large integer or a binary UUID may begin like a schema's prefix. */
 static bool key_forms_agree(struct key_form a, struct key_form b)
 {
-    return (a.kind == b.kind && a.schema_id == b.schema_id) ||
+    return (a.kind == b.kind && a.schema_id == b.schema_id && a.layout == b.layout) ||
            (a.size == b.size && a.kind >= KEY_INT64 && b.kind >= KEY_INT64 &&
             (a.size == sizeof(int64_t) || a.kind != b.kind));
 }
@@ -121,6 +144,7 @@ static enum consumer_verdict sample_record(void *context, const struct batch_hea
 {
     struct recent_keys *keys = context;
 
+    keys->saw_tombstone |= record->value.data == NULL;
     if (record->key.size == 0 || record->value.data == NULL || keys->count == SAMPLE_KEYS_MAX) {
         return CONSUMER_MORE;
     }
@@ -139,14 +163,13 @@ static enum consumer_verdict sample_record(void *context, const struct batch_hea
 
 /* False if further fetches would repeat a failure, or wait for the quota. */
 static bool sample_partition(struct recent_keys *keys, const struct kafka_runner *runner,
-                             const struct partition_offsets *row)
+                             const struct partition_offsets *row, int64_t offset)
 {
     const struct consumer_limits limits = {.offset_stop = row->end, .records_max = SAMPLE_BATCH_BYTES_MAX};
-    struct kafka_position from = {.topic = row->topic, .partition = row->partition};
+    struct kafka_position from = {.topic = row->topic, .partition = row->partition, .offset = offset};
     struct consumer consumer;
     struct kafka_fetch fetch;
 
-    from.offset = row->end - row->start > SAMPLE_OFFSETS ? row->end - SAMPLE_OFFSETS : row->start;
     keys->reading = row->partition;
     consumer_init(&consumer);
     kafka_fetch_init(&fetch, from, (struct kafka_fetch_options){.bytes = SAMPLE_FETCH_BYTES});
@@ -157,6 +180,7 @@ static bool sample_partition(struct recent_keys *keys, const struct kafka_runner
                           STATUS_OK &&
                       fetch.call.throttle_ms == 0;
 
+    keys->fetched_bytes += fetch.records.size;
     kafka_fetch_deinit(&fetch);
     consumer_deinit(&consumer);
     return more;
@@ -195,9 +219,16 @@ struct recent_keys *recent_keys_read(const struct kafka_runner *runner, struct s
         rows[i] = (struct partition_offsets){.topic = topic, .partition = (int32_t)i};
     }
     runner->offsets(runner->context, options, rows, count);
-    for (size_t i = 0, left = SAMPLE_PARTITIONS; i < count && left > 0; i++) {
+    for (size_t i = 0, left = SAMPLE_PARTITIONS; i < count && left > 0 && keys->fetched_bytes < SAMPLE_BYTES; i++) {
         if (rows[i].start >= 0 && rows[i].end > rows[i].start) {
-            left = sample_partition(keys, runner, &rows[i]) ? left - 1 : 0;
+            const int64_t tail = int64_max(rows[i].start, rows[i].end - SAMPLE_OFFSETS);
+            bool more = sample_partition(keys, runner, &rows[i], tail);
+
+            /* After many deletions, only older records show where keys belong. */
+            if (more && keys->saw_tombstone && keys->count < SAMPLE_KEYS_FOR_HASH && tail > rows[i].start) {
+                more = sample_partition(keys, runner, &rows[i], rows[i].start);
+            }
+            left = more ? left - 1 : 0;
         }
     }
     keys->usual = usual_key_form(keys);
@@ -211,6 +242,10 @@ bool recent_keys_encoded_unlike(const struct recent_keys *keys, struct bytes key
 
     if (keys->usual == NULL || key_forms_agree(*keys->usual, key_form_of(key))) {
         return false;
+    }
+    if (keys->usual->kind == KEY_JSON_OBJECT && key_form_of(key).kind == KEY_JSON_OBJECT) {
+        (void)snprintf(warning, KEY_WARNING_SIZE, "a JSON key has other blanks or quotes than the topic's recent keys");
+        return true;
     }
     (void)snprintf(warning, KEY_WARNING_SIZE, "a key is encoded unlike the topic's recent keys: %s instead of %s",
                    key_form_text(key_form_of(key), texts[0]), key_form_text(*keys->usual, texts[1]));

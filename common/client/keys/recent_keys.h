@@ -10,8 +10,9 @@
 
 struct recent_keys;
 
-/* Reads the last 64 offsets of up to 8 partitions, and stops at the first fetch that fails. Nothing is retried, so the
- * sample may be empty; it then causes no warning. Never NULL; free it with memory_free. */
+/* Reads the last 64 offsets of up to 8 partitions, or the first records if those are tombstones. It stops after about
+ * 256 KiB, or at the first fetch that fails. Nothing is retried, so the sample may be empty; it then causes no warning.
+ * Never NULL; free it with memory_free. */
 struct recent_keys *recent_keys_read(const struct kafka_runner *runner, struct string topic, int32_t partition_count);
 
 /* If these return true, `warning` has a sentence without a full stop, which holds no text of a record. `key` is not
