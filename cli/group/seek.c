@@ -25,7 +25,7 @@
 #define SEEK_OPTIONS                                                                                                   \
     {"to", 't', "POSITION", "beginning, end, 123, -123 (before the end), s@MS or s@-1h (time)"},                       \
         {"shift", 0, "N", "move by N offsets in each partition; backwards if N is negative"},                          \
-        {"partition", 'p', "N", "only this partition" MAY_BE_REPEATED},                                               \
+        {"partition", 'p', "N", "only this partition" MAY_BE_REPEATED},                                                \
         {"dry-run", 0, NULL, "show the new offsets without committing them"}
 
 const struct option queue_seek_options[] = {SEEK_OPTIONS, YES_OPTION, NO_OPTION};
@@ -282,15 +282,19 @@ static void seek_list_topics(struct seek *seek)
 static bool seek_choose_partitions(struct seek *seek, struct seek_topic *topic)
 {
     const struct string name = topic->routes.topic;
-    size_t uncopied = 0;
+    /* A consumer without an offset usually begins at the end, so going back must not send it to the start. */
+    const bool relative = seek->source != NULL || (!seek->share && seek->to.kind == RESET_BY_SHIFT &&
+                                                   seek->to.value <= 0);
+    const char *origin = seek->source != NULL ? seek->source : seek->group;
+    size_t unchanged = 0;
 
     topic->first = seek->count;
     for (int32_t partition = 0; partition < topic->routes.partition_count; partition++) {
         if (!cli_option_selects(seek->cli, "partition", partition)) {
             continue;
         }
-        if (seek->source != NULL && seek_offset_in(&seek->copied, name, partition) < 0) {
-            uncopied++;
+        if (relative && seek_offset_in(seek->source != NULL ? &seek->copied : &seek->committed, name, partition) < 0) {
+            unchanged++;
             continue;
         }
         seek->partitions[seek->count] = partition;
@@ -298,13 +302,13 @@ static bool seek_choose_partitions(struct seek *seek, struct seek_topic *topic)
         seek->positions[seek->count++].facts.committed = seek_offset_in(&seek->committed, name, partition);
     }
     topic->count = seek->count - topic->first;
-    if (uncopied > 0 && topic->count == 0) {
-        cli_error("group %s has no offsets to copy in %.*s", seek->source, STRING_ARGS(name));
+    if (unchanged > 0 && topic->count == 0) {
+        cli_error("group %s has no offsets in %.*s", origin, STRING_ARGS(name));
         return false;
     }
-    if (uncopied > 0) {
+    if (unchanged > 0) {
         cli_note("warning: group %s has no offset in %zu of the partitions of %.*s, so these do not change",
-                 seek->source, uncopied, STRING_ARGS(name));
+                 origin, unchanged, STRING_ARGS(name));
     }
     return true;
 }

@@ -118,6 +118,7 @@ def seeks_shift_and_copy(records):
         records.topic(topic, *({'value': n, 'partition': n % 2} for n in range(20)), partitions=2)
     seek('old right left right --to 5 -p 0')
     expect_in('warning', 'no offset in 1 of the partitions of left', seek('new --copy-from old'))
+    seek('new --all-topics --shift -0')
     expect('a copy', [5, -1, 5, -1], offsets('new'))
     seek('old --all-topics --to 7')
     seek('old --all-topics --shift -3')
