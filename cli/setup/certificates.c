@@ -151,8 +151,21 @@ static bool plan_identity(struct setup *setup, const char *own, struct pem_texts
                  setup->old_count == 0 && own != NULL ? own : setup->folder);
         return false;
     }
-    setup_plan(setup, SETUP_TEXT(setup, "hosts/%s/authority.pem", host), authority.certificate);
     setup_plan(setup, SETUP_TEXT(setup, "hosts/%s/server.pem", host), pem);
+    return true;
+}
+
+/* A team may have appended other CAs to a host's file. They stay, and an added host gets those of the first node. */
+static bool plan_trust(struct setup *setup, const char *authority, const struct setup_host *host)
+{
+    const struct setup_host *model = host->added && setup->old_count > 0 ? setup_first_node(setup) : host;
+    const char *present = NULL;
+
+    if (!setup_read(setup, SETUP_TEXT(setup, "hosts/%s/authority.pem", model->name), false, &present)) {
+        return false;
+    }
+    setup_plan(setup, SETUP_TEXT(setup, "hosts/%s/authority.pem", host->name),
+               present != NULL && strstr(present, authority) != NULL ? present : authority);
     return true;
 }
 
@@ -173,7 +186,7 @@ bool setup_plan_certificates(struct setup *setup)
     }
     for (const struct setup_host *host = setup->hosts; done && host < setup->hosts + setup->host_count; host++) {
         if (host->added || (renews && (host->named || arguments->value_count == 0))) {
-            done = plan_identity(setup, own, authority, host->name);
+            done = plan_identity(setup, own, authority, host->name) && plan_trust(setup, authority.certificate, host);
         }
     }
     return done;

@@ -192,6 +192,33 @@ static void report_setup(struct setup *setup, const char *profile)
     }
 }
 
+/* For hosts that join an existing cluster. */
+static bool check_added_hosts(struct setup *setup)
+{
+    const struct arguments *arguments = &setup->cli->arguments;
+    const char *model = setup_first_node(setup)->properties[SETUP_NODE];
+    const char *voters = setup_property(setup, model, "controller.quorum.voters");
+
+    if (arguments_has(arguments, "name") && !arguments_has(arguments, "dir")) {
+        cli_error("these hosts would join the cluster in %s", setup->folder);
+        cli_hint("for a second cluster, add --dir FOLDER; to add them to this one, leave out --name");
+        return false;
+    }
+    for (const struct setup_host *host = setup->hosts + setup->old_count; host < setup->hosts + setup->host_count;
+         host++) {
+        cli_note("adding %s as node %d to the cluster in %s", host->name, host->id, setup->folder);
+        if (voters != NULL && strstr(voters, SETUP_TEXT(setup, "@%s:", host->name)) != NULL) {
+            cli_note("warning: %s is listed as a controller, but gets only a node; to replace a machine, use its old "
+                     "folder in hosts/", host->name);
+        }
+    }
+    if (setup->host_count >= SETUP_CONTROLLERS && voters != NULL && strchr(voters, ',') == NULL) {
+        cli_note("warning: the cluster keeps its single controller, and its default.replication.factor and "
+                 "min.insync.replicas; for what to change: millrace doctor --production");
+    }
+    return true;
+}
+
 static int run_setup(struct setup *setup, struct buffer *profile)
 {
     const char *folder = arguments_value(&setup->cli->arguments, "dir");
@@ -207,6 +234,9 @@ static int run_setup(struct setup *setup, struct buffer *profile)
     if (setup->old_count == 0) {
         name = name != NULL ? name : "prod";
         plan_passwords(setup);
+    }
+    if (setup->old_count > 0 && setup->host_count > setup->old_count && !check_added_hosts(setup)) {
+        return EXIT_USAGE;
     }
     /* A host exists once it has properties, so its other files come first. */
     if (!setup_plan_certificates(setup) || !setup_plan_settings(setup) ||

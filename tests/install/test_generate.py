@@ -34,6 +34,9 @@ class Generate(unittest.TestCase):
         self.assertIn(".config/millrace/profiles/prod", self.generate(HOSTS))
         self.assertEqual({path.stat().st_mode & 0o077 for path in self.home.rglob("*")}, {0})
         self.assertEqual(self.generate(HOSTS + " --name prod"), set())
+        self.generate("s.example:r1 --name staging", "would join the cluster")
+        with (self.hosts / "b.example/authority.pem").open("a") as file:
+            file.write("another CA\n")
         self.assertEqual(self.generate("--renew b.example"), {"hosts/b.example/server.pem"})
         self.assertEqual(self.generate("--renew", folder="cluster"),
                          {f"hosts/{host.name}/server.pem" for host in self.hosts.iterdir()})
