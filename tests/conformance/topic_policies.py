@@ -53,6 +53,8 @@ def violations_are_refused(suite):
             ('topic grow ledger.TAG --partitions 101', 'partitions.max'),
             ('topic delete ledger.TAG --yes', 'protected.pattern'),
             ('config set cluster topic.policy.name.pattern=(', 'not a regular expression'),
+            ('config set cluster topic.policy.protected.pattern=ledger*', 'write .*'),
+            ('config set cluster topic.policy.protected.pattern=a,b', 'between alternatives'),
             ('config set cluster topic.policy.configs=retention.ms<1', 'is not KEY<=VALUE'),
             ('config set cluster topic.policy.configs=retension.ms<=1', 'retention.ms'),
             ('config set cluster topic.policy.configs=durability>=fsync', 'not a number')):

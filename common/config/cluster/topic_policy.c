@@ -80,6 +80,19 @@ static enum status read_bounds(struct topic_policy *policy, const struct config_
     return policy->bound_count == list->item_count ? STATUS_OK : STATUS_INVALID;
 }
 
+/* As regular expressions, ledger* and a,b are valid, but would match none of the topics that were meant. */
+static bool resembles_wildcards(struct string text)
+{
+    for (size_t i = 1; i < text.size; i++) {
+        const bool after_class = strchr(".])", text.data[i - 1]) != NULL || (i > 1 && text.data[i - 2] == '\\');
+
+        if ((text.data[i] == '*' && !after_class) || (text.data[i] == ',' && memchr(text.data, '{', i) == NULL)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum status read_rule(struct topic_policy *policy, const char *rule, const struct config_value *value,
                              struct config_problem *problem)
 {
@@ -88,6 +101,10 @@ static enum status read_rule(struct topic_policy *policy, const char *rule, cons
 
     for (size_t i = 0; i < POLICY_PATTERNS; i++) {
         if (strcmp(rule, patterns[i]) == 0) {
+            if (resembles_wildcards(value->text)) {
+                return config_invalid(problem, TOPIC_POLICY_PREFIX "%s is a regular expression: write .* for any text, "
+                                                                   "and | between alternatives", rule);
+            }
             pattern_destroy(policy->patterns[i]);
             policy->patterns[i] = pattern_create(value->text.data, value->text.size, why, sizeof(why));
             policy->shown[i] = value->text.size <= PATTERN_SHOWN_MAX ? value->text : STRING("too long to show");
