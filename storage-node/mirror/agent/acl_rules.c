@@ -1,6 +1,7 @@
 /* See acl_rules.h. */
 #include "storage-node/mirror/agent/acl_rules.h"
 
+#include "common/acl/groups.h"
 #include "common/base/assert.h"
 #include "common/base/endian.h"
 #include "common/mirror/link_rights.h"
@@ -418,6 +419,11 @@ struct acl_plan agent_plan_acls(const struct describe_acls_response *source, con
             findings_add_loss(findings, acl_loss(&planner, "acl_refused", acl), "the ACL is not copied: %s",
                               acl_problem(acl));
         } else {
+            if (acl_names_group(acl->principal) && !scope->oauth_groups_on) {
+                findings_add_loss(findings, acl_loss(&planner, "acl_without_effect", acl),
+                                  "the ACL is copied, but neither allows nor denies until this cluster has "
+                                  GROUPS_CLAIM_KEY);
+            }
             plan.wanted++;
             plan_wanted_acl(&planner, acl);
         }

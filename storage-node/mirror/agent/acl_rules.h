@@ -34,6 +34,7 @@ struct acl_scope {
     struct acl_names local_groups; /* with offsets on those */
     struct acl_names link_groups;  /* with offsets on the link's topics only */
     bool groups_unknown;           /* no right on a group may be added */
+    bool oauth_groups_on;          /* ACLs for Group:NAME have an effect here */
 };
 
 void acl_names_sort(struct acl_names *names);

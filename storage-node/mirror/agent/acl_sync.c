@@ -121,6 +121,7 @@ static void begin_survey(struct round *round)
         return;
     }
     sync->scope = (struct acl_scope){.link = &round->link, .acls = image_acls(round->image)};
+    sync->scope.oauth_groups_on = image_groups_claim(round->image).size > 0;
     survey_topics(round, &sync->scope);
     sync->failures = round->findings.failures;
     sync->other_groups = round->group_sync;

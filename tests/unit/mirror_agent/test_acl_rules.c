@@ -18,7 +18,8 @@
 static const struct mirror_link LINK = {.name = {"old", 3}, .acls = true};
 
 /* Takes one of bob's rights to read from a text such as "+t:shop-* -g:billing". + allows and - denies; t, g and x are
- * topics, groups and transactional ids. A capital type marks an ACL that is not the link's. */
+ * topics, groups and transactional ids. A capital type marks an ACL that is not the link's, and @ in place of
+ * the colon one for an OAuth group. */
 static struct stored_acl take_acl(const char **text)
 {
     const char *word = *text;
@@ -27,7 +28,7 @@ static struct stored_acl take_acl(const char **text)
     const int other_type = strchr("gG", word[1]) != NULL ? ACL_GROUP : ACL_TRANSACTIONAL_ID;
     struct stored_acl stored = {
         .acl = {.name = {word + 3, size - 3 - prefixed},
-                .principal = STRING("User:bob"),
+                .principal = word[2] == '@' ? STRING("Group:sales") : STRING("User:bob"),
                 .host = ACL_WILDCARD,
                 .resource_type = (int8_t)(strchr("tT", word[1]) != NULL ? ACL_TOPIC : other_type),
                 .pattern_type = prefixed ? ACL_PREFIXED : ACL_LITERAL,
@@ -100,6 +101,8 @@ static void a_link_copies_the_acls_of_its_topics_and_deletes_only_its_own(void *
     assert_plan(scope, "+t:orders -t:ord* +t:ord +t:moved +g:* +x:id", "", "deny ord*;grant orders;grant *;grant id;");
     assert_plan(scope, "+t:o*", "+t:o* +t:orders -t:orders -T:or* +t:moved", "revoke orders;lift orders;");
     assert_plan(scope, "", "+t:*", "acl_only_here *;");
+    assert_plan(scope, "-t@orders", "", "deny orders;acl_without_effect orders;");
+    assert_plan((struct acl_scope){.mirrors = scope.mirrors, .oauth_groups_on = true}, "-t@orders", "", "deny orders;");
 }
 
 static void an_acl_that_covers_a_local_resource_is_confined(void **state)
