@@ -59,7 +59,8 @@ static const char *name_problem(const struct acl *acl)
     for (size_t i = 0; acl->resource_type == ACL_TOPIC && i < acl->name.size; i++) {
         const char c = acl->name.data[i];
 
-        if (!isalnum((unsigned char)c) && c != '.' && c != '_' && c != '-') {
+        /* Topic ACLs also cover the schema registry's shared subjects, which are often paths. */
+        if (!isalnum((unsigned char)c) && c != '.' && c != '_' && c != '-' && c != '/') {
             return "a topic's name has only letters, digits, '.', '_' and '-'; name each topic separately";
         }
     }

@@ -31,6 +31,7 @@
 #define TABLE_BYTES_MAX ((size_t)256 << 20)
 #define LIST_OFFSETS_VERSION 4
 #define EARLIEST_TIMESTAMP (-2)
+#define LATEST_TIMESTAMP (-1)
 /* The id by which the client knows whichever controller is active. */
 #define ACTIVE_CONTROLLER 0
 
@@ -66,6 +67,7 @@ struct schema_reader {
     pthread_rwlock_t lock; /* of `snapshot` and its table; the loop never takes it */
     struct schema_snapshot snapshot;
     bool restarted;      /* since the last replay */
+    bool timed_out;      /* the last fetch has, perhaps because of its size: `end` must be learned without one */
     bool index_outdated;
     struct schema_index *index;
     const char *failure; /* why the last round could not read; static; NULL: it could */
@@ -351,6 +353,7 @@ static void fetch_answered(struct kafka_call *call)
     const int16_t error = kafka_fetch_finish(&reader->fetch);
     const struct fetch_response_responses_partitions *row = reader->fetch.row;
 
+    reader->timed_out = call->status == STATUS_TIMEOUT;
     if (row != NULL && log_has_diverged(&reader->log, row)) {
         reader_restart(reader, reader->log.topic_id);
         round_retry(reader, "the log has changed");
@@ -375,7 +378,7 @@ static void fetch_ask(struct schema_reader *reader)
     kafka_call_start(&reader->client, call);
 }
 
-static void start_offset_answered(struct kafka_call *call)
+static void log_bound_answered(struct kafka_call *call)
 {
     struct schema_reader *reader = call->context;
     const struct list_offsets_response *response = call->response;
@@ -385,27 +388,31 @@ static void start_offset_answered(struct kafka_call *call)
     } else if (response->topics->partitions->error_code != ERROR_NONE || response->topics->partitions->offset < 0) {
         round_retry(reader, kafka_error_name(response->topics->partitions->error_code));
     } else {
-        reader->log.offsets[0] = response->topics->partitions->offset;
+        *(reader->log.offsets[0] < 0 ? &reader->log.offsets[0] : &reader->end) = response->topics->partitions->offset;
+        reader->timed_out = false;
         reader_read(reader);
     }
 }
 
-static void start_offset_ask(struct schema_reader *reader, struct kafka_route route)
+/* Asks for the start of the log, or for its end if the start is known. */
+static void log_bound_ask(struct schema_reader *reader, struct kafka_route route)
 {
     struct list_offsets_request *request = arena_need(&reader->arena, 1, sizeof(*request));
     struct list_offsets_request_topics *topic = arena_need(&reader->arena, 1, sizeof(*topic));
     struct list_offsets_request_topics_partitions *partition = arena_need(&reader->arena, 1, sizeof(*partition));
 
-    *partition = (struct list_offsets_request_topics_partitions){.current_leader_epoch = reader->leader_epoch,
-                                                                 .timestamp = EARLIEST_TIMESTAMP};
+    *partition = (struct list_offsets_request_topics_partitions){
+        .current_leader_epoch = reader->leader_epoch,
+        .timestamp = reader->log.offsets[0] < 0 ? EARLIEST_TIMESTAMP : LATEST_TIMESTAMP};
     *topic = (struct list_offsets_request_topics){.name = route.name, .partitions = partition, .partitions_count = 1};
-    *request = (struct list_offsets_request){.replica_id = -1, .topics = topic, .topics_count = 1};
+    *request =
+        (struct list_offsets_request){.replica_id = -1, .isolation_level = 1, .topics = topic, .topics_count = 1};
     reader_call(reader, (struct kafka_call){.route = route,
                                             .key = API_LIST_OFFSETS,
                                             .version_min = LIST_OFFSETS_VERSION,
                                             .request = request,
                                             .timeout_ms = CALL_TIMEOUT_MS,
-                                            .done = start_offset_answered});
+                                            .done = log_bound_answered});
 }
 
 static void reader_read(struct schema_reader *reader)
@@ -422,8 +429,8 @@ static void reader_read(struct schema_reader *reader)
     arena_reset(&reader->arena);
     if (uuid_is_zero(topic_id)) {
         replay_start(reader, -1);
-    } else if (reader->log.offsets[0] < 0) {
-        start_offset_ask(reader, route);
+    } else if (reader->log.offsets[0] < 0 || reader->timed_out) {
+        log_bound_ask(reader, route);
     } else {
         fetch_ask(reader);
     }
@@ -635,9 +642,9 @@ void schema_reader_find_problems(const struct shard *shard, struct problems *pro
                      "%.*s has schema validation, but the topic " SCHEMAS_TOPIC " does not exist, so its records are "
                      "refused: start a registry that stores its schemas there, or turn the validation off",
                      STRING_ARGS(validating));
-    } else if (validating.data != NULL) {
+    } else if (validating.data != NULL || (topic != NULL && reader->log.contents == SCHEMA_TABLE_REGISTRY)) {
         problems_add(problems, PROBLEM_NOTICE, "schemas_unreadable",
-                     SCHEMAS_TOPIC " cannot be read (%s), so records with new schema ids get a retriable error: see "
+                     SCHEMAS_TOPIC " cannot be read (%s), so new schema ids get a retriable error: see "
                      "millrace topic describe " SCHEMAS_TOPIC, reader->failure);
     }
 }

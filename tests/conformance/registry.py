@@ -6,8 +6,13 @@ import itertools
 import json
 import os
 import pathlib
+import select
 import shutil
 import signal
+import socket
+import socketserver
+import threading
+import time
 
 import registry_api
 from cluster import UP_SECONDS, await_equal, wait_until
@@ -78,8 +83,12 @@ class Open(RegistryCluster):
                             ('POST /subjects/new/versions', record('New'), refused),
                             ('DELETE /subjects/marked', refused), ('PUT /mode', {'mode': 'READWRITE'}, refused),
                             ('PUT /config', {'compatibility': 'NONE'}, refused))
+        rules = {'domainRules': [{'kind': 'TRANSFORM', 'name': 'r', 'type': 'ENCRYPT'}]}
+        self.run('produce', '_schemas', '--json', input=json.dumps(
+            {'key': {'keytype': 'CONFIG', 'subject': 'new', 'magic': 0}, 'value': {'overrideRuleSet': rules}}))
         self.adopt()
-        self.client(2).check(('POST /subjects/new/versions', record('New'), {'id': highest + 1}))
+        self.client(2).check(('POST /subjects/new/versions', record('New'), {'id': highest + 1, 'ruleSet': rules}),
+                             ('POST /subjects/new/versions', record('New', 'a?', ruleSet=rules), {'version': 2}))
 
     def produced_records_are_validated(self):
         self.run('topic', 'create', 'valid', '-p', '3', '-c', 'confluent.value.schema.validation=true')
@@ -148,6 +157,28 @@ def known_ids_are_served_without_a_leader():
         api.check(('POST /subjects/t/versions', record('T'), {'id': 2}))
 
 
+def a_large_schema_crosses_a_slow_link():
+    class Relay(socketserver.BaseRequestHandler):
+        def handle(self):
+            with contextlib.suppress(OSError), socket.create_connection(('127.0.0.1', port)) as node:
+                while data := (source := select.select([node, self.request], [], [])[0][0]).recv(16384):
+                    time.sleep(len(data) / 400e3 if source is node else 0)
+                    (self.request if source is node else node).sendall(data)
+
+    with socketserver.ThreadingTCPServer(('127.0.0.1', 0), Relay) as relay, RegistryCluster() as cluster:
+        cluster.launch(1)
+        cluster.client().register('large', {'schemaType': 'JSON', 'schema': json.dumps({'title': 'x' * 600000})})
+        port, path = int(cluster.profile('bootstrap').split(':')[1]), cluster.local / 'node-1.properties'
+        path.write_text(path.read_text().replace('advertised.listeners', '#') +
+                        f'advertised.listeners=PLAINTEXT://127.0.0.1:{relay.server_address[1]}\n')
+        threading.Thread(target=relay.serve_forever, daemon=True).start()
+        try:
+            cluster.run('dev', 'restart', 'node', '1')
+            await_equal('the status of a look-up', 200, lambda: cluster.client().status('GET /schemas/ids/1'))
+        finally:
+            relay.shutdown()
+
+
 def expect_one_gap(cluster):
     """For a cluster that has the id 1, and may have lost the id 2."""
     cluster.client().check(('GET /schemas/ids/1', record('Kept')), ('GET /schemas/ids/2', Error(40403)),
@@ -159,6 +190,9 @@ def expect_one_gap(cluster):
 def ids_stay_unique_through_lost_files():
     with RegistryCluster() as cluster:
         cluster.launch(1)
+        with Connection(cluster.profile('bootstrap')) as node:  # a topic that this creates must be the registry's
+            wait_until('the topic', HANG_SECONDS, lambda: node.ask('Metadata', 1, topics=[{'name': '_schemas'}])[
+                'topics'][0]['partitions'])
         cluster.client().register('lost', record('Lost'))
         cluster.run('dev', 'down')
         shutil.rmtree(cluster.local / 'data/node-1/_schemas-0')
@@ -169,7 +203,7 @@ def ids_stay_unique_through_lost_files():
 
 def ids_stay_unique_through_a_restore():
     def copies():
-        topic_id = json.loads(old.run('topic', 'describe', '_schemas', '-o', 'json'))['topics'][0]['id']
+        topic_id = json.loads(old.run('topic', 'describe', '_schemas', '-o', 'json'))['topics'][0]['topic_id']
         return {name for folder, _, names in os.walk(store[1]) if topic_id in folder for name in names}
 
     with RegistryCluster() as old, RegistryCluster() as new:
@@ -231,5 +265,6 @@ def run(suite):
     with concurrent.futures.ThreadPoolExecutor(3) as pool:
         for job in [pool.submit(with_logins), pool.submit(without_logins), *(pool.submit(test, each) for each in (
                 known_ids_are_served_without_a_leader, ids_stay_unique_through_a_restore,
-                ids_stay_unique_through_a_failover, ids_stay_unique_through_lost_files))]:
+                ids_stay_unique_through_a_failover, ids_stay_unique_through_lost_files,
+                a_large_schema_crosses_a_slow_link))]:
             job.result()

@@ -58,6 +58,8 @@ class Secured(RegistryCluster):
         self.run('acl', 'add', 'Group:sales', 'Write', 'topic:orders')
         for operation in OPERATIONS:
             self.add_user(operation, f'{operation} topic:orders')
+        self.run('topic', 'create', 'orders', '-p', '1')
+        self.add_user('owner', 'Write topic:shop/*')
         self.add_user('operator', 'Alter cluster')
         self.add_user('stranger', 'producer topic:other')
         self.add_user('writer', 'producer topic:by-*')
@@ -103,6 +105,8 @@ class Secured(RegistryCluster):
             (f'POST {shared}/versions', record('Money', 'a?'), DENIED), ('GET /subjects/no-key/versions/1', DENIED),
             ('POST /subjects/other-key/versions', referring('K', 'Order', 'orders-value'), DENIED),
             ('POST /subjects/other-value/versions', ORDER, {'id': 1}), ('GET /schemas/ids/1/subjects', ['other-value']))
+        self.client(1, 'stranger').check(('POST /subjects/orders-card-event/versions', ORDER, DENIED))
+        self.client(1, 'owner').check((f'POST {shared}/versions', record('Money', 'a?'), {'version': 2}))
         self.client(1, 'AlterConfigs').check(('PUT /config/orders-Old', {'alias': 'other-value'}, DENIED),
                                              ('PUT /config/orders', {'alias': 'orders-value'}, {}),
                                              ('PUT /mode/orders-New', {'mode': 'IMPORT'}, {}))

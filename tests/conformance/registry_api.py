@@ -221,6 +221,10 @@ def refusals_and_limits(api):
               ('PUT /config', {'validateFields': True}, Error(42203, 'validateFields')),
               ('PUT /config', {'compatibilityGroup': 'x' * 4096}, Error(42203, '4096')),
               ('POST /subjects/s', {'schema': ''}, Error(40403)), ('PUT /config', {}, {'compatibility': 'BACKWARD'}),
+              (add, record(metadata={'properties': [1]}), Error(42201, 'metadata')),
+              ('PUT /config', {'defaultMetadata': {'tags': {'a': 'b'}}}, Error(42203)),
+              ('POST /compatibility/subjects/s/versions', {'schema': '{'}, Error(42201)),
+              ('POST /compatibility/subjects/s/versions?verbose=true', {'schema': '{'}, {'is_compatible': False}),
               ('PUT /subjects', {}, Error(405)), ('PATCH /config', {}, Error(405)))
 
 

@@ -166,6 +166,9 @@ class Plain(Local):
         self.says(0, 'would be the first', *check, 'order.avsc')
         expect('added', [True, False], [self.json(*add, 'order.avsc')['added'] for _ in range(2)])
         self.says(0, 'warning: ', *check, self.file('a.json', order(at=TIME | {'logicalType': 'timestamp-micros'})))
+        nullable = order(at=TIME, note='string')
+        nullable['fields'][1]['default'] = None
+        self.says(0, 'a union with null', *check, self.file('a.avsc', nullable))
         self.file('wider.avsc', order(at='string', city='string'))
         for command in (check, add):
             done = self.says(REFUSED, 'version 1 of orders-value, whose level is BACKWARD', *command, 'wider.avsc',

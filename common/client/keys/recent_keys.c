@@ -222,10 +222,11 @@ struct recent_keys *recent_keys_read(const struct kafka_runner *runner, struct s
     for (size_t i = 0, left = SAMPLE_PARTITIONS; i < count && left > 0 && keys->fetched_bytes < SAMPLE_BYTES; i++) {
         if (rows[i].start >= 0 && rows[i].end > rows[i].start) {
             const int64_t tail = int64_max(rows[i].start, rows[i].end - SAMPLE_OFFSETS);
+            const size_t before = keys->count;
             bool more = sample_partition(keys, runner, &rows[i], tail);
 
             /* After many deletions, only older records show where keys belong. */
-            if (more && keys->saw_tombstone && keys->count < SAMPLE_KEYS_FOR_HASH && tail > rows[i].start) {
+            if (more && keys->saw_tombstone && keys->count == before && tail > rows[i].start) {
                 more = sample_partition(keys, runner, &rows[i], rows[i].start);
             }
             left = more ? left - 1 : 0;

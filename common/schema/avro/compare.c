@@ -113,6 +113,12 @@ static bool field_resolves(struct resolution *state, const struct avro_member *f
     if (source != NULL) {
         return resolves(state, field->type, source->type);
     }
+    if (field->default_value != NULL && field->default_value->kind == JSON_NULL && field->type->kind != AVRO_NULL &&
+        field->type->kind != AVRO_UNION) {
+        conclude(state, true, "INVALID_DEFAULT",
+                 "has the default null in the %s schema, which its type does not allow; use a union with null",
+                 state->reader_age);
+    }
     return field->default_value != NULL ||
            conclude(state, false, "READER_FIELD_MISSING_DEFAULT_VALUE",
                     "has no default in the %s schema and is missing in the %s one; %s", state->reader_age,

@@ -32,10 +32,16 @@ static struct string access_topic_of(const struct pass *pass, struct string subj
     if (!topic_name_valid(topic) || schema_name_split(rest, '.', STRING("proto"), &stem)) {
         return STRING_NULL;
     }
-    return string_is(rest, "key") || string_is(rest, "value") || access_is_record_name(rest) ||
-                   (image != NULL && image_topic_by_name(image, topic) != NULL)
-               ? topic
-               : STRING_NULL;
+    if (string_is(rest, "key") || string_is(rest, "value") || access_is_record_name(rest)) {
+        return topic;
+    }
+    /* The title of a JSON Schema may have hyphens itself. */
+    for (stem = topic; image != NULL && stem.size > 0; stem.size--) {
+        if (subject.data[stem.size] == '-' && image_topic_by_name(image, stem) != NULL) {
+            return stem;
+        }
+    }
+    return STRING_NULL;
 }
 
 bool pass_may_read(const struct pass *pass, struct string subject)

@@ -98,6 +98,24 @@ static struct string candidate_sorted(const struct pass *pass, const struct json
     return text;
 }
 
+/* Whether all items are scalars, or with `lists`, arrays of scalars. */
+static bool candidate_is_flat(const struct json_value *value, enum json_kind kind, bool lists)
+{
+    bool flat = value == NULL || value->kind == kind;
+
+    for (const struct json_value *each = value != NULL ? value->first : NULL; each != NULL && flat; each = each->next) {
+        flat = lists ? candidate_is_flat(each, JSON_ARRAY, false) : each->kind < JSON_ARRAY;
+    }
+    return flat;
+}
+
+bool candidate_metadata_is_valid(const struct json_value *metadata)
+{
+    return candidate_is_flat(registry_member(metadata, "properties"), JSON_OBJECT, false) &&
+           candidate_is_flat(registry_member(metadata, "tags"), JSON_OBJECT, true) &&
+           candidate_is_flat(registry_member(metadata, "sensitive"), JSON_ARRAY, false);
+}
+
 static struct string candidate_read_annotation(struct pass *pass, const char *name)
 {
     const struct json_value *value = registry_member(pass->body, name);
@@ -195,6 +213,10 @@ bool candidate_read(struct pass *pass, bool lenient, struct candidate *candidate
         return pass_fail(pass, REGISTRY_SCHEMA_TOO_LARGE, "The schema exceeds %u MiB or %d references.",
                          REGISTRY_SCHEMA_MAX >> 20, SCHEMA_FILES_MAX - 1);
     }
+    if (!candidate_metadata_is_valid(registry_member(pass->body, "metadata"))) {
+        return pass_fail(pass, REGISTRY_INVALID_SCHEMA, "Invalid metadata: \"properties\" maps names to texts, "
+                                                        "\"tags\" maps them to lists, and \"sensitive\" is a list.");
+    }
     definition->guid = UUID_ZERO;
     definition->id = candidate_read_number(pass, "id");
     candidate->version = candidate_read_number(pass, "version");
@@ -206,6 +228,25 @@ bool candidate_read(struct pass *pass, bool lenient, struct candidate *candidate
               candidate_compare_references);
     }
     return !pass_is_stopped(pass) && candidate_resolve(pass, lenient, definition);
+}
+
+struct string candidate_inherit_rules(struct pass *pass, const struct candidate *candidate)
+{
+    const struct schema_version *latest = schema_table_version(pass->table, pass->subject, SCHEMA_VERSION_LATEST);
+    const struct string preset = candidate_sorted(pass, settings_find(pass, "defaultRuleSet"));
+    const struct string forced = candidate_sorted(pass, settings_find(pass, "overrideRuleSet"));
+    struct string rules = forced.data != NULL ? forced : preset;
+
+    if (latest != NULL && latest->entry->rules.data != NULL) {
+        rules = latest->entry->rules;
+    } else if (preset.data != NULL && forced.data != NULL) {
+        pass_fail(pass, REGISTRY_INVALID_RULES, "A config with defaultRuleSet and overrideRuleSet is not supported.");
+    }
+    if (candidate->entry.rules.data != NULL &&
+        !string_equal(candidate->entry.rules, candidate_sorted(pass, pass_parse(pass, rules)))) {
+        pass_fail(pass, REGISTRY_INVALID_RULES, "New rules (ruleSet) are not supported; stored ones are served.");
+    }
+    return rules;
 }
 
 /* Serializers differ in whether they register the files that every Protobuf compiler has. */

@@ -145,12 +145,19 @@ void route_check(struct pass *pass)
     if (number > 0 && (only == NULL || only->deleted)) {
         pass_fail(pass, REGISTRY_NO_VERSION, "Version %d not found.", number);
     }
-    if (!candidate_read(pass, false, &candidate) || candidate_validate(pass, &candidate, true).data == NULL) {
+    const bool valid =
+        candidate_read(pass, false, &candidate) && candidate_validate(pass, &candidate, true).data != NULL;
+
+    if (valid) {
+        verdict_reach(&verdict, pass, &candidate, only);
+    } else if (pass->error == REGISTRY_INVALID_SCHEMA && pass_flag(pass, "verbose")) {
+        verdict = (struct verdict){.reasons = {pass->message}, .reason_count = 1}; /* as in Confluent's registry */
+        pass->error = 0;
+    } else {
         return;
     }
-    verdict_reach(&verdict, pass, &candidate, only);
     json_begin_object(&pass->json);
-    json_member_bool(&pass->json, "is_compatible", verdict.against == NULL);
+    json_member_bool(&pass->json, "is_compatible", valid && verdict.against == NULL);
     if (pass_flag(pass, "verbose")) {
         verdict_write_list(&pass->json, "messages", verdict.reasons, verdict.reason_count);
     }

@@ -85,6 +85,10 @@ uint64_t pass_identity(struct pass *pass, const struct schema_entry *entry, enum
 
 /* Reads the body. `lenient`: references may name versions that are deleted softly. */
 bool candidate_read(struct pass *pass, bool lenient, struct candidate *candidate);
+/* Whether clients can read this as a schema's metadata. It may be NULL. */
+bool candidate_metadata_is_valid(const struct json_value *metadata);
+/* The rules of a new version: the latest one's, or else an adopted config's. Fails the pass if it brings others. */
+struct string candidate_inherit_rules(struct pass *pass, const struct candidate *candidate);
 /* Whether both are the same schema by this identity. Metadata and rules count only if the candidate has them. */
 bool candidate_equals(struct pass *pass, const struct candidate *candidate, const struct schema_entry *entry,
                       enum schema_form form);

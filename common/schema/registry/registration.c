@@ -47,12 +47,8 @@ static const struct schema_entry *registration_import(struct pass *pass, struct 
 /* The schema to store in the mode READWRITE, or NULL. */
 static const struct schema_entry *registration_create(struct pass *pass, struct candidate *candidate)
 {
-    const struct schema_version *latest = schema_table_version(pass->table, pass->subject, SCHEMA_VERSION_LATEST);
     struct schema_entry *entry = &candidate->entry;
-
-    if (entry->rules.data != NULL) {
-        pass_fail(pass, REGISTRY_INVALID_RULES, "New rules (ruleSet) are not supported; stored ones are served.");
-    }
+    const struct string rules = candidate_inherit_rules(pass, candidate);
     const struct string text = candidate_validate(pass, candidate, true);
 
     if (text.data == NULL || !compatibility_require(pass, candidate)) {
@@ -60,9 +56,7 @@ static const struct schema_entry *registration_create(struct pass *pass, struct 
     }
     /* A new version inherits both, or it would end the encryption that a rule asks for. */
     entry->metadata = candidate->merged;
-    if (latest != NULL) {
-        entry->rules = latest->entry->rules;
-    }
+    entry->rules = rules;
     candidate->version = 0;
     const struct schema_version *deleted = candidate_find(pass, candidate, true, candidate_form(candidate));
 

@@ -53,6 +53,7 @@ static const struct registry_route REGISTRY_ROUTES[] = {
     {"PUT", "mode/$", ACL_ALTER_CONFIGS, "SetSchemaMode", route_put_mode, NULL},
     {"DELETE", "mode/$", ACL_ALTER_CONFIGS, "DeleteSchemaMode", route_delete_mode, NULL},
     {"GET", "", ACL_DESCRIBE, NULL, NULL, "{}"},
+    {"POST", "", ACL_DESCRIBE, NULL, NULL, "{}"},
     {"GET", "schemas/types", ACL_DESCRIBE, NULL, NULL, "[\"JSON\",\"PROTOBUF\",\"AVRO\"]"},
     {"GET", "contexts", ACL_DESCRIBE, NULL, NULL, "[\".\"]"},
     {"GET", "v1/metadata/id", ACL_DESCRIBE, NULL, route_get_cluster, NULL},

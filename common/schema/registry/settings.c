@@ -189,7 +189,7 @@ static struct config_change config_read_change(struct pass *pass)
         } else if (string_is(each->name, POLICY) && settings_word(each, POLICIES) != NULL) {
             change.policy = settings_word(each, POLICIES);
         } else if (index < ARRAY_COUNT(VERBATIM) && each->kind == VERBATIM[index].kind &&
-                   each->source.size <= SETTING_BYTES_MAX) {
+                   each->source.size <= SETTING_BYTES_MAX && candidate_metadata_is_valid(each)) {
             change.verbatim[index] = each;
         } else if (each->truth || each->text.size > 0 || each->first != NULL || each->kind == JSON_NUMBER) {
             pass_fail(pass, REGISTRY_INVALID_LEVEL,

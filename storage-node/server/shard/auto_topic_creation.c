@@ -2,6 +2,7 @@
 #include "storage-node/server/shard/auto_topic_creation.h"
 
 #include "common/base/memory.h"
+#include "common/config/monitoring_config.h"
 #include "common/mirror/mirror.h"
 #include "common/rpc/client/client.h"
 #include "common/rpc/server/envelope.h"
@@ -288,8 +289,24 @@ void topic_wish_for_registry(struct shard *shard)
     env_post(shard_at(shard, 0)->env, &wish->message);
 }
 
+static bool registry_is_on(const struct shard *shard)
+{
+    struct arena arena;
+
+    arena_init(&arena, SIZE_MAX / 2);
+    const bool on = monitoring_config_registry(shard->service->config, &arena) != NULL;
+
+    arena_deinit(&arena);
+    return on;
+}
+
 void topic_wish_for(struct shard *shard, const struct rpc_request *sender, struct string name)
 {
+    /* Without its mark, a _schemas that a client has only asked about would make the registry read-only. */
+    if (string_is(name, REGISTRY_TOPIC.name) && registry_is_on(shard)) {
+        topic_wish_for_registry(shard);
+        return;
+    }
     struct topic_wish *wish = topic_wish_make(shard, internal_topic_find(name) == NULL ? sender : NULL, name);
 
     env_post(shard_at(shard, 0)->env, &wish->message);
