@@ -8,9 +8,10 @@ import re
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 
-import clients
+import ports
 from cluster import MILLRACE, UP_SECONDS
-from ports import cluster_port
+from schema_commands import REGISTRY_OFFSET
+from serializers import python_client
 from suite import HANG_SECONDS, ROOT, Failure, command, expect
 
 BLOCK = re.compile(r'(?ms)^```console\n(.*?)^```')
@@ -43,7 +44,7 @@ def check_page(text, port):
     steps = STEP.findall(''.join(BLOCK.findall(text)))
     up = steps.pop(0)[0] if steps[0][0].startswith(UP) else UP
     script = ''.join(f'{line}\nprintf "\\f%d\\f" $?\n' for line, _ in steps)
-    programs = [MILLRACE, clients.venv_python()] if 'python3' in script else [MILLRACE]
+    programs = [MILLRACE, python_client()[0]] if 'python3' in script else [MILLRACE]
     path = os.pathsep.join([*(os.path.dirname(os.path.abspath(one)) for one in programs), os.environ['PATH']])
     with tempfile.TemporaryDirectory(prefix='millrace-manual-') as home:
         for name, contents in FILE.findall(text):
@@ -60,7 +61,8 @@ def check_page(text, port):
 
 
 def check_pages(suite, pages):
-    port = cluster_port()
+    port = ports.reserve(ports.CLUSTER_PORTS, [member * ports.MEMBER_STEP + offset for member in range(3)
+                                               for offset in (*ports.MEMBER_OFFSETS, REGISTRY_OFFSET)])
     for page in pages:
         suite.test(page.name, check_page, page.read_text(encoding='utf-8'), port)
 

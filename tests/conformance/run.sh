@@ -9,7 +9,7 @@
 #                                         secure acl_commands principals access tokens quotas audit https http_api
 #                                         http_api_access http_api_schema upgrade serializers quorum restores
 #                                         power_failure operations balance mirror_commands mirror_kafka mirror_old_kafka
-#                                         mirror_switch tiering tiering_s3 examples dump; all if none is given
+#                                         mirror_switch tiering tiering_s3 examples manual dump; all if none is given
 #   tests/conformance/run.sh --except PART...    all other parts
 #
 # Without more, a local cluster of three controllers and three nodes is started from build/release and stopped at the

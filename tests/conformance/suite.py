@@ -21,7 +21,7 @@ PARTS = ('schemas', 'roundtrip', 'tools', 'traps', 'changes', 'groups', 'group_t
          'topic_undelete', 'record_commands', 'validation', 'queues', 'oauth', 'secure', 'acl_commands', 'principals',
          'access', 'tokens', 'quotas', 'audit', 'https', 'http_api', 'http_api_access', 'http_api_schema', 'upgrade',
          'quorum', 'restores', 'power_failure', 'serializers', 'mirror_commands', 'mirror_switch', 'tiering',
-         'operations', 'balance', 'mirror_kafka', 'mirror_old_kafka', 'tiering_s3', 'examples', 'dump')
+         'operations', 'balance', 'mirror_kafka', 'mirror_old_kafka', 'tiering_s3', 'examples', 'manual', 'dump')
 OUTPUT_SHOWN = 2000
 FAILURE_LINES_REPEATED = 25
 # The limit of a wait for something that must happen. Only a hang reaches it, however busy the machine is.
