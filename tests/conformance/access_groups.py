@@ -130,6 +130,9 @@ def sessions_are_shared_and_bounded(world, key, ports):
         return {Api(port, Cookie=cookie).get('/session')['user'] for port in ports}
 
     body = json.dumps({'token': token(key, subject='busy', seconds=100_000)})
+    for _ in range(400):  # more than a controller has descriptors for, if it does not get them back
+        last = log_in(ports[0]).split(';')[0]
+    expect('after many logins', {'busy'}, users(last))
     first, second, third, *_ = [log_in(ports[number % 3]).split(';')[0] for number in range(17)]
     await_equal('the oldest of 17 sessions', {None}, lambda: users(first))
     expect('the next one', {'busy'}, users(second))

@@ -29,6 +29,7 @@ struct link {
     size_t running; /* calls and queries */
     bool fresh;     /* the client was not used since link_begin */
     uint32_t throttle_ms;
+    long descriptors; /* that it has taken from the settings' budget */
 };
 
 struct link *link_create(struct link_settings *settings)
@@ -42,13 +43,20 @@ struct link *link_create(struct link_settings *settings)
     return link;
 }
 
-static bool take_descriptors(const struct link *link, long count)
+static bool take_descriptors(struct link *link, long count)
 {
     if (atomic_fetch_sub(&link->settings->descriptors, count) >= count) {
+        link->descriptors += count;
         return true;
     }
     atomic_fetch_add(&link->settings->descriptors, count);
     return false;
+}
+
+static void return_descriptors(struct link *link, long count)
+{
+    link->descriptors -= count;
+    atomic_fetch_add(&link->settings->descriptors, count);
 }
 
 const struct endpoint_image *link_endpoint(const struct link_settings *settings, const struct broker_image *node)
@@ -99,7 +107,7 @@ struct quorum_members link_members(const struct link *link)
 static enum status find_address(void *context, const struct kafka_server *server, char host[NET_HOST_MAX + 1],
                                 struct rpc_client_options *options)
 {
-    const struct link *link = context;
+    struct link *link = context;
     /* The ids by which a listener that only presumes membership recognizes a member's own requests. */
     const char *own_id = server->controller ? RPC_FORWARD_NODE_CLIENT_ID : LAG_CLIENT_ID;
     const struct quorum_members members = link_members(link);
@@ -138,9 +146,7 @@ static int32_t find_leader(void *context, struct string name, int32_t index)
 
 static void on_changed(void *context, struct kafka_server *server)
 {
-    const struct link *link = context;
-
-    atomic_fetch_add(&link->settings->descriptors, server->channel.client == NULL ? 1 : 0);
+    return_descriptors(context, server->channel.client == NULL ? 1 : 0);
 }
 
 static void on_observed(void *context, const struct kafka_server *server UNUSED, const struct rpc_call *rpc,
@@ -228,7 +234,7 @@ static bool link_open(struct link *link)
 
         link->loop = runtime_loop_create(&(struct runtime_options){.workers = link->settings->workers});
         if (link->loop == NULL) {
-            atomic_fetch_add(&link->settings->descriptors, LOOP_DESCRIPTORS);
+            return_descriptors(link, LOOP_DESCRIPTORS);
             return false;
         }
         kafka_client_init(&link->client, runtime_loop_env(link->loop), &options);
@@ -408,6 +414,7 @@ void link_destroy(struct link *link)
         kafka_client_deinit(&link->client);
         runtime_loop_destroy(link->loop);
     }
+    return_descriptors(link, link->descriptors);
     arena_deinit(&link->arena);
     memory_free(link);
 }
