@@ -3,6 +3,7 @@
 
 #include "cli/client/offsets.h"
 #include "common/acl/acl.h"
+#include "common/base/memory.h"
 #include "common/client/keys/recent_keys.h"
 #include "wire/metadata.h"
 
@@ -32,17 +33,35 @@ static bool may_read_topic(struct produce *produce)
     return allowed;
 }
 
+/* With connections of its own, because a fetch over the quota would hold up the records behind it. May be NULL. */
+static struct recent_keys *read_sample(struct produce *produce)
+{
+    struct cli *reader = memory_alloc(sizeof(*reader));
+    struct recent_keys *keys = NULL;
+
+    *reader = *produce->session->cli;
+    reader->session = NULL;
+    if (cli_node(reader) != NULL) {
+        const struct kafka_runner runner = session_runner(reader->session);
+
+        keys = recent_keys_read(&runner, produce->routes.topic, produce->routes.partition_count);
+    }
+    if (reader->session != NULL) {
+        session_destroy(reader->session);
+    }
+    memory_free(reader);
+    return keys;
+}
+
 void key_warning_check(struct key_warning *warning, struct produce *produce, struct bytes key, int32_t partition,
                        bool named)
 {
     char text[KEY_WARNING_SIZE];
 
     if (key.size > 0 && !warning->asked) {
-        const struct kafka_runner runner = session_runner(produce->session);
-
         warning->asked = true;
         if (!arguments_has(&produce->session->cli->arguments, "no-key-check") && may_read_topic(produce)) {
-            warning->keys = recent_keys_read(&runner, produce->routes.topic, produce->routes.partition_count);
+            warning->keys = read_sample(produce);
         }
     }
     if (key.size == 0 || warning->keys == NULL) {

@@ -43,7 +43,8 @@ def unusual_keys_are_warned_of(records):
     expect('JSON keys', [False, True, True], ['blanks or quotes' in errors('objects', '-Z', '-K|', text=key + '|')
                                               for key in ('{"id":-12}', '{"id": 5}', '{"id":"5"}')])
     records.topic('bulky', *({'key': 'k', 'value': 'v' * 300000, 'partition': n} for n in range(4)), partitions=4)
-    expect('fetches of large batches', 1, errors('bulky', '-k', 'k', '--trace').count('Fetch'))
+    records.call('quota', 'set', 'client-id:slow', 'fetch=100B/s')  # must not hold up the record for an hour
+    expect('fetches of large batches', 1, errors('bulky', '-k', 'k', '--trace', '-Xclient.id=slow').count('Fetch'))
 
     records.topic('custom', *({'key': key, 'value': 1, 'partition': 0} for key in KEYS), partitions=6)
     expect('a named partition warns', False, 'warning' in errors('custom', '-k', 'new', '-p', '1'))
