@@ -58,10 +58,9 @@ static int16_t described_group_error(const void *response)
     return body->groups->error_code;
 }
 
-static bool old_registry_has_stopped(struct cli *cli)
+static bool old_registry_has_stopped(struct cli *cli, const char *name)
 {
-    const char *name = arguments_value(&cli->arguments, "group");
-    struct string group = string_of(name != NULL ? name : "schema-registry");
+    struct string group = string_of(name);
     const struct describe_groups_request request = {.groups = &group, .groups_count = 1};
     struct reply reply;
     bool stopped = group_call(cli->session, group, "tell whether another registry runs", API_DESCRIBE_GROUPS,
@@ -97,7 +96,11 @@ static bool may_adopt(struct schema_run *run, const struct json_value *overview,
         cli_hint("give the one in the old registry's settings, by default: millrace schema adopt --level BACKWARD");
         return false;
     }
-    if (!old_registry_has_stopped(run->cli)) {
+    const char *group = arguments_value(&run->cli->arguments, "group");
+
+    /* The usual group is checked in any case, so that a mistyped name lets nothing pass. */
+    if (!old_registry_has_stopped(run->cli, "schema-registry") ||
+        (group != NULL && !old_registry_has_stopped(run->cli, group))) {
         return false;
     }
     if (level == NULL) {

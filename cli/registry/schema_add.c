@@ -47,6 +47,15 @@ static enum schema_type type_of_file(const char *file, struct string text, struc
     return strcasecmp(extension, "proto") == 0 ? SCHEMA_PROTOBUF : schema_type_parse(string_of(extension));
 }
 
+/* As a JSON Schema, it would accept every document. */
+static bool is_request_body(struct string text, struct arena *arena)
+{
+    struct json_value *value = NULL;
+    size_t error_at = 0;
+
+    return json_read(text, arena, &value, &error_at) == STATUS_OK && schema_member_text(value, "schema").data != NULL;
+}
+
 static bool parse_reference(const char *text, struct schema_reference *reference)
 {
     const char *equals = strchr(text, '=');
@@ -123,6 +132,10 @@ static int proposal_read(struct proposal *proposal)
         type != NULL ? schema_type_parse(string_of(type)) : type_of_file(proposal->file, definition.text, &run->arena);
     if (definition.type == SCHEMA_UNKNOWN) {
         cli_error("the type of %s is unknown: give --type avro, protobuf or json", proposal->file);
+        return EXIT_USAGE;
+    }
+    if (type == NULL && definition.type == SCHEMA_JSON && is_request_body(definition.text, &run->arena)) {
+        cli_error("%s is the body of an HTTP request; give the text of its member \"schema\"", proposal->file);
         return EXIT_USAGE;
     }
     if (!read_references(run, &definition)) {
@@ -282,6 +295,7 @@ static int propose(struct schema_run *run, bool registers)
     if (code != EXIT_DONE) {
         return code;
     }
+    schema_warn_of_topic_name(run);
     if (!proposal.refused && !proposal_check(&proposal, what)) {
         return EXIT_FAILED;
     }

@@ -48,7 +48,7 @@ const struct option schema_mode_options[] = {
 };
 const struct option schema_adopt_options[] = {
     {"level", 0, "LEVEL", "the global level of compatibility; required if the topic stores none"},
-    {"group", 0, "GROUP", "the group of the old registry (default schema-registry)"},
+    {"group", 0, "GROUP", "the group of the old registry, if it is not schema-registry"},
     NO_OPTION,
 };
 const struct example schema_import_examples[] = {

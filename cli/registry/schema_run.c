@@ -74,6 +74,18 @@ const struct json_value *schema_require(struct registry_reply reply, const char 
     return reply.json;
 }
 
+void schema_warn_of_topic_name(struct schema_run *run)
+{
+    const char *tail = run->subject.data != NULL ? strrchr(run->subject.data, '-') : "-value";
+
+    if ((tail == NULL || (strcmp(tail, "-value") != 0 && strcmp(tail, "-key") != 0)) &&
+        schema_get(run, "/subjects", run->subject, "/versions").code == REGISTRY_NO_SUBJECT &&
+        schema_get(run, "/subjects", run->subject, "-value/versions").json != NULL) {
+        cli_note("warning: the subject %s has no versions; did you mean %s-value?", run->subject.data,
+                 run->subject.data);
+    }
+}
+
 struct string schema_take_text(struct schema_run *run, struct buffer *text)
 {
     const struct string copy =

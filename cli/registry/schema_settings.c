@@ -21,6 +21,7 @@ static int run_setting(struct schema_run *run, const struct registry_setting *se
         cli_error("--set and --unset exclude each other");
         return EXIT_USAGE;
     }
+    schema_warn_of_topic_name(run);
     if (wanted != NULL || unset) {
         reply = unset ? schema_ask(run, "DELETE", setting->root, run->subject, "", STRING_NULL)
                       : setting->put(run, run->subject, string_of(wanted));

@@ -78,7 +78,10 @@ class Open(RegistryCluster):
 
     def an_unmarked_topic_is_read_only(self):
         refused, highest = Error(42205, 'schema adopt'), self.client().register('marked', record('Marked'))
+        plain = self.client().register('plain', registry_api.protobuf('message M { bool a = 1; }'))
         self.release()
+        self.client().check(('POST /subjects/plain/versions',
+                             registry_api.protobuf('message M { bool a = 1 [deprecated = true]; }'), {'id': plain}))
         self.client().check(('POST /subjects/marked/versions', record('Marked'), {'id': highest}),
                             ('POST /subjects/new/versions', record('New'), refused),
                             ('DELETE /subjects/marked', refused), ('PUT /mode', {'mode': 'READWRITE'}, refused),
@@ -87,7 +90,7 @@ class Open(RegistryCluster):
         self.run('produce', '_schemas', '--json', input=json.dumps(
             {'key': {'keytype': 'CONFIG', 'subject': 'new', 'magic': 0}, 'value': {'overrideRuleSet': rules}}))
         self.adopt()
-        self.client(2).check(('POST /subjects/new/versions', record('New'), {'id': highest + 1, 'ruleSet': rules}),
+        self.client(2).check(('POST /subjects/new/versions', record('New'), {'id': plain + 1, 'ruleSet': rules}),
                              ('POST /subjects/new/versions', record('New', 'a?', ruleSet=rules), {'version': 2}))
 
     def produced_records_are_validated(self):

@@ -151,7 +151,7 @@ class Plain(Local):
         self.says(1, 'Invalid compatibility level', 'schema', 'adopt', '--level=SIDEWAYS')
         with self.running('consume', 'eu', '--group=schema-registry', '--from=beginning') as member:
             member.stdout.readline()
-            self.says(1, 'still runs', 'schema', 'adopt', '--level=FULL')
+            self.says(1, 'still runs', 'schema', 'adopt', '--level=FULL', '--group=mistyped')
         self.says(1, 'read-only', 'schema', 'add', 'orders-value', 'order.avsc')
         expect('adopted', True, self.json('schema', 'adopt', '--level=FULL')['adopted'])
         expect('the level', 'FULL\n', self.run('schema', 'level'))
@@ -166,6 +166,8 @@ class Plain(Local):
         self.says(0, 'would be the first', *check, 'order.avsc')
         expect('added', [True, False], [self.json(*add, 'order.avsc')['added'] for _ in range(2)])
         self.says(0, 'warning: ', *check, self.file('a.json', order(at=TIME | {'logicalType': 'timestamp-micros'})))
+        self.says(0, 'did you mean orders-value', 'schema', 'check', 'orders', 'order.avsc')
+        self.says(2, 'body of an HTTP request', *add, self.file('a.json', {'schema': '"int"'}))
         nullable = order(at=TIME, note='string')
         nullable['fields'][1]['default'] = None
         self.says(0, 'a union with null', *check, self.file('a.avsc', nullable))

@@ -115,6 +115,10 @@ void route_register(struct pass *pass)
     const int32_t id = candidate.entry.definition.id;
     const struct schema_version *found = candidate_find(pass, &candidate, false, candidate_form(&candidate));
 
+    /* Karapace drops options of a schema, and its producers must still work where nothing can be added. */
+    if (found == NULL && pass->state->read_only != NULL && !pass_is_stopped(pass)) {
+        found = candidate_find(pass, &candidate, false, SCHEMA_FORM_LOOSE_IDENTITY);
+    }
     if (found != NULL && (id == SCHEMA_ID_NONE || id == found->entry->definition.id) &&
         registration_owns_id(pass, found->entry)) {
         pass_write_schema(pass, found->entry, found);
