@@ -228,6 +228,7 @@ def new_credentials(team):
             workload.progress()
             machine.boot()
             site.await_healthy()
+        expect('the notice', bool(passwords[1]), 'alternate.password' in site.attempt('status').stdout)
     site.await_quiet()
     workload.stop()
     workload.compare(site)
