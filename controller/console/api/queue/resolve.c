@@ -20,6 +20,7 @@ struct chosen_letter {
     int32_t partition;
     int64_t offset;
     bool listed;
+    bool present; /* a record has this offset */
     /* In the request's arena; null until the letter is found. */
     struct string entry;
     struct record record;
@@ -56,6 +57,7 @@ static enum consumer_verdict examine_letter(void *context, const struct batch_he
     struct chosen_letter *letter = context;
     struct request *request = letter->request;
 
+    letter->present = record->offset == letter->offset;
     if (resolved_letters_has(&letter->resolved, letter->partition, record)) {
         letter->listed = true;
     } else if (record->offset == letter->offset &&
@@ -111,10 +113,14 @@ static bool drop_truncated_entries(const struct chosen_letter *letter, const str
         if (entry.data == NULL || last.offset < log->start) {
             return true;
         }
+        last.present = false;
         if (last.offset < log->end) {
             read_letter(&last, topic);
         }
-        if (last.listed || request->failed || !change_list(letter, LIST_SUBTRACT, entry, false)) {
+        /* A gap, as a salvage leaves it, is no truncation, and the entry may name many letters before it. */
+        const bool truncated = last.present || last.offset >= log->end;
+
+        if (last.listed || request->failed || (truncated && !change_list(letter, LIST_SUBTRACT, entry, false))) {
             return !request->failed;
         }
         remaining[entry.data - remaining] = ':'; /* now it names nothing */
