@@ -396,11 +396,16 @@ static bool seek_confirm(const struct seek *seek, const char *loss)
 static int seek_run(struct seek *seek)
 {
     char loss[LOSS_TEXT_SIZE];
-    bool source_shares;
+    bool source_shares = false;
 
     if (!seek_read_group(seek, seek->group, &seek->share, &seek->committed) ||
         (seek->source != NULL && !seek_read_group(seek, seek->source, &source_shares, &seek->copied)) ||
         !seek_choose(seek) || !seek_plan(seek)) {
+        return EXIT_FAILED;
+    }
+    if (source_shares && !seek->share && seek->committed.count == 0) {
+        cli_error("%s is a share group, but the copy would create a consumer group", seek->source);
+        cli_hint("start and stop a worker of %s first, so that it exists as a share group", seek->group);
         return EXIT_FAILED;
     }
     if (!seek->share && seek->committed.count == 0) {

@@ -45,6 +45,9 @@ static struct recent_keys *read_sample(struct produce *produce)
         const struct kafka_runner runner = session_runner(reader->session);
 
         keys = recent_keys_read(&runner, produce->routes.topic, produce->routes.partition_count);
+        if (recent_keys_are_unknown(keys)) {
+            cli_note("warning: the topic's recent keys could not be read, so the new ones are not compared with them");
+        }
     }
     if (reader->session != NULL) {
         session_destroy(reader->session);

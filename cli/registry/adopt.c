@@ -123,8 +123,14 @@ static int run_adopt(struct schema_run *run)
     if (overview == NULL || (needed && (!may_adopt(run, overview, level) || !set_mark(cli, true)))) {
         return EXIT_FAILED;
     }
+    /* Setting the level would create the topic, and so stand in the way of its mirror. */
+    if (!needed && schema_member_int32(overview, "total") == 0 && !registry_flag(overview, "compatibility_is_stored")) {
+        cli_error("cannot " ADOPT ": this cluster has no such topic from another registry");
+        cli_hint("mirror it first, or copy the schemas: millrace schema import URL");
+        return EXIT_FAILED;
+    }
     cli_note("%s", needed ? SCHEMAS_TOPIC " adopted; only the nodes can write to it now"
-                          : "nothing to adopt: " SCHEMAS_TOPIC " belongs to this registry already, or does not exist");
+                          : "nothing to adopt: " SCHEMAS_TOPIC " belongs to this registry already");
     if (!string_is(schema_member_text(overview, "mode"), "READWRITE")) {
         cli_note("the stored mode is %.*s; to accept new schemas: millrace schema mode --set READWRITE",
                  STRING_ARGS(schema_member_text(overview, "mode")));

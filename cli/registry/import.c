@@ -155,6 +155,9 @@ static void compare_version(struct import *import, struct source_version *versio
     } else if (!is_same_schema(import, version, here.json)) {
         import_differs(import, name, "exists here with another id or schema", true);
     } else if (registry_flag(here.json, "deleted") != version->deleted) {
+        if (!version->deleted && !import->verifying) {
+            cli_note("warning: %s was deleted here, and will be restored", name);
+        }
         version->to_register = !version->deleted;
         version->to_delete = version->deleted;
         import_differs(import, name, version->deleted ? "is deleted only at the source" : "is deleted only here",
@@ -185,6 +188,10 @@ static void compare_config(struct import *import, const struct source_subject *s
             cli_note("warning: the setting %.*s of %s was not copied", STRING_ARGS(each->name),
                      name);
         }
+    }
+    if (!same && here.json != NULL && !import->verifying) {
+        cli_note("warning: the config of %s, whose level is %.*s here, will be replaced by the source's", name,
+                 STRING_ARGS(schema_member_text(here.json, "compatibilityLevel")));
     }
     if (!same) {
         import_differs(import, name, "has another level or config here", false);
@@ -363,7 +370,8 @@ static bool import_all(struct import *import)
     }
     import->verifying = true;
     if ((import->pending > 0 && !import_copy(import)) || !import_compare(import)) {
-        cli_note("the import is incomplete (versions copied: %zu); running it again copies the rest", import->copied);
+        cli_note("the import is incomplete (versions copied: %zu); remove the cause, and run it again", import->copied);
+        cli_hint("to see which schema has an id here: millrace schema show --id ID");
         return false;
     }
     return true;

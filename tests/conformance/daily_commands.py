@@ -136,6 +136,7 @@ def seeks_shift_and_copy(records):
     records.call('queue', 'create', 'chores', '-p', '1')
     records.call('produce', 'chores', text='1\n2\n3\n')
     records.call('queue', 'seek', 'chores', '--shift', '2', '--yes')
+    seek('other-chores --copy-from chores', 1)
     seek('chores --copy-from old')
     expect('a share group', [4, 4, 4, 10], offsets('chores'))
     expect('the queue', [3], records.read('chores', '--queue', '-c', '1')[0])

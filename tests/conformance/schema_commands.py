@@ -135,6 +135,7 @@ class Plain(Local):
         expect('the subjects', [[]] * 3, [get(url, '/subjects') for url in urls])
         self.started = self.json('dev', 'up', '--registry')
         expect('the processes after a repetition', members, self.json('dev', 'status')['members'])
+        self.says(1, 'no such topic', 'schema', 'adopt', '--level=FULL')
         self.says(0, urls[2], 'dev', 'status')
 
     def an_id_that_a_context_shares_is_still_reported(self):

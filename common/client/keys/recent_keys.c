@@ -50,6 +50,7 @@ struct recent_keys {
     int32_t reading; /* the partition */
     size_t fetched_bytes;
     bool saw_tombstone;
+    bool stopped; /* by a fetch that failed or was throttled */
 };
 
 /* A hash of the blanks and quotes outside of strings. Writers of the same JSON key differ in these. */
@@ -229,12 +230,18 @@ struct recent_keys *recent_keys_read(const struct kafka_runner *runner, struct s
             if (more && keys->saw_tombstone && keys->count == before && tail > rows[i].start) {
                 more = sample_partition(keys, runner, &rows[i], rows[i].start);
             }
+            keys->stopped = !more;
             left = more ? left - 1 : 0;
         }
     }
     keys->usual = usual_key_form(keys);
     memory_free(rows);
     return keys;
+}
+
+bool recent_keys_are_unknown(const struct recent_keys *keys)
+{
+    return keys->stopped && keys->count == 0;
 }
 
 bool recent_keys_encoded_unlike(const struct recent_keys *keys, struct bytes key, char warning[KEY_WARNING_SIZE])

@@ -14,6 +14,8 @@ struct recent_keys;
  * 256 KiB, or at the first fetch that fails. Nothing is retried, so the sample may be empty; it then causes no warning.
  * Never NULL; free it with memory_free. */
 struct recent_keys *recent_keys_read(const struct kafka_runner *runner, struct string topic, int32_t partition_count);
+/* Whether the topic has records, but a failure has left the sample empty. */
+bool recent_keys_are_unknown(const struct recent_keys *keys);
 
 /* If these return true, `warning` has a sentence without a full stop, which holds no text of a record. `key` is not
  * empty. `named` says that the user has chosen the partition, rather than a partitioner. */
