@@ -51,6 +51,7 @@ def violations_are_refused(suite):
             ('topic create ledger.TAG -p 1 --config cleanup.policy=compact --config retention.ms=-1',),
             ('config unset topic ledger.TAG cleanup.policy', 'retention.ms<=30d'),
             ('topic grow ledger.TAG --partitions 101', 'partitions.max'),
+            ('topic delete dlq.ledger.jobs.TAG --yes', 'protected.pattern'),
             ('topic delete ledger.TAG --yes', 'protected.pattern'),
             ('config set cluster topic.policy.name.pattern=(', 'not a regular expression'),
             ('config set cluster topic.policy.protected.pattern=ledger*', 'write .*'),

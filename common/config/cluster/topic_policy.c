@@ -279,7 +279,7 @@ struct string topic_policy_violation(const struct topic_policy *policy, const st
 
 struct string topic_policy_protection(const struct topic_policy *policy, struct string name, struct arena *arena)
 {
-    if (policy == NULL || !policy_matches(policy, POLICY_PROTECTED, name)) {
+    if (policy == NULL || !matches_as_queue(policy, POLICY_PROTECTED, name)) {
         return STRING_NULL;
     }
     return arena_format(arena, TOPIC_POLICY_PREFIX "protected.pattern (%.*s) protects '%.*s' from deletion.",
