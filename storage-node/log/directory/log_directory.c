@@ -8,6 +8,7 @@
 #include "storage-node/log/directory/partition_directory.h"
 #include "storage-node/log/directory/partition_files.h"
 #include "storage-node/log/directory/text_fields.h"
+#include "storage-node/log/segment/segment_name.h"
 
 #include <inttypes.h>
 #include <stdio.h>
