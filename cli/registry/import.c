@@ -348,6 +348,12 @@ static bool import_copy(struct import *import)
     enter_import_mode(import);
     copy_versions(import);
     copy_configs(import);
+    if (import->copied > 0) {
+        const struct registry_reply reply = schema_ask(import->run, "PUT", "/mode", STRING_NULL,
+                                                       "?force=true&skipIds=true", STRING("{\"mode\":\"IMPORT\"}"));
+
+        (void)import_check(import, reply, "reserve the source's next ids in", STRING_NULL, 0);
+    }
     restore_modes(import);
     return import->problems == 0 && !import->stopped;
 }

@@ -236,6 +236,7 @@ class Plain(Local):
             path = f'/subjects/{urllib.parse.quote(each["subject"], safe="")}/versions/{each["version"]}?deleted=true'
             here = get(self.started['registry'], path)
             expect('the copy', each, {name: here[name] for name in here if name not in ('guid', 'schemaType')})
+        expect('ids are skipped', True, self.json('schema', 'add', 'next', self.file('a.avsc', '"float"'))['id'] > 1e5)
         expect('the levels', 'FORWARD\nNONE\n', self.run('schema', 'level') + self.run('schema', 'level', 'a-value'))
 
     def import_refuses_conflicts_and_notices_changes(self):

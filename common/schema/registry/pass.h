@@ -22,6 +22,7 @@ struct pass {
     int error; /* a registry_error, or 0 */
     struct string message;
     bool writes;
+    bool skips_ids; /* the counter leaves a gap */
 };
 
 /* A schema in a request, or one that is about to be stored. */

@@ -13,7 +13,7 @@ static int32_t records_highest_id(const struct pass *pass)
     const struct json_value *counter = note != NULL ? pass_parse(pass, note->value) : NULL;
     const bool complete = counter != NULL ? string_is(schema_member_text(counter, "lineage"), pass->state->lineage)
                                           : pass->state->original;
-    int64_t skipped = complete ? 0 : REGISTRY_ID_GAP;
+    int64_t skipped = complete && !pass->skips_ids ? 0 : REGISTRY_ID_GAP;
 
     /* Compaction keeps the last counter, so a final gap is what a salvage or lost files have left. */
     if (pass->state->final_gap > 0) {

@@ -299,6 +299,8 @@ void route_put_mode(struct pass *pass)
                !string_is(settings_mode(pass), "IMPORT") && mode_covers_a_version(pass)) {
         pass_fail(pass, REGISTRY_NOT_PERMITTED, "Cannot import since found existing subjects; add force=true.");
     }
+    /* Ours, for the end of an import: its source may have deleted higher ids, or may still give some. */
+    pass->skips_ids = pass->subject.data == NULL && pass_flag(pass, "skipIds");
     settings_put(pass, SCHEMA_RECORD_MODE, "mode", (struct config_change){.level = mode.data});
     mode_respond(pass, mode);
 }
