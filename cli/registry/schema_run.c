@@ -2,6 +2,7 @@
 #include "cli/registry/schema_run.h"
 
 #include "cli/text/text.h"
+#include "common/schema/registry/registry.h"
 
 int schema_run_command(struct cli *cli, int (*command)(struct schema_run *run))
 {

@@ -141,6 +141,20 @@ def a_queue_takes_long_jobs_and_many_resolved_letters(world):
     expect('a second discard', 409, discard(1))
     expect('the remaining letters', len(kept), api.get('/queue/dead-letters', id=name)['dead'])
     expect('the redrive', (len(kept), 0, []), redrive(api, name))
+
+    # A transaction's marker stands in for the gap that a salvage leaves at the end of a run of resolved letters.
+    producer = accepted(world, 'InitProducerId', 4, transactional_id=name, transaction_timeout_ms=600000,
+                        producer_id=-1, producer_epoch=-1)
+    number, epoch = producer['producer_id'], producer['producer_epoch']
+    records = batch.build([b'x'], producer_id=number, sequence=0, epoch=epoch, attributes=TRANSACTIONAL)
+    accepted(world, 'Produce', 12, acks=-1, timeout_ms=5000, transactional_id=name,
+             topic_data=[{'name': f'dlq.{name}', 'partition_data': [{'index': 0, 'records': records}]}])
+    accepted(world, 'EndTxn', 5, transactional_id=name, producer_id=number, producer_epoch=epoch, committed=True)
+    world.run('consume', f'dlq.{name}', '--from', '270', '-c', '1')
+    world.run('config', 'set', 'group', name, f'{key}={topic_id}:0:270+2:1')
+    world.run('consume', name, '--queue', '-c', '1', '--ack', 'reject')
+    await_equal('a discard after the gap', 200, lambda: discard(272))
+    expect_in('the run before the gap', ':0:270+', str(result(world, f'config get group {name}')))
     delete_queue(api, name)
 
 

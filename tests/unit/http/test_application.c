@@ -59,7 +59,7 @@ static uint64_t caller(void *context, const struct http_request *request)
 
 static struct http_server *start_with(uint32_t connections_max)
 {
-    static const struct http_application application = {claims, work, NULL, 2, 10, caller};
+    static const struct http_application application = {claims, work, NULL, 2, 10, caller, false};
     const struct http_options options = {.host = "127.0.0.1",
                                          .connections_max = connections_max,
                                          .handle = probe,
