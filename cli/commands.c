@@ -599,8 +599,9 @@ const struct command command_table[] = {
      group_lag_options, group_lag_examples, group_lag_command},
     {"group watch", "[NAME...]", 0, ARGUMENTS_ANY, "Show consumer lag every second until interrupted", NULL, NULL, NULL,
      group_watch_command},
-    {"group seek", "NAME [TOPIC...]", 1, ARGUMENTS_ANY, "Reset the offsets of a group that has no members",
-     "Give one of --to, --shift and --copy-from. Without TOPIC, --copy-from copies the offsets of all topics.",
+    {"group seek", "NAME TOPIC...", 1, ARGUMENTS_ANY, "Reset the offsets of a group that has no members",
+     "Give one of --to, --shift and --copy-from. For all topics, leave out TOPIC: with --copy-from, or\n"
+     "with --all-topics.",
      group_seek_options, group_seek_examples, group_seek_command},
     {"group delete", "NAME...", 1, ARGUMENTS_ANY, "Delete empty groups and their committed offsets", NULL,
      group_delete_options, NULL, group_delete_command},
