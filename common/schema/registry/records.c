@@ -7,17 +7,38 @@
 
 static const struct schema_record_key COUNTER = {.kind = SCHEMA_RECORD_COUNTER};
 
+/* How many ids to skip if the log's last batch has the lineage `then`. The lost records may have skipped ids
+ * themselves, so each gap is wider than that of the events that are likely to precede it. */
+static int64_t records_gap_between(struct string then, const char *now)
+{
+    const char *last = strrchr(now, '/');
+
+    if (string_is(then, now)) {
+        return 0;
+    }
+    if (last != NULL && string_starts_with(then, (struct string){now, (size_t)(last + 1 - now)})) {
+        return REGISTRY_ID_GAP / 10; /* an unclean election */
+    }
+    /* This cluster wrote last. If it was a mirror since, it has missed its source's gap too. */
+    if (last != NULL && string_starts_with(then, (struct string){now, strcspn(now, "/") + 1})) {
+        return 2 * (int64_t)REGISTRY_ID_GAP;
+    }
+    return REGISTRY_ID_GAP;
+}
+
 static int32_t records_highest_id(const struct pass *pass)
 {
     const struct schema_note *note = schema_notes_find(schema_table_notes(pass->table), &COUNTER);
     const struct json_value *counter = note != NULL ? pass_parse(pass, note->value) : NULL;
-    const bool complete = counter != NULL ? string_is(schema_member_text(counter, "lineage"), pass->state->lineage)
-                                          : pass->state->original;
-    int64_t skipped = complete && !pass->skips_ids ? 0 : REGISTRY_ID_GAP;
+    int64_t skipped = pass->state->original ? 0 : REGISTRY_ID_GAP;
 
+    if (counter != NULL) {
+        skipped = records_gap_between(schema_member_text(counter, "lineage"), pass->state->lineage);
+    }
+    skipped += pass->skips_ids ? REGISTRY_ID_GAP : 0;
     /* Compaction keeps the last counter, so a final gap is what a salvage or lost files have left. */
     if (pass->state->final_gap > 0) {
-        skipped = REGISTRY_ID_GAP + int64_min(pass->state->final_gap, INT32_MAX);
+        skipped += REGISTRY_ID_GAP + int64_min(pass->state->final_gap, INT32_MAX);
     }
     return (int32_t)int64_min(schema_table_highest_id(pass->table) + skipped, INT32_MAX);
 }

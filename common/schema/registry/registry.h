@@ -67,7 +67,8 @@ struct registry_state {
     const char *cluster_id;           /* may be NULL */
     const char *read_only;            /* why nothing may be written, with the remedy; NULL: it may */
     bool adoptable;                   /* `schema adopt` would end that */
-    const char *lineage;              /* changes with each event in which the log may have lost its newest records */
+    /* CLUSTER/RESTORE/PROMOTION/ELECTION: changes with each event in which the log may have lost its newest records. */
+    const char *lineage;
     bool original;                    /* there has been no such event */
     int64_t final_gap;                /* if positive: offsets without records at the end of the log */
     bool registration_needs_alter;

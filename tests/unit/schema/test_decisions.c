@@ -58,6 +58,24 @@ static void ids_are_skipped_once_for_each_possible_loss(void **state UNUSED)
     memory_registry_deinit(&registry);
 }
 
+/* Each of these may follow the loss of the records that the one before it has written. */
+static void an_election_a_failover_and_a_failback_skip_to_different_ids(void **state UNUSED)
+{
+    static const char *const CASES[][2] = {
+        {"a/-1/-1/3", "\"id\":10002,"}, {"b/-1/1000/0", "\"id\":100002,"}, {"a/-1/2000/3", "\"id\":200002,"}};
+
+    for (size_t i = 0; i < ARRAY_COUNT(CASES); i++) {
+        struct memory_registry registry;
+
+        memory_registry_init(&registry);
+        registry.state.lineage = "a/-1/-1/0";
+        assert_mentions(add(&registry, 1, 1), "\"id\":1,");
+        registry.state.lineage = CASES[i][0];
+        assert_mentions(add(&registry, 1, 2), CASES[i][1]);
+        memory_registry_deinit(&registry);
+    }
+}
+
 static void compaction_changes_nothing_after_random_requests(void **state UNUSED)
 {
     static const char *const DELETIONS[] = {"", "?permanent=true", "/versions/1", "/versions/1?permanent=true",
@@ -114,6 +132,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_deleted_id_is_not_given_again_after_a_compaction),
         cmocka_unit_test(ids_are_skipped_once_for_each_possible_loss),
+        cmocka_unit_test(an_election_a_failover_and_a_failback_skip_to_different_ids),
         cmocka_unit_test(compaction_changes_nothing_after_random_requests),
         cmocka_unit_test(an_id_that_a_context_has_too_decodes_with_a_warning),
     };
