@@ -107,7 +107,7 @@ static void a_program_that_is_not_there_is_told(void **state)
     struct process_id id;
     int failed;
 
-    assert_int_equal(process_start("/nonexistent/program", argv, fixture->log, &id, &failed), STATUS_NOT_FOUND);
+    assert_int_equal(process_start("/proc/no-program", argv, fixture->log, &id, &failed), STATUS_NOT_FOUND);
     assert_int_equal(failed, ENOENT);
 }
 
