@@ -2,7 +2,6 @@
 #include "storage-node/server/shard/auto_topic_creation.h"
 
 #include "common/base/memory.h"
-#include "common/config/monitoring_config.h"
 #include "common/mirror/mirror.h"
 #include "common/rpc/client/client.h"
 #include "common/rpc/server/envelope.h"
@@ -84,7 +83,7 @@ static const struct internal_topic INTERNAL_TOPICS[] = {
      .pruned = true},
 };
 
-/* Not in that table: a client that asks for this name, such as another registry, gets an ordinary topic. */
+/* Not in that table: while the registry is off, a client that asks for this name gets an ordinary topic. */
 static const struct internal_topic REGISTRY_TOPIC = {.name = "_schemas",
                                                      .replication = "transaction.state.log.replication.factor",
                                                      .segment = "transaction.state.log.segment.bytes",
@@ -289,21 +288,10 @@ void topic_wish_for_registry(struct shard *shard)
     env_post(shard_at(shard, 0)->env, &wish->message);
 }
 
-static bool registry_is_on(const struct shard *shard)
-{
-    struct arena arena;
-
-    arena_init(&arena, SIZE_MAX / 2);
-    const bool on = monitoring_config_registry(shard->service->config, &arena) != NULL;
-
-    arena_deinit(&arena);
-    return on;
-}
-
 void topic_wish_for(struct shard *shard, const struct rpc_request *sender, struct string name)
 {
     /* Without its mark, a _schemas that a client has only asked about would make the registry read-only. */
-    if (string_is(name, REGISTRY_TOPIC.name) && registry_is_on(shard)) {
+    if (string_is(name, REGISTRY_TOPIC.name) && shard->service->registry != NULL) {
         topic_wish_for_registry(shard);
         return;
     }
