@@ -395,7 +395,6 @@ static int run_import(struct schema_run *run)
 
     registry_close(import.source);
     session_destroy(cli->session); /* with the signal handlers, which borrow `import` */
-    cli->session = NULL;
     if (!done) {
         return import.interrupted ? EXIT_INTERRUPTED : EXIT_FAILED;
     }
