@@ -32,6 +32,7 @@ struct cli {
     struct address_list nodes;       /* may be empty */
     struct address_list controllers; /* may be empty */
     const char *servers_from;        /* where the two come from, for error texts */
+    bool has_profile;                /* `given` includes the properties of a named profile */
     char cluster_id[64];             /* of the cluster that the profile names; "": any */
     struct session *session;         /* made by the first command that talks to a server */
     struct buffer text;              /* result being made */

@@ -114,9 +114,9 @@ bool profile_write(const char *name, const struct buffer *text)
     return profile_path(name, path) && write_private(path, buffer_bytes(text));
 }
 
-bool profile_selected(char name[PROFILE_NAME_MAX + 1])
+/* profile_selected without its error line. `path` receives the file's path. */
+static bool read_selection(char name[PROFILE_NAME_MAX + 1], char path[PROFILE_PATH_MAX])
 {
-    char path[PROFILE_PATH_MAX];
     char line[PROFILE_NAME_MAX + 2] = "";
     struct stat info;
 
@@ -134,12 +134,36 @@ bool profile_selected(char name[PROFILE_NAME_MAX + 1])
     }
     line[strcspn(line, "\r\n")] = '\0';
     if (!profile_name_is_valid(line)) {
-        cli_error("%s is unreadable or does not hold the name of a profile", path);
-        cli_hint("select one: millrace profile use NAME; or none: millrace profile use --none");
         return false;
     }
     memcpy(name, line, strlen(line) + 1);
     return true;
+}
+
+bool profile_selected(char name[PROFILE_NAME_MAX + 1])
+{
+    char path[PROFILE_PATH_MAX];
+
+    if (!read_selection(name, path)) {
+        cli_error("%s is unreadable or does not hold the name of a profile", path);
+        cli_hint("select one: millrace profile use NAME; or none: millrace profile use --none");
+        return false;
+    }
+    return true;
+}
+
+bool profile_peek_default(char name[PROFILE_NAME_MAX + 1], struct buffer *text)
+{
+    const char *named = getenv("MILLRACE_PROFILE");
+    char path[PROFILE_PATH_MAX];
+
+    if (named != NULL ? !profile_name_is_valid(named) : !read_selection(name, path)) {
+        return false;
+    }
+    if (named != NULL) {
+        memcpy(name, named, strlen(named) + 1);
+    }
+    return name[0] != '\0' && config_path("/millrace/profiles/", name, path) && property_file_read(path, text) == 0;
 }
 
 bool profile_select(const char *name)

@@ -34,6 +34,9 @@ MUST_USE bool profile_write(const char *name, const struct buffer *text);
 
 /* The selected profile's name, or "" if none is selected. */
 MUST_USE bool profile_selected(char name[PROFILE_NAME_MAX + 1]);
+/* Appends the text of the profile that MILLRACE_PROFILE names, or else of the selected one. False, silently, if there
+ * is none or it cannot be read. */
+MUST_USE bool profile_peek_default(char name[PROFILE_NAME_MAX + 1], struct buffer *text);
 /* NULL selects none. */
 MUST_USE bool profile_select(const char *name);
 

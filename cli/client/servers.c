@@ -1,14 +1,17 @@
 /* Finds a command's servers in, by precedence: options, --profile, environment, the local cluster's profile, the
  * selected profile, the unnamed profile, localhost. The first source that names any server is the only one used: nodes
  * and controllers must belong to one cluster, and falling back after an error could make the command change another
- * cluster. Only --profile adds its properties to servers that the options name. */
+ * cluster. Servers that the options or the environment name get the properties of --profile, or those of the default
+ * profile if it lists them. */
 #include "cli/client/cli.h"
 #include "cli/client/profiles.h"
 #include "common/base/encoding.h"
+#include "common/config/members.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 #include <sys/stat.h>
 
 #define PORT_NODE 9092
@@ -154,6 +157,7 @@ static enum status take_named_profile(struct cli *cli, const char *name, struct 
         const char *id = property_options_get(&profile, "cluster.id");
 
         take_properties(cli, &profile, from);
+        cli->has_profile = true;
         snprintf(cli->cluster_id, sizeof(cli->cluster_id), "%s", id != NULL ? id : "");
     }
     property_options_deinit(&profile);
@@ -218,6 +222,62 @@ static bool take_list(struct string text, uint16_t port, const char *from, struc
     return false;
 }
 
+/* Whether the address list `text` has all of `wanted`. A loopback address never counts, because tunnels and local
+ * clusters take turns at it. */
+static bool lists_all(struct string text, uint16_t port, const struct address_list *wanted)
+{
+    struct address_list listed;
+
+    if (text.data == NULL || address_list_parse(text, port, &listed) != STATUS_OK) {
+        listed.count = 0;
+    }
+    for (const struct address *one = wanted->items; one < wanted->items + wanted->count; one++) {
+        bool found = false;
+
+        for (size_t i = 0; i < listed.count; i++) {
+            found |= listed.items[i].port == one->port && strcasecmp(listed.items[i].host, one->host) == 0;
+        }
+        if (!found || members_host_is_loopback(string_of(one->host))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A command with security settings of its own, and one that saves a profile, must not act as the default's user. */
+static bool may_inherit_security(const struct cli *cli)
+{
+    for (size_t i = 0; i < cli->given.count; i++) {
+        const struct string key = string_of(cli->given.items[i].name);
+
+        if (string_is(key, "security.protocol") || string_starts_with(key, STRING("sasl.")) ||
+            string_starts_with(key, STRING("ssl."))) {
+            return false;
+        }
+    }
+    return !string_starts_with(string_of(cli->arguments.command->name), STRING("profile "));
+}
+
+/* Applies the default profile if it says that the command's servers need TLS or SASL. Its password therefore goes to
+ * no address that it does not list. False after an error line. */
+static bool take_default_profile_if_listed(struct cli *cli, struct server_names *names)
+{
+    char name[PROFILE_NAME_MAX + 1];
+    struct buffer text = {0};
+    bool applies = may_inherit_security(cli) && profile_peek_default(name, &text) && text.size > 0;
+
+    if (applies) {
+        const struct string lines = {(const char *)text.data, text.size};
+        const struct string protocol = properties_find(lines, "security.protocol");
+
+        applies = protocol.size > 0 && strncasecmp(protocol.data, "PLAINTEXT", protocol.size) != 0 &&
+                  lists_all(unquote(properties_find(lines, "bootstrap")), PORT_NODE, &cli->nodes) &&
+                  lists_all(unquote(properties_find(lines, "controllers")), PORT_CONTROLLER, &cli->controllers);
+    }
+    buffer_deinit(&text);
+    return !applies || take_named_profile(cli, name, names) == STATUS_OK;
+}
+
 bool cli_find_servers(struct cli *cli)
 {
     struct server_names names = {string_of(arguments_global(&cli->arguments, "bootstrap")),
@@ -240,6 +300,8 @@ bool cli_find_servers(struct cli *cli)
                                       string_of(getenv("MILLRACE_CONTROLLERS"))};
         cli->servers_from = FROM_ENVIRONMENT;
     }
+    const bool only_addresses = named == NULL && names_any(&names);
+
     if (named == NULL && !names_any(&names)) {
         status = find_profile(cli, &profile, &names);
     }
@@ -249,7 +311,8 @@ bool cli_find_servers(struct cli *cli)
         status = STATUS_OK;
     }
     const bool ok = status == STATUS_OK && take_list(names.nodes, PORT_NODE, cli->servers_from, &cli->nodes) &&
-                    take_list(names.controllers, PORT_CONTROLLER, cli->servers_from, &cli->controllers);
+                    take_list(names.controllers, PORT_CONTROLLER, cli->servers_from, &cli->controllers) &&
+                    (!only_addresses || take_default_profile_if_listed(cli, &names));
 
     buffer_deinit(&profile);
     return ok;
@@ -258,20 +321,15 @@ bool cli_find_servers(struct cli *cli)
 void profile_note_if_overridden(const struct cli *cli)
 {
     const struct string from = string_of(cli->servers_from);
-    const char *name = getenv("MILLRACE_PROFILE");
-    char selected[PROFILE_NAME_MAX + 1];
+    char name[PROFILE_NAME_MAX + 1];
+    struct buffer text = {0};
 
-    if (arguments_global(&cli->arguments, "profile") != NULL ||
-        (!string_is(from, FROM_OPTIONS) && !string_is(from, FROM_ENVIRONMENT))) {
-        return;
-    }
-    if (name == NULL && profile_selected(selected)) {
-        name = selected;
-    }
-    if (name != NULL && name[0] != '\0') {
+    if (!cli->has_profile && (string_is(from, FROM_OPTIONS) || string_is(from, FROM_ENVIRONMENT)) &&
+        profile_peek_default(name, &text)) {
         cli_note("the profile %s and its TLS and SASL settings were not used, because the servers come from %s; if "
                  "they belong to its cluster, add --profile %s", name, cli->servers_from, name);
     }
+    buffer_deinit(&text);
 }
 
 bool profile_is_implied(const struct cli *cli)

@@ -45,21 +45,28 @@ static void plan_passwords(struct setup *setup)
     }
 }
 
+static const char *list_servers(struct setup *setup, enum setup_role role)
+{
+    const char *servers = "";
+
+    for (size_t i = 0, count = 0; i < setup->host_count && count < BOOTSTRAP_HOSTS_MAX; i++) {
+        if (setup->hosts[i].properties[role] != NULL) {
+            servers = SETUP_TEXT(setup, "%s%s%s:%d", servers, count++ > 0 ? "," : "", setup->hosts[i].name,
+                                 role == SETUP_NODE ? 9092 : 9093);
+        }
+    }
+    return servers;
+}
+
 /* Appends a user's client properties. A profile has its own key for the servers. */
 static bool append_client(struct setup *setup, const char *user, const char *servers_key, struct buffer *out)
 {
     const char *password = NULL;
-    const char *servers = "";
 
     if (!setup_read(setup, SETUP_TEXT(setup, "%s.password", user), true, &password)) {
         return false;
     }
-    for (size_t i = 0, count = 0; i < setup->host_count && count < BOOTSTRAP_HOSTS_MAX; i++) {
-        if (setup->hosts[i].properties[SETUP_NODE] != NULL) {
-            servers = SETUP_TEXT(setup, "%s%s%s:9092", servers, count++ > 0 ? "," : "", setup->hosts[i].name);
-        }
-    }
-    profile_append_property(out, servers_key, servers);
+    profile_append_property(out, servers_key, list_servers(setup, SETUP_NODE));
     profile_append_property(out, "security.protocol", "SASL_SSL");
     profile_append_property(out, "ssl.truststore.location", SETUP_TEXT(setup, "%s/authority.pem", setup->folder));
     profile_append_property(out, "sasl.mechanism", "SCRAM-SHA-512");
@@ -140,6 +147,7 @@ static bool plan_profile(struct setup *setup, const char *name, struct buffer *t
     }
     if (present == NULL) {
         profile_append_property(text, "cluster.id", id != NULL ? id : "");
+        profile_append_property(text, "controllers", list_servers(setup, SETUP_CONTROLLER));
         return append_client(setup, "admin", "bootstrap", text);
     }
     if (id == NULL || !string_is(string_of(setup_property(setup, present, "cluster.id")), id)) {

@@ -209,9 +209,9 @@ def the_recipe_passes_and_survives_a_machine() -> None:
             shell(re.search(r"Create a topic with `(.*?)`", page)[1])
             HOST.millrace("consume", "orders", "--group", "readers", "--exit")  # creates an internal topic
             assert "<html" in download(re.search(r"console is at `(.*?)`", page)[1])
-            direct = ("quorum", "--controllers", "m1.example:9093")
-            assert "--profile prod" in HOST.millrace(*direct, check=False).stderr
-            HOST.millrace(*direct, "--profile", "prod")
+            HOST.millrace("quorum", "--controllers", "m1.example:9093")
+            unlisted = ("quorum", "--controllers", f"{machines[0].address}:9093")
+            assert "--profile prod" in HOST.millrace(*unlisted, check=False).stderr
             wait_until_ready(check)
             wait_for("six targets", lambda: len(ask_prometheus("query?query=up%3D%3D1")["result"]) == 6, 1)
             assert ask_prometheus("rules")["groups"]

@@ -108,6 +108,30 @@ static void sources_have_an_order(void **state UNUSED)
     expect_source("status --profile one -X sasl.jaas.config=other", "one.invalid", NULL);
 }
 
+static void the_default_profile_applies_to_the_servers_that_it_lists(void **state UNUSED)
+{
+    write_file("password", "secret\n");
+    assert_int_equal(run("profile add one -b a.invalid,b.invalid,localhost --controllers c.invalid --user a "
+                         "--password-file password"),
+                     0);
+    assert_int_equal(run("profile use one"), 0);
+    expect_source("status -b B.invalid:9092", "B.invalid", "a");
+    expect_source("status --controllers c.invalid:9093", "", "a");
+    expect_source("status -b b.invalid:9094", "b.invalid", NULL);
+    expect_source("status -b b.invalid,other.invalid", "b.invalid", NULL);
+    expect_source("status -b b.invalid --controllers other.invalid", "b.invalid", NULL);
+    expect_source("status -b localhost", "localhost", NULL);
+    expect_source("status -b b.invalid -X security.protocol=SSL", "b.invalid", NULL);
+    assert_int_equal(run("profile add two -b b.invalid"), 0);
+    expect_source("status --profile two", "b.invalid", NULL);
+    write_file(".config/millrace/current-profile", "../profile\n");
+    expect_source("status -b b.invalid", "b.invalid", NULL);
+    setenv("MILLRACE_PROFILE", "one", 1);
+    expect_source("status -b b.invalid", "b.invalid", "a");
+    setenv("MILLRACE_PROFILE", "missing", 1);
+    expect_source("status -b b.invalid", "b.invalid", NULL);
+}
+
 static void a_broken_selection_does_not_lead_to_another_cluster(void **state UNUSED)
 {
     assert_int_equal(run("profile add one -b one.invalid"), 0);
@@ -166,6 +190,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(sources_have_an_order),
+        TEST(the_default_profile_applies_to_the_servers_that_it_lists),
         TEST(a_broken_selection_does_not_lead_to_another_cluster),
         TEST(a_profile_is_private_and_exact),
         TEST(mistakes_save_nothing),
