@@ -43,6 +43,7 @@ def violations_are_refused(suite):
             ('topic create a.TAG -p 101', 'allows 100 partitions, not 101'),
             ('topic create a.TAG -r 2', 'requires 3 replicas, not 2'),
             ('topic create a.TAG --config retention.ms=-1', 'retention.ms<=30d, not -1 (no limit)'),
+            ('topic create a.TAG --config cleanup.policy=', 'retention.ms<=30d, not -1 (no limit)'),
             ('topic create a.TAG --config min.insync.replicas=1', 'min.insync.replicas>=2, not 1'),
             ('topic create a.TAG -p 100 --config retention.ms=30d --dry-run',),
             ('topic create Free -r 1 --dry-run',),

@@ -203,6 +203,11 @@ static struct string bounded_value(const struct policy_bound *bound, const struc
         (is_retention_key(bound->key) && needs_own_retention(topic, scratch))) {
         return STRING_NULL;
     }
+    /* An empty cleanup.policy keeps all records, whatever the retention says. */
+    if (string_starts_with(string_of(bound->key), STRING("retention.")) &&
+        !topic_config_policy_has(topic->config(topic->context, "cleanup.policy", scratch), "delete")) {
+        return STRING("-1");
+    }
     const struct string value = topic->config(topic->context, bound->key, scratch);
 
     return string_starts_with(string_of(bound->key), STRING("local.retention.")) && string_is(value, "-2")
