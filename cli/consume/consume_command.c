@@ -174,7 +174,7 @@ static bool take_partitions(struct consume *consume)
     return true;
 }
 
-/* For an exact key: skips the partitions where no default partitioner puts it. */
+/* For an exact key: skips the partitions where no default partitioner puts it, unless the user names another. */
 static void narrow_to_key(struct consume *consume)
 {
     const struct arguments *arguments = &consume->cli->arguments;
@@ -182,6 +182,9 @@ static void narrow_to_key(struct consume *consume)
     const size_t count = key_partitions(consume->view.exact_key, consume->routes.partition_count, likely);
     char names[64];
 
+    if (property_options_get(&consume->cli->given, "partitioner") != NULL) {
+        return;
+    }
     if (count == 0 || count == consume->partition_count || arguments_has(arguments, "all-partitions") ||
         arguments_has(arguments, "partition") || (arguments_has(arguments, "key") &&
                                                   arguments_has(arguments, "key-schema"))) {

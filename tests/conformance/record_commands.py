@@ -321,6 +321,8 @@ class Records:
         expect_in('summary', '2 found among 3 records', errors)
         expect_in('warning', 'other partitions were not read', self.read('keyed', '--key', 'nobody')[1])
         expect('values', [1, 2, 3], sorted(self.read('keyed', '--key-base64', 'Zm9vYmFy', '--all-partitions')[0]))
+        expect('with another partitioner', [1, 2, 3],
+               sorted(self.read('keyed', '--key', 'foobar', '-X', 'partitioner=fnv1a_random')[0]))
         self.call('produce', 'keyed', '--json', '--key-subject', 'names', text=lines(
             [{'key': 'other', 'value': 5, 'partition': 6}, {'key': 'foobar', 'value': 6, 'partition': 11}]))
         values, errors = self.read('keyed', '--key', 'foobar', '--decode')
