@@ -1,6 +1,7 @@
 /* See configs.h. */
 #include "cli/client/configs.h"
 
+#include "common/client/resolved_letters.h"
 #include "common/wire/error.h"
 
 #include <stdio.h>
@@ -17,6 +18,18 @@ const struct describe_configs_response_results *configs_describe(struct server *
     return body != NULL && body->results_count == 1 ? &body->results[0] : NULL;
 }
 
+/* The topic that a denial of the change refers to: the topic itself, or a group's new dead-letter topic. */
+static struct named_resource altered_topic(const struct incremental_alter_configs_request_resources *resource)
+{
+    for (int32_t i = 0; i < resource->configs_count; i++) {
+        if (string_is(resource->configs[i].name, DEAD_LETTER_TOPIC_KEY) && resource->configs[i].value.size > 0) {
+            return (struct named_resource){ACL_TOPIC, resource->configs[i].value};
+        }
+    }
+    return resource->resource_type == RESOURCE_TOPIC ? (struct named_resource){ACL_TOPIC, resource->resource_name}
+                                                     : (struct named_resource){0};
+}
+
 bool configs_alter(struct server *server, const char *what,
                    struct incremental_alter_configs_request_resources *resource, bool validate_only)
 {
@@ -27,7 +40,13 @@ bool configs_alter(struct server *server, const char *what,
         server_call_or_complain(server, what, API_INCREMENTAL_ALTER_CONFIGS, &request, &reply);
     bool done = false;
 
-    if (body != NULL && body->responses_count == 1) {
+    if (body != NULL && body->responses_count == 1 && body->responses->error_code == ERROR_TOPIC_AUTHORIZATION_FAILED) {
+        char text[320];
+
+        snprintf(text, sizeof(text), "cannot %s", what);
+        cli_resource_error(text, altered_topic(resource), server->name, body->responses->error_code,
+                           body->responses->error_message);
+    } else if (body != NULL && body->responses_count == 1) {
         done = server_check(server, what, body->responses[0].error_code, body->responses[0].error_message);
     } else if (body != NULL) {
         (void)server_check(server, what, ERROR_UNKNOWN_SERVER_ERROR, STRING_NULL);

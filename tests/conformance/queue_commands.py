@@ -425,6 +425,9 @@ def guarded_queue(cluster, records):
     expect_in('redrive', '1 dead letter returned', alice('queue', 'redrive', 'jobs').stderr)
     expect_in('deletion', 'GROUP_AUTHORIZATION_FAILED', alice('queue', 'delete', 'jobs', '--yes').stderr)
     expect('returned once', 'x\n', alice('consume', 'jobs', '--queue', '-e').stdout)
+    for right in ('Create cluster', 'AlterConfigs group:new', 'DescribeConfigs group:new', 'Read group:new'):
+        allow(*right.split())
+    expect_in('the missing right', 'Write topic:dlq.new', alice('queue', 'create', 'new').stderr)
 
     admin('quota', 'set', 'user:alice', 'fetch=1KiB/s')
     wait_until('the quota', HANG_SECONDS, lambda: 'alice' in admin('quota', 'ls'))
