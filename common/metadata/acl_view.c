@@ -147,8 +147,8 @@ static bool verdict_add(void *context, const struct acl *acl)
     return true;
 }
 
-static uint32_t view_grants(const struct acl_view *view, enum acl_resource_type type, struct string name,
-                            bool as_prefix)
+static struct verdict view_verdict(const struct acl_view *view, enum acl_resource_type type, struct string name,
+                                   bool as_prefix)
 {
     struct verdict verdict = {.address = view->address, .without_exact = as_prefix};
     struct view_cursor cursor = {0, view->further_groups};
@@ -156,7 +156,21 @@ static uint32_t view_grants(const struct acl_view *view, enum acl_resource_type 
     for (const struct acl_index *index; (index = view_next_index(view, &cursor)) != NULL;) {
         (void)search_covering(index, type, name, verdict_add, &verdict);
     }
+    return verdict;
+}
+
+static uint32_t view_grants(const struct acl_view *view, enum acl_resource_type type, struct string name,
+                            bool as_prefix)
+{
+    const struct verdict verdict = view_verdict(view, type, name, as_prefix);
+
     return verdict.allowed & ~verdict.denied;
+}
+
+bool acl_view_denies(const struct acl_view *view, enum acl_operation operation, enum acl_resource_type type,
+                     struct string name)
+{
+    return (view_verdict(view, type, name, false).denied & ACL_BIT(operation)) != 0;
 }
 
 static bool stop(void *context, const struct acl *acl)

@@ -70,6 +70,10 @@ static inline bool acl_view_allows(const struct acl_view *view, enum acl_operati
     return view == NULL || (acl_view_operations(view, type, name) & ACL_BIT(operation)) != 0;
 }
 
+/* Whether a Deny ACL covers the operation, as opposed to no ACL allowing it. `view` is not NULL. */
+bool acl_view_denies(const struct acl_view *view, enum acl_operation operation, enum acl_resource_type type,
+                     struct string name);
+
 /* Whether the client may perform `operation` on at least one resource of the type, existing or not (KIP-679). */
 bool acl_view_allows_some(const struct acl_view *view, enum acl_operation operation, enum acl_resource_type type);
 

@@ -61,7 +61,7 @@ class Secured(RegistryCluster):
         self.run('topic', 'create', 'orders', '-p', '1')
         self.add_user('owner', 'Write topic:shop/*')
         self.add_user('operator', 'Alter cluster')
-        self.add_user('stranger', 'producer topic:other')
+        self.add_user('stranger', 'producer topic:other', 'Write topic:bank/* --deny')
         self.add_user('writer', 'producer topic:by-*')
         self.add_user('reader', 'consumer topic:by-* group:unused')
 
@@ -105,7 +105,8 @@ class Secured(RegistryCluster):
             (f'POST {shared}/versions', record('Money', 'a?'), DENIED), ('GET /subjects/no-key/versions/1', DENIED),
             ('POST /subjects/other-key/versions', referring('K', 'Order', 'orders-value'), DENIED),
             ('POST /subjects/other-value/versions', ORDER, {'id': 1}), ('GET /schemas/ids/1/subjects', ['other-value']))
-        self.client(1, 'stranger').check(('POST /subjects/orders-card-event/versions', ORDER, DENIED))
+        self.client(1, 'stranger').check(('POST /subjects/orders-card-event/versions', ORDER, DENIED),
+                                         ('POST /subjects/bank%2Fiban/versions', ORDER, DENIED))
         self.client(1, 'owner').check((f'POST {shared}/versions', record('Money', 'a?'), {'version': 2}))
         self.client(1, 'AlterConfigs').check(('PUT /config/orders-Old', {'alias': 'other-value'}, DENIED),
                                              ('PUT /config/orders', {'alias': 'orders-value'}, {}),

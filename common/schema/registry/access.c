@@ -154,7 +154,8 @@ bool pass_authorize_registration(struct pass *pass, bool adds)
     }
     if (acls != NULL && access_topic_of(pass, pass->subject).data == NULL &&
         (!adds || (schema_table_newest(pass->table, pass->subject) == NULL &&
-                   acl_view_allows_some(acls, ACL_WRITE, ACL_TOPIC)))) {
+                   acl_view_allows_some(acls, ACL_WRITE, ACL_TOPIC) &&
+                   !acl_view_denies(acls, ACL_WRITE, ACL_TOPIC, pass->subject)))) {
         return true;
     }
     return pass_authorize(pass, ACL_WRITE, pass->subject);
