@@ -262,10 +262,21 @@ private:
         if (const auto found = writer_.extensions.find(writing.full_name); found != writer_.extensions.end()) {
             members.insert(found->second.begin(), found->second.end());
         }
+        std::map<const Element *, const Element *> renamed; // a writer's oneof, and the reader's that has its fields
+
+        for (const auto &[number, read] : reading.numbered) {
+            if (const Element *written = writing.find(number);
+                written != nullptr && written->oneof != nullptr && read->oneof != nullptr) {
+                renamed[written->oneof] = read->oneof;
+            }
+        }
         for (const auto &[number, written] : members) {
             const Element *read = reader_.member(reading, number);
             const Element *oneof = written->oneof != nullptr ? reading.find(written->oneof->name) : nullptr;
 
+            if (oneof == nullptr && read == nullptr) {
+                oneof = renamed[written->oneof];
+            }
             if (read != nullptr) {
                 compare_fields(*read, *written);
             } else if (is_required(written)) {

@@ -76,6 +76,11 @@ static void changed_meanings_are_warnings(void **state UNUSED)
     check_change(BACKWARD, TOTAL(DECIMAL(",'scale':2")), TOTAL("['null'," DECIMAL(",'scale':3") "]"),
                  "warning DECIMAL_SCALE_CHANGED: the field Order.total has the scale 2 in the old schema and 3");
     check_change(FORWARD, TIME("millis"), TIME("micros"), "warning TIME_UNIT_CHANGED");
+    check_change(BACKWARD, RECORD("Order", ""), TOTAL("'string','default':null"), "warning INVALID_DEFAULT");
+    check_change(BACKWARD, RECORD("Order", ""), TOTAL("'int','default':'0'"), "warning INVALID_DEFAULT");
+    check_change(BACKWARD, RECORD("Order", ""), TOTAL("['null','int'],'default':'null'"), "warning INVALID_DEFAULT");
+    check_change(BACKWARD, RECORD("Order", ""), TOTAL("['int','null'],'default':null"), NULL);
+    check_change(BACKWARD, RECORD("Order", ""), TOTAL("'double','default':'NaN'"), NULL);
 }
 
 /* A union of 10,000 records, each of which refers to the one that is `step` further on. */

@@ -194,6 +194,7 @@ static const struct {
     {M3("map<string, M> a = 1; map<bool, bool> c = 2;"), M3("map<string, M> b = 1;"), "", NULL, ""},
     {M3("bool a = 1;"), M3("oneof o { bool a = 1; bool b = 2; }"), "", NULL, ""},
     {M3("oneof p { bool a = 1; bool b = 2; }"), M3("oneof o { bool a = 1; bool b = 2; }"), "", NULL, ""},
+    {M3("oneof p { bool a = 1; bool b = 2; }"), M3("oneof o { bool b = 2; }"), "ONEOF_FIELD_REMOVED", "", "M.a"},
     {M3("optional bool a = 1; optional bool b = 2;"), M3("bool a = 1;"), "", NULL, ""},
     {M3("int32 a = 1;"), M3("sint32 a = 1;"), "FIELD_SCALAR_KIND_CHANGED", NULL,
      "M.a (number 1) is int32 in the old schema, but sint32 in the new one"},
