@@ -303,6 +303,18 @@ const struct config_entry *config_of_listener(const struct config *config, struc
     return entry;
 }
 
+bool config_has_text_anywhere(const struct config *config, const char *name)
+{
+    const struct config_entry *entry = config_find(config, string_of(name));
+    bool found = entry != NULL && entry->value.text.size > 0;
+
+    for (size_t i = 0; i < config->listener_setting_count && !found; i++) {
+        entry = &config->listener_settings[i].entry;
+        found = strcmp(entry->definition->name, name) == 0 && entry->value.text.size > 0;
+    }
+    return found;
+}
+
 /* Kafka lets the mechanism's name precede its keys: listener.name.NAME.oauthbearer.sasl.oauthbearer.expected.issuer. */
 static struct string without_mechanism(const struct config *config, struct string key)
 {

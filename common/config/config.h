@@ -102,6 +102,8 @@ bool config_is_given(const struct config *config, const char *name); /* not by d
 
 /* What holds for one listener: what was given as listener.name.NAME.KEY, else the key's own entry. */
 const struct config_entry *config_of_listener(const struct config *config, struct string listener, const char *name);
+/* Whether a key of text is not empty, either by itself or for some listener. False for an unknown key. */
+bool config_has_text_anywhere(const struct config *config, const char *name);
 
 /* All keys of the schema's tables, ascending by name. */
 size_t config_count(const struct config *config);

@@ -99,9 +99,7 @@ void problems_add_security(struct problems *problems, const struct config *confi
     for (; notice->name != NULL; notice++) {
         problems_add(problems, PROBLEM_NOTICE, notice->name, "%s", notice->message);
     }
-    const struct config_entry *alternate = config_find(config, STRING("sasl.member.alternate.password"));
-
-    if (alternate != NULL && alternate->value.text.size > 0) {
+    if (config_has_text_anywhere(config, "sasl.member.alternate.password")) {
         problems_add(problems, PROBLEM_NOTICE, "two_member_passwords",
                      "the members' user has a second password; once all servers use the new one, remove "
                      "sasl.member.alternate.password and restart them in turn");

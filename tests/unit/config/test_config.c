@@ -498,6 +498,9 @@ static void a_listener_may_have_keys_of_its_own(void **state)
     assert_int_equal(entry->line, 4);
     assert_string_equal(config_of_listener(fixture->config, STRING("OUT"), "ssl.client.auth")->value.text.data,
                         "requested");
+    assert_false(config_has_text_anywhere(fixture->config, "sasl.member.alternate.password"));
+    assert_node(fixture, NODE_FILE "listener.name.in.sasl.member.alternate.password=old\n");
+    assert_true(config_has_text_anywhere(fixture->config, "sasl.member.alternate.password"));
     assert_node_refused(fixture, "listener.name.in.ssl.client.auth=maybe",
                         "f.properties: line 3: ssl.client.auth: \"maybe\" is not one of: none, requested, required");
     assert_node_refused(fixture, "listener.name.in.node.id=2",
