@@ -69,7 +69,8 @@ bool profile_read(const char *name, struct property_options *properties)
 
 bool profile_key_names_cluster(const char *key)
 {
-    return strcmp(key, "bootstrap") == 0 || strcmp(key, "controllers") == 0 || strcmp(key, "cluster.id") == 0;
+    return strcmp(key, "bootstrap") == 0 || strcmp(key, "controllers") == 0 || strcmp(key, "cluster.id") == 0 ||
+           strcmp(key, PROFILE_KNOWN_CONTROLLERS) == 0;
 }
 
 /* Escapes backslashes, control characters, a leading blank and the characters of `special`. */

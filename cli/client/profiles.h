@@ -13,6 +13,10 @@
  * /dev/shm, which is writable with a read-only root and empty at each start. */
 #define CLI_CONTAINER_SERVERS "/etc/kafka/docker/servers"
 
+/* A profile's key for controllers that its properties apply to, but that are only asked if a command names them: the
+ * user's machine may not reach them. */
+#define PROFILE_KNOWN_CONTROLLERS "known.controllers"
+
 #define PROFILE_NAME_MAX 64
 #define PROFILE_PATH_MAX 4096
 

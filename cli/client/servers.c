@@ -244,14 +244,15 @@ static bool lists_all(struct string text, uint16_t port, const struct address_li
     return true;
 }
 
-/* A command with security settings of its own, and one that saves a profile, must not act as the default's user. */
+/* A command that describes a client of its own, and one that saves a profile, must not act as the default's user. */
 static bool may_inherit_security(const struct cli *cli)
 {
     for (size_t i = 0; i < cli->given.count; i++) {
         const struct string key = string_of(cli->given.items[i].name);
 
         if (string_is(key, "security.protocol") || string_starts_with(key, STRING("sasl.")) ||
-            string_starts_with(key, STRING("ssl."))) {
+            string_starts_with(key, STRING("ssl.")) || string_is(key, "bootstrap.servers") ||
+            string_is(key, "metadata.broker.list")) {
             return false;
         }
     }
@@ -269,13 +270,22 @@ static bool take_default_profile_if_listed(struct cli *cli, struct server_names 
     if (applies) {
         const struct string lines = {(const char *)text.data, text.size};
         const struct string protocol = properties_find(lines, "security.protocol");
+        const struct string used = unquote(properties_find(lines, "controllers"));
+        const struct string controllers = used.data != NULL ? used : properties_find(lines, PROFILE_KNOWN_CONTROLLERS);
 
         applies = protocol.size > 0 && strncasecmp(protocol.data, "PLAINTEXT", protocol.size) != 0 &&
                   lists_all(unquote(properties_find(lines, "bootstrap")), PORT_NODE, &cli->nodes) &&
-                  lists_all(unquote(properties_find(lines, "controllers")), PORT_CONTROLLER, &cli->controllers);
+                  lists_all(controllers, PORT_CONTROLLER, &cli->controllers);
     }
     buffer_deinit(&text);
-    return !applies || take_named_profile(cli, name, names) == STATUS_OK;
+    if (!applies) {
+        return true;
+    }
+    cli_note("using the TLS and SASL settings of the profile %s", name);
+    const bool taken = take_named_profile(cli, name, names) == STATUS_OK;
+
+    cli->cluster_id[0] = '\0'; /* the command asks for whichever cluster is at its addresses */
+    return taken;
 }
 
 bool cli_find_servers(struct cli *cli)

@@ -626,8 +626,11 @@ static bool right_cluster(struct session *session, struct server *server)
         right = body->error_code != ERROR_NONE || string_is(body->cluster_id, cli->cluster_id);
         if (!right) {
             cli_error("%s now belongs to cluster %.*s, not to cluster %s named in %s", server->name,
-                      STRING_ARGS(body->cluster_id), cli->cluster_id, cli->servers_from);
-            cli_hint("restart your cluster: millrace dev up; or select the other one: --bootstrap HOST:PORT");
+                      STRING_ARGS(body->cluster_id), cli->cluster_id,
+                      cli->has_profile ? "the profile" : cli->servers_from);
+            cli_hint("%s; or select the other one: --bootstrap HOST:PORT",
+                     cli->has_profile ? "after a restore, change cluster.id in ~/.config/millrace/profiles/NAME"
+                                      : "restart your cluster: millrace dev up");
         }
     }
     reply_deinit(&reply);

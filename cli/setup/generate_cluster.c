@@ -135,22 +135,24 @@ static bool plan_scraping(struct setup *setup)
     return true;
 }
 
-/* Leaves `text` empty if this cluster has the profile already. */
+/* Leaves `text` empty if this cluster has the profile already. The profile names no cluster.id, which a restore
+ * changes; the administrator's password tells clusters apart. */
 static bool plan_profile(struct setup *setup, const char *name, struct buffer *text)
 {
-    const char *id = setup_property(setup, setup_first_node(setup)->properties[SETUP_NODE], "cluster.id");
     char path[PROFILE_PATH_MAX];
     const char *present = NULL;
+    const char *password = NULL;
 
-    if (!profile_path(name, path) || !setup_read_path(setup, path, false, &present)) {
+    if (!profile_path(name, path) || !setup_read_path(setup, path, false, &present) ||
+        !setup_read(setup, "admin.password", true, &password)) {
         return false;
     }
     if (present == NULL) {
-        profile_append_property(text, "cluster.id", id != NULL ? id : "");
-        profile_append_property(text, "controllers", list_servers(setup, SETUP_CONTROLLER));
+        profile_append_property(text, PROFILE_KNOWN_CONTROLLERS, list_servers(setup, SETUP_CONTROLLER));
         return append_client(setup, "admin", "bootstrap", text);
     }
-    if (id == NULL || !string_is(string_of(setup_property(setup, present, "cluster.id")), id)) {
+    if (!string_equal(string_of(setup_property(setup, present, "sasl.password")),
+                      (struct string){password, strcspn(password, "\r\n")})) {
         cli_error("the profile %s already exists", name);
         cli_hint("choose another name with --name NAME, or remove it: millrace profile rm %s", name);
         return false;

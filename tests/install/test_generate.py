@@ -41,6 +41,8 @@ class Generate(unittest.TestCase):
         self.assertEqual(self.generate("--renew", folder="cluster"),
                          {f"hosts/{host.name}/server.pem" for host in self.hosts.iterdir()})
         self.assertEqual(self.generate("--name mine"), {".config/millrace/profiles/mine"})
+        # A restore changes the cluster's id, and an administrator's machine may reach only the nodes.
+        self.assertNotRegex((self.home / ".config/millrace/profiles/prod").read_text(), "(?m)^(cluster.id|controllers)")
         self.generate("b.example:r9", "is in the rack r2")
         self.generate(HOSTS + " --dir second", "the profile prod already exists")
 

@@ -122,6 +122,7 @@ static void the_default_profile_applies_to_the_servers_that_it_lists(void **stat
     expect_source("status -b b.invalid --controllers other.invalid", "b.invalid", NULL);
     expect_source("status -b localhost", "localhost", NULL);
     expect_source("status -b b.invalid -X security.protocol=SSL", "b.invalid", NULL);
+    expect_source("doctor -X bootstrap.servers=b.invalid", "b.invalid", NULL);
     assert_int_equal(run("profile add two -b b.invalid"), 0);
     expect_source("status --profile two", "b.invalid", NULL);
     write_file(".config/millrace/current-profile", "../profile\n");
