@@ -33,6 +33,8 @@ extended="clang libclang-rt-14-dev golang-go nodejs npm e2fsprogs xfsprogs mount
 extended="$extended fish mandoc zsh systemd"
 # What finds the first process of a machine in tests/install/recipe.py.
 extended="$extended procps"
+# What the examples of the manual call.
+extended="$extended curl"
 # Debian packages, an empty Debian to install them on, the Python wheel, the build for ARM64.
 deb="build-essential debhelper"
 bundle="ca-certificates patchelf python3-venv"
