@@ -163,11 +163,11 @@ RUNTIME_USERS = ("cli", "cli/client", "cli/cluster", "cli/consume", "cli/produce
 IMPURE = ("cli/access", "cli/bench", "cli/client", "cli/cluster", "cli/consume", "cli/dev", "cli/diagnose", "cli/group",
           "cli/mirror", "cli/produce", "cli/schemas", "cli/server", "cli/setup", "cli/tools", "common/audit",
           "common/http", "common/runtime", "common/runtime/schema", "common/runtime/store", "common/tls",
-          "common/trace", "controller", "controller/console/sample", "controller/store", "storage-node",
-          "storage-node/node", "storage-node/registry/http", "cli/registry")
-# A header from which a file of a pure folder takes something that is no I/O: inet_pton, or a mutex.
+          "common/trace", "controller", "controller/console/sample", "storage-node", "storage-node/registry/http",
+          "storage-node/node", "cli/registry")
+# A header from which a file of a pure folder takes something that is no I/O: inet_pton, gmtime_r, or a mutex.
 PURE_USES = {("common/acl/ip_address.c", "arpa/inet.h"), ("storage-node/registry/service_private.h", "pthread.h"),
-             ("storage-node/schemas/schema_reader.c", "pthread.h")}
+             ("storage-node/schemas/schema_reader.c", "pthread.h"), ("controller/store/sources.c", "time.h")}
 IMPURE_HEADERS = {"time.h", "unistd.h", "pthread.h", "fcntl.h", "poll.h", "threads.h", "signal.h", "netdb.h",
                   "dirent.h", "sys/socket.h", "sys/epoll.h", "sys/stat.h", "sys/mman.h", "sys/time.h", "sys/types.h",
                   "sys/sendfile.h", "sys/random.h", "netinet/in.h", "arpa/inet.h"}
