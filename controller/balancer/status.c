@@ -5,6 +5,7 @@
 #include "common/base/ids.h"
 #include "common/base/memory.h"
 #include "common/metadata/move_marks.h"
+#include "common/metadata/restore.h"
 #include "wire/describe_quorum.h"
 
 #include <inttypes.h>
@@ -54,6 +55,10 @@ static const char *held_state(const struct balancer *balancer, char summary[BALA
     const struct roster_verdict *verdict = &balancer->term.verdict;
     const char *upgrade = verdict->dead > 0 ? "blocked" : "waiting";
 
+    /* The nodes that seem to be down may be placeholders, and none of them is to be drained. */
+    if (verdict->hold == HOLD_MANY_DOWN && image_restore_is_pending(machine_newest(balancer->machine))) {
+        return say(summary, "waiting", "a restore is in progress");
+    }
     if (verdict->hold == HOLD_MANY_DOWN) {
         return say(summary, "blocked", "%d of %d nodes are fenced, more than a third: bring them back, or replace "
                    "their replicas with millrace node drain", verdict->absent, verdict->nodes);
