@@ -255,6 +255,7 @@ static int raise_levels(struct cli *cli, struct server *server, struct features 
     request.feature_updates_count = find_updates(features, updates);
     if (request.feature_updates_count == 0 && !cli->json) {
         cli_note("nothing to upgrade: every feature is at the highest level that all servers support");
+        cli_note("a server supports the levels of a new release only after it has been restarted");
     }
     if (request.feature_updates_count == 0 || arguments_has(&cli->arguments, "dry-run")) {
         return EXIT_DONE;

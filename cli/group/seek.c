@@ -23,7 +23,7 @@
 #define TIME_LIKE_MIN 1000000000000
 
 #define SEEK_OPTIONS                                                                                                   \
-    {"to", 't', "POSITION", "beginning, end, 123, -123 (before the end), s@MS or s@-1h (time)"},                       \
+    {"to", 't', "POSITION", "beginning, end, 123, -123 (before the end), 1h (ago), a date, or s@MS"},                  \
         {"shift", 0, "N", "move by N offsets in each partition; backwards if N is negative"},                          \
         {"partition", 'p', "N", "only this partition" MAY_BE_REPEATED},                                                \
         {"dry-run", 0, NULL, "show the new offsets without committing them"}
@@ -38,7 +38,7 @@ const struct option group_seek_options[] = {
 };
 const struct example group_seek_examples[] = {
     {"group seek billing orders --to beginning --dry-run", "preview a reset to the beginning"},
-    {"group seek billing --all-topics --to s@-1h --yes", "consume the last hour again"},
+    {"group seek billing --all-topics --to 1h --yes", "consume the last hour again"},
     {"group seek billing orders -p 3 --shift 1", "skip one record"},
     {"group seek billing-v2 --copy-from billing", "let a new group continue where billing is"},
     NO_EXAMPLE,
@@ -128,6 +128,22 @@ static void seek_warn_of_clamps(const struct seek *seek)
         }
         if (count > 0 && clamp == RESET_ABOVE_END && seek->to.value >= TIME_LIKE_MIN) {
             cli_hint("for a time in milliseconds, use --to s@%" PRId64, seek->to.value);
+        }
+    }
+}
+
+/* Offsets in a topic that the group does not read would show as lag until they expire. */
+static void seek_warn_of_new_topics(const struct seek *seek)
+{
+    for (const struct seek_topic *topic = seek->topics; topic < seek->topics + seek->topic_count; topic++) {
+        bool known = topic->count == 0;
+
+        for (size_t i = topic->first; i < topic->first + topic->count; i++) {
+            known |= seek->positions[i].facts.committed >= 0;
+        }
+        if (!known) {
+            cli_note("warning: group %s has no offsets in these partitions of %.*s; the reset adds them", seek->group,
+                     STRING_ARGS(seek->positions[topic->first].topic));
         }
     }
 }
@@ -238,7 +254,8 @@ static bool seek_commit(struct seek *seek)
                       seek_error, &reply);
     if (done && group_commit_error(reply_body(&reply)) != ERROR_NONE) {
         cli_error("cannot reset the offsets of group %s: the group must have no members", seek->group);
-        cli_hint("stop its consumers first; list them: millrace group describe %s", seek->group);
+        cli_hint("stop its consumers first, and wait for the session of a crashed one to time out; list them: "
+                 "millrace group describe %s", seek->group);
         done = false;
     }
     reply_deinit(&reply);
@@ -410,6 +427,8 @@ static int seek_run(struct seek *seek)
     }
     if (!seek->share && seek->committed.count == 0) {
         cli_note("warning: group %s does not exist or has no offsets; the reset creates it", seek->group);
+    } else if (!seek->share && seek->source == NULL) {
+        seek_warn_of_new_topics(seek);
     }
     seek_warn_of_clamps(seek);
     for (size_t i = 0; seek->share && i < seek->topic_count; i++) {
@@ -448,7 +467,7 @@ static bool seek_take_position(struct seek *seek, const char *to)
 
     if (position_parse(to, env_wall_ms(seek->session->env), &position) != STATUS_OK || position.stop) {
         cli_error("--to is not a valid position");
-        cli_hint("use beginning, end, 123, -123 (before the end), s@-1h (from an hour ago)");
+        cli_hint("use beginning, end, 123, -123 (before the end), 1h (from an hour ago)");
         return false;
     }
     if (position_resembles_seconds(&position)) {
@@ -473,7 +492,7 @@ static bool seek_take_options(struct seek *seek)
     if ((to != NULL) + shifts + (seek->source != NULL) != 1) {
         cli_error("%s needs --to%s, and only one of them", arguments->command->name,
                   seek->queue ? " or --shift" : ", --shift or --copy-from");
-        cli_hint("for example: --to beginning, --to end, --to s@-1h (from an hour ago), --shift -10");
+        cli_hint("for example: --to beginning, --to end, --to 1h (from an hour ago), --shift -10");
         return false;
     }
     if (!seek->queue && (arguments->value_count > 1 ? all : !all && seek->source == NULL)) {

@@ -67,15 +67,15 @@ const struct json_value *schema_require(struct registry_reply reply, const char 
         cli_error("cannot %s: %.*s", what, STRING_ARGS(reply.message));
     }
     if (reply.status == STATUS_UNSUPPORTED) {
-        cli_hint("set schema.registry.listener=http://:8081 on the nodes; for a local cluster: millrace dev up "
-                 "--registry");
+        cli_hint("set schema.registry.listener=http://:8081 on the nodes, or https://:8081 if they have TLS; for a "
+                 "local cluster: millrace dev up --registry");
     } else if (reply.status != STATUS_OK) {
         cli_hint("check the cluster, then try again: millrace status");
     }
     return reply.json;
 }
 
-void schema_warn_of_topic_name(struct schema_run *run)
+bool schema_warn_of_topic_name(struct schema_run *run)
 {
     const char *tail = run->subject.data != NULL ? strrchr(run->subject.data, '-') : "-value";
 
@@ -84,7 +84,9 @@ void schema_warn_of_topic_name(struct schema_run *run)
         schema_get(run, "/subjects", run->subject, "-value/versions").json != NULL) {
         cli_note("warning: the subject %s has no versions; did you mean %s-value?", run->subject.data,
                  run->subject.data);
+        return true;
     }
+    return false;
 }
 
 struct string schema_take_text(struct schema_run *run, struct buffer *text)

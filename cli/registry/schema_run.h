@@ -25,8 +25,9 @@ struct registry_reply schema_put_mode(struct schema_run *run, struct string subj
 /* The reply's JSON, or NULL after an error line "cannot WHAT: ...". */
 const struct json_value *schema_require(struct registry_reply reply, const char *what);
 
-/* Warns if the subject does not exist but SUBJECT-value does: a topic was probably named in its place. */
-void schema_warn_of_topic_name(struct schema_run *run);
+/* Warns if the subject does not exist but SUBJECT-value does: a topic was probably named in its place. Returns
+ * whether it has warned. */
+bool schema_warn_of_topic_name(struct schema_run *run);
 /* Moves the buffer's contents into the arena. */
 struct string schema_take_text(struct schema_run *run, struct buffer *text);
 /* Prints one line of a result, without control characters. */

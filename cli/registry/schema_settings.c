@@ -21,7 +21,10 @@ static int run_setting(struct schema_run *run, const struct registry_setting *se
         cli_error("--set and --unset exclude each other");
         return EXIT_USAGE;
     }
-    schema_warn_of_topic_name(run);
+    if (!schema_warn_of_topic_name(run) && wanted != NULL && run->subject.data != NULL &&
+        schema_get(run, "/subjects", run->subject, "/versions").code == REGISTRY_NO_SUBJECT) {
+        cli_note("warning: the subject %s has no versions yet", run->subject.data);
+    }
     if (wanted != NULL || unset) {
         reply = unset ? schema_ask(run, "DELETE", setting->root, run->subject, "", STRING_NULL)
                       : setting->put(run, run->subject, string_of(wanted));

@@ -2,6 +2,7 @@
 #include "cli/topic/deleted_topics.h"
 
 #include "cli/client/cluster.h"
+#include "cli/client/configs.h"
 #include "cli/client/tier_status.h"
 #include "cli/text/times.h"
 #include "cli/topic/topic_commands.h"
@@ -322,6 +323,22 @@ int topic_undelete_command(struct cli *cli)
 
 /* --- topic delete --- */
 
+/* The nodes do not report how old a topic's whole copy is, so the warning is general. */
+static void warn_if_backed_up(struct server *node, struct string topic)
+{
+    struct string keys[] = {STRING("remote.backup.enable"), STRING("remote.storage.enable")};
+    struct reply reply;
+    const struct describe_configs_response_results *result =
+        configs_describe(node, RESOURCE_TOPIC, topic, keys, ARRAY_COUNT(keys), &reply);
+
+    if (result != NULL && string_is(configs_value(result, keys[0].data), "true") &&
+        !string_is(configs_value(result, keys[1].data), "true")) {
+        cli_note("warning: records written to %.*s since its last backup cannot be undeleted; to include them, first "
+                 "run millrace store backup", STRING_ARGS(topic));
+    }
+    reply_deinit(&reply);
+}
+
 void deleted_topics_warn_of_pending(struct session *session, const char *const *names, int32_t count)
 {
     struct server *node = session_find_node(session);
@@ -333,6 +350,9 @@ void deleted_topics_warn_of_pending(struct session *session, const char *const *
     }
     if (node != NULL) {
         tier_status_fetch(node, topics, count, &status);
+    }
+    for (int32_t i = 0; node != NULL && i < count && server_is_open(node); i++) {
+        warn_if_backed_up(node, topics[i]);
     }
     for (size_t i = 0; i < status.view.topic_count; i++) {
         const struct tier_topic_view *topic = &status.view.topics[i];

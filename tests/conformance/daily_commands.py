@@ -133,6 +133,8 @@ def seeks_shift_and_copy(records):
                  'nobody left --shift 1', 'old --all-topics --to 0 -p 2'):
         seek(line, 1)
     expect('after the refusals', [4, 4, 4, 10], offsets('old'))
+    seek('narrow left --to 0')
+    expect_in('warning', 'no offsets in these partitions of right', seek('narrow right --to 1h'))
     records.call('queue', 'create', 'chores', '-p', '1')
     records.call('produce', 'chores', text='1\n2\n3\n')
     records.call('queue', 'seek', 'chores', '--shift', '2', '--yes')

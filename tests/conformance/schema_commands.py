@@ -168,6 +168,8 @@ class Plain(Local):
         expect('added', [True, False], [self.json(*add, 'order.avsc')['added'] for _ in range(2)])
         self.says(0, 'warning: ', *check, self.file('a.json', order(at=TIME | {'logicalType': 'timestamp-micros'})))
         self.says(0, 'did you mean orders-value', 'schema', 'check', 'orders', 'order.avsc')
+        self.says(0, 'has no versions yet', 'schema', 'level', 'order-value', '--set=FULL')
+        self.run('schema', 'level', 'order-value', '--unset')
         self.says(2, 'body of an HTTP request', *add, self.file('a.json', {'schema': '"int"'}))
         nullable = order(at=TIME, note='string')
         nullable['fields'][1]['default'] = None

@@ -97,6 +97,9 @@ class Undelete(LoadedCluster):
         notes = self.attempt('topic', 'delete', 'waiting', 'uploaded', '--yes').stderr.splitlines()
         expect('the warnings', ['warning: 71 B of waiting is not uploaded to the store, and so cannot be undeleted'],
                [note for note in notes if 'warning' in note])
+        self.run('topic', 'create', 'copied', '-c', 'remote.backup.enable=true')
+        expect_in('the warning', 'since its last backup', self.attempt('topic', 'delete', 'copied', '--yes').stderr)
+        self.run('topic', 'delete', 'copied', '--purge', '--yes')
 
     def a_deleted_topic_expires(self):
         self.create(1)
@@ -237,6 +240,8 @@ def status_explains_a_restore_that_has_gone_wrong():
         servers += [subprocess.Popen(each, stderr=subprocess.DEVNULL) for each in (*controllers, words('node', 3, 1))]
         wait_until("the node's problem", HANG_SECONDS,
                    lambda: 'restore_waits' in cluster.attempt('status', '-b', addresses[3], '-o', 'json').stdout)
+        wait_until("the balancer's state", HANG_SECONDS, lambda: 'a restore is in progress' in
+                   cluster.attempt('balance', 'status', '-C', addresses[1]).stdout)
         wait_until('the second quorum', HANG_SECONDS, lambda: 'controllers 1 and 2 lead separate quorums' in
                    cluster.attempt('status', '-C', f'{addresses[1]},{addresses[2]}').stdout)
     finally:
