@@ -206,9 +206,9 @@ def the_recipe_passes_and_survives_a_machine() -> None:
         assert "scrapes" in doctor()["error"]
         with prometheus(monitor):
             wait_until_ready(check)
-            shell(re.search(r"Create a topic with `(.*?)`", page)[1])
+            shell(re.search(r"Create\s+a\s+topic\s+with\s+`(.*?)`", page)[1])
             HOST.millrace("consume", "orders", "--group", "readers", "--exit")  # creates an internal topic
-            assert "<html" in download(re.search(r"console is at `(.*?)`", page)[1])
+            assert "<html" in download(re.search(r"console\s+is\s+at\s+`(.*?)`", page)[1])
             HOST.millrace("quorum", "--controllers", "m1.example:9093")
             unlisted = ("quorum", "--controllers", f"{machines[0].address}:9093")
             assert "--profile prod" in HOST.millrace(*unlisted, check=False).stderr
