@@ -49,7 +49,7 @@ def with_ports(text, port):
     """The page for a cluster at `port`, and for a second cluster at a free port."""
     parts = [ADDRESS.sub(lambda found: f'127.0.0.1:{int(found[1]) - DEFAULT_PORT + port}', part)
              for part in text.split(str(SECOND_PORT))]
-    return str(ports.reserve(ports.CLUSTER_PORTS, ports.MEMBER_OFFSETS)).join(parts)
+    return str(ports.reserve(ports.CLUSTER_PORTS, ports.MEMBER_OFFSETS)).join(parts) if len(parts) > 1 else parts[0]
 
 
 def check_page(text, port):

@@ -210,6 +210,7 @@ def the_recipe_passes_and_survives_a_machine() -> None:
             HOST.millrace("consume", "orders", "--group", "readers", "--exit")  # creates an internal topic
             assert "<html" in download(re.search(r"console\s+is\s+at\s+`(.*?)`", page)[1])
             HOST.millrace("quorum", "--controllers", "m1.example:9093")
+            HOST.millrace("quorum", "--controllers", "m1.example:9093", "--profile", "prod")
             unlisted = ("quorum", "--controllers", f"{machines[0].address}:9093")
             assert "--profile prod" in HOST.millrace(*unlisted, check=False).stderr
             wait_until_ready(check)
