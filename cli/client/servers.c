@@ -259,8 +259,8 @@ static bool may_inherit_security(const struct cli *cli)
     return !string_starts_with(string_of(cli->arguments.command->name), STRING("profile "));
 }
 
-/* Applies the default profile if it says that the command's servers need TLS or SASL. Its password therefore goes to
- * no address that it does not list. False after an error line. */
+/* Applies the default profile if it says that the command's servers need TLS or SASL. An address that it does not
+ * list may belong to another cluster, which must not get its password. False after an error line. */
 static bool take_default_profile_if_listed(struct cli *cli, struct server_names *names)
 {
     char name[PROFILE_NAME_MAX + 1];

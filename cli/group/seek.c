@@ -39,7 +39,7 @@ const struct option group_seek_options[] = {
 const struct example group_seek_examples[] = {
     {"group seek billing orders --to beginning --dry-run", "preview a reset to the beginning"},
     {"group seek billing --all-topics --to 1h --yes", "consume the last hour again"},
-    {"group seek billing orders -p 3 --shift 1", "skip one record"},
+    {"group seek billing orders -p 3 --to 18", "skip a bad record at offset 17"},
     {"group seek billing-v2 --copy-from billing", "let a new group continue where billing is"},
     NO_EXAMPLE,
 };
