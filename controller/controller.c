@@ -222,12 +222,9 @@ static const struct image *machine_image(void *service)
 
 static bool machine_has_caught_up(void *service)
 {
-    const struct machine *machine = service;
-    struct quorum_status status = {0};
+    struct quorum_status status;
 
-    if (machine->quorum != NULL) {
-        quorum_status_get(machine->quorum, &status);
-    }
+    machine_quorum_status(service, &status);
     return status.has_caught_up;
 }
 
@@ -519,10 +516,7 @@ const struct image *controller_image(const struct controller *controller)
 
 void controller_quorum_status(const struct controller *controller, struct quorum_status *status)
 {
-    *status = (struct quorum_status){.leader_id = QUORUM_ID_UNKNOWN};
-    if (controller->machine->quorum != NULL) {
-        quorum_status_get(controller->machine->quorum, status);
-    }
+    machine_quorum_status(controller->machine, status);
 }
 
 struct machine *controller_machine(struct controller *controller)

@@ -48,6 +48,15 @@ const struct quorum_members *machine_members(const struct machine *machine)
     return machine->quorum != NULL ? quorum_current_members(machine->quorum) : &none;
 }
 
+void machine_quorum_status(const struct machine *machine, struct quorum_status *status)
+{
+    if (machine->quorum != NULL) {
+        quorum_status_get(machine->quorum, status);
+    } else {
+        *status = machine->closed_status;
+    }
+}
+
 void machine_watch(struct machine *machine, struct machine_watch *watch)
 {
     list_append(&machine->watches, &watch->link);
@@ -401,6 +410,10 @@ void machine_close(struct machine *machine, void (*closed)(void *context), void 
     upkeep_stop(machine);
     env_timer_stop(machine->env, &machine->orphan_timer);
     env_hook_cancel(&machine->lead_hook);
+    quorum_status_get(quorum, &machine->closed_status);
+    machine->closed_status.leader_id = QUORUM_ID_UNKNOWN;
+    machine->closed_status.is_leader = false;
+    machine->closed_status.caught_up = false;
     machine->quorum = NULL;
     quorum_destroy(quorum);
     machine_wake_watches(machine);

@@ -90,6 +90,7 @@ struct machine {
     const struct machine_handler *handler;
     void *context;
     struct quorum *quorum; /* NULL before it is created and after it is gone */
+    struct quorum_status closed_status; /* of the quorum that is gone */
     struct image *image;   /* committed */
     struct image *offered; /* of a snapshot that a leader has sent, until it is restored; or NULL */
     bool failed;
@@ -185,6 +186,9 @@ static inline struct image *machine_newest(const struct machine *machine)
 
 /* The controllers; none once the machine is closing. Borrowed for the turn. */
 const struct quorum_members *machine_members(const struct machine *machine);
+/* Once the machine is closing: the last status, without a leader. The HTTP listener outlives the quorum, and relies on
+ * `has_caught_up` and the counters never going back. */
+void machine_quorum_status(const struct machine *machine, struct quorum_status *status);
 /* On the active controller: a node that the elections after a restore wait for; -1: none. */
 int32_t machine_restore_awaits(const struct machine *machine);
 /* Runs the periodic election of preferred leaders in the next turn. Does nothing if this controller is not active, or

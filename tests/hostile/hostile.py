@@ -14,7 +14,7 @@ sys.path.insert(0, HERE)
 import suite as conformance  # noqa: E402  pylint: disable=wrong-import-position
 
 PARTS = {'peers': 'peers', 'wide': 'peers_wide', 'disk': 'full_disk',
-         'moves': 'moves',
+         'moves': 'moves', 'stop': 'slow_stop',
          'pauses': 'pauses', 'clocks': 'clocks', 'dead': 'dead_disks',
          'lost': 'lost_records', 'dirs': 'log_dirs', 'faults': 'faults', 'power': 'power_cuts',
          'damage': 'damage', 'files': 'operator_files', 'kafka': 'in_kafkas_place'}

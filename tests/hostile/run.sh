@@ -3,7 +3,7 @@
 # attacked, frozen, cheated about the time, robbed of their disks. Prints a line per test and ends with
 # `N passed, N failed, N skipped`.
 #
-#   tests/hostile/run.sh [PART...]    peers wide disk moves pauses clocks dead lost dirs faults power damage files
+#   tests/hostile/run.sh [PART...]    peers wide disk moves stop pauses clocks dead lost dirs faults power damage files
 #                                     kafka; default: all
 #
 # The environment may say otherwise:

@@ -1,0 +1,72 @@
+"""A controller whose shutdown waits for the store. Its HTTP listener and console outlive its part in the quorum."""
+import contextlib
+import fcntl
+import signal
+import socket
+import time
+import urllib.error
+import urllib.request
+
+from cluster import wait_until
+from ports import free_port
+from processes import Cluster
+from stores import Folder
+from suite import HANG_SECONDS, expect
+
+SAMPLING_SECONDS = 3  # the console compares the metadata once a second
+
+
+@contextlib.contextmanager
+def reader_blocked(path):
+    """Enters once another process hangs in opening the file, as on an unresponsive mount."""
+    def take_lease():
+        with contextlib.suppress(BlockingIOError):  # the file is being read
+            return fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_WRLCK) == 0
+        return False
+
+    with path.open('rb') as file:
+        fcntl.fcntl(file, fcntl.F_SETSIG, signal.SIGURG)  # the default, SIGIO, would end this process
+        wait_until('the lease', HANG_SECONDS, take_lease)
+        wait_until('a reader', HANG_SECONDS, lambda: fcntl.fcntl(file, fcntl.F_GETLEASE) != fcntl.F_WRLCK)
+        yield
+
+
+def http_status(server, path):
+    try:
+        with urllib.request.urlopen(f'http://127.0.0.1:{server.settings["http.port"]}{path}',
+                                    timeout=HANG_SECONDS) as response:
+            return response.status
+    except urllib.error.HTTPError as error:
+        return error.code
+
+
+def is_listening(server):
+    with socket.socket() as probe:
+        return probe.connect_ex(('127.0.0.1', server.port)) == 0
+
+
+def console_outlives_quorum(suite):
+    with Folder(suite.memory) as store:
+        cluster = Cluster(suite, 'slow-stop', settings=store.settings, below=suite.memory, controller_settings={
+            **store.settings, 'remote.backup.interval.ms': 1000, 'http.port': free_port()}).start()
+        controller = cluster.controller_servers[0]
+        try:
+            wait_until('the marker', HANG_SECONDS, lambda: controller.says('store_marker_written'))
+            expect('the overview', 200, http_status(controller, '/api/v1/overview'))
+            cluster.nodes[0].stop()  # so that only the controller reads the marker
+            (marker,) = (name for name in store.names() if 'marker' in name)
+            with reader_blocked(store.data / marker):
+                controller.signal(signal.SIGTERM)
+                wait_until('the listener to close', HANG_SECONDS, lambda: not is_listening(controller))
+                time.sleep(SAMPLING_SECONDS)
+                expect('the exit code while the store hangs', None, controller.process.poll())
+                expect('readiness', 503, http_status(controller, '/readyz'))
+                for path in ('/metrics', '/api/v1/overview', '/api/v1/quorum', '/api/v1/events'):
+                    expect(path, 200, http_status(controller, path))
+            expect('the exit code', 0, controller.code())
+        finally:
+            cluster.stop()
+
+
+def run(suite):
+    suite.test('the console answers until the controller has stopped', console_outlives_quorum, suite)
