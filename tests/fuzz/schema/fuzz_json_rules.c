@@ -5,6 +5,6 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    fuzz_rules_properties(&JSON_SCHEMA_RULES, bytes_of(data, size));
+    fuzz_rules_properties(&JSON_SCHEMA_RULES, NULL, bytes_of(data, size));
     return 0;
 }

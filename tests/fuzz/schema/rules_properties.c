@@ -49,7 +49,8 @@ static void check_form(const struct schema_rules *rules, struct string reference
             ASSERT(rules->print(again, form, &second, &problem) == STATUS_OK);
             ASSERT(bytes_equal(buffer_bytes(&first), buffer_bytes(&second)));
             ASSERT(rules->differences(parsed, again, &problem) == 0);
-            ASSERT(form != SCHEMA_FORM_STORED || !is_refused(rules, parsed, again, false));
+            ASSERT(form != SCHEMA_FORM_STORED || !is_refused(rules, parsed, again, false) ||
+                   is_refused(rules, parsed, parsed, false));
             rules->destroy(again);
         }
     }
@@ -57,7 +58,8 @@ static void check_form(const struct schema_rules *rules, struct string reference
     buffer_deinit(&second);
 }
 
-void fuzz_rules_properties(const struct schema_rules *rules, struct bytes input)
+void fuzz_rules_properties(const struct schema_rules *rules, bool (*is_ambiguous)(const void *parsed),
+                           struct bytes input)
 {
     const struct string new_text = next_text(&input);
     const struct string old_text = next_text(&input);
@@ -66,6 +68,7 @@ void fuzz_rules_properties(const struct schema_rules *rules, struct bytes input)
     void *old = parse(rules, reference, old_text, false);
     struct schema_problem problem;
 
+    ASSERT(new == NULL || !is_refused(rules, new, new, false) || (is_ambiguous != NULL && is_ambiguous(new)));
     for (enum schema_form form = SCHEMA_FORM_STORED; new != NULL && form < SCHEMA_FORMS; form++) {
         check_form(rules, reference, new, form);
     }

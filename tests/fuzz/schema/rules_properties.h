@@ -5,7 +5,9 @@
 
 #include "common/schema/rules.h"
 
-/* `input` is two schemas and an optional reference named "other", separated by zero bytes. */
-void fuzz_rules_properties(const struct schema_rules *rules, struct bytes input);
+/* `input` is two schemas and an optional reference named "other", separated by zero bytes. `is_ambiguous` may be NULL;
+ * it recognizes the valid schemas that the format does not call compatible with themselves. */
+void fuzz_rules_properties(const struct schema_rules *rules, bool (*is_ambiguous)(const void *parsed),
+                           struct bytes input);
 
 #endif
