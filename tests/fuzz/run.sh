@@ -57,7 +57,7 @@ note_cpu() {
          END { printf "%d\n", sum * 100 }' "$out/$1.times" >"$out/$1.cpu"
 }
 
-# One target, in the background: its result in $out/TARGET.code, its log in $out/TARGET.log. A fuzzer knows only the
+# One target, in its own subshell: its result in $out/TARGET.code, its log in $out/TARGET.log. A fuzzer knows only the
 # clock: it is started again for what is left until its seconds of CPU are spent, or ten times as many have passed.
 run_target() {
     target=$1
@@ -108,7 +108,7 @@ tell() {
 # Each worker takes the next target that no other has claimed, so that a slow target leaves no core idle.
 work() {
     for name in $targets; do
-        if mkdir "$out/claims/$name" 2>/dev/null; then run_target "$name"; fi
+        if mkdir "$out/claims/$name" 2>/dev/null; then (run_target "$name"); fi
     done
 }
 
