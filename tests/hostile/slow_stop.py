@@ -4,9 +4,8 @@ import fcntl
 import signal
 import socket
 import time
-import urllib.error
-import urllib.request
 
+from api_client import Api
 from cluster import wait_until
 from ports import free_port
 from processes import Cluster
@@ -31,15 +30,6 @@ def reader_blocked(path):
         yield
 
 
-def http_status(server, path):
-    try:
-        with urllib.request.urlopen(f'http://127.0.0.1:{server.settings["http.port"]}{path}',
-                                    timeout=HANG_SECONDS) as response:
-            return response.status
-    except urllib.error.HTTPError as error:
-        return error.code
-
-
 def is_listening(server):
     with socket.socket() as probe:
         return probe.connect_ex(('127.0.0.1', server.port)) == 0
@@ -50,9 +40,10 @@ def console_outlives_quorum(suite):
         cluster = Cluster(suite, 'slow-stop', settings=store.settings, below=suite.memory, controller_settings={
             **store.settings, 'remote.backup.interval.ms': 1000, 'http.port': free_port()}).start()
         controller = cluster.controller_servers[0]
+        api = Api(controller.settings['http.port'])
         try:
             wait_until('the marker', HANG_SECONDS, lambda: controller.says('store_marker_written'))
-            expect('the overview', 200, http_status(controller, '/api/v1/overview'))
+            expect('the overview', 200, api.raw('GET', '/api/v1/overview')[0])
             cluster.nodes[0].stop()  # so that only the controller reads the marker
             (marker,) = (name for name in store.names() if 'marker' in name)
             with reader_blocked(store.data / marker):
@@ -60,9 +51,9 @@ def console_outlives_quorum(suite):
                 wait_until('the listener to close', HANG_SECONDS, lambda: not is_listening(controller))
                 time.sleep(SAMPLING_SECONDS)
                 expect('the exit code while the store hangs', None, controller.process.poll())
-                expect('readiness', 503, http_status(controller, '/readyz'))
+                expect('readiness', 503, api.raw('GET', '/readyz')[0])
                 for path in ('/metrics', '/api/v1/overview', '/api/v1/quorum', '/api/v1/events'):
-                    expect(path, 200, http_status(controller, path))
+                    expect(path, 200, api.raw('GET', path)[0])
             expect('the exit code', 0, controller.code())
         finally:
             cluster.stop()
