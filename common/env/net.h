@@ -92,6 +92,7 @@ struct net_ops {
     const char *(*peer)(const struct stream *stream);
     const char *(*subject)(const struct stream *stream); /* NULL: a world without TLS */
     struct net_accepted *(*release)(struct stream *stream); /* NULL: connections stay on their loops */
+    void (*disconnect_inbound)(void);                       /* NULL: peers rely on their timeouts */
 };
 
 struct net {
@@ -130,6 +131,15 @@ static inline void listener_tune(struct listener *listener, const struct listene
 static inline void listener_close(struct listener *listener)
 {
     listener->net->ops->listener_close(listener);
+}
+
+/* Ends every connection that the process has accepted or that waits at a listener, also those of loops that are
+ * blocked. To its owner, each looks as if the peer had closed it. */
+static inline void net_disconnect_inbound(struct net *net)
+{
+    if (net->ops->disconnect_inbound != NULL) {
+        net->ops->disconnect_inbound();
+    }
 }
 
 /* Takes `accepted` and makes it a stream of the loop that `net` belongs to; call it on that loop. NULL if the system

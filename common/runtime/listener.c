@@ -6,6 +6,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/runtime/descriptors.h"
+#include "common/runtime/inbound.h"
 #include "common/tls/session.h"
 #include "common/trace/trace.h"
 
@@ -92,6 +93,7 @@ static void listener_handle(struct turn_event *event)
             env_timer_start(&listener->loop->env, &listener->rest, ACCEPT_REST_NS);
             return;
         }
+        inbound_add(descriptor, INBOUND_CONNECTION);
         accepted = memory_alloc(sizeof(*accepted));
         *accepted = (struct net_accepted){.descriptor = descriptor, .peer = peer, .tls = listener->tls};
         listener->accepted(listener->context, accepted);
@@ -200,6 +202,7 @@ enum status listener_open(struct net *net, const char *host, uint16_t port,
         memory_free(listener);
         return STATUS_NO_DESCRIPTORS;
     }
+    inbound_add(descriptor, INBOUND_LISTENER);
     listener->poll.data = listener;
     turn_event_init(&listener->event, listener_handle);
     env_timer_init(&listener->rest, listener_watch, listener);
@@ -253,7 +256,7 @@ void listener_shut(struct listener *base)
     turn_event_cancel(&listener->event);
     env_timer_stop(&listener->loop->env, &listener->rest);
     uv_close((uv_handle_t *)&listener->poll, listener_closed);
-    (void)close(listener->descriptor);
+    inbound_close(listener->descriptor);
     listener->descriptor = -1;
 }
 
@@ -272,6 +275,6 @@ void accepted_peer_text(const struct net_accepted *accepted, char text[NET_ADDRE
 void accepted_refuse(struct net_accepted *accepted)
 {
     tls_session_free(accepted->session);
-    (void)close(accepted->descriptor);
+    inbound_close(accepted->descriptor);
     memory_free(accepted);
 }

@@ -24,6 +24,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/runtime/inbound.h"
 
 #include <errno.h>
 #include <netinet/tcp.h>
@@ -101,7 +102,7 @@ void stream_unbind(struct tcp_stream *stream)
     /* In this order: libuv takes the descriptor out of epoll before its number can be used again. */
     uv_close((uv_handle_t *)&stream->poll, stream_unbound);
     if (stream->descriptor >= 0) {
-        (void)close(stream->descriptor);
+        inbound_close(stream->descriptor);
     }
     stream->descriptor = -1;
 }
@@ -633,4 +634,5 @@ const struct net_ops runtime_net_ops = {
     .peer = stream_peer_text,
     .subject = stream_subject_text,
     .release = stream_give_up,
+    .disconnect_inbound = inbound_disconnect,
 };
