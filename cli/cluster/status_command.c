@@ -329,7 +329,12 @@ static void look_at_directories(const struct describe_log_dirs_response *body, i
         const struct describe_log_dirs_response_results *dir = &body->results[i];
 
         if (dir->usable_bytes >= 0 && dir->usable_bytes < DISK_FULL_BYTES) {
-            reason(health, "the disk of %.*s on node %d is full", STRING_ARGS(dir->log_dir), node_id);
+            const struct string text = arena_format(&health->problems.arena, "the disk of %.*s on node %d is full",
+                                                    STRING_ARGS(dir->log_dir), node_id);
+
+            if (!problem_list_has(&health->problems, text)) {
+                reason(health, "%.*s", STRING_ARGS(text));
+            }
         } else if (dir->error_code != ERROR_NONE) {
             reason(health, "node %d cannot write to %.*s, see its log for the cause", node_id,
                    STRING_ARGS(dir->log_dir));

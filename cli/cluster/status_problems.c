@@ -2,7 +2,7 @@
 #include "cli/cluster/status_problems.h"
 
 #include "cli/text/text.h"
-#include "common/rpc/problems.h"
+#include "common/rpc/directory_problems.h"
 
 /* Text names this many servers of one problem and counts the rest; JSON names all. */
 #define SERVERS_SHOWN_MAX 3
@@ -67,6 +67,11 @@ static void append_servers(const struct reported_problem *problem, struct buffer
 {
     size_t count = 0;
 
+    /* Servers only relay these problems, and are not at fault. */
+    if (string_is(problem->name, "replicas_share_rack") ||
+        string_starts_with(problem->name, STRING(DIRECTORY_PROBLEM_PREFIX))) {
+        return;
+    }
     for (const struct reporter *server = problem->servers; server != NULL; server = server->next, count++) {
         if (count < SERVERS_SHOWN_MAX) {
             buffer_append_format(out, "%s%.*s", count > 0 ? ", " : "", STRING_ARGS(server->name));
@@ -88,6 +93,16 @@ bool problem_list_unhealthy(const struct problem_list *list)
     return problem != NULL;
 }
 
+bool problem_list_has(const struct problem_list *list, struct string beginning)
+{
+    const struct reported_problem *problem = list->first;
+
+    while (problem != NULL && !string_starts_with(problem->message, beginning)) {
+        problem = problem->next;
+    }
+    return problem != NULL;
+}
+
 void problem_list_reasons(const struct problem_list *list, struct buffer *reasons)
 {
     for (const struct reported_problem *problem = list->first; problem != NULL; problem = problem->next) {
@@ -104,10 +119,7 @@ void problem_list_notices(const struct problem_list *list, struct buffer *text)
     for (const struct reported_problem *problem = list->first; problem != NULL; problem = problem->next) {
         if (!problem->unhealthy) {
             buffer_append_format(text, "Notice        ");
-            /* A node only relays the notice about racks, and is not at fault. */
-            if (!string_is(problem->name, "replicas_share_rack")) {
-                append_servers(problem, text);
-            }
+            append_servers(problem, text);
             text_append_shown(text, problem->message);
             buffer_append_format(text, "\n");
         }

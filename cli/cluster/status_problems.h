@@ -18,6 +18,8 @@ void problem_list_deinit(struct problem_list *list);
  * in name, severity and message only adds the server to that one. An unknown severity counts as unhealthy. */
 void problem_list_add(struct problem_list *list, const char *server, const struct describe_cluster_response *response);
 bool problem_list_unhealthy(const struct problem_list *list);
+/* Whether the message of some problem begins with this text. */
+bool problem_list_has(const struct problem_list *list, struct string beginning);
 /* Appends the unhealthy problems to `reasons`, a list separated by "; ". The text is not yet safe for a terminal. */
 void problem_list_reasons(const struct problem_list *list, struct buffer *reasons);
 /* Appends one line for each notice, safe for a terminal. */

@@ -77,6 +77,7 @@ enum env_lane {
     ENV_LANE_HANDSHAKE,  /* private keys: who they are that come, before they are listened to */
     ENV_LANE_STORE_READ,  /* downloads from the object store (env/store.h) that a client waits for */
     ENV_LANE_STORE_WRITE, /* uploads, listings and removals in the object store */
+    ENV_LANE_PROBE,       /* measurements of a disk, which must not wait for a thread */
     ENV_LANE_COUNT
 };
 

@@ -4,6 +4,7 @@
 #include "controller/api/api.h"
 #include "controller/balancer/balancer.h"
 #include "controller/state/nodes/broker_table.h"
+#include "controller/state/nodes/disk_reports.h"
 #include "controller/state/restore.h"
 #include "wire/broker_heartbeat.h"
 
@@ -41,6 +42,13 @@ static void adopt_strays(struct machine *machine, const struct decision *decisio
     }
 }
 
+static void note_disks(struct machine *machine, const struct decision *decision,
+                       const struct broker_heartbeat_request *body)
+{
+    disk_reports_record(decision, &machine->heartbeats, body);
+    elections_review_impaired(machine);
+}
+
 void api_decide_heartbeat(const struct decision *decision, struct rpc_request *request)
 {
     struct machine *machine = api_machine(request);
@@ -50,6 +58,7 @@ void api_decide_heartbeat(const struct decision *decision, struct rpc_request *r
     if (body->stalled) {
         broker_heartbeat_response_init(response);
         heartbeat_table_note_stall(&machine->heartbeats, body->broker_id, body->broker_epoch, env_now_ns(machine->env));
+        note_disks(machine, decision, body);
         return;
     }
     broker_table_heartbeat(decision, &machine->heartbeats, env_now_ns(machine->env), request->body, request->response);
@@ -63,6 +72,7 @@ void api_decide_heartbeat(const struct decision *decision, struct rpc_request *r
             balancer_hear(machine->balancer, body, decision->arena, request->response);
         }
         adopt_strays(machine, decision, body);
+        note_disks(machine, decision, body);
         API_LIST_CONTROLLERS(request, response);
     }
     sessions_arm(machine);

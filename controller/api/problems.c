@@ -1,6 +1,7 @@
 /* The problems that a controller reports to `millrace status` (common/rpc/problems.h). Each check reads the
  * controller's current state and must be cheap: it runs for every `status`. */
 #include "common/metadata/restore.h"
+#include "common/rpc/directory_problems.h"
 #include "common/tier/ownership.h"
 #include "common/metadata/restored_partitions.h"
 #include "common/rpc/offline_partitions.h"
@@ -154,6 +155,7 @@ void api_find_problems(const struct machine *machine, struct problems *problems)
     check_listed_voters(machine, problems);
     check_restore(machine, problems);
     if (machine->active) {
+        problems_add_directories(problems, machine->image);
         problems_add_offline_partitions(problems, machine->image);
     }
     check_store(machine, problems);

@@ -1,6 +1,26 @@
 /* See quorum_problems.h. */
 #include "controller/api/quorum_problems.h"
 
+/* A write of the log can consist of several syncs. */
+#define DISK_HUNG_NS (10 * NS_PER_SECOND)
+#define DISK_SLOW_WRITES 5
+
+/* The other controllers commit without this one's disk, even if it is the active one, so nothing else shows this. */
+static void check_log_writes(const char *directory, const struct quorum_trouble *trouble, struct problems *problems)
+{
+    if (trouble->writing_ns >= DISK_HUNG_NS) {
+        problems_add(problems, PROBLEM_UNHEALTHY, "controller_disk_hung",
+                     "the disk of %s is hung, as it completes no write: check the disk, and do not stop "
+                     "another controller",
+                     directory);
+    } else if (trouble->slow_writes >= DISK_SLOW_WRITES) {
+        problems_add(problems, PROBLEM_NOTICE, "controller_disk_slow",
+                     "the disk of %s is slow, as its last writes took more than a second each: check the disk and "
+                     "what else uses it",
+                     directory);
+    }
+}
+
 void api_find_quorum_problems(const struct machine *machine, struct problems *problems)
 {
     if (machine->quorum == NULL) {
@@ -8,6 +28,7 @@ void api_find_quorum_problems(const struct machine *machine, struct problems *pr
     }
     const struct quorum_trouble trouble = quorum_find_trouble(machine->quorum);
 
+    check_log_writes(machine->options.quorum.directory, &trouble, problems);
     if (trouble.foreign_id != QUORUM_ID_UNKNOWN) {
         problems_add(problems, PROBLEM_UNHEALTHY, "second_quorum",
                      "there is a second quorum, as controller %d has another history of the metadata, and either may "

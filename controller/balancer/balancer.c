@@ -3,6 +3,7 @@
 #include "controller/balancer/balancer_private.h"
 
 #include "common/base/memory.h"
+#include "common/metadata/directory_states.h"
 #include "common/metadata/move_marks.h"
 #include "common/trace/trace.h"
 
@@ -228,10 +229,13 @@ static void survey_done(struct env_job *job)
     }
 }
 
-/* A node that has not measured its disks yet gets no replica until it has. */
-static struct survey_node survey_node_of(const struct roster_node *node, bool preview)
+/* A node that has not measured its disks yet gets no replica until it has, nor does one whose disk is slow or hangs.
+ * The planner knows of full disks by their free space. */
+static struct survey_node survey_node_of(const struct image *image, const struct roster_node *node, bool preview)
 {
-    const bool usable = node->state == ROSTER_UP && node->directory_count > 0;
+    const enum directory_state disks = image_node_state(image, node->id);
+    const bool usable =
+        node->state == ROSTER_UP && node->directory_count > 0 && disks != DIRECTORY_SLOW && disks != DIRECTORY_HUNG;
     const bool dead = node->state == ROSTER_DEAD || (preview && node->state == ROSTER_DOWN);
 
     return (struct survey_node){.id = node->id,
@@ -267,7 +271,7 @@ static void start_survey(struct balancer *balancer, bool preview)
     buffer_init(&term->samples);
     buffer_init(&term->changes);
     for (size_t i = 0; i < term->roster.count; i++) {
-        survey->nodes[i] = survey_node_of(&term->roster.nodes[i], preview);
+        survey->nodes[i] = survey_node_of(survey->image, &term->roster.nodes[i], preview);
     }
     term->space.changed = false;
     term->surveyed_ns = preview ? term->surveyed_ns : survey->now_ns;

@@ -187,7 +187,7 @@ static bool still_applies(const struct batch *batch, const struct survey_step *s
         return false;
     }
     if (step->reason != BALANCE_HEAL) {
-        return from->state == ROSTER_UP && !is_moving(partition) && partition->isr_count == partition->replica_count;
+        return from->state == ROSTER_UP && !is_moving(partition) && survey_is_in_sync(image, partition);
     }
     return from->state == ROSTER_DEAD &&
            (!is_moving(partition) || move_mark(image, step->partition.topic_id, step->partition.index).data != NULL);

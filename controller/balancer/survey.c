@@ -7,6 +7,7 @@
 #include "common/base/string_list.h"
 #include "common/base/threshold.h"
 #include "common/env/env.h"
+#include "common/metadata/directory_states.h"
 #include "common/metadata/move_marks.h"
 #include "controller/state/partitions/eligible_leaders.h"
 
@@ -157,6 +158,21 @@ static void update_history(const struct survey *survey)
 
 /* --- the planner's input --- */
 
+bool survey_is_in_sync(const struct image *image, const struct partition_image *partition)
+{
+    enum directory_state states[METADATA_REPLICAS_MAX];
+
+    if (partition->isr_count != partition->replica_count - 1 || !image_replica_states(image, partition, states)) {
+        return partition->isr_count == partition->replica_count;
+    }
+    int16_t at = 0;
+
+    while (at < partition->isr_count && ids_have(partition->isr, partition->isr_count, partition->replicas[at])) {
+        at++;
+    }
+    return partition->leader >= 0 && (states[at] == DIRECTORY_FULL || states[at] == DIRECTORY_RECOVERING);
+}
+
 /* What the rows of one topic have in common. */
 struct topic_rules {
     int32_t racks;     /* that the cluster has */
@@ -183,7 +199,7 @@ static void judge_partition(struct survey *survey, struct topic_partition key, c
     survey->plan.cooling += unchanged_ns < survey->settings.cooldown_ns ? 1 : 0;
     row->may_heal = partition->leader >= 0 && !(history->manual && unchanged_ns < survey->settings.heal_delay_ns);
     row->unsized = survey->capacity != NULL && !history->sized;
-    row->may_spread = !moving && partition->isr_count == partition->replica_count && !row->unsized;
+    row->may_spread = !moving && survey_is_in_sync(survey->image, partition) && !row->unsized;
     row->may_balance = row->may_spread && unchanged_ns >= survey->settings.cooldown_ns;
 }
 

@@ -87,5 +87,7 @@ void survey_forget(struct map *history);
 int32_t replicas_target(const struct partition_image *partition, int32_t replicas[METADATA_REPLICAS_MAX]);
 /* Depends on the order of the replicas. Never 0. */
 uint32_t replicas_hash(const int32_t *replicas, int32_t count);
+/* Whether all replicas are in sync, apart from one that may lack disk space, which moves are to free. */
+bool survey_is_in_sync(const struct image *image, const struct partition_image *partition);
 
 #endif

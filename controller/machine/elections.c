@@ -11,6 +11,7 @@
  * A timer periodically returns leadership to the preferred replicas. The balancer can bring that forward. */
 #include "controller/machine/machine.h"
 
+#include "common/metadata/directory_states.h"
 #include "common/metadata/restore.h"
 #include "common/tier/tier.h"
 #include "common/trace/trace.h"
@@ -20,6 +21,8 @@
 
 /* The back-off after an entry could not be committed. */
 #define RETRY_NS (20 * NS_PER_MS)
+/* Disks that fill up together are all reported within this time, and then nothing moves. */
+#define IMPAIRED_DELAY_NS NS_PER_SECOND
 /* How long a node that the restored metadata does not know is waited for, after it has stopped to be restarted. */
 #define OUTDATED_NODE_WAIT_MS 60000
 
@@ -53,6 +56,14 @@ static void elect_unavailable(struct machine *machine, const struct decision *de
         await_log_ends(machine);
     }
     machine->log_ends.awaited = 0;
+}
+
+static void resign_impaired(const struct decision *decision, struct partition_walk *walk)
+{
+    election_resign_impaired(decision, walk);
+    if (decision->records->count > 0) {
+        trace_info("impaired_replicas_resigned", T_UINT("partitions", decision->records->count));
+    }
 }
 
 static void elect_preferred(const struct decision *decision, struct partition_walk *walk)
@@ -143,6 +154,8 @@ static void sweep_step(struct machine *machine, enum election_sweep_kind kind)
         elect_restored(machine, &decision, &sweep->walk);
     } else if (kind == SWEEP_UNAVAILABLE) {
         elect_unavailable(machine, &decision, &sweep->walk);
+    } else if (kind == SWEEP_IMPAIRED) {
+        resign_impaired(&decision, &sweep->walk);
     } else {
         elect_preferred(&decision, &sweep->walk);
     }
@@ -190,6 +203,26 @@ static void repeat_elections(void *machine)
     elections_schedule(machine);
 }
 
+static void start_impaired_sweep(void *context)
+{
+    struct machine *machine = context;
+
+    machine->impaired_offset = image_offset(machine_newest(machine));
+    machine->sweeps[SWEEP_IMPAIRED].wanted = true;
+    elections_schedule(machine);
+}
+
+/* Almost any change can make a replica dispensable: a new topic, a larger ISR, a lower minimum. */
+void elections_review_impaired(struct machine *machine)
+{
+    const struct image *image = machine_newest(machine);
+
+    if (image_impaired_count(image) > 0 && image_offset(image) != machine->impaired_offset &&
+        !env_timer_active(&machine->impaired_timer)) {
+        env_timer_start(machine->env, &machine->impaired_timer, IMPAIRED_DELAY_NS);
+    }
+}
+
 static void start_balance_timer(struct machine *machine)
 {
     const struct config *config = machine->options.config;
@@ -223,6 +256,7 @@ void elections_init(struct machine *machine)
     env_timer_init(&machine->election_timer, continue_elections, machine);
     env_timer_init(&machine->log_ends_timer, repeat_elections, machine);
     env_timer_init(&machine->balance_timer, balance, machine);
+    env_timer_init(&machine->impaired_timer, start_impaired_sweep, machine);
 }
 
 void elections_start(struct machine *machine)
@@ -239,4 +273,6 @@ void elections_stop(struct machine *machine)
     env_timer_stop(machine->env, &machine->election_timer);
     env_timer_stop(machine->env, &machine->log_ends_timer);
     env_timer_stop(machine->env, &machine->balance_timer);
+    env_timer_stop(machine->env, &machine->impaired_timer);
+    machine->impaired_offset = -1;
 }

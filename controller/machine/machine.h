@@ -77,7 +77,7 @@ struct machine_handler {
 };
 
 /* The elections that the active controller starts by itself, the most urgent first. */
-enum election_sweep_kind { SWEEP_RESTORED, SWEEP_UNAVAILABLE, SWEEP_PREFERRED, SWEEP_KINDS };
+enum election_sweep_kind { SWEEP_RESTORED, SWEEP_UNAVAILABLE, SWEEP_IMPAIRED, SWEEP_PREFERRED, SWEEP_KINDS };
 
 struct election_sweep {
     struct partition_walk walk;
@@ -125,6 +125,8 @@ struct machine {
     struct env_timer election_timer; /* continues the sweeps in a later turn */
     struct env_timer log_ends_timer; /* repeats them while partitions wait for reports */
     struct env_timer balance_timer;
+    struct env_timer impaired_timer; /* starts SWEEP_IMPAIRED */
+    int64_t impaired_offset;         /* of the metadata when that sweep was last started */
     struct election_sweep sweeps[SWEEP_KINDS];
     struct log_ends log_ends; /* of partitions without a leader; the loop's alone */
     struct machine_write election_write;
@@ -233,6 +235,8 @@ void elections_init(struct machine *machine);
 void elections_start(struct machine *machine);
 /* Partitions may need an election: all are inspected, beginning at the end of the turn. */
 void elections_schedule(struct machine *machine);
+/* Has the replicas of impaired log directories step back soon. Call it regularly; it is cheap. */
+void elections_review_impaired(struct machine *machine);
 void elections_stop(struct machine *machine);
 void upkeep_init(struct machine *machine);
 /* The metadata changed, or this controller became active: checks at the end of the turn what follows from it. */

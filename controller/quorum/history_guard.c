@@ -315,9 +315,12 @@ struct quorum_trouble quorum_find_trouble(const struct quorum *quorum)
 {
     const bool foreign = env_now_ns(quorum->env) < quorum->guard.foreign_until_ns;
     const bool leaderless = quorum->core.role_leader_id == QUORUM_ID_UNKNOWN;
+    const struct wal *wal = &quorum->wal;
 
     return (struct quorum_trouble){.foreign_id = foreign ? quorum->guard.foreign_id : QUORUM_ID_UNKNOWN,
                                    .survivor_id = leaderless ? find_survivor(quorum) : QUORUM_ID_UNKNOWN,
                                    .moved_id = peers_find_moved(quorum),
-                                   .refilling = quorum->refilling};
+                                   .refilling = quorum->refilling,
+                                   .writing_ns = wal->flush != NULL ? env_now_ns(quorum->env) - wal->flush_ns : 0,
+                                   .slow_writes = wal->slow_flushes};
 }

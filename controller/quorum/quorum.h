@@ -308,6 +308,8 @@ struct quorum_trouble {
     int32_t survivor_id; /* it has a log, while this controller has neither a log nor a leader */
     int32_t moved_id;    /* a voter of a static quorum whose address is not the one in this controller's list */
     bool refilling;      /* this controller's files were damaged, and it has not caught up since */
+    uint64_t writing_ns;  /* the age of the log's write in flight; 0: there is none */
+    uint32_t slow_writes; /* the consecutive writes before it that took a second or more */
 };
 
 struct quorum_trouble quorum_find_trouble(const struct quorum *quorum);

@@ -337,6 +337,7 @@ static void wal_flush_done(struct env_job *job)
         return;
     }
     wal->flush = NULL;
+    wal->slow_flushes = env_now_ns(wal->options.env) - wal->flush_ns >= WAL_SLOW_NS ? wal->slow_flushes + 1 : 0;
     status = wal_flush_take(wal, flush);
     if (status != STATUS_OK) {
         wal->options.failed(wal->options.context, status);
@@ -361,6 +362,7 @@ static void wal_flush_start(void *context)
     }
     env_timer_stop(wal->options.env, &wal->idle);
     wal->flush = wal_flush_create(wal);
+    wal->flush_ns = env_now_ns(wal->options.env);
     wal->flush->wal = wal;
     wal->flush->job.work = wal_flush_work;
     wal->flush->job.done = wal_flush_done;

@@ -32,6 +32,7 @@ struct wal;
 struct wal_flush;
 
 #define WAL_ALIGNMENT 4096
+#define WAL_SLOW_NS NS_PER_SECOND
 #define WAL_ERROR_MAX 512
 
 enum wal_item_kind {
@@ -85,6 +86,8 @@ struct wal {
     size_t item_count;
     size_t item_capacity;
     struct wal_flush *flush; /* in flight, or NULL */
+    uint64_t flush_ns;       /* when it began */
+    uint32_t slow_flushes;   /* consecutive ones that took at least WAL_SLOW_NS */
     struct wal_removal *removal; /* likewise: one at a time, so that the oldest goes first */
     bool removal_failed;         /* then nothing more is removed: what is newer must not go before it */
     struct env_hook hook;

@@ -7,7 +7,7 @@ millrace_library(controller_state
         partitions/partition_reassignment.c partitions/partition_table.c producer_ids.c repeats.c restore.c
         topics/assignment.c topics/internal_growth.c topics/placement.c topics/topic_create.c topics/topic_delete.c
         topics/topic_grow.c topics/topic_name.c nodes/directory_epochs.c partitions/partition_walk.c
-        access/session_table.c mirror/mirror_grants.c
+        access/session_table.c mirror/mirror_grants.c nodes/disk_reports.c partitions/resignation.c
         mirror/mirror_links.c mirror/mirror_states.c mirror/mirror_table.c mirror/mirror_topics.c
         tier/backup_default.c tier/tier_guards.c tier/tier_pointers.c
         tier/tier_requests.c tier/tier_tombstones.c

@@ -711,6 +711,9 @@ static void link_heartbeat(struct controller_link *link)
     if (link->handler->report != NULL && !link->brief) {
         link->handler->report(link->context, &request);
     }
+    if (link->handler->report_disks != NULL) {
+        link->handler->report_disks(link->context, &arena, &request);
+    }
     link_call_start(link, link_heard, API_BROKER_HEARTBEAT, &request);
     arena_deinit(&arena);
 }

@@ -85,6 +85,8 @@ struct controller_link_handler {
     void (*refused)(void *context, const char *why);
     /* Adds the node's load to a heartbeat; what it points to is borrowed until the request is encoded. May be NULL. */
     void (*report)(void *context, struct broker_heartbeat_request *request);
+    /* Adds the state of the disks to a heartbeat of any kind, with memory from `arena`. May be NULL. */
+    void (*report_disks)(void *context, struct arena *arena, struct broker_heartbeat_request *request);
     /* The controller has accepted a heartbeat that `report` was called for. May be NULL. */
     void (*accepted)(void *context, const struct broker_heartbeat_response *response);
     /* Whether another node, which the controller misses, is silent. Called for each heartbeat while that lasts. */

@@ -6,6 +6,7 @@
 #include "common/rpc/server/auth/access.h"
 #include "common/trace/trace.h"
 #include "storage-node/cluster/controller_list.h"
+#include "storage-node/cluster/directory_watch.h"
 #include "wire/broker_heartbeat.h"
 
 #include <stdatomic.h>
@@ -15,6 +16,8 @@
 #define STALL_TICK_MS 150
 /* Shorter stalls are not logged. */
 #define STALL_LOGGED_MS 1000
+/* A loop that stands still for this long while a disk hangs is taken to wait for that disk. */
+#define STALL_BLOCKED_MS 1500
 /* No shorter pause of the process gets a node fenced. */
 #define PAUSE_NS NS_PER_SECOND
 /* After a pause, the node has this long to learn what the controller has decided meanwhile. */
@@ -39,6 +42,8 @@ struct stall_target {
 struct stall_watch {
     struct env *env;
     int32_t node_id;
+    const struct directory_watch *disks;
+    atomic_bool blocked; /* written by the watch's loop */
     struct stall_target handed; /* travels with the first beat: the first watched loop has it while that is pending */
     _Atomic uint64_t ticked_ns;  /* this and the next are written by the watch's loop; 0: never */
     _Atomic uint64_t resumed_ns; /* the first tick after the last pause */
@@ -97,6 +102,7 @@ static void stall_report(void *context)
 {
     struct stall_watch *watch = context;
     struct broker_heartbeat_request request;
+    struct arena arena;
 
     if (!rpc_channel_is_open(&watch->channel)) {
         rpc_channel_connect(&watch->channel);
@@ -112,10 +118,13 @@ static void stall_report(void *context)
     request.broker_epoch = watch->target.broker_epoch;
     request.current_metadata_offset = -1;
     request.stalled = true;
+    arena_init(&arena, SIZE_MAX / 2);
+    directory_watch_report(watch->disks, &arena, &request);
     watch->calling = true;
     rpc_call_init(&watch->call, stall_reported, watch);
     rpc_client_call(watch->channel.client, &watch->call, API_BROKER_HEARTBEAT, version, &request,
                     STALL_CALL_TIMEOUT_MS);
+    arena_deinit(&arena);
 }
 
 static void stall_take_target(struct stall_watch *watch)
@@ -146,11 +155,30 @@ bool stall_watch_paused_lately(const struct stall_watch *watch, uint64_t now_ns)
     return resumed_ns != 0 && now_ns < resumed_ns + PAUSE_CATCH_UP_NS;
 }
 
+bool stall_watch_is_blocked(const struct stall_watch *watch)
+{
+    return atomic_load(&watch->blocked);
+}
+
+static void stall_set_blocked(struct stall_watch *watch, bool blocked)
+{
+    const bool before = atomic_exchange(&watch->blocked, blocked);
+
+    if (blocked) {
+        net_disconnect_inbound(watch->env->net);
+    }
+    if (blocked && !before) {
+        trace_error("node_blocked", T_TEXT("why", "an event loop waits for a disk that hangs, so the node closes all "
+                                                  "connections until the disk responds"));
+    }
+}
+
 static void stall_tick(void *context)
 {
     struct stall_watch *watch = context;
     const uint64_t now_ns = env_now_ns(watch->env);
     bool stalled = false;
+    bool lasting = false;
 
     if (stall_tick_is_late(watch, now_ns)) {
         atomic_store(&watch->resumed_ns, now_ns);
@@ -165,6 +193,7 @@ static void stall_tick(void *context)
         if (atomic_load(&beat->pending)) {
             beat->missed++;
             stalled = true;
+            lasting |= stalled_ms >= STALL_BLOCKED_MS;
             continue;
         }
         if (stalled_ms >= STALL_LOGGED_MS) {
@@ -183,6 +212,7 @@ static void stall_tick(void *context)
     if (stalled) {
         stall_report(watch);
     }
+    stall_set_blocked(watch, lasting && directory_watch_finds_hang(watch->disks));
     env_timer_start(watch->env, &watch->timer, STALL_TICK_MS * NS_PER_MS);
 }
 
@@ -216,7 +246,8 @@ static void stall_stop(struct env_message *message)
 
 /* --- on the first watched loop --- */
 
-struct stall_watch *stall_watch_create(struct env *env, struct env *const *loops, uint32_t loop_count, int32_t node_id)
+struct stall_watch *stall_watch_create(struct env *env, struct env *const *loops, uint32_t loop_count, int32_t node_id,
+                                       const struct directory_watch *disks)
 {
     static const struct rpc_channel_options CHANNEL = {.client_id = RPC_FORWARD_NODE_CLIENT_ID,
                                                        .connect_timeout_ms = STALL_CALL_TIMEOUT_MS,
@@ -227,6 +258,7 @@ struct stall_watch *stall_watch_create(struct env *env, struct env *const *loops
 
     watch->env = env;
     watch->node_id = node_id;
+    watch->disks = disks;
     env_timer_init(&watch->timer, stall_tick, watch);
     rpc_channel_init(&watch->channel, env, &CHANNEL, watch);
     watch->beat_count = loop_count;

@@ -1,6 +1,7 @@
 /* Takes a log directory whose disk has failed out of service. */
 #include "common/base/memory.h"
 #include "common/trace/trace.h"
+#include "storage-node/cluster/directory_watch.h"
 #include "storage-node/node/node_private.h"
 
 /* A directory failed under a partition of some loop: every loop takes it out of service. */
@@ -47,6 +48,9 @@ static void node_directory_failed(struct env_message *message)
         if (directories_failed(node->service.directories, i)) {
             failed[count++] = directories_id(node->service.directories, i);
         }
+    }
+    if (node->directory_watch != NULL) {
+        directory_watch_drop(node->directory_watch, failure->directory);
     }
     controller_link_offline_dirs(node->service.link, failed, count);
     shard_broadcast(&node->service, shard_fail_directory, directory_failure_finish, failure);

@@ -2,6 +2,7 @@
 #include "common/base/memory.h"
 #include "common/rpc/client/channel.h"
 #include "storage-node/cluster/alter_partition_sender.h"
+#include "storage-node/cluster/directory_watch.h"
 #include "storage-node/cluster/stall_watch.h"
 #include "storage-node/node/node_private.h"
 #include "storage-node/peer/peer_probe.h"
@@ -70,6 +71,21 @@ void node_left_controller(void *context)
     }
 }
 
+bool node_is_blocked(const struct node *node)
+{
+    return node->stall_watch != NULL && stall_watch_is_blocked(node->stall_watch);
+}
+
+void node_report_disks(void *context, struct arena *arena, struct broker_heartbeat_request *request)
+{
+    const struct node *node = context;
+
+    if (node->directory_watch != NULL) {
+        directory_watch_report(node->directory_watch, arena, request);
+    }
+    request->blocked = node_is_blocked(node);
+}
+
 static bool node_paused_lately(const struct service *service, uint64_t now_ns)
 {
     return stall_watch_paused_lately(CONTAINER_OF(service, struct node, service)->stall_watch, now_ns);
@@ -80,7 +96,9 @@ void node_create_watch(struct node *node)
     const struct node_options *options = &node->options;
 
     if (options->watch_env != NULL) {
-        node->stall_watch = stall_watch_create(options->watch_env, options->envs, options->env_count, node->id);
+        node_watch_directories(node);
+        node->stall_watch =
+            stall_watch_create(options->watch_env, options->envs, options->env_count, node->id, node->directory_watch);
         node->service.paused_lately = node_paused_lately;
     }
 }

@@ -21,6 +21,7 @@
 #include "common/trace/trace.h"
 #include "storage-node/cluster/alter_partition_sender.h"
 #include "storage-node/cluster/directory_assignments.h"
+#include "storage-node/cluster/directory_watch.h"
 #include "storage-node/cluster/stall_watch.h"
 #include "storage-node/fetcher/replica_fetcher.h"
 #include "storage-node/log/directory/log_directory.h"
@@ -91,7 +92,8 @@ static void node_accepted(void *context, struct net_accepted *accepted)
     struct waiting_connection *waiting;
     struct rpc_place *place = NULL;
 
-    if (node->state <= NODE_RUNNING && (node->ready || node->waiting_count < NODE_CONNECTIONS_WAITING_MAX)) {
+    if (node->state <= NODE_RUNNING && !node_is_blocked(node) &&
+        (node->ready || node->waiting_count < NODE_CONNECTIONS_WAITING_MAX)) {
         place = rpc_gate_enter(&node->gate, accepted, node_expects(node, accepted));
     }
     if ((place == NULL || rpc_place_is_on_trial(place)) && node->state == NODE_RUNNING &&
@@ -229,6 +231,7 @@ static const struct controller_link_handler NODE_LINK_HANDLER = {
     .may_stop = node_stop_shards,
     .refused = node_refused,
     .report = node_report_load,
+    .report_disks = node_report_disks,
     .accepted = node_follow_balancer,
     .is_silent = node_probe,
     .heard = node_heard_controller,
@@ -321,6 +324,7 @@ void shard_create_replicas(struct shard *shard)
         .replica_lag_ns = (uint64_t)config_int64(config, "replica.lag.time.max.ms") * NS_PER_MS,
         .no_end_markers = !config_boolean(config, "log.end.marker.enable"),
         .isr_proposed = shard_isr_proposed,
+        .is_dispensable = shard_follower_is_dispensable,
         .records_lost = shard_records_lost,
         .set_aside = shard_records_set_aside,
         .wait_expired = shard_wait_expired,
@@ -720,6 +724,7 @@ static void node_stop_watch(void *context)
     struct node *node = context;
 
     if (node->stall_watch != NULL) {
+        directory_watch_stop(node->directory_watch);
         stall_watch_stop(node->stall_watch, node_finish_stop, node);
     } else {
         node_finish_stop(node);
@@ -906,6 +911,7 @@ void node_destroy(struct node *node)
         controller_link_destroy(node->service.link);
     }
     stall_watch_destroy(node->stall_watch);
+    directory_watch_destroy(node->directory_watch);
     node_drop_strays(node);
     buffer_deinit(&node->load.loads);
     buffer_deinit(&node->load.moving);

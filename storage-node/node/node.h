@@ -25,7 +25,7 @@ struct node;
 struct node_options {
     struct env *const *envs; /* one for each loop; the first also ties the node to the cluster */
     uint32_t env_count;
-    struct env *watch_env; /* a further loop that uses no disk, for cluster/stall_watch.h; NULL: there is no watch */
+    struct env *watch_env; /* a further loop that uses no disk, which watches loops and disks; NULL: none does */
     const struct config *config; /* of node_config_schema; borrowed for the node's life */
     uint64_t descriptor_limit;   /* how many files the process may have open */
     uint64_t descriptors_needed; /* for all the loops of num.loops; above the limit, `envs` has fewer. 0: unknown */

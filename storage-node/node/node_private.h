@@ -23,6 +23,7 @@ struct node_listener {
 
 struct alter_partition_sender;
 struct directory_assignments;
+struct directory_watch;
 struct stall_watch;
 
 /* The latest load sample (load_reports.c). The lists hold struct broker_heartbeat_request_partition_loads. */
@@ -89,6 +90,7 @@ struct node {
     struct directory_assignments *place_reports; /* as the next */
     struct alter_partition_sender *alter_partition_sender; /* NULL before the node starts, and when it has stopped */
     struct stall_watch *stall_watch; /* NULL: there is none */
+    struct directory_watch *directory_watch; /* NULL if `stall_watch` is */
     struct sync_check *sync_check;   /* of the unsynced mark that the metadata has; NULL: there is none */
     struct load_reports load;
     struct env_timer stop_timer;
@@ -192,12 +194,22 @@ bool node_is_unheard(const struct node *node, uint64_t now_ns);
 /* The node's replicas that are outside the ISR and that it could bring back by catching up. On any thread. */
 size_t node_replicas_out_of_sync(const struct image *image, int32_t node_id);
 
-/* liveness.c: `is_silent`, `heard` and `left` of struct controller_link_handler. */
+/* liveness.c: `is_silent`, `heard`, `left` and `report_disks` of struct controller_link_handler. */
 bool node_probe(void *context, int32_t id);
 void node_heard_controller(void *context, const struct broker_heartbeat_response *response);
 void node_left_controller(void *context);
-/* Sets node->stall_watch and service.paused_lately, if there is a loop for the watch. */
+void node_report_disks(void *context, struct arena *arena, struct broker_heartbeat_request *request);
+/* Starts both watches and sets service.paused_lately, if there is a loop for them. */
 void node_create_watch(struct node *node);
+/* See stall_watch_is_blocked. */
+bool node_is_blocked(const struct node *node);
+
+/* impaired_directories.c: sets node->directory_watch. */
+void node_watch_directories(struct node *node);
+/* The callback `is_dispensable` of a shard's replica set. */
+bool shard_follower_is_dispensable(void *context, const struct partition *partition, int32_t id);
+/* Reports the impaired log directories of all nodes. */
+void node_check_directories(const struct node *node, struct problems *problems);
 
 /* problem_checks.c: service.find_problems. */
 void node_find_problems(struct service *service, struct problems *problems);

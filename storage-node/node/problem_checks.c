@@ -132,6 +132,7 @@ void node_find_problems(struct service *service, struct problems *problems)
         problems_add(problems, PROBLEM_UNHEALTHY, "certificate_refused", "%s", refusal);
     }
     check_controllers(node, problems);
+    node_check_directories(node, problems);
     check_descriptors(&node->options, problems);
     node_report_strays(node, problems);
     node_check_upgrade(node->image, problems);

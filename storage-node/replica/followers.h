@@ -41,6 +41,7 @@ struct follower {
     bool unable;          /* as in struct follower_state; only counts while it lacks records */
     bool takes_over;      /* as in struct follower_state */
     bool stalled;         /* it left the ISR short of its mark, and has not reached it since */
+    bool dispensable;     /* it stays out of the ISR because of its disk; set before followers_propose_isr */
     bool in_sync;         /* a member of the committed ISR */
     bool eligible;        /* an eligible leader replica */
     bool asked;           /* a member of a proposed ISR that may be committed */
@@ -162,8 +163,8 @@ uint32_t followers_poll(struct followers *followers, int64_t leader_end,
                         enum node_silence (*silence_of)(void *context, int32_t id), void *context);
 
 /* The low watermark: the smallest log start offset of the leader (`start`) and of all followers that are in sync, in a
- * proposed ISR, or fetching and not fenced. Deleted records below it do not reappear when one of these replicas becomes
- * the leader. */
+ * proposed ISR, or fetching and neither fenced nor dispensable. Deleted records below it do not reappear when one of
+ * these replicas becomes the leader. */
 int64_t followers_low_watermark(const struct followers *followers, int64_t start,
                                 bool (*is_fenced)(const void *context, int32_t id), const void *context);
 /* Whether follower `id` has reported a log start offset above `offset`. */

@@ -105,13 +105,15 @@ struct load_queue {
 /* What the partitions of a shard share, and how they request work from set/, which lies above them and fills this. */
 struct partition_host {
     struct env *env;
-    int32_t node_id; /* this and the next four are as in struct replica_set_options */
+    int32_t node_id; /* this and the next five are as in struct replica_set_options */
     uint64_t replica_lag_ns;
     void (*isr_proposed)(void *context, struct partition *partition, const struct isr_member *isr, size_t count);
     void (*wait_expired)(void *context, struct partition *partition);
+    bool (*is_dispensable)(void *context, const struct partition *partition, int32_t id);
     void *context;
-    const bool *stopping; /* these two point into the replica set */
+    const bool *stopping; /* these three point into the replica set */
     const bool *unregistered;
+    struct disk_pace *paces;
     void (*mark_dirty)(struct partition *partition, bool bulk); /* set/replica_set.h describes these six */
     bool (*begin_sync)(struct partition *partition);
     void (*end_sync)(struct partition *partition);

@@ -3,7 +3,9 @@
 
 #include "common/base/assert.h"
 #include "common/base/ids.h"
+#include "common/metadata/directory_states.h"
 #include "controller/state/nodes/directory_epochs.h"
+#include "controller/state/nodes/disk_reports.h"
 #include "controller/state/nodes/node_settings.h"
 #include "controller/state/partitions/election.h"
 
@@ -55,6 +57,9 @@ static enum broker_state next_state(const struct decision *decision, const struc
                                     const struct broker_image *broker, const struct broker_heartbeat_request *request)
 {
     const struct heartbeat *row = heartbeat_table_find(heartbeats, broker->id);
+    /* A blocked node serves nobody. Its disk is not recorded as hung if the others hang too. */
+    const bool want_fence =
+        request->want_fence || (request->blocked && image_node_state(decision->image, broker->id) == DIRECTORY_HUNG);
 
     if (broker->fenced) {
         if (request->want_shut_down) {
@@ -62,7 +67,7 @@ static enum broker_state next_state(const struct decision *decision, const struc
         }
         /* A node that leads more partitions than one decision changes waits for the remaining elections. Else a new
          * process would go on in its predecessor's leader epoch, without its high watermark and last batches. */
-        if (request->want_fence || leads(decision->image, broker->id)) {
+        if (want_fence || leads(decision->image, broker->id)) {
             return BROKER_FENCED;
         }
         return request->current_metadata_offset >= broker->epoch ? BROKER_UNFENCED : BROKER_FENCED;
@@ -75,7 +80,7 @@ static enum broker_state next_state(const struct decision *decision, const struc
                    ? BROKER_SHUTDOWN_NOW
                    : BROKER_CONTROLLED_SHUTDOWN;
     }
-    if (request->want_fence) {
+    if (want_fence) {
         return request->want_shut_down ? BROKER_SHUTDOWN_NOW : BROKER_FENCED;
     }
     if (request->want_shut_down) {
@@ -202,6 +207,7 @@ void broker_table_unregister(const struct decision *decision, const struct unreg
     }
     election_for_node(decision, &(struct election_node){.id = broker->id});
     node_settings_unregister(decision, broker->id);
+    disk_reports_forget(decision, broker->id);
     lift_cordon(decision, broker->id);
     record = record_list_add(decision->records, METADATA_UNREGISTER_BROKER_RECORD);
     record->broker_id = broker->id;

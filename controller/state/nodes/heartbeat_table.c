@@ -123,6 +123,24 @@ void heartbeat_table_note_stall(struct heartbeat_table *table, int32_t broker_id
     }
 }
 
+bool heartbeat_table_note_disks(struct heartbeat_table *table, const struct broker_heartbeat_request *request,
+                                uint64_t now_ns)
+{
+    struct heartbeat *row = row_find(table, request->broker_id);
+
+    if (row == NULL || row->epoch != request->broker_epoch || request->disks_count > METADATA_LOG_DIRS_MAX) {
+        return false;
+    }
+    row->disks_ns = now_ns;
+    row->disk_count = request->disks_count;
+    for (int32_t i = 0; i < request->disks_count; i++) {
+        const struct broker_heartbeat_request_disks *disk = &request->disks[i];
+
+        row->disks[i] = (struct disk_measurement){disk->latency_us, disk->written_per_second, disk->saturated};
+    }
+    return true;
+}
+
 void heartbeat_table_expect(struct heartbeat_table *table, int32_t broker_id, int32_t interval_ms)
 {
     struct heartbeat *row = row_find(table, broker_id);

@@ -23,6 +23,13 @@ struct broker_heartbeat_response;
 /* The limit of the heartbeat's lists. Further suspects wait until these are fenced or heard of. */
 #define HEARTBEAT_SUSPECTS_MAX 128
 
+/* Of one log directory, as in `disks` of BrokerHeartbeat. */
+struct disk_measurement {
+    int64_t latency_us;
+    int64_t written_per_second;
+    bool saturated;
+};
+
 struct heartbeat {
     int32_t broker_id;
     int64_t epoch;
@@ -42,6 +49,9 @@ struct heartbeat {
     bool silent;              /* the controller and all witnesses have lost it, which has ended its session */
     int32_t missed_count;
     int32_t missed[HEARTBEAT_SUSPECTS_MAX]; /* the nodes that its last heartbeat reported as silent, ascending */
+    int32_t disk_count;
+    uint64_t disks_ns; /* when it reported them; 0: never */
+    struct disk_measurement disks[METADATA_LOG_DIRS_MAX];
 };
 
 struct heartbeat_table {
@@ -67,6 +77,9 @@ void heartbeat_table_expect(struct heartbeat_table *table, int32_t broker_id, in
 /* The node reports that it is running, although one of its loops stands still. That ends its silence, but does not
  * renew its session. Ignored unless this registration has a row. */
 void heartbeat_table_note_stall(struct heartbeat_table *table, int32_t broker_id, int64_t epoch, uint64_t now_ns);
+/* Keeps the measurements of the request's disks. False: this registration has no row, or the list is too long. */
+bool heartbeat_table_note_disks(struct heartbeat_table *table, const struct broker_heartbeat_request *request,
+                                uint64_t now_ns);
 /* Takes the liveness fields of a heartbeat that has been counted, and fills in those of its response, from `arena`.
  * Returns true if that has ended the session of a silent node. The sender's row must exist. */
 bool heartbeat_table_witness(struct heartbeat_table *table, const struct image *image,

@@ -9,6 +9,7 @@
 #include "controller/state/nodes/node_settings.h"
 #include "controller/state/partitions/eligible_leaders.h"
 #include "controller/state/partitions/log_ends.h"
+#include "controller/state/partitions/resignation.h"
 
 #include <stdlib.h>
 
@@ -335,4 +336,37 @@ void election_continue(const struct decision *decision, struct partition_walk *w
     }
     due.cache.standard = election_rules(decision, NULL);
     partition_walk_continue(walk, decision, elect_for_due_node, &due);
+}
+
+struct impaired_walk {
+    const struct decision *decision;
+    const struct topic_image *topic; /* of `rules` */
+    struct partition_rules rules;
+};
+
+static void resign_if_impaired(void *context, const struct topic_image *topic, int32_t index,
+                               const struct partition_image *partition)
+{
+    struct impaired_walk *walk = context;
+    const struct image *image = walk->decision->image;
+    enum directory_state states[METADATA_REPLICAS_MAX];
+    struct partition_next next;
+
+    if (partition->leader < 0 || !image_replica_states(image, partition, states)) {
+        return;
+    }
+    if (walk->topic != topic) {
+        walk->topic = topic;
+        walk->rules = election_rules(walk->decision, topic);
+    }
+    partition_next_init(&next, partition);
+    walk->rules.active = election_active(image, NULL, &next);
+    if (resignation_of_impaired(partition, &walk->rules, states, &next)) {
+        partition_change_add(walk->decision, topic_image_id(topic), index, partition, &next);
+    }
+}
+
+void election_resign_impaired(const struct decision *decision, struct partition_walk *walk)
+{
+    partition_walk_continue(walk, decision, resign_if_impaired, &(struct impaired_walk){.decision = decision});
 }

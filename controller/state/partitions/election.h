@@ -45,5 +45,7 @@ bool election_is_due(const struct image *image);
 /* Adds the records for the walk's next partitions that lack a leader, or count on a replica that the image shows as
  * unavailable. Without eligible leader replicas, a partition needs a walk for each such replica. */
 void election_continue(const struct decision *decision, struct partition_walk *walk);
+/* Adds the records for the walk's next partitions in which an impaired replica steps back, one in each. */
+void election_resign_impaired(const struct decision *decision, struct partition_walk *walk);
 
 #endif

@@ -9,6 +9,7 @@
 #include "controller/state/nodes/broker_table.h"
 #include "controller/state/partitions/election.h"
 #include "controller/state/partitions/log_ends.h"
+#include "controller/state/partitions/resignation.h"
 #include "controller/state/repeats.h"
 
 #include "wire/assign_replicas_to_dirs.h"
@@ -122,15 +123,12 @@ static bool discard_is_refused(const struct decision *decision, int32_t broker_i
     return partition_needs_copy(&partition, &rules, broker_id);
 }
 
-/* Takes a replica that cannot open its log out of the ISR, as if its node were fenced: it has lost nothing, so below
- * min.insync.replicas it stays an eligible leader replica. Nothing changes unless the partition has a cleanly elected
- * leader afterwards, because the log may open at any moment. */
 static enum kafka_error resign_one(const struct decision *decision, int32_t broker_id, const struct topic_image *topic,
                                    int32_t index, int32_t leader_epoch)
 {
     struct partition_rules rules = election_rules(decision, topic);
     struct partition_image partition;
-    int16_t at = 0;
+    struct partition_next next;
 
     if (!topic_image_partition(topic, index, &partition)) {
         return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
@@ -141,30 +139,14 @@ static enum kafka_error resign_one(const struct decision *decision, int32_t brok
     if (!ids_have(partition.isr, partition.isr_count, broker_id)) {
         return ERROR_NONE;
     }
-    while (at < partition.replica_count && partition.replicas[at] != broker_id) {
-        at++;
-    }
-    rules.election = ELECTION_ANY;
+    partition_next_init(&next, &partition);
+    rules.active = election_active(decision->image, NULL, &next);
     rules.until_released = false; /* or the last ISR member would resign to those that have resigned before */
-    /* The search for a successor starts after this replica. From the start of the list, two replicas that cannot open
-     * their logs would elect each other and never a third. */
-    for (int16_t step = 1; step < partition.replica_count; step++) {
-        const int candidate = (at + step) % partition.replica_count;
-        struct partition_next next;
-
-        if (partition.leader != broker_id && partition.leader != partition.replicas[candidate]) {
-            continue;
-        }
-        partition_next_init(&next, &partition);
-        rules.active = election_active(decision->image, NULL, &next) & UINT32_C(1) << candidate;
-        next.isr_count = ids_without(next.isr, next.isr_count, broker_id);
-        partition_change(&partition, &rules, &next);
-        if (next.leader >= 0 && !next.unclean) {
-            partition_change_add(decision, topic_image_id(topic), index, &partition, &next);
-            return ERROR_NONE;
-        }
+    if (!resignation_of(&partition, &rules, broker_id, &next)) {
+        return ERROR_ELIGIBLE_LEADERS_NOT_AVAILABLE;
     }
-    return ERROR_ELIGIBLE_LEADERS_NOT_AVAILABLE;
+    partition_change_add(decision, topic_image_id(topic), index, &partition, &next);
+    return ERROR_NONE;
 }
 
 /* A clean election of this replica, so a mistaken or delayed request loses nothing. */

@@ -1,6 +1,7 @@
 /* Decides ElectLeaders requests and the periodic election of preferred leaders; see partition_table.h. */
 #include "controller/state/partitions/partition_table.h"
 
+#include "common/metadata/directory_states.h"
 #include "common/metadata/restore.h"
 #include "controller/state/partitions/election.h"
 #include "controller/state/repeats.h"
@@ -38,6 +39,10 @@ static enum kafka_error elect_one(const struct electing *electing, const struct 
         return ERROR_ELIGIBLE_LEADERS_NOT_AVAILABLE;
     }
     partition_next_init(&next, &partition);
+    if (preferred && partition.leader >= 0 &&
+        image_directory_state(decision->image, next.replicas[0], next.directories[0]) != DIRECTORY_HEALTHY) {
+        return ERROR_PREFERRED_LEADER_NOT_AVAILABLE;
+    }
     rules.active = election_active(decision->image, NULL, &next);
     rules.election = electing->election;
     (void)election_knows_longest(decision, topic_image_id(topic), index, &partition, &next, &rules);
@@ -56,7 +61,7 @@ static struct string text_of(enum kafka_error error)
     case ERROR_ELECTION_NOT_NEEDED:
         return STRING("The partition does not need a leader election.");
     case ERROR_PREFERRED_LEADER_NOT_AVAILABLE:
-        return STRING("The preferred leader is not in sync, or its node is unavailable.");
+        return STRING("The preferred leader is not in sync, or its node or disk is unavailable.");
     case ERROR_ELIGIBLE_LEADERS_NOT_AVAILABLE:
         return STRING("No replica of the partition is on an available node, or it is still being restored.");
     case ERROR_POLICY_VIOLATION:

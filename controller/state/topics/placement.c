@@ -4,6 +4,7 @@
 #include "common/balance/capacity.h"
 #include "common/base/assert.h"
 #include "common/base/ids.h"
+#include "common/metadata/directory_states.h"
 #include "controller/state/feature_table.h"
 
 static struct placement_node *node_find(const struct placement *placement, int32_t id)
@@ -30,6 +31,21 @@ static uint32_t *count_directories(const struct broker_image *broker, const stru
         }
     }
     return counts;
+}
+
+static uint64_t find_impaired(const struct image *image, const struct broker_image *broker)
+{
+    uint64_t impaired = 0;
+
+    for (int32_t i = 0; i < broker->log_dir_count; i++) {
+        impaired |= (uint64_t)(image_directory_state(image, broker->id, broker->log_dirs[i]) >= DIRECTORY_SLOW) << i;
+    }
+    return impaired;
+}
+
+static bool is_impaired(const struct placement_node *node)
+{
+    return node->impaired_log_dirs != 0 && __builtin_popcountll(node->impaired_log_dirs) == node->log_dir_count;
 }
 
 static bool is_alone(const struct broker_image *broker)
@@ -59,6 +75,7 @@ static void nodes_find(struct placement *placement, const struct image *image, s
             .log_dir_count = broker->log_dir_count,
             .log_dirs = broker->log_dirs,
             .log_dir_replicas = count_directories(broker, holdings, arena),
+            .impaired_log_dirs = find_impaired(image, broker),
             .cordoned = image_broker_is_cordoned(image, broker->id),
             .alone = is_alone(broker),
         };
@@ -139,7 +156,7 @@ static struct placement_node *node_choose(struct placement *placement, const int
         struct placement_node *node = &placement->nodes[i];
         const uint32_t ranks[RANKS] = {
             position > 0 && rack_taken(placement, node, replicas, position),
-            !node->active,
+            !node->active || is_impaired(node),
             position == 0 ? node->topic_leaders : 0,
             node->topic_replicas,
             /* The nodes that are due to lead are saved for that, or they would end with a replica too many. */
@@ -179,7 +196,8 @@ void placement_note_space(struct placement *placement, const struct capacity *ca
 /* Lower is better. */
 static uint64_t directory_rank(const struct placement_node *node, int32_t index)
 {
-    return (node->full_log_dirs >> index & 1) << 32 | node->log_dir_replicas[index];
+    return (node->impaired_log_dirs >> index & 1) << 33 | (node->full_log_dirs >> index & 1) << 32 |
+           node->log_dir_replicas[index];
 }
 
 /* Counts the replica on the node and returns its directory there. */

@@ -3,7 +3,7 @@
  * The partitions of one topic are dealt out evenly over the active nodes, the less loaded nodes first; the replicas of
  * one partition go to different racks as long as there are any. (Load comes second, so that a node that joined empty
  * does not get a whole new topic, and its traffic, alone.) On each node the directory with the fewest replicas is
- * taken, but one that is full only if all are.
+ * taken, but one that is full or impaired only if all are. A node with only impaired directories is chosen last.
  *
  * A node that is fenced or shutting down never gets the first replica, and gets another one only if the partition
  * would otherwise lack a replica or a rack. Ties are broken at random, so the partitions of one leader have different
@@ -31,6 +31,7 @@ struct placement_node {
     const struct uuid *log_dirs; /* borrowed from the image */
     uint32_t *log_dir_replicas;
     uint64_t full_log_dirs; /* a bit for each that exceeds balance.disk.max.percent */
+    uint64_t impaired_log_dirs; /* a bit for each that the metadata records as slow, full or hung */
 };
 
 struct placement {

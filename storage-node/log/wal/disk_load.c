@@ -3,6 +3,8 @@
 
 #include "common/env/env.h"
 
+#include <stdatomic.h>
+
 #define LOAD_PERIOD_NS (5 * NS_PER_SECOND)
 /* A wait counts as queueing from this multiple of the shortest sync on, because an append takes three writes, ... */
 #define LOAD_QUEUED_FACTOR 5
@@ -36,6 +38,7 @@ void disk_load_note_bytes(struct disk_load *load, struct disk_bytes bytes, uint6
     }
     load->total.stored += bytes.stored;
     load->total.written += bytes.written;
+    atomic_store_explicit(&load->written, load->total.written, memory_order_relaxed);
 }
 
 void disk_load_note_wait(struct disk_load *load, uint64_t took_ns, uint64_t now_ns)
@@ -51,6 +54,7 @@ void disk_load_note_sync(struct disk_load *load, uint64_t took_ns, uint64_t now_
     if (took_ns > 0 && (load->shortest_ns == 0 || took_ns < load->shortest_ns)) {
         load->shortest_ns = load_at_most(took_ns, LOAD_SHORTEST_MAX_NS);
     }
+    load->syncs++;
     disk_load_note_wait(load, took_ns, now_ns);
 }
 

@@ -23,6 +23,10 @@ struct disk_load {
     _Atomic uint64_t stored_per_second;
     _Atomic uint64_t written_per_second;
     _Atomic uint32_t saturation_percent;
+    /* Totals, for other threads. */
+    _Atomic uint64_t written; /* follows total.written */
+    _Atomic uint64_t syncs;
+    _Atomic uint64_t refusals; /* writes of records that have failed for lack of space */
 };
 
 /* About the last five seconds. */

@@ -32,6 +32,7 @@ void replica_set_init(struct replica_set *set, const struct replica_set_options 
     set->host = (struct partition_host){
         .env = set->env, .node_id = options->node_id, .replica_lag_ns = options->replica_lag_ns,
         .wait_expired = options->wait_expired, .unregistered = &set->unregistered,
+        .is_dispensable = options->is_dispensable, .paces = set->paces,
         .isr_proposed = options->isr_proposed, .context = options->context, .stopping = &set->stopping,
         .mark_dirty = replica_set_mark_dirty, .begin_sync = replica_set_begin_sync, .end_sync = replica_set_end_sync,
         .activate = replica_set_activate, .reopen = replica_set_reopen, .role_changed_in_gap = replica_set_look_at_gap};

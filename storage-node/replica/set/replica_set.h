@@ -77,6 +77,8 @@ struct replica_set_options {
     /* `partition` asks for another ISR: itself and these. Tells what came of it by partition_set_role or
      * partition_isr_answered. NULL: nobody can be asked. */
     void (*isr_proposed)(void *context, struct partition *partition, const struct isr_member *isr, size_t count);
+    /* Whether follower `id` is on an impaired log directory, and the ISR does not need it. May be NULL. */
+    bool (*is_dispensable)(void *context, const struct partition *partition, int32_t id);
     struct throttle *move_throttle; /* of moves between log directories; NULL: none. Shared */
     void *context;
 };

@@ -111,7 +111,7 @@ void lanes_init(struct sim_process *process)
         [ENV_LANE_SYNC] = 4,       [ENV_LANE_READ] = 2,   [ENV_LANE_COMPUTE] = 2,
         [ENV_LANE_BACKGROUND] = 2, [ENV_LANE_LOOKUP] = 2, [ENV_LANE_REQUESTS] = 3,
         [ENV_LANE_WRITE] = 4,      [ENV_LANE_HANDSHAKE] = 2, [ENV_LANE_COMPACTION] = 1,
-        [ENV_LANE_STORE_READ] = 4, [ENV_LANE_STORE_WRITE] = 4,
+        [ENV_LANE_STORE_READ] = 4, [ENV_LANE_STORE_WRITE] = 4, [ENV_LANE_PROBE] = 4,
     };
 
     for (int i = 0; i < ENV_LANE_COUNT; i++) {

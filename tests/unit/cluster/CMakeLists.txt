@@ -2,3 +2,4 @@ millrace_test(test_reconcile SOURCES test_reconcile.c LINK test_fixtures cluster
 millrace_test(test_isr_reports SOURCES test_alter_partition_sender.c LINK test_fixtures cluster)
 millrace_test(test_directory_assignments SOURCES test_directory_assignments.c LINK test_fixtures cluster)
 millrace_test(test_log_end_reports SOURCES test_log_end_reports.c LINK cluster)
+millrace_test(test_directory_health SOURCES test_directory_health.c LINK cluster)

@@ -595,7 +595,7 @@ static void timed_done(struct env_job *job)
 
 static void reads_rest_after_they_have_met_a_sync(void **state)
 {
-    static const unsigned threads[ENV_LANE_COUNT] = {1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1};
+    static const unsigned threads[ENV_LANE_COUNT] = {1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1};
     struct runtime_workers *workers = runtime_workers_create(threads);
     struct runtime_loop *loop = runtime_loop_create(&(struct runtime_options){.workers = workers});
     struct timed_job first = {.job = {.work = timed_work, .done = timed_done}};

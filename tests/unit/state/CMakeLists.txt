@@ -5,6 +5,6 @@ millrace_test(test_state
             test_moves.c test_node_settings.c test_partitions.c test_placement.c test_sessions.c test_topics.c test_users.c
             test_quotas.c test_restore.c test_tokens.c
             test_log_starts.c test_lost_tails.c
-            test_mirrors.c
+            test_impaired.c test_mirrors.c
             test_tier.c
     LINK test_image_hash controller_balancer controller_state metadata topic_config config wire base COST 20)

@@ -77,6 +77,7 @@ int run_cluster_acl_tests(void);
 int run_config_tests(void);
 int run_election_tests(void);
 int run_feature_tests(void);
+int run_impaired_tests(void);
 int run_log_end_tests(void);
 int run_log_start_tests(void);
 int run_lost_tail_tests(void);

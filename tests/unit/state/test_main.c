@@ -269,6 +269,7 @@ int main(void)
     failed += run_cluster_acl_tests();
     failed += run_balancer_tests();
     failed += run_token_tests();
+    failed += run_impaired_tests();
     failed += run_move_tests();
     failed += run_node_setting_tests();
     failed += run_quota_tests();

@@ -1,0 +1,71 @@
+/* Connects the node to the states of log directories (decision 96): what its watch measures, which followers its
+ * leaders keep out of the ISR, and what it reports to `status`. */
+#include "common/rpc/directory_problems.h"
+#include "storage-node/cluster/directory_watch.h"
+#include "storage-node/node/node_private.h"
+#include "wire/broker_heartbeat.h"
+
+static struct directory_activity node_directory_activity(void *context, size_t directory)
+{
+    const struct service *service = context;
+    struct directory_activity sum = {0};
+
+    for (uint32_t i = 0; i < service->shard_count; i++) {
+        const struct disk_load *load = &service->shards[i].replicas.paces[directory].load;
+
+        sum.written += load->written;
+        sum.syncs += load->syncs;
+        sum.refusals += load->refusals;
+    }
+    return sum;
+}
+
+void node_watch_directories(struct node *node)
+{
+    node->directory_watch =
+        directory_watch_start(&(struct directory_watch_options){.env = node->options.watch_env,
+                                                                .directories = node->service.directories,
+                                                                .activity = node_directory_activity,
+                                                                .context = &node->service});
+}
+
+bool shard_follower_is_dispensable(void *context, const struct partition *partition, int32_t id)
+{
+    const struct image *image = ((const struct shard *)context)->image;
+    const struct topic_image *topic =
+        image_impaired_count(image) > 0 ? image_topic_by_id(image, partition->topic->id) : NULL;
+    enum directory_state states[METADATA_REPLICAS_MAX];
+    struct partition_image row;
+
+    if (topic == NULL || !topic_image_partition(topic, partition->index, &row) ||
+        !image_replica_states(image, &row, states)) {
+        return false;
+    }
+    row.isr = partition->role.isr; /* the response to a proposal can precede the metadata */
+    row.isr_count = partition->role.isr_count;
+    for (int16_t i = 0; i < row.replica_count; i++) {
+        if (row.replicas[i] == id) {
+            return replica_is_dispensable(&row, states, i, partition->topic->config.min_insync_replicas);
+        }
+    }
+    return false;
+}
+
+/* The metadata does not record a hang of the only node's disk, or of all disks. */
+void node_check_directories(const struct node *node, struct problems *problems)
+{
+    struct broker_heartbeat_request report;
+
+    problems_add_directories(problems, node->image);
+    if (node->directory_watch == NULL) {
+        return;
+    }
+    directory_watch_report(node->directory_watch, problems->arena, &report);
+    for (const struct broker_heartbeat_request_disks *disk = report.disks; disk < report.disks + report.disks_count;
+         disk++) {
+        if (disk->state == DIRECTORY_HUNG && image_directory_state(node->image, node->id, disk->id) != DIRECTORY_HUNG) {
+            problems_add_directory(
+                problems, &(struct impaired_directory){.node = node->id, .state = DIRECTORY_HUNG, .path = disk->path});
+        }
+    }
+}
