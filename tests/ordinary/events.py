@@ -1,7 +1,5 @@
 """The events. Each takes the team, uses only the manual's commands, and ends with all servers started and the
 applications on the primary. `Team.verify` runs after each."""
-import contextlib
-import os
 import secrets
 import shutil
 
@@ -12,8 +10,9 @@ from mirror_pair import Side
 from ports import free_port
 from processes import BIN
 from secured_site import SecuredSite
+from sick_disks import full_disk, hung_disk, slow_disk
 from sites import Site
-from suite import HANG_SECONDS, Skip, command, expect, expect_in
+from suite import HANG_SECONDS, command, expect, expect_in
 from workload import Workload, create_queue, create_topics
 
 
@@ -136,29 +135,6 @@ def new_addresses(team):
             # A client that loses its connections returns to its bootstrap servers, so these must stay up to date.
             team.workload.stop()
             team.workload.start(team.primary)
-
-
-def full_disk(team):
-    """Another program fills a machine's disk. Its node is restarted to hand over, and later the space is freed."""
-    machine = team.chance.choice(team.primary.machines)
-    if not machine.disk:
-        raise Skip(machine.why_no_disk)
-
-    def fill_and_see_alarm():
-        """Also takes the space that the node has freed since the last call."""
-        for size in (1 << 26, 1 << 20, 1 << 12):
-            with contextlib.suppress(OSError):
-                while True:
-                    os.posix_fallocate(filler.fileno(), filler.seek(0, os.SEEK_END), size)
-        return len(machine.node.says('records_refused')) > refusals and team.primary.attempt('status').returncode
-
-    refusals = len(machine.node.says('records_refused'))
-    with open(machine.path / 'filler', 'wb') as filler:
-        wait_until('refused writes and a failing status', HANG_SECONDS, fill_and_see_alarm)
-    machine.node.stop()
-    machine.node.start()
-    team.workload.progress()
-    os.unlink(filler.name)
 
 
 def trims(team):
@@ -329,7 +305,8 @@ def restore(team):
 
 
 IN_ANY_ORDER = [restarts, kills, reboots, shutdown, power_failure, new_disk, moved_directories, new_addresses,
-                full_disk, trims, new_topics, idle_applications, store_key, new_credentials, failover]
+                full_disk, hung_disk, slow_disk, trims, new_topics, idle_applications, store_key, new_credentials,
+                failover]
 BY_NAME = {event.__name__: event for event in (upgrade, *IN_ANY_ORDER, restore)}
 
 

@@ -1,5 +1,6 @@
 # The product's rule files are compiled unchanged against the model's log. The linker drops their other functions.
-set(rules controller/state/partitions/partition_change.c storage-node/fetcher/takeover.c
+set(rules common/metadata/directory_states.c controller/state/partitions/resignation.c
+    controller/state/partitions/partition_change.c storage-node/fetcher/takeover.c
     storage-node/replica/discard_rules.c storage-node/replica/followers.c storage-node/replica/partition_tail.c)
 list(TRANSFORM rules PREPEND ${CMAKE_SOURCE_DIR}/)
 millrace_program(test_replication_search SOURCES absent.c checks.c main.c product.c steps.c ${rules}

@@ -3,7 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/ids.h"
-#include "controller/state/partitions/partition_change.h"
+#include "controller/state/partitions/resignation.h"
 #include "storage-node/fetcher/replica_fetcher_private.h"
 #include "wire/fetch.h"
 
@@ -187,6 +187,19 @@ static struct partition_rules rules_of(const struct model *model, struct change 
                                     .until_released = !change.proposed};
 }
 
+static bool store_metadata(struct model *model, const struct partition_next *next)
+{
+    ASSERT(!next->unclean);
+    for (int id = 0; id < REPLICAS; id++) {
+        if (ids_have(next->isr, next->isr_count, id)) {
+            model->replicas[id].membership = id == next->leader ? LEADING : IN_SYNC;
+        } else {
+            model->replicas[id].membership = ids_have(next->elr, next->elr_count, id) ? ELIGIBLE : OUTSIDE;
+        }
+    }
+    return next->new_leader;
+}
+
 bool product_change(struct model *model, struct change change)
 {
     const struct partition_rules rules = rules_of(model, change);
@@ -196,15 +209,20 @@ bool product_change(struct model *model, struct change change)
     partition_next_init(&next, &view.row);
     next.isr_count = list_ids(change.isr, next.isr);
     partition_change(&view.row, &rules, &next);
-    ASSERT(!next.unclean);
+    return store_metadata(model, &next);
+}
+
+bool product_step_back(struct model *model, unsigned hung)
+{
+    const struct partition_rules rules = rules_of(model, (struct change){.candidates = model_running(model)});
+    enum directory_state states[REPLICAS];
+    static struct partition_next next;
+
     for (int id = 0; id < REPLICAS; id++) {
-        if (ids_have(next.isr, next.isr_count, id)) {
-            model->replicas[id].membership = id == next.leader ? LEADING : IN_SYNC;
-        } else {
-            model->replicas[id].membership = ids_have(next.elr, next.elr_count, id) ? ELIGIBLE : OUTSIDE;
-        }
+        states[id] = (hung >> id & 1U) != 0 ? DIRECTORY_HUNG : DIRECTORY_HEALTHY;
     }
-    return next.new_leader;
+    load_metadata(model);
+    return resignation_of_impaired(&view.row, &rules, states, &next) && store_metadata(model, &next);
 }
 
 bool product_needs_copy(const struct model *model, int id)

@@ -23,6 +23,9 @@ struct divergence {
 
 /* partition_change.c. Returns whether a new leader epoch begins. */
 bool product_change(struct model *model, struct change change);
+/* resignation.c. One of the replicas whose disks hang steps back, if it may. Returns as product_change does. A full or
+ * slow disk leads to the same change in fewer states. */
+bool product_step_back(struct model *model, unsigned hung);
 /* Whether the controllers refuse to let the replica discard its records. */
 bool product_needs_copy(const struct model *model, int id);
 

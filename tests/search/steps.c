@@ -19,13 +19,8 @@ static void truncate_log(struct replica *replica, int end)
 
 /* --- the controllers --- */
 
-static void change_partition(struct model *model, struct change change)
+static void begin_epoch(struct model *model, int before)
 {
-    const int before = model_leader(model);
-
-    if (!product_change(model, change)) {
-        return;
-    }
     const int leader = model_leader(model);
 
     /* An epoch without records leaves no trace, so its number is used again. That keeps the states finite. */
@@ -39,6 +34,37 @@ static void change_partition(struct model *model, struct change change)
         model->replicas[id].following = (struct following){0};
         model->replicas[id].fetch = (struct last_fetch){0};
     }
+}
+
+static void change_partition(struct model *model, struct change change)
+{
+    const int before = model_leader(model);
+
+    if (product_change(model, change)) {
+        begin_epoch(model, before);
+    }
+}
+
+/* The replica keeps running, and its disk may recover at any moment. */
+static bool step_back_with(struct model *model, unsigned hung)
+{
+    const unsigned isr = model_members(model, IN_SYNC);
+    const int before = model_leader(model);
+
+    if (product_step_back(model, hung)) {
+        begin_epoch(model, before);
+    }
+    return model_members(model, IN_SYNC) != isr;
+}
+
+static bool step_back(struct model *model, int id)
+{
+    return step_back_with(model, 1U << id);
+}
+
+static bool others_step_back(struct model *model, int id)
+{
+    return step_back_with(model, ~(1U << id));
 }
 
 static bool fence_with(struct model *model, int id, unsigned candidates)
@@ -326,6 +352,8 @@ static const struct {
     [STEP_PROPOSE_IDLE] = {LEADER, propose_idle, "proposes an ISR after idling"},
     [STEP_TAKE_OVER] = {FOLLOWER, take_over, "takes over"},
     [STEP_PREFER] = {FOLLOWER, prefer, "is elected as the preferred leader"},
+    [STEP_DISK_HANGS] = {LEADER | FOLLOWER, step_back, "steps back because its disk hangs"},
+    [STEP_OTHER_DISKS_HANG] = {FOLLOWER, others_step_back, "has the only disk that does not hang"},
     [STEP_EXPIRE] = {LEADER, expire, "leads until all waits expire"},
     [STEP_FENCE] = {LEADER | FOLLOWER | LEADERLESS, fence, "is fenced"},
     [STEP_FENCE_OTHER_SUCCESSOR] = {LEADER, fence_other_successor, "is fenced"},

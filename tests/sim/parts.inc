@@ -25,6 +25,8 @@ PART(silence)
 PART(damage)
 PART(steady)
 PART(outage)
+PART(sick_disks)
+PART(hand_over)
 
 /* Logs and their clients. */
 PART(bulk)

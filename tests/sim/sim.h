@@ -228,6 +228,15 @@ struct sim_disk_faults {
 
 struct disk *sim_disk(struct sim_process *process);
 void sim_disk_faults_set(struct sim_process *process, const struct sim_disk_faults *faults);
+
+/* A disk that hangs or is slow. It is independent of the faults, and survives restarts. */
+struct sim_disk_stall {
+    uint64_t until_ns; /* no call waits beyond this time of the world */
+    uint64_t call_ns;  /* how much longer each sync takes */
+    bool writes;       /* so does every call that changes something, which blocks loops */
+};
+
+void sim_disk_stall(struct sim_process *process, struct sim_disk_stall stall);
 /* Calls of any kind, and those that change something, since the world began: what a sweep can count up to. */
 uint64_t sim_disk_calls(const struct sim_process *process);
 uint64_t sim_disk_changes(const struct sim_process *process);

@@ -14,6 +14,7 @@ static const struct workload workloads[] = {
      workload_fleet},
     {"queues", "share groups with retries, key order and scheduled records, under the same faults", workload_queues},
     {"steady", "distant and slow followers join the ISR under steady writes, and stay in it", workload_steady},
+    {"disks", "replicas on a full, hung or slow disk step back, and return", workload_disks},
     {"voters", "controllers are added and removed, under the same faults", workload_voters},
     {"restore", "the quorum is restored after the same faults", workload_restore},
     {"mirror", "one cluster mirrors another and takes over, under faults in both and between them", workload_mirror},

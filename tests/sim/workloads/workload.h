@@ -51,5 +51,7 @@ void workload_restore(const struct sim_options *options, struct verdict *verdict
 void workload_cluster(const struct sim_options *options, struct verdict *verdict);
 /* tests/sim/schemas */
 void workload_registry(const struct sim_options *options, struct verdict *verdict);
+/* Workload `cluster` with the part `hand_over` and no other. */
+void workload_disks(const struct sim_options *options, struct verdict *verdict);
 
 #endif

@@ -559,6 +559,11 @@ void workload_restore(const struct sim_options *options, struct verdict *verdict
     scene_run(options, verdict, false, (const char *const[]){"restore", NULL});
 }
 
+void workload_disks(const struct sim_options *options, struct verdict *verdict)
+{
+    scene_run(options, verdict, false, (const char *const[]){"hand_over", NULL});
+}
+
 void workload_tenants(const struct sim_options *options, struct verdict *verdict)
 {
     scene_run(options, verdict, false, (const char *const[]){"access", NULL});

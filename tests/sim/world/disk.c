@@ -100,7 +100,7 @@ static enum status disk_gate(struct sim_disk *disk, enum disk_call call, uint64_
     /* A disk is reached by its own machine only. */
     ASSERT(world->scene.process == disk->process);
     disk->calls++;
-    sim_charge(world, cost_ns);
+    sim_charge(world, cost_ns + (call >= CALL_WRITE ? layout_stall_ns(disk->process, call == CALL_SYNC) : 0));
     if (sim_chance(world, faults->slow_per_million)) {
         sim_charge(world, faults->slow_ns);
     }

@@ -105,3 +105,19 @@ int32_t sim_bound_ms(const struct sim_world *world, int32_t near_ms)
 {
     return (int32_t)(sim_bound_ns(world, (uint64_t)near_ms * NS_PER_MS) / NS_PER_MS);
 }
+
+void sim_disk_stall(struct sim_process *process, struct sim_disk_stall stall)
+{
+    process->disk_stall = stall;
+}
+
+uint64_t layout_stall_ns(const struct sim_process *process, bool sync)
+{
+    const struct sim_disk_stall *stall = &process->disk_stall;
+    const uint64_t now_ns = process->world->now_ns + process->world->cost_ns;
+
+    if (now_ns >= stall->until_ns || !(sync || stall->writes)) {
+        return 0;
+    }
+    return stall->call_ns < stall->until_ns - now_ns ? stall->call_ns : stall->until_ns - now_ns;
+}

@@ -40,5 +40,7 @@ void layout_place_everywhere(const struct sim_process *process);
 uint64_t layout_distance_ns(const struct sim_process *from, const struct sim_process *to);
 /* Draws the duration of one sync, without the time for its bytes. */
 uint64_t layout_sync_ns(const struct sim_process *process);
+/* How much longer a sync, or another call that changes the disk, takes because of sim_disk_stall. */
+uint64_t layout_stall_ns(const struct sim_process *process, bool sync);
 
 #endif

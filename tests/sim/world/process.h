@@ -70,6 +70,7 @@ struct sim_process {
     struct owner owner; /* of the incarnation's memory */
     struct prng prng;
     struct sim_clock clock;
+    struct sim_disk_stall disk_stall;
     struct sim_disk *disk;
     struct sim_lane lanes[ENV_LANE_COUNT];
     unsigned jobs;          /* submitted, `done` not called */
