@@ -42,6 +42,7 @@ class Cluster:
             return
         if not os.access(MILLRACE, os.X_OK):
             raise Failure(f'{MILLRACE} is not there: run ./start, or cmake --preset release and ninja -C build/release')
+        os.makedirs(BUILD, exist_ok=True)
         self.directory = tempfile.mkdtemp(prefix='cluster-', dir=BUILD)
         self.own = True
         words = [MILLRACE, 'dev', 'up', '--dir', self.directory, '--port', str(cluster_port()),
@@ -52,10 +53,8 @@ class Cluster:
 
     def stop(self, keep):
         if self.own and not keep:
-            done = subprocess.run([MILLRACE, 'dev', 'down', '--purge', '--dir', self.directory], check=False,
-                                  capture_output=True, text=True, timeout=UP_SECONDS)
-            if done.returncode != 0:
-                print(done.stdout + done.stderr)
+            if os.path.exists(os.path.join(self.directory, 'cluster')):
+                self.dev('down', '--purge')
             shutil.rmtree(self.directory, ignore_errors=True)
 
     def profile(self, name):

@@ -9,7 +9,7 @@ import subprocess
 import clients
 from cluster import MILLRACE, wait_until
 from ports import free_port
-from suite import HANG_SECONDS, command, expect
+from suite import HANG_SECONDS, ServerProcess, command, expect
 from wire import Connection
 
 MEMBER_PASSWORD = 'member-hidden-51c2'
@@ -87,7 +87,7 @@ class GuardedCluster:
         """Starts these servers, or all, and waits until the node serves clients."""
         for server in servers or (*self.controllers, NODE):
             with open(self.path(f'log-{server}'), 'w', encoding='utf-8') as log:
-                self.processes[server] = subprocess.Popen(self.words(server), stdout=log, stderr=log)
+                self.processes[server] = ServerProcess(self.words(server), stdout=log, stderr=log)
         wait_until('the node to be ready', HANG_SECONDS, self.is_ready)
 
     def await_http(self):

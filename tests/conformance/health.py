@@ -15,7 +15,7 @@ import wire
 from cluster import MILLRACE, UP_SECONDS, Cluster, wait_until
 from ports import cluster_port, free_port
 from round_trips import commands_ask_the_servers_side_by_side
-from suite import BUILD, Skip, command, expect, expect_in
+from suite import BUILD, ServerProcess, Skip, command, expect, expect_in
 
 SECONDS = 120
 SAFE_DOWNGRADE = 2
@@ -104,9 +104,8 @@ def nodes_at_one_address_are_unhealthy():
                         f'listeners=PLAINTEXT://127.0.0.1:{free_port()}',
                         f'advertised.listeners=PLAINTEXT://{cluster.bootstrap}')
             verdict = f'Unhealthy: nodes 1 and 2 both advertise {cluster.bootstrap}'
-            with subprocess.Popen([f'{MILLRACE}-node', '--config', f'{cluster.directory}/node-1.properties',
-                                   *(word for each in settings for word in ('--set', each))],
-                                  stderr=subprocess.DEVNULL) as second:
+            with ServerProcess([f'{MILLRACE}-node', '--config', f'{cluster.directory}/node-1.properties',
+                                *(word for each in settings for word in ('--set', each))]) as second:
                 try:
                     wait_until(verdict, SECONDS, lambda: verdict in subprocess.run(
                         [MILLRACE, '-b', cluster.bootstrap, 'status'], capture_output=True, text=True,

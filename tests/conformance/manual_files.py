@@ -5,13 +5,12 @@ import json
 import os
 import pathlib
 import re
-import subprocess
 import tempfile
 
 import issuer
 import ports
 from cluster import MILLRACE
-from suite import HANG_SECONDS, ROOT, Failure, command, expect, expect_in
+from suite import HANG_SECONDS, ROOT, Failure, ServerProcess, command, expect, expect_in
 
 MACHINES = (1, 2, 3)
 PROGRAMS = os.path.dirname(os.path.abspath(MILLRACE))
@@ -65,7 +64,7 @@ class Site:
             for role in self.files:
                 for machine in MACHINES:
                     words = [f'{PROGRAMS}/millrace-{role}', '--config', self.file_of(role, machine, data)]
-                    stack.callback(stack.enter_context(subprocess.Popen(words, stdout=log, stderr=log)).kill)
+                    stack.callback(stack.enter_context(ServerProcess(words, stdout=log, stderr=log)).kill)
             try:
                 for machine in MACHINES:
                     self.shell(f'millrace status --wait --bootstrap m{machine}.example:9092 {client_options}')

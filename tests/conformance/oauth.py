@@ -19,7 +19,7 @@ from cluster import MILLRACE, UP_SECONDS, wait_until
 from issuer import AUDIENCE, NAME, SHORT_SECONDS, Issuer, Key, encode, openssl, token, unsigned
 from logins import programs
 from ports import cluster_port, free_port
-from suite import BUILD, HANG_SECONDS, Failure, command, expect, expect_in
+from suite import BUILD, HANG_SECONDS, Failure, ServerProcess, command, expect, expect_in
 from wire import Closed, Connection
 
 SECURITY = 'org.apache.kafka.common.security.'
@@ -263,9 +263,9 @@ class Controller:
                     f'listeners=CONTROLLER://{self.address}', f'metadata.log.dir={folder}/data',
                     f'listener.name.controller.oauthbearer.sasl.oauthbearer.jwks.endpoint.url={url}')
         with open(self.log, 'w', encoding='utf-8') as log:
-            self.process = subprocess.Popen([MILLRACE + '-controller', *(word for setting in settings
-                                                                         for word in ('--set', setting))],
-                                            stderr=log, env=ENVIRONMENT)
+            self.process = ServerProcess([MILLRACE + '-controller', *(word for setting in settings
+                                                                      for word in ('--set', setting))],
+                                         stderr=log, env=ENVIRONMENT)
 
     def wait_for(self, text):
         wait_until(f'"{text}" in {self.log}', HANG_SECONDS, lambda: text in read(self.log))

@@ -7,7 +7,7 @@ import subprocess
 import topics
 from cluster import MILLRACE, wait_until
 from ports import free_port
-from suite import HANG_SECONDS, command, expect, expect_in
+from suite import HANG_SECONDS, ServerProcess, command, expect, expect_in
 from wire import Connection
 
 UNKNOWN_TOPIC_OR_PARTITION = 3
@@ -29,7 +29,7 @@ class Server:
 
     def start(self):
         with open(self.data + '.log', 'a', encoding='utf-8') as log:
-            self.process = subprocess.Popen(self.words, stdout=log, stderr=log)
+            self.process = ServerProcess(self.words, stdout=log, stderr=log)
         self.run('status', '--wait')
 
     def stop(self):

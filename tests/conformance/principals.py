@@ -2,7 +2,6 @@
 import contextlib
 import os
 import ssl
-import subprocess
 import tempfile
 
 import clients
@@ -11,7 +10,7 @@ from access_world import acl, errors
 from cluster import MILLRACE, wait_until
 from health import check_config
 from ports import free_port
-from suite import BUILD, HANG_SECONDS, command, expect, expect_in
+from suite import BUILD, HANG_SECONDS, ServerProcess, command, expect, expect_in
 
 SUBJECTS = {'controller-101': '/OU=Servers/CN=c1', 'controller-102': '/OU=Servers/CN=c2', 'node-1': '/OU=Nodes/CN=n1',
             'admin': '/OU=People/CN=Admin', 'billing': '/OU=Services/CN=billing', 'stranger': '/OU=Other/CN=billing',
@@ -67,7 +66,7 @@ class Certified:
             f'ssl.keystore.location={self.path(name + ".pem")}',
             f'ssl.truststore.location={self.path("authority.crt")}', '']))
         log = stack.enter_context(open(self.path(name + '.log'), 'wb'))  # noqa: SIM115
-        process = stack.enter_context(subprocess.Popen(
+        process = stack.enter_context(ServerProcess(
             [f'{MILLRACE}-{role}', '--config', self.path(name + '.properties')], stdout=log, stderr=log))
         stack.callback(process.kill)
 

@@ -6,14 +6,13 @@ import json
 import os
 import random
 import shutil
-import subprocess
 import time
 
 import clients
 import wire
 from cluster import MILLRACE, UP_SECONDS, wait_until
 from ports import free_port
-from suite import HANG_SECONDS, command, expect, expect_in
+from suite import HANG_SECONDS, ServerProcess, command, expect, expect_in
 from upgrade import LoadedCluster
 
 CONTROLLER = os.path.join(os.path.dirname(MILLRACE), 'millrace-controller')
@@ -45,7 +44,7 @@ class Controller:
 
     def start(self):
         with open(self.directory + '.log', 'a', encoding='utf-8') as log:
-            self.process = subprocess.Popen([CONTROLLER, '--config', self.config], stdout=log, stderr=log)
+            self.process = ServerProcess([CONTROLLER, '--config', self.config], stdout=log, stderr=log)
 
     def kill(self):
         if self.process is not None:

@@ -11,6 +11,7 @@
 #                                         power_failure operations balance mirror_commands mirror_kafka mirror_old_kafka
 #                                         mirror_switch tiering tiering_s3 examples manual dump; all if none is given
 #   tests/conformance/run.sh --except PART...    all other parts
+#   tests/conformance/run.sh PART/STEP... [--chain] [--repeat N]    single tests: see tests/harness/README.md
 #
 # Without more, a local cluster of three controllers and three nodes is started from build/release and stopped at the
 # end. The environment may say otherwise:
@@ -33,4 +34,7 @@ cd "$(dirname "$0")/../.." || exit 1
 case "${1:-}" in
 -h | --help) sed -n '2,/^set -u/s/^# \{0,1\}//p' tests/conformance/run.sh; exit 0 ;;
 esac
-exec python3 -B tests/conformance/suite.py "$@"
+if [ "${CONFORMANCE_LANES:-1}" -gt 1 ] && [ -z "${BOOTSTRAP:-}${CONFORMANCE_DIR:-}" ]; then
+    set -- "$@" -n "$CONFORMANCE_LANES" --maxschedchunk 1
+fi
+exec tests/harness/pytest.sh tests/conformance/test_conformance.py --parts "$@"

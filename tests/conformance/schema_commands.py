@@ -1,5 +1,6 @@
 """`millrace schema`, the ways to turn the registry on, and decoding with the rights on a topic alone."""
 import contextlib
+import functools
 import http.server
 import json
 import pathlib
@@ -12,7 +13,7 @@ import urllib.parse
 import ports
 from api_client import Api
 from cluster import MILLRACE, await_equal, wait_until
-from suite import HANG_SECONDS, expect, expect_in
+from suite import HANG_SECONDS, ServerProcess, expect, expect_in
 from upgrade import LoadedCluster
 
 REGISTRY_OFFSET = 8081 - 9092
@@ -92,8 +93,9 @@ class Local(LoadedCluster):
 
     @contextlib.contextmanager
     def running(self, *words, **environment):
-        with subprocess.Popen([MILLRACE, *words], cwd=self.home, env=self.environment | environment, text=True,
-                              stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
+        start = ServerProcess if words[0] == 'server' else functools.partial(subprocess.Popen, stderr=subprocess.STDOUT)
+        with start([MILLRACE, *words], cwd=self.home, env=self.environment | environment, text=True,
+                   stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
             try:
                 yield process
             finally:

@@ -400,8 +400,7 @@ def run_tests(suite, cluster, tests):
             function, *arguments = test if isinstance(test, tuple) else (test,)
             name = ' '.join([f'{cluster.store.name}:', function.__name__.replace('_', ' '), *arguments])
             failed = suite.failed
-            suite.test(name, function, *arguments)
-            if suite.failed > failed:
+            if not suite.test(name, function, *arguments) and suite.failed > failed:
                 cluster.dump_logs()
                 break
     finally:

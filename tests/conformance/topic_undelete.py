@@ -11,7 +11,7 @@ import time
 
 from cluster import MILLRACE, await_equal, wait_until
 from ports import free_port
-from suite import HANG_SECONDS, expect, expect_in
+from suite import HANG_SECONDS, ServerProcess, expect, expect_in
 from upgrade import LoadedCluster
 
 
@@ -237,7 +237,7 @@ def status_explains_a_restore_that_has_gone_wrong():
         controllers = [words('controller', number, number) for number in (1, 2)]
         wait_until('a backup', HANG_SECONDS, lambda: 'events' in restore(controllers[0]).stdout)
         expect('exit codes', [0, 0], [restore(each, '--yes').returncode for each in controllers])
-        servers += [subprocess.Popen(each, stderr=subprocess.DEVNULL) for each in (*controllers, words('node', 3, 1))]
+        servers += [ServerProcess(each) for each in (*controllers, words('node', 3, 1))]
         wait_until("the node's problem", HANG_SECONDS,
                    lambda: 'restore_waits' in cluster.attempt('status', '-b', addresses[3], '-o', 'json').stdout)
         wait_until("the balancer's state", HANG_SECONDS, lambda: 'a restore is in progress' in

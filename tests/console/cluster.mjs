@@ -18,7 +18,11 @@ const background = new Set();
 process.on("exit", () => {
     for (const child of background) child.kill("SIGKILL");
     for (const { home } of clusters) {
-        spawnSync(MILLRACE, ["dev", "down", "--purge", "--yes"], { cwd: home });
+        const { status, stderr } = spawnSync(MILLRACE, ["dev", "down", "--purge", "--yes"], { cwd: home });
+        if (status !== 0) {
+            console.error(`millrace dev down ended with ${status}: ${stderr}`);
+            process.exitCode = 1;
+        }
         rmSync(home, { recursive: true, force: true });
     }
 });

@@ -1,12 +1,11 @@
 """What the Helm chart renders and refuses, on a real API server. Its StatefulSets create claims, but no pod runs."""
 import re
-import sys
 
 import yaml
 from control_plane import BASE, CHART, ControlPlane
-from host import ROOT, Host, read, run_tests, wait_for
+from host import ROOT, WORK, Host, as_steps, read, wait_for
 
-host = Host(sys.argv[1])
+host = Host(WORK)
 plane = ControlPlane(host)
 helm = plane.helm
 
@@ -199,7 +198,8 @@ def keeps_the_stages_of_a_restore_in_order():
     release.refuses(begun, "is finished")
 
 
-run_tests(host, [names_the_release_of_the_programs, refuses_values_that_cannot_work, gives_each_node_a_load_balancer,
-                 gives_link_files_to_the_nodes_only, gives_all_servers_the_same_store, keeps_each_id_on_its_claim,
-                 frees_the_ids_of_a_zone_only_with_its_claims, serves_the_registry_on_the_nodes_only,
-                 guards_the_claims_of_an_uninstalled_release, keeps_the_stages_of_a_restore_in_order])
+test_all = as_steps(host, [
+    names_the_release_of_the_programs, refuses_values_that_cannot_work, gives_each_node_a_load_balancer,
+    gives_link_files_to_the_nodes_only, gives_all_servers_the_same_store, keeps_each_id_on_its_claim,
+    frees_the_ids_of_a_zone_only_with_its_claims, serves_the_registry_on_the_nodes_only,
+    guards_the_claims_of_an_uninstalled_release, keeps_the_stages_of_a_restore_in_order])

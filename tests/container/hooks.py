@@ -1,13 +1,12 @@
 """The chart's scaling hooks, against a controller and four nodes that run as plain processes."""
 import json
-import sys
 
 from control_plane import CHART
-from host import Host, Process, run, run_tests
+from host import WORK, Host, Process, as_steps, run
 
 IDS = (1, 2, 3, 4)
 
-host = Host(sys.argv[1])
+host = Host(WORK)
 host.environment["MILLRACE_BOOTSTRAP"] = "node-1.pods:9001"
 
 
@@ -73,5 +72,6 @@ def refuses_to_give_an_id_to_another_pod():
     assert done.returncode != 0 and "node 1 is the pod node-1" in done.stderr and cordoned() == []
 
 
-run_tests(host, [undrains_only_what_it_has_drained, undoes_a_refused_drain_and_says_why, forgets_a_removed_node,
-                 refuses_to_give_an_id_to_another_pod])
+test_all = as_steps(host, [
+    undrains_only_what_it_has_drained, undoes_a_refused_drain_and_says_why, forgets_a_removed_node,
+    refuses_to_give_an_id_to_another_pod])

@@ -1,4 +1,4 @@
-"""What the suites share: their network and folders, kcat, servers as plain processes, and the test runner.
+"""What the suites share: their network and folders, kcat, servers as plain processes, and the test for pytest.
 
 The process must have network and mount namespaces of its own (run.sh). It is the "host" of the containers.
 """
@@ -6,12 +6,13 @@ import os
 import shutil
 import signal
 import subprocess
-import sys
 import tempfile
 import time
-import traceback
+
+from harness.servers import ServerProcess
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+WORK = os.environ["TEST_WORK"]
 GATEWAY = "10.77.0.1"
 HANG_SECONDS = 180
 
@@ -111,7 +112,7 @@ class Process:
         self.folder = tempfile.mkdtemp(dir=host.folder("processes"))
         environment = host.environment | {"KAFKA_LOG_DIRS": f"{self.folder}/data", "KAFKA_HTTP_PORT": "0"} | variables
         with open(f"{self.folder}/log", "w", encoding="utf-8") as log:
-            self.process = subprocess.Popen(["millrace", "server", "--container"], env=environment, stderr=log)
+            self.process = ServerProcess(["millrace", "server", "--container"], env=environment, stderr=log)
         host.containers.append(self)
 
     def log(self):
@@ -122,24 +123,23 @@ class Process:
         assert self.process.poll() is None, f"{self.name} has ended"
 
     def remove(self):
-        self.process.terminate()
-        self.process.wait(HANG_SECONDS)
+        self.process.stop()
         self.host.containers.remove(self)
 
 
-def run_tests(host, tests):
-    """Calls each test, prints the counts, and exits. Further arguments select tests by name."""
-    failed = 0
-    tests = [test for test in tests if test.__name__ in sys.argv[2:] or not sys.argv[2:]]
-    for test in tests:
-        begin = time.monotonic()
+def as_steps(host, tests):
+    """A test for pytest that runs each of `tests` as a step, on a cleared host."""
+    def run_step(test):
         try:
             test()
-            print(f"ok      {test.__name__} ({time.monotonic() - begin:.1f} s)", flush=True)
         except Exception:
-            failed += 1
             host.print_logs()
-            print(f"{traceback.format_exc()}FAILED  {test.__name__}", flush=True)
-        host.clear()
-    print(f"{len(tests) - failed} passed, {failed} failed")
-    sys.exit(1 if failed else 0)
+            raise
+        finally:
+            host.clear()
+
+    def test_all(steps):
+        for test in tests:
+            steps.test(test.__name__, run_step, test)
+
+    return test_all

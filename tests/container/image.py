@@ -4,19 +4,18 @@ import json
 import os
 import re
 import subprocess
-import sys
 import urllib.request
 
 import published
 from engines import Compose, Container, Engines
-from host import HANG_SECONDS, ROOT, certificate, consume, produce, read, run, run_tests, wait_for, write
+from host import HANG_SECONDS, ROOT, WORK, as_steps, certificate, consume, produce, read, run, wait_for, write
 
 PACKED_BYTES_MAX = 60_000_000
 DATA = "/var/lib/kafka/data"
 LINES = [f"record {n}" for n in range(100)]
 MANUAL = read(f"{ROOT}/docs/containers.md")
 
-host = Engines(sys.argv[1])
+host = Engines(WORK)
 
 
 def printed(start):
@@ -258,7 +257,7 @@ def serves_the_health_checks_and_topic_creation_of_other_images():
     assert refused.wait() == 2 and "orders:many is not" in refused.log()
 
 
-run_tests(host, [
+test_all = as_steps(host, [
     serves_the_health_checks_and_topic_creation_of_other_images,
     is_small_and_has_no_root, runs_the_manuals_line_in_docker, runs_the_manuals_line_in_podman,
     keeps_records_on_its_volume_with_any_user_id, ends_when_either_process_dies,

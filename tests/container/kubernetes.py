@@ -5,17 +5,16 @@ import os
 import shutil
 import ssl
 import subprocess
-import sys
 import threading
 import urllib.error
 
 from control_plane import ControlPlane, Kubelet
-from host import GATEWAY, certificate, consume, read, run_tests, wait_for, write
+from host import GATEWAY, WORK, as_steps, certificate, consume, read, wait_for, write
 from pods import Engine
 
 PASSWORD = 'a "quoted" \\ $(HOME) $$ `word`'
 
-engine = Engine(sys.argv[1])
+engine = Engine(WORK)
 plane = ControlPlane(engine)
 
 
@@ -261,5 +260,6 @@ def restores_from_a_survivor_and_from_a_backup():
         check_restored()
 
 
-run_tests(engine, [rolls_and_scales_under_load, rolls_secured_zones_one_at_a_time,
-                   restores_from_a_survivor_and_from_a_backup])
+test_all = as_steps(engine, [
+    rolls_and_scales_under_load, rolls_secured_zones_one_at_a_time,
+    restores_from_a_survivor_and_from_a_backup])

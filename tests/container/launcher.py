@@ -1,10 +1,9 @@
 """`millrace server --container` as a plain process, and the command beside it with its default addresses."""
 import os
-import sys
 
-from host import Host, Process, run_tests, write
+from host import WORK, Host, Process, as_steps, write
 
-host = Host(sys.argv[1])
+host = Host(WORK)
 
 
 def start(listeners, controller):
@@ -57,6 +56,7 @@ def leaves_the_directory_of_a_zookeeper_broker_unchanged():
     assert "holds the data of Apache Kafka" in done.stderr and os.listdir(folder) == ["meta.properties"]
 
 
-run_tests(host, [finds_the_controller_if_its_port_has_a_client_listener, finds_the_controller_if_its_port_is_closed,
-                 uses_the_node_if_the_controller_is_out_of_reach, leaves_the_directory_of_a_zookeeper_broker_unchanged,
-                 starts_with_the_quorum_settings_of_kafkas_own_file])
+test_all = as_steps(host, [
+    finds_the_controller_if_its_port_has_a_client_listener, finds_the_controller_if_its_port_is_closed,
+    uses_the_node_if_the_controller_is_out_of_reach, leaves_the_directory_of_a_zookeeper_broker_unchanged,
+    starts_with_the_quorum_settings_of_kafkas_own_file])

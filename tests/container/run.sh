@@ -1,7 +1,7 @@
 #!/bin/sh
 # Builds the image from the programs of a build, without a registry, and runs suites on it.
 #
-#   tests/container/run.sh BUILD SUITE...
+#   tests/container/run.sh BUILD SUITE[/TEST]...
 #
 #   image         the image in Docker, Podman, Compose and Testcontainers; needs deploy/packages.sh container
 #   kubernetes    the Helm chart with its pods on a real API server; needs deploy/packages.sh kubernetes
@@ -46,7 +46,10 @@ build_image() {
         buildah push --quiet millrace "oci:$2/image:millrace"' sh "$build" "$work"
 }
 
-for suite in "$@"; do
+tests/harness/install.sh # the suites have no route to PyPI
+for name in "$@"; do
+    suite=${name%%/*} step=
+    [ "$name" = "$suite" ] || step=${name#*/}
     case $suite in
     launcher | hooks | chart) ;;
     *) [ -d "$work/image" ] || build_image ;;
@@ -55,6 +58,6 @@ for suite in "$@"; do
     image) PYTHONPATH=tests/conformance python3 -B -c 'import clients; clients.java_jars("testcontainers")' ;;
     kubernetes) umoci unpack --image "$work/image:millrace" "$work/bundle" ;;
     esac
-    # Debian's own Python, which has the package python3-yaml.
-    unshare --net --mount --pid --fork --kill-child --mount-proc /usr/bin/python3 -B "tests/container/$suite.py" "$work"
+    TEST_WORK=$work unshare --net --mount --pid --fork --kill-child --mount-proc \
+        tests/harness/pytest.sh "tests/container/$suite.py" --step ${step:+"$step"}
 done

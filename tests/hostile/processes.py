@@ -2,17 +2,26 @@
 import os
 import resource
 import shutil
-import signal
 import subprocess
+import tempfile
 
 import wire
 from cluster import wait_until
 from ports import free_port
-from suite import HANG_SECONDS, ROOT, Failure
+from suite import HANG_SECONDS, ROOT, Failure, ServerProcess
 
 BIN = os.environ.get('MILLRACE_BIN', os.path.join(ROOT, 'build', 'release', 'bin'))
 CLUSTER_ID = 'hosTiLehosTiLehosTiLeA'
 MIB = 1 << 20
+
+
+def memory_directory():
+    try:
+        if shutil.disk_usage('/dev/shm').free > 2 << 30:
+            return tempfile.mkdtemp(prefix='millrace-hostile-', dir='/dev/shm')
+    except OSError:
+        pass
+    return None
 
 
 class Server:
@@ -42,9 +51,9 @@ class Server:
             raise Failure(f'{self.program} is not there: cmake --preset release and ninja -C build/release')
         path = self.write_settings()
         with open(self.log, 'ab') as log:
-            self.process = subprocess.Popen([*self.launcher, self.program, '--config', path], stdin=subprocess.DEVNULL,
-                                            stdout=log, stderr=log, env={**os.environ, **self.environment},
-                                            preexec_fn=self.limit if self.descriptors else None)
+            self.process = ServerProcess([self.program, '--config', path], self.launcher, stdin=subprocess.DEVNULL,
+                                         stdout=log, stderr=log, env={**os.environ, **self.environment},
+                                         preexec_fn=self.limit if self.descriptors else None)
 
     def limit(self):
         resource.setrlimit(resource.RLIMIT_NOFILE, (self.descriptors, self.descriptors))
@@ -67,15 +76,8 @@ class Server:
         self.process.send_signal(number)
 
     def stop(self):
-        if self.process is None or not self.runs():
-            return
-        self.process.send_signal(signal.SIGCONT)
-        self.process.terminate()
-        try:
-            self.process.wait(HANG_SECONDS)
-        except subprocess.TimeoutExpired:
-            self.process.kill()
-            self.process.wait()
+        if self.process is not None:
+            self.process.stop()
 
     def memory(self, row='VmRSS'):
         """Bytes; VmHWM is the most since forget_peak."""

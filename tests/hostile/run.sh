@@ -5,6 +5,7 @@
 #
 #   tests/hostile/run.sh [PART...]    peers wide disk moves stop pauses clocks dead lost dirs faults power damage files
 #                                     kafka; default: all
+#   tests/hostile/run.sh PART/STEP... [--chain] [--repeat N]    single tests: see tests/harness/README.md
 #
 # The environment may say otherwise:
 #
@@ -17,6 +18,9 @@
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 case "${1:-}" in
--h | --help) sed -n '2,16s/^# \{0,1\}//p' tests/hostile/run.sh; exit 0 ;;
+-h | --help) sed -n '2,/^set -u/s/^# \{0,1\}//p' tests/hostile/run.sh; exit 0 ;;
 esac
-exec python3 -B tests/hostile/hostile.py "$@"
+for word in ${HOSTILE_TESTS:-}; do
+    set -- "$@" --step "*$word*"
+done
+exec tests/harness/pytest.sh tests/hostile/test_hostile.py --parts "$@"

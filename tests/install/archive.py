@@ -6,12 +6,11 @@ import re
 import shutil
 import ssl
 import subprocess
-import sys
 import urllib.request
 
 import stores
 from cluster import wait_until
-from suite import HANG_SECONDS, ROOT, Suite, command, expect, expect_in
+from suite import HANG_SECONDS, ROOT, command, expect, expect_in
 
 SOURCE = pathlib.Path(ROOT)
 GLIBC = SOURCE / 'build/glibc/x86_64-conda-linux-gnu/sysroot/lib64'
@@ -160,19 +159,11 @@ def a_program_that_needs_a_newer_glibc_is_refused(system):
         ! "{SOURCE}/deploy/release/bundle.sh" newer refused 2.34 2>&1"""))
 
 
-def main(archive, work):
+def test_all(steps):
     os.umask(0o022)
-    system = System(archive, pathlib.Path(work))
-    suite = Suite(full=False)
-    suite.part = 'archive'
+    system = System(os.environ['TEST_ARCHIVE'], pathlib.Path(os.environ['TEST_WORK']))
     for test in (the_first_five_minutes_work, all_codecs_work_over_tls,
                  tls_uses_the_systems_authorities_and_old_keystores, metrics_are_served_over_https,
                  s3_works_over_https_with_the_systems_authorities, every_library_has_its_licence,
                  it_has_what_a_server_installation_needs, a_program_that_needs_a_newer_glibc_is_refused):
-        suite.test(test.__name__.replace('_', ' '), test, system)
-    print(f'{suite.passed} passed, {suite.failed} failed')
-    return suite.failed > 0
-
-
-if __name__ == '__main__':
-    sys.exit(main(*sys.argv[1:]))
+        steps.test(test.__name__.replace('_', ' '), test, system)

@@ -10,16 +10,16 @@ import re
 import signal
 import ssl
 import subprocess
-import sys
 import tempfile
 import threading
 import urllib.request
 from collections.abc import Iterator
 
 import stores
-from host import GATEWAY, HANG_SECONDS, ROOT, Host, read, run, run_tests, wait_for, write
+from harness.servers import ServerProcess
+from host import GATEWAY, HANG_SECONDS, ROOT, WORK, Host, as_steps, read, run, wait_for, write
 
-HOST = Host(sys.argv[1])
+HOST = Host(WORK)
 HOME = HOST.environment["HOME"]
 PROMETHEUS = "127.0.0.1:9090"
 BATCH = 50
@@ -276,8 +276,8 @@ def a_store_without_https_or_with_two_addresses_fails() -> None:
 
 
 def ipv6_targets_have_brackets() -> None:
-    with subprocess.Popen(["millrace", "server", "--set=log.dirs=ipv6", "--set=listeners=PLAINTEXT://[::1]:9092"],
-                          env=HOST.environment, cwd=HOME, stderr=subprocess.DEVNULL) as server:
+    with ServerProcess(["millrace", "server", "--set=log.dirs=ipv6", "--set=listeners=PLAINTEXT://[::1]:9092"],
+                       env=HOST.environment, cwd=HOME) as server:
         try:
             HOST.millrace("-b", "[::1]", "status", "--wait", "--timeout", str(HANG_SECONDS))
             for options in ((), ("-o", "json")):
@@ -313,5 +313,6 @@ def a_backup_that_is_only_configured_fails() -> None:
         wait_for("the cause of an alert", lambda: unconfirmed_backups() == [2, 1], 0.5)
 
 
-run_tests(HOST, [a_local_cluster_fails, a_backup_that_is_only_configured_fails, ipv6_targets_have_brackets,
-                 a_store_without_https_or_with_two_addresses_fails, the_recipe_passes_and_survives_a_machine])
+test_all = as_steps(HOST, [
+    a_local_cluster_fails, a_backup_that_is_only_configured_fails, ipv6_targets_have_brackets,
+    a_store_without_https_or_with_two_addresses_fails, the_recipe_passes_and_survives_a_machine])

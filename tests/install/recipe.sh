@@ -9,6 +9,7 @@ set -eu
 build=$(cd "${1:?a build folder}" && pwd)
 shift
 cd "$(dirname "$0")/../.."
+tests/harness/install.sh
 deploy/conda_forge.sh build/prometheus prometheus
 PYTHONPATH=tests/conformance python3 -B -c 'import stores; stores.server_program("minio")'
 
@@ -19,5 +20,5 @@ trap 'rm -rf --one-file-system "$work"; find "$CGROUP" -depth -type d -delete' E
 trap 'exit 1' INT TERM
 DESTDIR=$work/installed cmake --install "$build" --prefix /usr/local >/dev/null
 
-export CGROUP MILLRACE_BIN="$work/installed/usr/local/bin" PYTHONPATH="$PWD/tests/container:$PWD/tests/conformance"
-unshare --net --mount --pid --fork --kill-child --mount-proc python3 -B tests/install/recipe.py "$work" "$@"
+export CGROUP MILLRACE_BIN="$work/installed/usr/local/bin" TEST_WORK="$work"
+unshare --net --mount --pid --fork --kill-child --mount-proc tests/harness/pytest.sh tests/install/recipe.py --step "$@"

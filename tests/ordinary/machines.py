@@ -8,7 +8,7 @@ import uuid
 
 from freezing import freeze
 from power_disk import PowerDisk
-from suite import HANG_SECONDS, Skip, command, expect
+from suite import HANG_SECONDS, WATCH, Skip, command
 
 BOOT_ID = '/proc/sys/kernel/random/boot_id'
 
@@ -26,7 +26,7 @@ def can_change_boot_id():
 
 def stop(server):
     server.stop()
-    expect(f'the exit code of {server.name}', 0, server.code())
+    WATCH.check()
 
 
 def kill(server):

@@ -3,6 +3,7 @@
 # ends with `N passed, N failed, N skipped`.
 #
 #   tests/ordinary/run.sh [EVENT...]        these events in this order; default: all
+#   tests/ordinary/run.sh EVENT... --repeat N    the same N times, each time with new sites
 #   tests/ordinary/run.sh --list            the events
 #   tests/ordinary/run.sh --soak MINUTES    only the load, with each server's memory over time
 #   tests/ordinary/run.sh --alerts [NAME...]  the troubles of troubles.py, whose alerts must fire and clear
@@ -17,4 +18,4 @@ cd "$(dirname "$0")/../.." || exit 1
 case "${1:-}" in
 -h | --help) sed -n '2,/^set -u/s/^# \{0,1\}//p' tests/ordinary/run.sh; exit 0 ;;
 esac
-PYTHONPATH=tests/hostile:tests/conformance exec python3 -B tests/ordinary/ordinary.py "$@"
+exec tests/harness/pytest.sh tests/ordinary/test_ordinary.py --events "$@"

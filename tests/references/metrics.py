@@ -21,6 +21,7 @@ from pages import ROOT, check_or_write, sources, table
 
 sys.path.append(str(ROOT / 'tests' / 'conformance'))
 from ports import cluster_port  # noqa: E402
+from suite import WATCH  # noqa: E402
 
 PAGE = ROOT / 'docs' / 'metrics.md'
 COMMAND = 'tests/references/metrics.py --write build/debug/bin'
@@ -143,7 +144,7 @@ class Cluster:
 def collect(programs):
     """Scrapes until every declared metric has a sample: the node reuses consumer lag for a second."""
     declared = declared_names()
-    with tempfile.TemporaryDirectory(prefix='millrace-metrics-') as directory:
+    with WATCH, tempfile.TemporaryDirectory(prefix='millrace-metrics-') as directory:
         cluster = Cluster(programs, directory)
         try:
             ports = cluster.start()
@@ -160,6 +161,7 @@ def collect(programs):
                 time.sleep(0.2)
         finally:
             cluster.stop()
+            WATCH.check()
 
 
 def row(name, family):

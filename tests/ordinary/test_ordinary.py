@@ -1,31 +1,27 @@
 """Chooses the events and runs them: see run.sh."""
-import argparse
+import concurrent.futures
 import contextlib
 import os
 import random
 import shutil
-import signal
-import sys
 import tempfile
 
 import events
+import pytest
 import soak
-import suite as conformance
 import troubles
-from hostile import memory_directory
 from machines import can_change_boot_id
-from processes import BIN
+from processes import BIN, Server, memory_directory
 from suite import ROOT, Skip
 from team import Team
 from upgrade import previous_release
 
 
-class Suite(conformance.Suite):
+class Suite:
     """Logs and configuration files are in `directory`, which stays after a failure. Data is in `memory`."""
 
-    def __init__(self, cleanup):
-        super().__init__(full=False)
-        self.part = 'ordinary'
+    def __init__(self, steps, cleanup):
+        self.steps, self.test = steps, steps.test
         self.cleanup = cleanup
         self.clusters = []
         os.makedirs(os.path.join(ROOT, 'build'), exist_ok=True)
@@ -53,7 +49,7 @@ class Suite(conformance.Suite):
             self.test('reboots change the boot id', skip, 'no mount namespace can be created')
 
     def run_event(self, event):
-        if self.failed:
+        if self.steps.failed:
             raise Skip('an earlier step has failed')
         self.team.primary.prefer_leaders()  # so that the event hits a leader, whichever node it chooses
         event(self.team)
@@ -72,18 +68,26 @@ class Suite(conformance.Suite):
             self.test('memory levels off', soak.memory_levels_off, self.team, soak_minutes)
 
     def provoke(self, trouble):
-        if self.failed:
+        if self.steps.failed:
             raise Skip('an earlier step has failed')
         for site in self.team.sites:
             site.prometheus.await_quiet_now()
         trouble(self.team)
 
     def run_troubles(self, chance, names):
-        self.part = 'alerts'
         self.team = Team(self, chance, self.programs)
-        self.test('set-up', self.team.start_sites)
+        if not self.test('set-up', self.team.start_sites):
+            return
         for name in names or troubles.BY_NAME:
             self.test(name, self.provoke, troubles.BY_NAME[name])
+
+    def shut_down(self):
+        """Removing a machine kills its servers, which would hide a crash at their exit."""
+        if self.team:
+            self.team.workload.kill()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            list(pool.map(Server.stop, [node for site in self.clusters for node in site.nodes]))
+            list(pool.map(Server.stop, [server for site in self.clusters for server in site.controller_servers]))
 
     def print_last_warnings(self):
         lines = sorted(f'{line[:250]} site={site.name}' for site in self.clusters for server in site.servers
@@ -91,41 +95,32 @@ class Suite(conformance.Suite):
         print(*lines[-10:], sep='\n')
 
 
-def main():
-    parser = argparse.ArgumentParser('run.sh')
-    parser.add_argument('events', nargs='*')
-    parser.add_argument('--list', action='store_true')
-    parser.add_argument('--soak', type=int)
-    parser.add_argument('--alerts', action='store_true')
-    arguments = parser.parse_args()
-    if arguments.list:
-        print(*(f'{name:20}{event.__doc__.splitlines()[0]}' for name, event in events.BY_NAME.items()), sep='\n')
-        return 0
-    if unknown := set(arguments.events) - set((troubles if arguments.alerts else events).BY_NAME):
-        parser.error(f'there is no event {min(unknown)}; see --list')
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
+@pytest.fixture
+def part(pytestconfig):
+    return 'ordinary' if pytestconfig.option.alerts is None else 'alerts'
+
+
+@pytest.fixture
+def suite(steps):
+    with contextlib.ExitStack() as cleanup:
+        suite = Suite(steps, cleanup)
+        yield suite
+        if steps.failed:
+            suite.print_last_warnings()
+            return
+        suite.shut_down()
+    shutil.rmtree(suite.directory)
+
+
+def test_events(suite, part, pytestconfig):
+    options = pytestconfig.option
+    names = options.events + (options.alerts or [])
+    if unknown := set(names) - set((troubles if part == 'alerts' else events).BY_NAME):
+        pytest.fail(f'there is no event {min(unknown)}; see --list', pytrace=False)
     seed = int(os.environ.get('ORDINARY_SEED', random.randrange(1 << 32)))
     print(f'seed {seed}', flush=True)
-    with contextlib.ExitStack() as cleanup:
-        suite = Suite(cleanup)
-        try:
-            if arguments.alerts:
-                suite.run_troubles(random.Random(seed), arguments.events)
-            else:
-                suite.run_all(random.Random(seed), arguments.events, arguments.soak)
-        except KeyboardInterrupt:
-            print('stopped from outside')
-            suite.failed += 1
-        if suite.failed:
-            suite.print_last_warnings()
-    suite.repeat_failures()
-    if suite.failed:
-        print(f'seed {seed}; the logs are in {suite.directory}')
+    suite.steps.hints.append(f'seed {seed}; the files are in {suite.directory}')
+    if part == 'alerts':
+        suite.run_troubles(random.Random(seed), names)
     else:
-        shutil.rmtree(suite.directory)
-    print(f'{suite.passed} passed, {suite.failed} failed, {suite.skipped} skipped')
-    return 1 if suite.failed or not suite.passed else 0
-
-
-if __name__ == '__main__':
-    sys.exit(main())
+        suite.run_all(random.Random(seed), names, options.soak)

@@ -1,6 +1,8 @@
-// Tests the web console in Chromium against real clusters. Prints a line per test and ends with `N passed, N failed`.
-// See README.md for the options.
+// Runs the browser tests for test_console.py, which passes a socket as the standard input. Each message is a line of
+// JSON. The driver first sends the names of its tests, then answers each name with null or the error of that test.
 import { mkdirSync } from "node:fs";
+import { Socket } from "node:net";
+import { createInterface } from "node:readline";
 import { accessTests } from "./access.mjs";
 import { administrationTests } from "./administration.mjs";
 import { closeBrowser, SHOTS } from "./browser.mjs";
@@ -38,24 +40,21 @@ const SUITES = {
     tiering: tieringTests,
 };
 
-const filters = process.argv.slice(2).filter((argument) => !argument.startsWith("--"));
-const counts = { passed: 0, failed: 0 };
+const tests = new Map();
+for (const [suite, members] of Object.entries(SUITES)) {
+    for (const [title, test] of Object.entries(members)) tests.set(`${suite}: ${title}`, test);
+}
+const channel = new Socket({ fd: 0 });
+const send = (message) => channel.write(`${JSON.stringify(message)}\n`);
 mkdirSync(SHOTS, { recursive: true });
-for (const [suite, tests] of Object.entries(SUITES)) {
-    for (const [title, test] of Object.entries(tests)) {
-        const name = `${suite}: ${title}`;
-        if (filters.length > 0 && !filters.some((filter) => name.includes(filter))) continue;
-        const begin = Date.now();
-        try {
-            await test();
-            counts.passed++;
-            console.log(`ok    ${name} (${((Date.now() - begin) / 1000).toFixed(1)} s)`);
-        } catch (error) {
-            counts.failed++;
-            console.log(`FAIL  ${name}\n${error.stack}`);
-        }
+send([...tests.keys()]);
+for await (const line of createInterface({ input: channel })) {
+    try {
+        await tests.get(JSON.parse(line))();
+        send(null);
+    } catch (error) {
+        send(String(error?.stack ?? error));
     }
 }
 await closeBrowser();
-console.log(`${counts.passed} passed, ${counts.failed} failed`);
-process.exit(counts.failed > 0 || counts.passed === 0 ? 1 : 0);
+process.exit(0);
