@@ -35,6 +35,11 @@ def pytest_configure(config):
     config.add_cleanup(cleanup.close)
 
 
+@pytest.hookimpl(tryfirst=True)
+def pytest_report_teststatus():
+    return '', '', ''  # no progress dots between the lines of Report
+
+
 def pytest_generate_tests(metafunc):
     options = metafunc.config.option
     if marker := metafunc.definition.get_closest_marker('parts'):

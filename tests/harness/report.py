@@ -22,10 +22,6 @@ class Report:
         self.failures.append(text.replace('\n', '\n    '))
         print(self.failures[-1], flush=True)
 
-    @pytest.hookimpl(tryfirst=True)
-    def pytest_report_teststatus(self):
-        return '', '', ''  # no progress dots
-
     def pytest_collectreport(self, report):
         if report.failed:
             self.fail(f'{report.nodeid}: failed\n{report.longreprtext}')

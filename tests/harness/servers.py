@@ -175,24 +175,25 @@ class Watch:
     def _adopt(self):
         """Orphans become children of the main thread."""
         for pid in pathlib.Path(f'/proc/self/task/{os.getpid()}/children').read_text(encoding='ascii').split():
-            with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # its Popen has just reaped it
+            with contextlib.suppress(ProcessLookupError):  # its Popen has just reaped it
                 self._inspect_child(int(pid))
 
     def _inspect_child(self, pid):
         # A child of Popen is in our session or leads its own, and that Popen must get its exit status.
         if os.getsid(pid) in (os.getsid(0), pid):
             return
-        stat = pathlib.Path(f'/proc/{pid}/stat').read_text(encoding='utf-8', errors='replace')
-        name, state = re.match(r'\d+ \((.*)\) (.)', stat, re.DOTALL).groups()
-        if name in SERVER_NAMES and pid not in self.running:
-            with contextlib.suppress(OSError):
-                name = os.readlink(f'/proc/{pid}/exe')
-            self.add(Server(pid, name, f'/proc/{pid}/fd/2'))
-        # Waiting for a live process would take its stops away from a test that traces it.
-        if state == 'Z':
-            reaped, status = os.waitpid(pid, os.WNOHANG)
-            if reaped and pid in self.running:
-                self.on_exit(self.running[pid], os.waitstatus_to_exitcode(status))
+        # This only peeks, because waitpid would also take a stop away from a test that traces the process.
+        change = os.waitid(os.P_PID, pid, os.WEXITED | os.WNOHANG | os.WNOWAIT)
+        if pid not in self.running:
+            name = os.fsdecode(pathlib.Path(f'/proc/{pid}/comm').read_bytes()).strip()
+            if name in SERVER_NAMES:
+                with contextlib.suppress(OSError):
+                    name = os.readlink(f'/proc/{pid}/exe')
+                self.add(Server(pid, name, f'/proc/{pid}/fd/2'))
+        if change and change.si_code in (os.CLD_EXITED, os.CLD_KILLED, os.CLD_DUMPED):
+            code = os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
+            if pid in self.running:
+                self.on_exit(self.running[pid], code)
 
 
 WATCH = Watch()

@@ -37,7 +37,8 @@ def run(tmp_path):
         (tmp_path / 'test_inner.py').write_text(PRELUDE + textwrap.dedent(source))
         done = subprocess.run([pathlib.Path(__file__).with_name('pytest.sh'), tmp_path / 'test_inner.py',
                                f'--confcutdir={tmp_path}', *options],
-                              capture_output=True, text=True, check=False, timeout=2 * HANG_SECONDS)
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False,
+                              timeout=2 * HANG_SECONDS)
         for folder in set(re.findall('the logs are in (.*)', done.stdout)):
             shutil.move(folder, tmp_path)
         assert done.stdout.endswith(f'\n{passed} passed, {failed} failed, {skipped} skipped\n'), done
@@ -118,7 +119,7 @@ def test_an_unknown_step_fails(run):
 
 
 def test_lanes_report_every_outcome(run):
-    run('''
+    output = run('''
         def end_with(error):
             raise error
 
@@ -129,6 +130,7 @@ def test_lanes_report_every_outcome(run):
             steps.test('is skipped', end_with, Skip('no client'))
             assert part == 'one'
         ''', '-n', '2', '--except', 'three', passed=2, failed=3, skipped=2)
+    assert '\none/passes: ok' in output and '\none: failed' in output
 
 
 def test_an_interrupted_run_cleans_up_and_fails(run):
