@@ -15,7 +15,7 @@ PARTS = ('schemas', 'roundtrip', 'tools', 'traps', 'changes', 'groups', 'group_t
          'quorum', 'restores', 'power_failure', 'serializers', 'mirror_commands', 'mirror_switch', 'tiering',
          'operations', 'balance', 'mirror_kafka', 'mirror_old_kafka', 'tiering_s3', 'examples', 'manual', 'dump')
 # The steps that make a server exit with an error.
-ERROR_EXITS = {}
+ERROR_EXITS = {'commands': ['errors_name_their_cause']}
 
 
 @pytest.fixture(scope='module')
