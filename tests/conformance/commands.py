@@ -1,5 +1,6 @@
 """The millrace command as scripts use it: JSON results, exit codes, and plans of kafka-reassign-partitions.sh."""
 import contextlib
+import glob
 import json
 import os
 import pathlib
@@ -24,6 +25,11 @@ class Commands:
     def __init__(self, folder):
         self.log_dirs = [os.path.join(folder, 'second'), os.path.join(folder, 'cluster', 'data', 'node-1')]
         self.cluster = Cluster(directory=os.path.join(folder, 'cluster'))
+
+    def files(self, pattern):
+        """In all log directories. Path.glob would fail if a node removes a deleted partition meanwhile."""
+        root = pathlib.Path(self.log_dirs[0]).parent
+        return [root / name for name in glob.glob(f'**/{pattern}', root_dir=root, recursive=True)]
 
     def start(self):
         command([MILLRACE, 'dev', 'up', '--dir', self.cluster.directory, '--controllers', '1', '--nodes', '2',
@@ -126,7 +132,7 @@ class Commands:
         self.refused('transaction other', 'txn', 'abort', 'other', '--yes')
 
         def markers():
-            paths = pathlib.Path(self.cluster.directory).parent.glob('**/__consumer_offsets-*/*.log')
+            paths = self.files('__consumer_offsets-*/*.log')
             files = self.result('log', 'dump', '--records', *map(str, paths))['files']
             return {record.get('marker') for file in files for batch in file['batches'] for record in batch['records']}
 
@@ -265,7 +271,7 @@ class Commands:
         self.result('topic', 'create', 'lone', '--partitions', '1', '--replicas', '1')
         for value in ('first', 'second', 'third'):
             expect('exit code of produce', 0, self.call('produce', 'lone', text=value).returncode)
-        segment, = pathlib.Path(self.log_dirs[0]).parent.glob('**/lone-0/*.log')
+        segment, = self.files('lone-0/*.log')
         node, directory = '2' if 'node-2' in segment.parts else '1', str(segment.parent)
         self.refused('stop the node', 'log', 'salvage', directory, '--yes')
         self.refused('not a readable partition', 'log', 'salvage', self.cluster.directory)
@@ -308,13 +314,12 @@ class Commands:
         self.result('topic', 'delete', 'pair', '--yes')
 
     def status_names_an_unopened_replica(self):
-        root = pathlib.Path(self.log_dirs[0]).parent
-        own, = root.glob('**/lone-0/partition.metadata')
+        own, = self.files('lone-0/partition.metadata')
         self.result('topic', 'create', 'other', '--partitions', '1', '--replicas', '2')
         expect('exit code of produce', 0, self.call('produce', 'other', text='a').returncode)
         self.result('dev', 'down')
         original = own.read_bytes()
-        own.write_bytes(next(root.glob('**/other-0/partition.metadata')).read_bytes())
+        own.write_bytes(self.files('other-0/partition.metadata')[0].read_bytes())
         self.result('dev', 'up')
         wait_until('the problem', SECONDS, lambda: 'lone-0 cannot be opened' in self.call('status').stdout)
         self.result('dev', 'down')
