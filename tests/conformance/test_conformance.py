@@ -6,14 +6,16 @@ import pytest
 from cluster import Cluster
 from suite import BUILD
 
-# The dump comes last: it reads what all the others left, and what was recovered.
+# The dump comes last: it reads what all the others left, and what was recovered. Short parts precede it, because
+# a lane reserves its next part in advance and the lanes should end together.
 PARTS = ('schemas', 'roundtrip', 'tools', 'traps', 'changes', 'groups', 'group_tools', 'group_kills', 'transactions',
          'drills', 'replicas', 'replica_tools', 'commands', 'group_commands', 'health', 'apps', 'mirrors', 'logins',
          'store_backups', 'registry', 'schema_commands',
-         'topic_undelete', 'record_commands', 'validation', 'queues', 'oauth', 'secure', 'acl_commands', 'principals',
+         'topic_undelete', 'record_commands', 'validation', 'queues', 'oauth', 'secure', 'acl_commands',
          'access', 'tokens', 'quotas', 'audit', 'https', 'http_api', 'http_api_access', 'http_api_schema', 'upgrade',
-         'quorum', 'restores', 'power_failure', 'serializers', 'mirror_commands', 'mirror_switch', 'tiering',
-         'operations', 'balance', 'mirror_kafka', 'mirror_old_kafka', 'tiering_s3', 'examples', 'manual', 'dump')
+         'quorum', 'restores', 'serializers', 'mirror_commands', 'mirror_switch', 'tiering',
+         'operations', 'balance', 'mirror_kafka', 'mirror_old_kafka', 'tiering_s3', 'examples', 'manual',
+         'principals', 'power_failure', 'dump')
 # The steps that make a server exit with an error.
 ERROR_EXITS = {'commands': ['errors_name_their_cause']}
 
