@@ -17,7 +17,7 @@ PARTS = ('schemas', 'roundtrip', 'tools', 'traps', 'changes', 'groups', 'group_t
          'operations', 'balance', 'mirror_kafka', 'mirror_old_kafka', 'tiering_s3', 'examples', 'manual',
          'principals', 'power_failure', 'dump')
 # The steps that make a server exit with an error.
-ERROR_EXITS = {'commands': ['errors_name_their_cause']}
+ERROR_EXITS = {'commands': ['errors_name_their_cause'], 'oauth': ['algorithms and claims']}
 
 
 @pytest.fixture(scope='module')
