@@ -64,6 +64,8 @@ class Steps:
         self.patterns = [*options.step, *(name.split('/', 1)[1] for name in options.parts
                                           if name.startswith(f'{part}/'))]
         self.pending = self.patterns  # those that can select a further step
+        if self.patterns and not self.chain:
+            self.hints.append('if this step needs the earlier steps of its part, add --chain')
 
     def test(self, name, function, *arguments):
         """Runs a step, which raises an exception to fail. The result is true if it passed."""
