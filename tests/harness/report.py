@@ -47,7 +47,10 @@ class Report:
 
     @pytest.hookimpl(wrapper=True, tryfirst=True)
     def pytest_sessionfinish(self, session):
-        yield
+        try:
+            yield  # tears down the fixtures of an interrupted test
+        except Exception as error:
+            self.fail(f'the clean-up after an interruption failed: {error!r}')
         if not self.failures and session.exitstatus:
             self.fail(f'pytest ended with {pytest.ExitCode(session.exitstatus).name}')
         if not self.failures and self.unmatched:

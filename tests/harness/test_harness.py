@@ -137,6 +137,7 @@ def test_an_interrupted_run_cleans_up_and_fails(run):
     assert 'cleaned up' in run('''
         def test_part(steps, request):
             request.addfinalizer(lambda: print('cleaned up'))
+            request.addfinalizer(lambda: 1 / 0)
             steps.test('passes', int)
             steps.test('is interrupted', signal.raise_signal, signal.SIGTERM)
         ''', passed=1, failed=1)
