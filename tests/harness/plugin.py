@@ -28,7 +28,7 @@ def pytest_configure(config):
         signal.signal(number, signal.default_int_handler)
     if hasattr(config, 'workerinput'):
         os.dup2(2, 1)  # pytest-xdist discards the standard output of a lane
-    elif not config.option.collectonly:
+    elif not (config.option.collectonly or config.option.help):
         config.pluginmanager.register(Report(config))
     cleanup = contextlib.ExitStack()
     cleanup.enter_context(WATCH)

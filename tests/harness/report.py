@@ -55,12 +55,15 @@ class Report:
             self.fail(f'pytest ended with {pytest.ExitCode(session.exitstatus).name}')
         if not self.failures and self.unmatched:
             self.fail(f'no step is called {", ".join(self.unmatched)}')
-        # ./check shows only the end of the output.
+        if self.failures or not self.counts['passed']:
+            session.exitstatus = session.exitstatus or pytest.ExitCode.TESTS_FAILED
+
+    @pytest.hookimpl(trylast=True)
+    def pytest_unconfigure(self):
+        """After all of pytest's own output, because ./check shows only the end."""
         for failure in self.failures:
             lines = f'repeated: {failure}'.splitlines()
             if len(lines) > FIRST_LINES + LAST_LINES:
                 lines[FIRST_LINES:-LAST_LINES] = ['    ...']
             print(*lines, sep='\n')
         print(f'{self.counts["passed"]} passed, {len(self.failures)} failed, {self.counts["skipped"]} skipped')
-        if self.failures or not self.counts['passed']:
-            session.exitstatus = session.exitstatus or pytest.ExitCode.TESTS_FAILED
