@@ -146,7 +146,7 @@ foreach(folder
         common/base common/acl common/balance common/batch common/env common/json common/metrics common/pattern
         common/sasl common/trace common/audit common/tls common/wire common/metadata common/config common/rpc
         common/runtime common/oauth common/security common/http common/client
-        common/acl/file
+        common/acl/file common/crash
         common/mirror
         common/store common/runtime/store
         common/tier

@@ -6,6 +6,7 @@
 #include "common/config/controller_config.h"
 #include "common/env/disk.h"
 #include "common/metadata/restore.h"
+#include "common/crash/crash.h"
 #include "common/runtime/download.h"
 #include "common/runtime/file_system.h"
 #include "common/runtime/runtime.h"
@@ -262,6 +263,7 @@ static struct trace *start_log(const struct config *config, char *from, size_t f
     (void)!trace_format_parse(string_of(config_string(config, "log.format")), &options.format);
     snprintf(from, from_size, "controller-%d", (int)config_int32(config, "node.id"));
     options.from = from;
+    crash_set_log(options.format, from);
     trace = trace_create(&options);
     trace_install(trace);
     for (size_t i = 0; i < config_warning_count(config); i++) {
@@ -370,6 +372,7 @@ int main(int count, char **texts)
     if (!arguments_parse(&arguments, count, texts)) {
         return complain(ARGUMENTS_USAGE, EXIT_USAGE);
     }
+    crash_install("controller");
     runtime_draw_secret();
     program.descriptor_limit = runtime_raise_descriptor_limit();
     quorum_use_memory();

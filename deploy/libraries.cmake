@@ -84,6 +84,17 @@ if(RAPIDJSON_INCLUDE_DIR)
 else()
     string(APPEND missing "  RapidJSON (Debian: rapidjson-dev)\n")
 endif()
+# Debian ships libbacktrace among gcc's own files. The header is copied, because clang must not see those beside it.
+execute_process(COMMAND ${CMAKE_C_COMPILER} -print-file-name=libbacktrace.a OUTPUT_VARIABLE archive)
+get_filename_component(folder "${archive}" DIRECTORY)
+find_library(BACKTRACE_LIBRARY backtrace HINTS "${folder}")
+find_file(BACKTRACE_HEADER backtrace.h HINTS "${folder}/include")
+if(BACKTRACE_LIBRARY AND BACKTRACE_HEADER)
+    configure_file("${BACKTRACE_HEADER}" libbacktrace/backtrace.h COPYONLY)
+    add_run_path("${BACKTRACE_LIBRARY}")
+else()
+    string(APPEND missing "  libbacktrace (Debian: gcc; source: https://github.com/ianlancetaylor/libbacktrace)\n")
+endif()
 
 if(missing MATCHES "raft")
     string(APPEND missing "Earlier versions of raft lose committed entries. Debian 12 has 0.22 in bookworm-backports. "

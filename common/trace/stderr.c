@@ -99,22 +99,16 @@ static bool stderr_flush(void *context UNUSED)
 
     ASSERT(failed == 0);
     deadline.tv_sec += FLUSH_SECONDS;
-    pthread_mutex_lock(&stderr_out.mutex);
+    /* The crash handler flushes too, and its thread may hold the mutex. */
+    if (pthread_mutex_timedlock(&stderr_out.mutex, &deadline) != 0) {
+        return false;
+    }
     while ((stderr_out.waiting->size > 0 || stderr_out.writing) &&
            pthread_cond_timedwait(&stderr_out.emptied, &stderr_out.mutex, &deadline) == 0) {
     }
     done = stderr_out.waiting->size == 0 && !stderr_out.writing;
     pthread_mutex_unlock(&stderr_out.mutex);
     return done;
-}
-
-/* abort() calls this on its own thread, so that locks are no danger but our own. */
-static void stderr_last_words(int signal_number UNUSED)
-{
-    if (pthread_mutex_trylock(&stderr_out.mutex) == 0) {
-        pthread_mutex_unlock(&stderr_out.mutex);
-        (void)stderr_flush(NULL);
-    }
 }
 
 /* Starts the thread, with signals blocked: they are for the loops, and a reader that has gone is an error of write. */
@@ -129,7 +123,6 @@ static bool stderr_start(void)
     stderr_out.started = pthread_create(&thread, NULL, stderr_run, NULL) == 0;
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (stderr_out.started) {
-        (void)signal(SIGABRT, stderr_last_words);
         pthread_setname_np(thread, "log");
         pthread_detach(thread);
     }

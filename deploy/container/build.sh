@@ -65,8 +65,8 @@ set -- --tag "${tag:-millrace:$version}" --label "org.opencontainers.image.versi
 [ -z "$arch" ] || set -- "$@" "--platform=linux/$arch"
 [ -z "$base" ] || set -- "$@" --build-arg "BASE=$base"
 if [ -n "$build" ]; then
-    install -s --strip-program="$strip" -D -t "$work/programs" \
-        "$build/bin/millrace" "$build/bin/millrace-controller" "$build/bin/millrace-node"
+    install -D -t "$work/programs" "$build/bin/millrace" "$build/bin/millrace-controller" "$build/bin/millrace-node"
+    "$strip" --strip-debug "$work/programs"/* # as in the Containerfile
     set -- "$@" --build-context "programs=$work/programs"
 fi
 "$engine" build --file deploy/container/Containerfile "$@" .

@@ -50,7 +50,11 @@ add() {
     glibc=$(echo "$headers GLIBC_$glibc" | sed 's/GLIBC_ABI_DT_RELR/GLIBC_2.36/' | grep -oP 'GLIBC_\K2[0-9.]*' |
         sort -V | tail -n 1)
     dpkg --compare-versions "$glibc" le "${limit:-$glibc}" || fail "$1 needs glibc $glibc, but must run with $limit"
-    install -s "$1" "$folder/$2"
+    install "$1" "$folder/$2"
+    case $2 in
+    bin/millrace-*) strip --strip-debug "$folder/$2" ;; # a crash report takes function names from the symbol table
+    *) strip "$folder/$2" ;;
+    esac
     # Unlike RUNPATH, RPATH takes precedence over the user's LD_LIBRARY_PATH.
     patchelf --force-rpath --set-rpath "\$ORIGIN$3" "$folder/$2"
     for needed in $(patchelf --print-needed "$1"); do
@@ -83,7 +87,8 @@ credit "$system/ossl-modules/legacy.so"
 add "$system/ossl-modules/legacy.so" lib/millrace/ossl-modules/legacy.so /..
 # These are compiled into the programs.
 for file in "$system/libprotobuf.a" "$system/libraft.a" "$system/libre2.a" "$system/libsnappy.a" \
-    "$(g++ -print-file-name=libstdc++.a)" /usr/include/rapidjson/rapidjson.h; do
+    "$(g++ -print-file-name=libstdc++.a)" "$(gcc -print-file-name=libbacktrace.a)" \
+    /usr/include/rapidjson/rapidjson.h; do
     credit "$file"
 done
 outdated=$(apt-get --simulate upgrade | while read -r action package _; do

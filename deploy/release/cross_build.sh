@@ -32,7 +32,7 @@ if [ "$(cat "$root/libraries.txt" 2>/dev/null)" != "$wanted" ]; then
     mv "$root.new" "$root"
 fi
 
-export CFLAGS=-g0 # the programs are released without symbols
+export CFLAGS=-g0 # the programs are released without debug information
 PKG_CONFIG_SYSROOT_DIR=$root PKG_CONFIG_LIBDIR=$root/usr/lib/aarch64-linux-gnu/pkgconfig:$root/usr/share/pkgconfig \
     cmake -G Ninja -B "$work/out" -DMILLRACE_WERROR=ON -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR=aarch64 \
     -DCMAKE_C_COMPILER=aarch64-linux-gnu-gcc -DCMAKE_CXX_COMPILER=aarch64-linux-gnu-g++ -DCMAKE_SYSROOT="$root" \

@@ -11,7 +11,8 @@ work=$(pwd)/build/libraries
 platform=linux-$(uname -m | sed 's/x86_//')
 tests="test_protobuf_schemas test_protobuf_values test_protobuf_agreement test_schema_codec test_schema_filter
     test_schema_process test_schema_registry test_schema_search test_schema_table test_tls test_tls_sessions
-    test_tls_stores test_principal_rules test_runtime_secure test_runtime_download test_store_s3 test_json_text"
+    test_tls_stores test_principal_rules test_runtime_secure test_runtime_download test_store_s3 test_json_text
+    test_crash"
 
 # The compiler has its own C library, and sees none of the system's headers.
 deploy/conda_forge.sh "$work/compiler" "gxx_impl_$platform" "sysroot_$platform=2.34"
@@ -24,6 +25,8 @@ for name in raft cmocka; do
     cp -p "/usr/include/$name.h" "$work/debian/include"
     cp -a "/usr/lib/$(gcc -print-multiarch)/lib$name".so* "$work/debian/lib"
 done
+cp -p "$(gcc -print-file-name=include/backtrace.h)" "$work/debian/include"
+cp -p "$(gcc -print-file-name=libbacktrace.a)" "$work/debian/lib"
 
 # The build type None does not optimise, which is quickest.
 cmake=$work/others/bin/cmake

@@ -30,6 +30,7 @@ LAYERS = {
     "common/trace": 1,
     "common/acl/file": 2,
     "common/audit": 2,
+    "common/crash": 2,
     "common/oauth": 2,
     "common/schema": 2,
     "common/tls": 2,
@@ -147,7 +148,8 @@ WEB_KINDS = ("ts", "tsx", "mjs", "css")
 
 # Who may include a header of a library.
 LIBRARY_HEADERS = {
-    "uv.h": ("common/runtime",),
+    "uv.h": ("common/runtime", "tests/unit/crash"),
+    "backtrace.h": ("common/crash",),
     "curl/curl.h": ("common/runtime",),
     "expat.h": ("common/runtime",),
     "microhttpd.h": ("common/http",),
@@ -164,7 +166,7 @@ IMPURE = ("cli/access", "cli/bench", "cli/client", "cli/cluster", "cli/consume",
           "cli/mirror", "cli/produce", "cli/schemas", "cli/server", "cli/setup", "cli/tools", "common/audit",
           "common/http", "common/runtime", "common/runtime/schema", "common/runtime/store", "common/tls",
           "common/trace", "controller", "controller/console/sample", "storage-node", "storage-node/registry/http",
-          "storage-node/node", "cli/registry")
+          "storage-node/node", "cli/registry", "common/crash")
 # A header from which a file of a pure folder takes something that is no I/O: inet_pton, gmtime_r, or a mutex.
 PURE_USES = {("common/acl/ip_address.c", "arpa/inet.h"), ("storage-node/registry/service_private.h", "pthread.h"),
              ("storage-node/schemas/schema_reader.c", "pthread.h"), ("controller/store/sources.c", "time.h")}

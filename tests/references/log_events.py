@@ -68,6 +68,7 @@ def scan():
     events = collections.defaultdict(list)
     for server, path, source in sources():
         text = re.sub(r'^#define (?:trace_\w+|TRACE_EVENT)\((?:.*\\\n)*.*', '', source, flags=re.MULTILINE)
+        text = text.replace('trace_crash(', 'trace_error(')
         for call in re.finditer(r'(?<!void )\b(?:trace_(error|warn|info|debug|write)|TRACE_EVENT)\(', text):
             words = arguments(text, call.end())
             levels = [call[1]] if call[1] in SECTIONS else re.findall(r'trace_(\w+)', words.pop(0).lower())

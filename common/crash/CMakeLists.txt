@@ -1,0 +1,10 @@
+millrace_library(crash SOURCES crash.c threads.c LINK trace base ${BACKTRACE_LIBRARY} Threads::Threads ${CMAKE_DL_LIBS})
+target_include_directories(crash SYSTEM PRIVATE ${CMAKE_BINARY_DIR}/libbacktrace)
+target_link_options(crash INTERFACE LINKER:--build-id)
+
+set(build ${CMAKE_BUILD_TYPE} ${CMAKE_SYSTEM_PROCESSOR} ${CMAKE_C_COMPILER_ID}-${CMAKE_C_COMPILER_VERSION})
+if(MILLRACE_QUICK_BUILD)
+    list(APPEND build quick)
+endif()
+list(JOIN build "," build)
+target_compile_definitions(crash PRIVATE MILLRACE_BUILD="${build}")
