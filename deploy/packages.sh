@@ -3,7 +3,8 @@
 # PyPI's, which go to build/tools, and of npm's, which go to node_modules beside their package.json.
 #
 #   deploy/packages.sh build        what ./start needs: compiler, libraries, cmake
-#   deploy/packages.sh check        what ./check needs beside that: cmocka, clients and their toolchains
+#   deploy/packages.sh basics       what ./check needs beside that: cmocka, and in build/pytest PyPI's pytest and client
+#   deploy/packages.sh check        what ./check core needs beside those: more clients and their toolchains
 #   deploy/packages.sh extended     what ./check extended needs beside those: other compilers, linters, packaging tools
 #   deploy/packages.sh container    what ./check container needs: Podman, Docker, and conda-forge's Compose
 #   deploy/packages.sh kubernetes   what ./check kubernetes needs, with conda-forge's Kubernetes
@@ -25,8 +26,10 @@ what=${1:-build}
 build="gcc g++ make cmake ninja-build pkg-config python3 libuv1-dev libraft-dev libisal-dev zlib1g-dev liblz4-dev"
 build="$build libzstd-dev libsnappy-dev libssl-dev libmicrohttpd-dev libre2-dev rapidjson-dev"
 build="$build libcurl4-openssl-dev libexpat1-dev libprotobuf-dev libprotoc-dev"
-# patch: the bugs of tests/sim/planted. zstd and openssl: the data of earlier releases. mold: links the tests.
-check="libcmocka-dev kcat ca-certificates python3-venv default-jdk-headless maven git iproute2 patch zstd openssl mold"
+# mold links the tests.
+basics="libcmocka-dev ca-certificates python3-venv mold"
+# patch: the bugs of tests/sim/planted. zstd and openssl: the data of earlier releases.
+check="$basics kcat default-jdk-headless maven git iproute2 patch zstd openssl"
 # e2fsprogs, xfsprogs and mount: the file systems that tests/hostile fills up or cuts the power of.
 extended="clang libclang-rt-14-dev golang-go nodejs npm e2fsprogs xfsprogs mount"
 # The shells whose completions are tried, what checks manual pages, and systemd's lists of system calls.
@@ -44,8 +47,8 @@ extended="$extended $release lintian qemu-user"
 extended="$extended clang-tidy shellcheck node-typescript"
 # The browser of tests/console, and the fonts of its screenshots.
 extended="$extended chromium fonts-inter fonts-dejavu-core"
-# What builds the container image without a daemon, runs it, and reads compose files and manifests.
-container="buildah umoci runc python3-yaml"
+# What builds the container image without a daemon, and runs it.
+container="buildah umoci runc"
 extended="$extended $container"
 
 . /etc/os-release
@@ -55,6 +58,7 @@ bookworm) ;;
 esac
 case "$what" in
 build) wanted=$build ;;
+basics) wanted="$build $basics" ;;
 check) wanted="$build $check" ;;
 extended) wanted="$build $check $extended" ;;
 container) wanted="$build $check $container mmdebstrap podman iptables" ;;
@@ -63,7 +67,7 @@ deb) wanted="$build $deb" ;;
 bundle) wanted="$build $bundle" ;;
 release) wanted="$build $release" ;;
 libraries) echo "$build" | tr ' ' '\n' | grep -- '-dev$' | xargs; exit 0 ;;
-*) echo "usage: deploy/packages.sh [list|count] build|check|extended|container|kubernetes|release" >&2; exit 2 ;;
+*) echo "usage: $0 [list|count] build|basics|check|extended|container|kubernetes|release" >&2; exit 2 ;;
 esac
 
 installed() { dpkg-query -W -f '${Status}' "$1" 2>/dev/null | grep -q '^install ok installed'; }
@@ -85,8 +89,9 @@ satisfied() {
     esac
 }
 
-# Python's checkers, which Debian has old versions of or none.
+# pytest and Python's checkers, which Debian has old versions of or none.
 python_tools() {
+    case "$what" in basics | check | extended | container | kubernetes) tests/harness/install.sh ;; esac
     wanted_tools=tests/lint/requirements.txt
     [ "$what" = extended ] && ! cmp -s "$wanted_tools" build/tools/requirements.txt || return 0
     echo "packages: installing $(tr '\n' ' ' <"$wanted_tools")"

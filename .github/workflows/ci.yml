@@ -31,4 +31,6 @@ jobs:
         uses: actions/upload-artifact@v4
         with:
           name: logs
-          path: build/check/**/*.log
+          path: |
+            build/check/**/*.log
+            build/logs

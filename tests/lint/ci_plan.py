@@ -25,6 +25,8 @@ INPUTS = {
     "clang": ("CMakePresets.json",),
     "release": ("CMakePresets.json", "deploy/quick_build.cmake", "deploy/unity.py"),
     "sweeps": ("tests/support/*_disk.c", "tests/unit/log/test_faults.c", "tests/unit/log/test_wal_sweeps.c"),
+    "tsan": ("CMakePresets.json", "common/crash/*", "common/http/*", "common/runtime/*", "controller/console/sample/*",
+             "storage-node/log/wal/*", "storage-node/server/shard/*", "tests/smoke/*"),
     "install": (*BUILD, "deploy/CMakeLists.txt", "deploy/deb*", "deploy/manual/*", "deploy/python/*",
                 "deploy/systemd/*", "deploy/config/*", "deploy/units.cmake", "tests/install/*", "cli/main.c"),
     "archive": (*BUILD, "deploy/CMakeLists.txt", "deploy/release/archive.sh", "deploy/release/bundle.sh",
@@ -48,10 +50,10 @@ INPUTS = {
     "s3": ("common/store/*", "common/runtime/store*", "*/store_config.*", "tests/conformance/stores.py",
            "tests/conformance/tier*", "deploy/conda_forge.sh"),
 }
-# Rough seconds of CPU time that each part adds to a run, and how many keep a run on two cores within 35 minutes.
+# Rough seconds of CPU time that each part adds to a run, and how many keep a run on two cores within 45 minutes.
 COST_SECONDS = {"recipe": 30, "archive": 60, "s3": 60, "libraries": 100, "upgrade": 150, "container": 200,
                 "mirroring": 200, "arm64": 250, "debian13": 250, "sweeps": 250, "tools": 300, "install": 350,
-                "release": 450, "clang": 500, "alerts": 60}
+                "release": 450, "clang": 500, "alerts": 60, "tsan": 450}
 BUDGET_SECONDS = 700
 
 

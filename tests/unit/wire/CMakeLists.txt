@@ -10,6 +10,7 @@ add_custom_command(
     COMMENT "Generating fillers of messages" VERBATIM)
 add_library(wire_fill STATIC EXCLUDE_FROM_ALL fill.c ${FILL_MESSAGES})
 target_link_libraries(wire_fill PUBLIC wire)
+target_compile_options(wire_fill PRIVATE -Og) # like the tests themselves
 
 millrace_test(test_wire_reader SOURCES test_reader.c LINK wire)
 millrace_test(test_wire_writer SOURCES test_writer.c LINK wire)
