@@ -1,4 +1,4 @@
-"""An emulated network disk: a loop device on a FUSE file whose requests are delayed. Needs root and /dev/fuse.
+"""An emulated network disk: a loop device on a FUSE file whose requests are delayed. Needs root and Linux 6.2.
 
 Like a cloud volume, it has a latency, limits on requests and bytes per second, and no volatile cache. A request has at
 most 256 KiB. The data stays in memory, so `trim` must follow the deletion of files.
@@ -23,6 +23,9 @@ DISK_BYTES = 32 << 30  # on a small disk a node would shrink its write-ahead log
 PAGE_BYTES = 64 << 10
 FORMAT = {'ext4': 'mkfs.ext4 -q -m0 -N 65536 -J size=128 -E nodiscard,lazy_itable_init=0', 'xfs': 'mkfs.xfs -q -K'}
 QUEUE = {'write_cache': 'write through', 'max_sectors_kb': '256', 'nomerges': '0', 'rotational': '0'}
+# By default the kernel starts writeback after 30 s, or when a tenth of the memory is dirty. A short run of a server
+# that does not sync would leave the disk idle. With this limit it reaches its steady state within a second.
+WRITEBACK = {'strict_limit': '1', 'max_bytes': str(100 << 20)}
 # From linux/loop.h and linux/fuse.h.
 LOOP_CTL_ADD, LOOP_CTL_REMOVE, MNT_DETACH = 0x4C80, 0x4C81, 2
 GETATTR, SETATTR, OPEN, READ, WRITE, STATFS, RELEASE, FSYNC, FLUSH, INIT, FALLOCATE = (
@@ -138,6 +141,8 @@ def mounted(folder, file_system='ext4', memory_bytes=2 << 30):
         undo.callback(call, 'losetup', '--detach', device)
         for name, value in QUEUE.items():
             pathlib.Path(f'/sys/block/loop{number}/queue/{name}').write_text(value)
+        for name, value in WRITEBACK.items():
+            pathlib.Path(f'/sys/block/loop{number}/bdi/{name}').write_text(value)
         call(*FORMAT[file_system].split(), device)
         call('mount', device, folder)
         undo.callback(call, 'umount', folder)

@@ -6,7 +6,11 @@
 A side is `kafka` or NAME=PROGRAMS, which `,KEY=VALUE` may follow: a setting of the nodes, or without a dot a variable
 of their environment. Rounds alternate the order of the sides, and ratios are to the first side within a round. Clients
 have their defaults and write records of 1 KiB. Time and bytes include a final sync of the file system, so a server
-gains nothing by leaving its writes in the page cache. --cloud needs root, and 2 GB of memory for each node.
+gains nothing by leaving its writes in the page cache.
+
+--cloud needs root, Linux 6.2, and 2 GB of memory for each node. It limits each disk's dirty pages, so that writeback
+runs throughout a round. The local disk's limits are left alone: there, a server that does not sync leaves the disk idle
+until the final sync, and its MB/s are too low unless --seconds is several minutes.
 """
 import argparse
 import contextlib
