@@ -184,7 +184,8 @@ static struct partition_rules rules_of(const struct model *model, struct change 
                                     .longest = NOBODY,
                                     .min_isr = model->shared.min_isr,
                                     .eligible = true,
-                                    .until_released = !change.proposed};
+                                    .until_released = !change.proposed,
+                                    .orderly = change.orderly};
 }
 
 static bool store_metadata(struct model *model, const struct partition_next *next)

@@ -11,6 +11,7 @@ struct change {
     unsigned candidates; /* that may lead */
     unsigned lost;       /* at most one replica, which gives up its records */
     bool proposed;       /* by the leader */
+    bool orderly;        /* caused by a controlled shutdown */
 };
 
 /* Where the logs of a follower and its leader part. */

@@ -67,19 +67,27 @@ static bool others_step_back(struct model *model, int id)
     return step_back_with(model, ~(1U << id));
 }
 
-static bool fence_with(struct model *model, int id, unsigned candidates)
+static bool fence_with(struct model *model, int id, unsigned candidates, bool orderly)
 {
     model->replicas[id].running = false;
     model->replicas[id].following = (struct following){0};
     model->replicas[id].fetch.connected = false;
     change_partition(model, (struct change){.isr = model_members(model, IN_SYNC) & ~(1U << id),
-                                            .candidates = candidates & model_running(model)});
+                                            .candidates = candidates & model_running(model),
+                                            .orderly = orderly});
     return true;
 }
 
 static bool fence(struct model *model, int id)
 {
-    return fence_with(model, id, ~0U);
+    return fence_with(model, id, ~0U, false);
+}
+
+/* The others may go on without a replica that leaves a full ISR in this way, but not without the next one. */
+static bool shut_down(struct model *model, int id)
+{
+    model->replicas[id].left_behind |= __builtin_popcount(model_members(model, IN_SYNC)) == REPLICAS;
+    return fence_with(model, id, ~0U, true);
 }
 
 /* The search ignores the order of the replicas, so either of two equal candidates must be able to win. */
@@ -89,7 +97,7 @@ static bool fence_other_successor(struct model *model, int id)
     const struct replica *second = &model->replicas[id == 2 ? 1 : 2];
 
     return second->running && second->membership == model->replicas[first].membership &&
-           fence_with(model, id, ~(1U << first));
+           fence_with(model, id, ~(1U << first), false);
 }
 
 static bool prefer(struct model *model, int id)
@@ -357,6 +365,7 @@ static const struct {
     [STEP_EXPIRE] = {LEADER, expire, "leads until all waits expire"},
     [STEP_FENCE] = {LEADER | FOLLOWER | LEADERLESS, fence, "is fenced"},
     [STEP_FENCE_OTHER_SUCCESSOR] = {LEADER, fence_other_successor, "is fenced"},
+    [STEP_SHUT_DOWN] = {LEADER | FOLLOWER, shut_down, "shuts down"},
     [STEP_RECONNECT] = {FENCED, reconnect, "returns"},
     [STEP_KILL] = {FENCED, kill_process, "returns after a kill"},
     [STEP_POWER_FAILURE] = {FENCED, fail_power, "returns after a power failure"},

@@ -114,7 +114,8 @@ static bool change(const struct decision *decision, const struct broker_image *b
                    const struct broker_heartbeat_request *request)
 {
     const bool fenced = next == BROKER_FENCED || next == BROKER_SHUTDOWN_NOW;
-    const bool leaving = broker->in_controlled_shutdown || next == BROKER_CONTROLLED_SHUTDOWN;
+    /* Also recorded for a node that may stop at once, because its remaining elections read it from the image. */
+    const bool leaving = broker->in_controlled_shutdown || (request->want_shut_down && !broker->fenced);
     struct broker_registration_change_record *record;
     struct uuid *dirs;
     const int32_t dir_count = online_dirs(decision, broker, request, &dirs);
@@ -138,6 +139,7 @@ static bool change(const struct decision *decision, const struct broker_image *b
     }
     return election_for_node(decision, &(struct election_node){.id = broker->id,
                                                                .active = !fenced && !leaving,
+                                                               .stopping = leaving,
                                                                .log_dirs = dirs,
                                                                .log_dir_count = dir_count});
 }

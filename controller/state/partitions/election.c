@@ -172,6 +172,24 @@ bool election_knows_longest(const struct decision *decision, struct uuid topic_i
     return !wait;
 }
 
+/* See partition_rules.orderly. */
+static bool leaves_in_order(const struct image *image, const struct election_node *node,
+                            const struct partition_image *partition, const struct partition_next *next)
+{
+    for (int16_t i = 0; i < partition->isr_count; i++) {
+        const int32_t id = partition->isr[i];
+
+        if (!ids_have(next->isr, next->isr_count, id) && !(id == node->id && node->stopping)) {
+            const struct broker_image *broker = image_broker(image, id);
+
+            if (broker == NULL || !broker->in_controlled_shutdown) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
 /* The partition without the node if it is gone, or with it if it can lead again. */
 static void elect(const struct decision *decision, const struct election_node *node,
                   const struct partition_rules *standard, const struct topic_image *topic, int32_t index,
@@ -197,6 +215,7 @@ static void elect(const struct decision *decision, const struct election_node *n
             next.isr_count = ids_without(next.isr, next.isr_count, next.replicas[i]);
         }
     }
+    rules.orderly = leaves_in_order(decision->image, node, partition, &next);
     if (decision->log_ends != NULL && logs_can_be_compared(decision->image, partition) &&
         log_ends_are_complete(decision->log_ends, topic_image_id(topic), index, partition, rules.active)) {
         rules.election = ELECTION_UNCLEAN;

@@ -12,6 +12,7 @@
 struct election_node {
     int32_t id;
     bool active;                 /* registered, not fenced, not leaving */
+    bool stopping;               /* its controlled shutdown has begun */
     bool lost;                   /* its logs may lack what they had in the system's cache alone */
     bool unsynced;               /* with `lost`: so may the logs whose class is fsync now */
     const struct uuid *log_dirs; /* the directories that are online, or `lost`: that it has now; borrowed */

@@ -167,6 +167,16 @@ static bool keeps_eligible(const struct partition_rules *rules, const struct par
     return rules->eligible && (rules->until_released || next->isr_count < minimum_of(rules, next));
 }
 
+/* The controllers may be the next to stop, so an orderly shutdown releases its replica without the leader's proposal.
+ * At least half of the replicas must stay in sync: when a whole cluster is stopped, every majority of the replicas then
+ * still has one that can lead. */
+static bool shutdown_releases(const struct partition_image *partition, const struct partition_rules *rules,
+                              const struct partition_next *next)
+{
+    return rules->orderly && partition->elr_count == 0 &&
+           2 * next->isr_count >= next->replica_count - next->adding_count;
+}
+
 /* While nothing is committed without them, replicas that leave the ISR become eligible and eligible ones stay so. */
 static void choose_elr(const struct partition_image *partition, const struct partition_rules *rules,
                        struct partition_next *next)
@@ -268,6 +278,7 @@ void partition_change(const struct partition_image *partition, const struct part
 
     complete_reassignment(partition, next, &rules);
     choose_isr(partition, &rules, next);
+    rules.until_released = rules.until_released && !shutdown_releases(partition, &rules, next);
     choose_elr(partition, &rules, next);
     choose_leader(partition, &rules, next);
     admit_leader(&rules, next);

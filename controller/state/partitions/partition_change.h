@@ -36,6 +36,7 @@ struct partition_rules {
     /* Replicas stay eligible at any size of the ISR. False for the leader's own proposal, which releases them, and
      * while nodes may run a release whose leaders would never ask for that. */
     bool until_released;
+    bool orderly; /* all replicas that leave the ISR are on nodes in controlled shutdown */
     enum partition_election election;
     int32_t longest; /* for an unclean election, the node with the longest log; -1: not known */
 };

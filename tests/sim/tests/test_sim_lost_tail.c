@@ -730,7 +730,7 @@ static void a_leader_releases_a_replica_before_it_commits_or_after_a_while(void 
     for (int writes = 0; writes <= 1; writes++) {
         struct rig *rig = rig_create(NODES, MINIMUMS[1]);
 
-        end_process(rig, rig->nodes[OUTSIDER], STOP);
+        end_process(rig, rig->nodes[OUTSIDER], KILL);
         stage_run_for(rig->stage, SETTLE_NS);
         assert_int_equal(the_row(rig).elr_count, 1);
         if (writes) {

@@ -324,6 +324,7 @@ static void a_node_that_leads_nothing_leaves_at_once(void **state)
     response = heartbeat(fixture, 1, false, true);
     assert_true(response.should_shut_down);
     assert_true(image_broker(fixture->image, 1)->fenced);
+    assert_true(image_broker(fixture->image, 1)->in_controlled_shutdown);
     response = heartbeat(fixture, 1, false, true);
     assert_true(response.should_shut_down);
 }
