@@ -749,7 +749,8 @@ const struct command command_table[] = {
     {"leader prefer", "[TOPIC...]", 0, ARGUMENTS_ANY, "Elect the preferred leaders of partitions", NULL, NULL,
      leader_prefer_examples, leader_prefer_command},
     {"leader elect", "[TOPIC...]", 0, ARGUMENTS_ANY, "Elect leaders for offline partitions, accepting a loss",
-     "This is an unclean election: the longest available log leads, and records that it lacks are lost.",
+     "This is an unclean election: the longest available log leads, and records that it lacks are lost.\n"
+     "If the disks of all its replicas were replaced, a partition starts empty.",
      yes_only_options, NULL, leader_elect_command},
     {"move plan", "[TOPIC...]", 0, ARGUMENTS_ANY, "Print a partition reassignment plan",
      "The plan has the JSON format of kafka-reassign-partitions.sh. This command changes nothing.",

@@ -314,13 +314,33 @@ struct end_report {
     struct env_message message;
     struct node *node;
     struct log_end_report end;
+    bool undisputed; /* the only replica is electable, unless its log directory is gone */
 };
+
+/* Whether the metadata assigns the partition's only replica to a log directory that this node does not have online. */
+static bool node_lacks_directory(const struct node *node, const struct log_end_report *end)
+{
+    const struct directories *directories = node->service.directories;
+    const struct topic_image *topic = image_topic_by_id(node->image, end->topic_id);
+    struct partition_image row;
+
+    if (topic == NULL || !topic_image_partition(topic, end->partition, &row) || row.directories == NULL) {
+        return false;
+    }
+    for (size_t i = 0; i < directories_count(directories); i++) {
+        if (uuid_equal(directories_id(directories, i), row.directories[0])) {
+            return directories_failed(directories, i);
+        }
+    }
+    return !uuid_is_zero(row.directories[0]);
+}
 
 static void node_end_reported(struct env_message *message)
 {
     struct end_report *report = CONTAINER_OF(message, struct end_report, message);
 
-    if (!report->node->stop_round_started) {
+    if (!report->node->stop_round_started &&
+        (!report->undisputed || node_lacks_directory(report->node, &report->end))) {
         controller_link_tell_end(report->node->service.link, &report->end);
     }
     memory_free(report);
@@ -334,13 +354,14 @@ void shard_tell_end(struct shard *shard, const struct partition *partition)
     struct end_report *report;
     int64_t end;
 
-    if (role->leader_id >= 0 || partition_is_elected(partition) || undisputed || partition->state != PARTITION_ONLINE ||
+    if (role->leader_id >= 0 || partition_is_elected(partition) || partition->state != PARTITION_ONLINE ||
         backups_withhold_end(shard->backups, partition)) {
         return;
     }
     end = partition_log_written_end(partition->log);
     report = memory_alloc(sizeof(*report));
     *report = (struct end_report){.node = node_of_shard(shard),
+                                  .undisputed = undisputed,
                                   .end = {.topic_id = partition->topic->id,
                                           .partition = partition->index,
                                           .leader_epoch = partition->role.leader_epoch,

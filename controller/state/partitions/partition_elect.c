@@ -2,8 +2,10 @@
 #include "controller/state/partitions/partition_table.h"
 
 #include "common/metadata/directory_states.h"
+#include "common/metadata/log_starts.h"
 #include "common/metadata/restore.h"
 #include "controller/state/partitions/election.h"
+#include "controller/state/partitions/log_ends.h"
 #include "controller/state/repeats.h"
 
 #include "wire/elect_leaders.h"
@@ -16,11 +18,45 @@ struct electing {
     enum partition_election election;
 };
 
+/* For a partition without an available replica: if the nodes of all replicas run without their log directories, makes
+ * one of them the candidate. That node must have reported a log end offset, which proves that it has opened a log on
+ * another disk; one whose directory has failed while it ran has not. Returns whether there is such a node. */
+static bool accept_new_disk(const struct decision *decision, struct topic_partition key,
+                            const struct partition_image *partition, struct partition_rules *rules,
+                            struct partition_next *next)
+{
+    uint32_t running = 0;
+    bool wait;
+
+    for (int16_t i = 0; i < next->replica_count; i++) {
+        const struct broker_image *broker = image_broker(decision->image, next->replicas[i]);
+
+        if (broker != NULL &&
+            (broker->fenced || broker->in_controlled_shutdown || uuid_equal(next->directories[i], DIRECTORY_LOST))) {
+            return false; /* that replica may return with records */
+        }
+        running |= (uint32_t)(broker != NULL && broker->log_dir_count > 0) << i;
+    }
+    const int32_t id =
+        log_ends_longest(decision->log_ends, key.topic_id, key.index, partition, running, decision->now_ns, &wait);
+
+    for (int16_t i = 0; i < next->replica_count; i++) {
+        if (next->replicas[i] == id) {
+            /* If the log is in another directory, the node's pending assignment corrects this. */
+            next->directories[i] = image_broker(decision->image, id)->log_dirs[0];
+            rules->active = UINT32_C(1) << i;
+            rules->lost = id;
+        }
+    }
+    return id >= 0;
+}
+
 static enum kafka_error elect_one(const struct electing *electing, const struct topic_image *topic,
                                   const struct partition_rules *topic_rules, int32_t index)
 {
     const struct decision *decision = electing->decision;
     const bool preferred = electing->election == ELECTION_PREFERRED;
+    const struct topic_partition key = {topic_image_id(topic), index};
     struct partition_rules rules = *topic_rules;
     struct partition_image partition;
     struct partition_next next;
@@ -45,6 +81,11 @@ static enum kafka_error elect_one(const struct electing *electing, const struct 
     }
     rules.active = election_active(decision->image, NULL, &next);
     rules.election = electing->election;
+    if (!preferred && rules.active == 0 && decision->log_ends != NULL &&
+        accept_new_disk(decision, key, &partition, &rules, &next) && next.replica_count == 1) {
+        /* The schema registry must learn of the loss, which partition_change_add records only for followers. */
+        record_list_add_unclean_epoch(decision->records, decision->arena, key, partition.leader_epoch + 1);
+    }
     (void)election_knows_longest(decision, topic_image_id(topic), index, &partition, &next, &rules);
     partition_change(&partition, &rules, &next);
     if (partition_change_add(decision, topic_image_id(topic), index, &partition, &next)) {
@@ -63,7 +104,8 @@ static struct string text_of(enum kafka_error error)
     case ERROR_PREFERRED_LEADER_NOT_AVAILABLE:
         return STRING("The preferred leader is not in sync, or its node or disk is unavailable.");
     case ERROR_ELIGIBLE_LEADERS_NOT_AVAILABLE:
-        return STRING("No replica of the partition is on an available node, or it is still being restored.");
+        return STRING("No replica of the partition is on an available node, or it is still being restored. If its "
+                      "disks are lost, first start the nodes of all replicas without them.");
     case ERROR_POLICY_VIOLATION:
         return STRING(REGISTRY_MANAGED_TEXT);
     case ERROR_INVALID_REQUEST:
