@@ -170,6 +170,9 @@ static uint32_t shard_act(struct shard *shard, const struct replica_action *acti
         return 1 + (uint32_t)action->partition_count / CONFIGURED_PER_COST;
     case REPLICA_TOPIC_GONE:
         if (publication->caught_up) {
+            const struct topic_image *topic = image_topic_by_id(publication->before, action->topic_id);
+
+            deleted_topics_add(&shard->deleted_topics, topic_image_name(topic), env_now_ns(shard->env));
             group_service_topic_deleted(&shard->groups, action->topic_id);
         }
         return 1;

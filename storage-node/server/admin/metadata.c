@@ -247,8 +247,28 @@ static void creation_poll(void *context)
     }
 }
 
+/* Reports the absent topics that were just deleted as unknown. Returns whether there is one. */
+static bool metadata_deny_deleted(struct rpc_request *request)
+{
+    const struct deleted_topics *deleted = &shard_of_request(request)->deleted_topics;
+    const struct metadata_response *response = request->response;
+    const uint64_t now_ns = env_now_ns(request->env);
+    bool any = false;
+
+    for (int32_t i = 0; i < response->topics_count; i++) {
+        struct metadata_response_topics *topic = &response->topics[i];
+
+        if (topic->error_code == ERROR_LEADER_NOT_AVAILABLE && deleted_topics_have(deleted, topic->name, now_ns)) {
+            topic->error_code = ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+            any = true;
+        }
+    }
+    return any;
+}
+
 /* Kafka responds at once that the topics are unknown, and the client asks again, librdkafka only after a second. So
- * the response waits for the topics, which are created together with their leaders. */
+ * the response waits for the topics, which are created together with their leaders. A name that was just deleted gets
+ * Kafka's response, and is created again as in Kafka. */
 static void metadata_wish(struct rpc_request *request)
 {
     struct metadata_wishes *wishes = request->handler_state;
@@ -258,7 +278,7 @@ static void metadata_wish(struct rpc_request *request)
     for (int32_t i = 0; i < wishes->count; i++) {
         topic_wish_for(shard, request, wishes->names[i]);
     }
-    if (metadata_size(request, shard->image) <= RPC_LOOK_AT_ONCE) {
+    if (!metadata_deny_deleted(request) && metadata_size(request, shard->image) <= RPC_LOOK_AT_ONCE) {
         env_timer_init(&wishes->timer, creation_poll, request);
         env_timer_start(request->env, &wishes->timer, CREATION_POLL_NS);
     } else {

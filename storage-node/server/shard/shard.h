@@ -13,6 +13,7 @@
 #include "storage-node/coordinator/share/share_coordinator.h"
 #include "storage-node/coordinator/transaction/transaction_coordinator.h"
 #include "storage-node/replica/set/replica_set.h"
+#include "storage-node/server/shard/deleted_topics.h"
 #include "storage-node/server/shard/traffic.h"
 #include "storage-node/server/shard/transaction_verifier.h"
 
@@ -74,6 +75,7 @@ struct shard {
         struct list waiting; /* of struct producer_id_request, for a new block */
         bool asking;
     } producer_ids;
+    struct deleted_topics deleted_topics;
 };
 
 /* The loop that owns a partition, on every node that hosts it. */
