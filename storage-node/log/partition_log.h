@@ -64,7 +64,8 @@ struct partition_log_options {
     /* What the log journal says of the log, if it was stopped `clean` or is `kept`; NULL: nothing. Borrowed for
      * the call. */
     const struct log_journal_entry *producers;
-    /* Receives the intact batches that recovery cuts off after a bad one. Borrowed for the call; may be NULL. */
+    /* Receives the intact batches that recovery cuts off after a bad one, and segments that were put back too late.
+     * Borrowed for the call. NULL: they are deleted. */
     struct tail_directory *aside;
 };
 

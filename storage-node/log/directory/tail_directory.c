@@ -65,17 +65,18 @@ enum status tail_directory_copy(struct tail_directory *directory, const struct l
     return status;
 }
 
-enum status tail_directory_move(const struct tail_directory *directory, const struct log_files *files,
-                                int64_t base_offset)
+enum status tail_directory_move(struct tail_directory *directory, const struct log_files *files, int64_t base_offset)
 {
     char from[DISK_PATH_MAX];
     char to[DISK_PATH_MAX];
+    enum status status = directory->path == NULL ? tail_directory_make(directory, files, base_offset) : STATUS_OK;
 
-    ASSERT(directory->path != NULL);
+    if (status != STATUS_OK) {
+        return status;
+    }
     segment_path(files, base_offset, SEGMENT_LOG, "", from);
     segment_path(&(struct log_files){.directory = directory->path}, base_offset, SEGMENT_LOG, "", to);
-    enum status status = disk_sync_file(files->disk, from);
-
+    status = disk_sync_file(files->disk, from);
     status = status == STATUS_OK ? disk_rename(files->disk, from, to) : status;
     status = status == STATUS_OK ? disk_sync_directory(files->disk, directory->path) : status;
     status = status == STATUS_OK ? disk_sync_directory(files->disk, files->directory) : status;

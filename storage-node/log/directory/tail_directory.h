@@ -12,6 +12,7 @@ struct tail_directory {
     int64_t now_ms;  /* wall clock; with the first offset it makes the name unique */
     char *path;      /* NULL until the directory is created; the caller frees it with memory_free */
     bool incomplete; /* recovery has cut off batches that it could not save */
+    bool put_back;   /* recovery has moved segments there that an operator had put back */
 };
 
 /* The batches in the bytes [position, size) of a segment, which begin at `offset`. */
@@ -25,8 +26,8 @@ struct segment_tail {
 /* Copies the batches durably. Blocks. NO_SPACE: they would take more than half of the free space. */
 MUST_USE enum status tail_directory_copy(struct tail_directory *directory, const struct log_files *files,
                                          struct segment_tail tail);
-/* After a copy: moves the .log of a whole later segment durably. A missing file is no error. Blocks. */
-MUST_USE enum status tail_directory_move(const struct tail_directory *directory, const struct log_files *files,
+/* Moves the .log of a whole segment durably. A missing file is no error. Blocks. */
+MUST_USE enum status tail_directory_move(struct tail_directory *directory, const struct log_files *files,
                                          int64_t base_offset);
 
 #endif

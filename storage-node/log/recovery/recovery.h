@@ -82,11 +82,13 @@ MUST_USE enum status recovery_check_first_marks(struct recovery *recovery);
 MUST_USE enum status recovery_remove_empty_stray(struct recovery *recovery, const struct segment *segment);
 /* The last check, after which the files that describe damage and check others are brought up to date. */
 void recovery_record_damage(struct recovery *recovery);
+/* The end offset of the segment whose .log has `ending` after its name; OFFSET_NONE if the file does not show one. */
+int64_t recovery_file_end(struct recovery *recovery, int64_t base_offset, const char *ending);
 
-/* recovery_copies.c. Takes the highest start mark, and removes the others and the deleted segments below it. */
+/* recovery_copies.c. Takes the highest start mark, removes the others, and deletes or sets aside the segments below. */
 MUST_USE enum status recovery_remove_expired(struct recovery *recovery);
 /* Call for a segment whose walk has ended at the position `sound`. If compaction has merged the following segments into
- * it, removes those and ends this attempt with BUSY. */
+ * it, or it skips their offsets, deletes them or sets them aside, and ends this attempt with BUSY. */
 MUST_USE enum status recovery_remove_merged(struct recovery *recovery, const struct segment *segment, uint32_t sound);
 /* Marks a transaction index for a rebuild if its first marker is purged. It would hide its producer's later records. */
 void recovery_doubt_purged(struct recovery *recovery);

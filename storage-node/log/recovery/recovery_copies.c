@@ -1,29 +1,84 @@
 /* Recognizes what a file-by-file copy of a running node leaves (docs/decisions/0071-damage.md). A second pass over such
- * a copy brings every current file, but may keep those that retention or compaction has removed in between. */
+ * a copy brings every current file, but may keep those that retention or compaction has removed in between.
+ *
+ * Other surplus segments were put back after the log had given up their offsets. They may be the only copy, and are set
+ * aside. */
 #include "common/base/assert.h"
+#include "storage-node/log/directory/tail_directory.h"
 #include "storage-node/log/recovery/recovery.h"
+#include "storage-node/log/segment/first_mark.h"
 #include "storage-node/log/segment/segment_sizes.h"
 #include "storage-node/log/segment/segment_verify.h"
 
-/* Removes the .log files of recovery->segments in [from, to). Their other files then count as strays. */
-static enum status copies_remove_segments(struct recovery *recovery, int64_t from, int64_t to)
+/* Why the log has no place for a segment. */
+enum surplus {
+    SURPLUS_BELOW_START,
+    SURPLUS_MERGED,  /* compaction has merged it into an earlier one */
+    SURPLUS_SKIPPED, /* an earlier one leaves its offsets unused */
+};
+
+/* Whether the log itself has deleted a segment below its start mark. An interrupted deletion leaves the segment's first
+ * mark, and a copy in two passes also an older start mark. A log that gives up a missing segment keeps neither. */
+static bool copies_was_deleted(const struct recovery *recovery, int64_t offset)
+{
+    const struct first_mark *marks = (const void *)recovery->marks.data;
+
+    for (size_t i = 0; i < recovery->marks.size / sizeof(*marks); i++) {
+        if (marks[i].base_offset == offset) {
+            return true;
+        }
+    }
+    return recovery->starts.offsets[0] <= offset;
+}
+
+static enum status copies_remove_segment(struct recovery *recovery, int64_t offset, enum surplus why)
+{
+    const struct log_files *files = &recovery->log->files;
+    struct tail_directory *aside = recovery->options->aside;
+    const bool put_back = why == SURPLUS_BELOW_START ? !copies_was_deleted(recovery, offset) : why == SURPLUS_SKIPPED;
+    char path[DISK_PATH_MAX];
+    uint64_t size;
+
+    segment_path(files, offset, SEGMENT_LOG, "", path);
+    if (!put_back || aside == NULL || (disk_file_size(files->disk, path, &size) == STATUS_OK && size == 0)) {
+        return path_remove(files->disk, path);
+    }
+    aside->put_back = true;
+    return tail_directory_move(aside, files, offset);
+}
+
+/* Takes the .log files of recovery->segments in [from, to) out of the log. Their other files then count as strays. */
+static enum status copies_remove_segments(struct recovery *recovery, int64_t from, int64_t to, enum surplus why)
 {
     struct offset_list *segments = &recovery->segments;
     enum status status = STATUS_OK;
     size_t kept = 0;
 
-    ASSERT(offset_list_has(segments, to)); /* the end of the log stays */
+    ASSERT(why == SURPLUS_SKIPPED || to <= segments->offsets[segments->count - 1]); /* the end of the log stays */
     for (size_t i = 0; i < segments->count; i++) {
         const int64_t offset = segments->offsets[i];
 
         if (offset < from || offset >= to) {
             segments->offsets[kept++] = offset;
         } else if (status == STATUS_OK) {
-            status = segment_remove_part(&recovery->log->files, offset, SEGMENT_LOG, "");
+            status = copies_remove_segment(recovery, offset, why);
         }
     }
     segments->count = kept;
     return status == STATUS_OK ? log_sync_names(&recovery->log->files) : status;
+}
+
+/* Whether there are segments on both sides of `mark`, and none that spans it. The one at the mark may be missing. */
+static bool copies_end_at_mark(struct recovery *recovery, int64_t mark)
+{
+    const struct offset_list *segments = &recovery->segments;
+    size_t below = 0;
+
+    while (below < segments->count && segments->offsets[below] < mark) {
+        below++;
+    }
+    return below > 0 && below < segments->count &&
+           (segments->offsets[below] == mark || recovery_file_end(recovery, segments->offsets[below - 1], "") == mark);
 }
 
 enum status recovery_remove_expired(struct recovery *recovery)
@@ -43,8 +98,8 @@ enum status recovery_remove_expired(struct recovery *recovery)
     const bool confirmed = mark <= options->log_start_offset || (marks->count > 1 && !options->clean);
 
     log->integrity.start_mark = mark;
-    if (confirmed && offset_list_has(&recovery->segments, mark) && recovery->segments.offsets[0] < mark) {
-        status = copies_remove_segments(recovery, 0, mark);
+    if (confirmed && copies_end_at_mark(recovery, mark)) {
+        status = copies_remove_segments(recovery, 0, mark, SURPLUS_BELOW_START);
     }
     for (size_t i = 0; i + 1 < marks->count && status == STATUS_OK; i++) {
         start_mark_path(&log->files, marks->offsets[i], path);
@@ -70,31 +125,68 @@ static bool copies_overlap_is_proven(const struct log_files *files, const struct
     return listed;
 }
 
+/* Finds what shared_loss_skip_end writes in the place of lost records: markers, the last without a producer, and an
+ * empty batch if more offsets are lost. */
+struct skip_search {
+    int64_t offset; /* that those batches must span */
+    bool in_run;    /* only markers and empty batches have followed a marker at or below `offset` */
+    int64_t end;    /* of the skipped offsets; at most `offset`: there are none */
+};
+
+static void copies_note_skip(void *context, const struct batch_header *header, uint32_t position)
+{
+    struct skip_search *search = context;
+
+    (void)position;
+    search->in_run = header->control ? search->in_run || header->base_offset <= search->offset
+                                     : search->in_run && header->record_count == 0;
+    if (search->in_run && !batch_has_producer(header)) {
+        search->end = batch_last_offset(header) + 1;
+    }
+}
+
+/* Compaction leaves such batches too. */
+static bool copies_is_compacted(const struct recovery *recovery, int64_t offset)
+{
+    struct compaction_state state;
+    enum compaction_file_kind kind;
+
+    return recovery->compacted && compaction_file_read(&recovery->log->files, &state, &kind) == STATUS_OK &&
+           offset < state.compacted_end;
+}
+
 enum status recovery_remove_merged(struct recovery *recovery, const struct segment *segment, uint32_t sound)
 {
     const struct partition_log *log = recovery->log;
     const size_t next = log_segment_at(log, segment->base_offset) + 1;
-    struct segment_verify verify = {
-        .base_offset = segment->base_offset, .end_offset = SEGMENT_END_UNKNOWN, .size = segment->size};
 
-    if (next == log->segment_count || !(recovery->compacted || log->config.compact)) {
+    if (next == log->segment_count) {
         return STATUS_OK;
     }
     const int64_t next_base = log->segments[next]->base_offset;
+    struct skip_search skip = {.offset = next_base};
+    struct segment_verify verify = {.base_offset = segment->base_offset,
+                                    .end_offset = SEGMENT_END_UNKNOWN,
+                                    .size = segment->size,
+                                    .intact = copies_note_skip,
+                                    .context = &skip};
 
     if (segment->damage.count == 0 && sound == segment->size && segment->end_offset <= next_base) {
         return STATUS_OK;
     }
     enum status status = segment_verify(&log->files, &verify, UINT64_MAX);
-    const bool merged = status == STATUS_END && verify.found.count == 0 && verify.next_offset > next_base &&
-                        offset_list_has(&recovery->segments, verify.next_offset) &&
-                        copies_overlap_is_proven(&log->files, &verify, next_base);
+    const bool overlaps = status == STATUS_END && verify.found.count == 0 && verify.next_offset > next_base &&
+                          copies_overlap_is_proven(&log->files, &verify, next_base);
 
     segment_damage_clear(&verify.found);
-    if (!merged) {
+    if (overlaps && skip.end > next_base && !copies_is_compacted(recovery, next_base)) {
+        status = copies_remove_segments(recovery, next_base, verify.next_offset, SURPLUS_SKIPPED);
+    } else if (overlaps && (recovery->compacted || log->config.compact) &&
+               offset_list_has(&recovery->segments, verify.next_offset)) {
+        status = copies_remove_segments(recovery, next_base, verify.next_offset, SURPLUS_MERGED);
+    } else {
         return status == STATUS_END ? STATUS_OK : status;
     }
-    status = copies_remove_segments(recovery, next_base, verify.next_offset);
     recovery->suspects->added = status == STATUS_OK;
     return status == STATUS_OK ? STATUS_BUSY : status;
 }

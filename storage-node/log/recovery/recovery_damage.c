@@ -39,8 +39,7 @@ static enum status recovery_finish_restart(struct recovery *recovery, int64_t of
     return status == STATUS_OK ? recovery_add_empty(recovery, offset) : status;
 }
 
-/* The end offset of the deleted segment at `base_offset`, or OFFSET_NONE if its file does not show one. */
-static int64_t recovery_deleted_end(struct recovery *recovery, int64_t base_offset)
+int64_t recovery_file_end(struct recovery *recovery, int64_t base_offset, const char *ending)
 {
     const struct log_files *files = &recovery->log->files;
     char path[DISK_PATH_MAX];
@@ -50,7 +49,7 @@ static int64_t recovery_deleted_end(struct recovery *recovery, int64_t base_offs
     struct file *file;
     uint64_t size;
 
-    segment_path(files, base_offset, SEGMENT_LOG, SEGMENT_DELETED, path);
+    segment_path(files, base_offset, SEGMENT_LOG, ending, path);
     if (disk_file_size(files->disk, path, &size) != STATUS_OK || size > SEGMENT_SIZE_MAX ||
         disk_open(files->disk, path, FILE_READ, &file) != STATUS_OK) {
         return OFFSET_NONE;
@@ -81,7 +80,7 @@ static int64_t recovery_infer_start_mark(struct recovery *recovery)
         deleted--;
     }
     if (deleted > 0) {
-        start = int64_max(start, recovery_deleted_end(recovery, recovery->hidden.offsets[deleted - 1]));
+        start = int64_max(start, recovery_file_end(recovery, recovery->hidden.offsets[deleted - 1], SEGMENT_DELETED));
     }
     return first > start ? start : OFFSET_NONE;
 }

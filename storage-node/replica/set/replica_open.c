@@ -404,6 +404,9 @@ static void replica_job_report_aside(struct replica_job *job)
     if (job->aside.path != NULL && job->action == DISCARD_SET_ASIDE) {
         replica_set_report_aside(job->set, job->aside.path, "they may be committed, and the leader does not have them");
         memory_free(job->aside.path);
+    } else if (job->aside.path != NULL && job->aside.put_back) {
+        replica_set_report_aside(job->set, job->aside.path, "they were put back after the log gave up their offsets");
+        memory_free(job->aside.path);
     } else if (job->aside.path != NULL) {
         replica_set_add_recovered_tail(job->partition, job->aside.path);
     }
