@@ -2,6 +2,7 @@
  * log where it diverges from the leader's, and backs off after errors. replica_fetcher.h has the diagram. */
 #include "common/base/backoff.h"
 #include "common/base/ids.h"
+#include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/batch/record_batch.h"
@@ -207,6 +208,20 @@ static bool fetch_state_doubts_rejection(struct fetch_state *follow, int64_t off
     return true;
 }
 
+/* Deletes the records below `offset`, which the leader has deleted, once the high watermark has reached it. */
+static void fetch_state_delete_before(struct fetch_state *follow, int64_t offset)
+{
+    struct partition *partition = follow->partition;
+
+    if (offset <= partition_log_start_offset(partition->log) || offset > partition->high_watermark) {
+        return;
+    }
+    if (partition_log_delete_before(partition->log, offset, partition->high_watermark) != STATUS_OK) {
+        fetch_state_warn(follow, "old segments cannot be deleted");
+    }
+    replica_set_activate(partition); /* maintenance removes the files */
+}
+
 /* Handles a diverging epoch (KIP-595): `epoch` ends at `end_offset` in the leader's log. The two logs can agree only up
  * to the smaller of their end offsets for that epoch, so this one is truncated there. */
 static void fetch_state_diverged(struct fetch_state *follow, const struct fetch_response_responses_partitions *result)
@@ -249,6 +264,10 @@ static void fetch_state_diverged(struct fetch_state *follow, const struct fetch_
     if (partition_tail_is_discarded(follow->partition, cut) && partition_log_compacted_end(log) > cut) {
         fetch_state_refetch_compacted(follow);
     } else {
+        /* The truncation may wait for disk space, which only the leader's start offset frees. One record stays, so that
+         * the next fetch has an epoch to compare. */
+        fetch_state_delete_before(follow,
+                                  int64_min(int64_min(leader_start, cut - 1), follow->partition->high_watermark));
         fetch_state_truncate(follow, fetch_state_reason(follow->partition, cut, leader_start), cut, false);
     }
 }
@@ -534,16 +553,7 @@ static void fetch_state_failed(struct fetch_state *follow, int16_t error, int64_
 /* Advances the log start offset to the leader's, once this replica's high watermark has reached it. */
 static void fetch_state_move_start(struct fetch_state *follow)
 {
-    struct partition *partition = follow->partition;
-
-    if (follow->leader_start <= partition_log_start_offset(partition->log) ||
-        follow->leader_start > partition->high_watermark) {
-        return;
-    }
-    if (partition_log_delete_before(partition->log, follow->leader_start, partition->high_watermark) != STATUS_OK) {
-        fetch_state_warn(follow, "old segments cannot be deleted");
-    }
-    replica_set_activate(partition); /* maintenance removes the files */
+    fetch_state_delete_before(follow, follow->leader_start);
 }
 
 /* Restarts the log at the leader's start, because the leader has purged tombstones or markers beyond our end. */
@@ -814,7 +824,7 @@ static void fetch_state_on_change(struct partition_wait *reader, enum status sta
     } else if (follow->state == FETCH_STATE_REQUESTED && follow->fetcher != NULL && follow->partition->log != NULL &&
                (partition_log_start_offset(follow->partition->log) > follow->sent_start ||
                 (follow->repair_offset < 0 && replica_repair_is_due(follow->partition)))) {
-        /* Retention has advanced the log start offset. Report it, so that the leader does not redirect consumers to
+        /* The log start offset has advanced. Report it, so that the leader does not redirect consumers to
          * this replica for deleted records. Or a repair is due, and must not wait for new records. */
         fetcher_add_due(follow);
     }

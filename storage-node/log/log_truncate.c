@@ -9,6 +9,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/env/disk.h"
+#include "storage-node/log/directory/space_reserve.h"
 #include "storage-node/log/directory/tail_directory.h"
 #include "storage-node/log/directory/text_fields.h"
 #include "storage-node/log/segment/first_mark.h"
@@ -322,6 +323,21 @@ static enum status log_delete_for_restart(struct partition_log *log, int64_t off
     return status == STATUS_OK && log->config.integrity ? log_set_start_mark(log, offset) : status;
 }
 
+/* A follower whose records have all expired frees a full disk in no other way, so it borrows space like retention. */
+static enum status log_begin_restart(struct partition_log *log)
+{
+    enum status status = log_begin_cut(log);
+
+    while (status == STATUS_NO_SPACE &&
+           space_reserve_release_for_retention(log->files.disk, log->files.directory, partition_log_size(log))) {
+        status = log_begin_cut(log);
+        if (status != STATUS_NO_SPACE) {
+            space_reserve_reclaim(log->files.disk, log->files.directory);
+        }
+    }
+    return status;
+}
+
 enum status partition_log_restart(struct partition_log *log, int64_t offset)
 {
     enum status status;
@@ -335,7 +351,7 @@ enum status partition_log_restart(struct partition_log *log, int64_t offset)
         status = log_make(log);
     }
     if (status == STATUS_OK) {
-        status = log_begin_cut(log);
+        status = log_begin_restart(log);
     }
     if (status != STATUS_OK) {
         return status;

@@ -5,7 +5,13 @@
  *   G1 a replica that can be elected discards records that still belong to the partition only after the controllers
  *      have recorded that
  *   G2 records that may be committed, and that the partition has lost, are set aside and not deleted
- *   G3 a truncation never rebuilds the producer state from damaged records */
+ *   G3 a truncation never rebuilds the producer state from damaged records
+ *
+ * Deletions that leave the log's end alone keep two more:
+ *   G4 only the leader's clock expires records: a follower deletes below its leader's log start offset
+ *      (replica_may_expire), and purges below what its leader has purged (replica_purge.h)
+ *   G5 recovery deletes a surplus segment only if the log had deleted or merged it, and sets any other aside
+ *      (recovery_copies.c) */
 #ifndef REPLICA_DISCARD_RULES_H
 #define REPLICA_DISCARD_RULES_H
 

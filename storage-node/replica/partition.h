@@ -202,6 +202,7 @@ struct partition {
     } tail;
     struct partition_purge {    /* replica_purge.c */
         int64_t replicated_end; /* compacted topics: every assigned replica has all below */
+        int64_t granted_end;    /* leading: followers may purge below */
         uint64_t settled_ns;    /* leading: when replicated_end may rise again; 0: a follower is not fetching */
     } purge;
     struct partition_writes {   /* set/replica_writes.c */
@@ -397,10 +398,10 @@ void partition_follow(struct partition *partition, int64_t leader_watermark);
 MUST_USE enum status partition_append_copy(struct partition *partition, struct bytes batch);
 /* Tells the readers of news. */
 void partition_tell_readers(struct partition *partition);
-/* See replica_purge.h. */
+/* What a leader sends as the replicated end: see replica_purge.h. */
 static inline int64_t partition_replicated_end(const struct partition *partition)
 {
-    return partition->purge.replicated_end;
+    return partition->purge.granted_end;
 }
 /* Call before partition_tail_opened if the log was recovered after a power failure. */
 void partition_tail_recovered(struct partition *partition);

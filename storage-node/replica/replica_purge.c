@@ -1,6 +1,7 @@
 /* The two rules of replica_purge.h. */
 #include "storage-node/replica/replica_purge.h"
 
+#include "common/base/integers.h"
 #include "common/trace/trace.h"
 #include "storage-node/replica/partition.h"
 
@@ -39,10 +40,12 @@ bool partition_update_replicated_end(struct partition *partition)
         end = followers->list[i].durable_end < end ? followers->list[i].durable_end : end;
     }
     end = end > 0 ? end : 0; /* a follower that has not fetched in this epoch may have nothing */
-    if (end == partition->purge.replicated_end) {
+    partition->purge.replicated_end = end;
+    end = int64_min(end, partition_log_purged_end(partition->log));
+    if (end == partition->purge.granted_end) {
         return false;
     }
-    partition->purge.replicated_end = end;
+    partition->purge.granted_end = end;
     return true;
 }
 

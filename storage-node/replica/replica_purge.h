@@ -3,7 +3,8 @@
  * a deleted key or an aborted record, or hold the last stable offset back for ever. Two rules prevent that:
  *
  *   1. A replica purges only below the replicated end, the offset that every assigned replica has reached. The leader
- *      computes it and sends it to its followers. A replica that is merely down therefore misses nothing.
+ *      computes it and sends it to its followers. A replica that is merely down therefore misses nothing. The leader
+ *      sends no more than it has purged itself, so that a follower's wrong clock removes nothing early.
  *   2. The leader also sends how far its log has been purged. A follower whose log ends below that offset discards its
  *      log, unless it has been copying from this leader since it was empty. This covers what rule 1 cannot see: a
  *      replica that was unassigned for a while, one that lost the end of its log, and a new one that changes leaders

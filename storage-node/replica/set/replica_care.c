@@ -35,7 +35,7 @@ static uint32_t partition_maintain(struct partition *partition, int64_t now_ms)
                : 0;
 }
 
-/* A mirror's log start offset follows its source's. A tiered partition's follows its leader's, unless it has stopped
+/* A mirror's log start offset follows its source's. A tiered partition has its own retention, unless it has stopped
  * uploading and all its records are local. */
 static bool partition_retains_itself(const struct partition *partition)
 {
@@ -54,7 +54,7 @@ static uint32_t partition_retain(struct partition *partition, int64_t now_ms)
     struct partition_log *log = partition->log;
     struct log_expired expired;
 
-    if (!partition_retains_itself(partition) ||
+    if (!replica_may_expire(partition) || !partition_retains_itself(partition) ||
         !partition_log_retain(log, now_ms, partition->high_watermark, &expired)) {
         return 0;
     }

@@ -52,6 +52,12 @@ enum discard_action replica_discard_action(const struct partition *partition, co
         .meets_damage = !cut->restart && partition_log_truncation_meets_damage(partition->log, cut->offset)});
 }
 
+/* Until the node is registered, it may lead only in old metadata. */
+bool replica_may_expire(const struct partition *partition)
+{
+    return partition->role.replica_count <= 1 || (partition->role.leader && !partition->set->unregistered);
+}
+
 void replica_set_report_aside(struct replica_set *set, const char *path, const char *why)
 {
     trace_warn("records_set_aside", T_TEXT("path", path), T_TEXT("why", why));

@@ -235,6 +235,8 @@ void replica_set_report_aside(struct replica_set *set, const char *path, const c
 void replica_set_add_recovered_tail(const struct partition *partition, char *path);
 /* Deletes those of these directories that are redundant, and reports the others. Call when `unregistered` ends. */
 void replica_set_review_recovered_tails(struct replica_set *set);
+/* Whether retention may delete records by this node's clock and settings (G4 of discard_rules.h). */
+bool replica_may_expire(const struct partition *partition);
 /* Takes the partition out: waiters end, the log closes as soon as no sync is in flight. If `remove`, its directory is
  * retired and its files are removed on a worker. */
 void replica_set_close(struct replica_set *set, struct partition *partition, bool remove);

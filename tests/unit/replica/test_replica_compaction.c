@@ -191,6 +191,22 @@ static void the_replicated_end_follows_the_slowest_assigned_replica(void **state
     assert_int_equal(partition->purge.replicated_end, 4);
 }
 
+static void followers_may_purge_only_what_the_leader_has_purged(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition = open_leader(fixture);
+
+    assign(partition, 5, 2);
+    write_pair(fixture, partition);
+    write_pair(fixture, partition);
+    fetched(partition, 2, 4);
+    settle(fixture);
+    assert_int_equal(partition_replicated_end(partition), 0);
+    assert_int_equal(partition_log_inherit_purge(partition->log, 3, 5), STATUS_OK);
+    assert_true(partition_update_replicated_end(partition));
+    assert_int_equal(partition_replicated_end(partition), 3);
+}
+
 static void a_copy_continues_only_from_the_leader_that_it_began_with(void **state)
 {
     struct fixture *fixture = *state;
@@ -290,6 +306,7 @@ int main(void)
         TEST(the_maximum_lag_holds_in_durability_class_memory),
         TEST(the_replicated_end_follows_the_slowest_assigned_replica),
         TEST(a_leader_appends_one_marker_to_a_log_that_lacks_its_last_record),
+        TEST(followers_may_purge_only_what_the_leader_has_purged),
         TEST(a_copy_continues_only_from_the_leader_that_it_began_with),
         TEST(a_loop_waits_for_a_permit_and_is_handed_one),
     };

@@ -266,6 +266,49 @@ static void retention_needs_no_block_and_so_no_reserve(void **state)
     assert_int_equal(partition_log_size(log), 0);
 }
 
+static void a_follower_restarts_its_expired_log_on_a_full_disk(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct partition_role role = role_of(false, 9, 2);
+
+    assert_int_equal(space_reserve_fill(&fixture->disk.disk, "/data", &(uint64_t){0}), STATUS_OK);
+    write_records(fixture);
+    struct partition *partition = partition_of(fixture, 1);
+
+    partition_set_role(partition, &role);
+    disk.full = true;
+    assert_true(replica_set_cut(&fixture->set, partition,
+                                &(struct replica_cut){.reason = DISCARD_DELETED, .offset = 7, .restart = true}));
+    world_run(&fixture->world);
+    assert_int_equal(partition->state, PARTITION_ONLINE);
+    assert_int_equal(partition_log_start_offset(partition->log), 7);
+}
+
+static void a_sync_completes_if_the_disk_fills_after_a_roll(void **state)
+{
+    struct fixture *fixture = *state;
+    struct wait wait;
+
+    assert_int_equal(space_reserve_fill(&fixture->disk.disk, "/data", &(uint64_t){0}), STATUS_OK);
+    fixture->log.durability = DURABILITY_FSYNC;
+    fixture->log.segment_bytes = 200;
+    write_records(fixture);
+    struct partition *partition = partition_of(fixture, 1);
+
+    fixture->world.hold_jobs = true;
+    append(fixture, partition, &wait, 1, true, &(struct batch_recipe){.records = 1, .value_size = 100});
+    world_run(&fixture->world);
+    assert_int_equal(partition_log_segment_count(partition->log), 2);
+    disk.full = true;
+    fixture->world.hold_jobs = false;
+    world_sleep(&fixture->world, 3 * NS_PER_SECOND);
+    const int64_t durable_end = partition_log_durable_end(partition->log);
+
+    disk.full = false;
+    world_sleep(&fixture->world, 3 * NS_PER_SECOND);
+    assert_int_equal(durable_end, 3);
+}
+
 static void a_replica_moves_off_a_full_directory(void **state)
 {
     struct fixture *fixture = *state;
@@ -437,6 +480,8 @@ int main(void)
         TEST(the_reserve_covers_the_write_ahead_log),
         TEST(retention_deletes_the_only_segment_of_a_full_disk),
         TEST(retention_needs_no_block_and_so_no_reserve),
+        TEST(a_follower_restarts_its_expired_log_on_a_full_disk),
+        TEST(a_sync_completes_if_the_disk_fills_after_a_roll),
         TEST(a_replica_moves_off_a_full_directory),
         TEST(retention_leaves_half_of_the_reserve_for_a_start),
         TEST(a_replica_that_cannot_open_resigns_while_it_is_in_the_isr),
