@@ -4,10 +4,12 @@
  *     O2 no offset is assigned twice
  *     O3 all replicas are in sync, take writes and report no damage, without a command
  *     O4 a loss is reported if all replicas share it
+ *     O5 the leftovers of a copy are not taken for segments that were put back: nothing is set aside
  *
  * Arguments: the number of seeds, or the first and the last seed. A single seed is traced. */
 #include "common/base/integers.h"
 #include "storage-node/log/directory/offset_list.h"
+#include "storage-node/log/directory/tail_directory.h"
 #include "storage-node/log/log_state.h"
 #include "storage-node/replica/set/replica_repair.h"
 #include "tests/sim/checkers/peek.h"
@@ -258,6 +260,13 @@ static void note_report(void *reported, const struct partition *partition, const
     *(bool *)reported = true;
 }
 
+static void refuse_set_aside(void *context, const char *name, enum disk_kind kind)
+{
+    (void)context;
+    (void)kind;
+    assert_null(strstr(name, TAIL_DIRECTORY_ENDING)); /* O5 */
+}
+
 static void check(struct rig *rig, bool lost)
 {
     struct partition_image row;
@@ -268,6 +277,7 @@ static void check(struct rig *rig, bool lost)
     assert_int_equal(row.isr_count, rig->nodes); /* O3 */
     for (unsigned i = 0; i < rig->nodes; i++) {
         replica_set_each_repair(replica_on(rig, i)->set, note_report, &reported);
+        assert_int_equal(disk_list(files_on(rig, i).disk, "/data/a", refuse_set_aside, NULL), STATUS_OK);
     }
     assert_true(reported || !lost); /* O4 */
     write_segments(rig, SEGMENTS);

@@ -152,8 +152,9 @@ static void what_the_leader_does_not_have_is_cut_by_a_worker(void **state)
     assert_int_equal(named()->fetch_offset, 5);
     assert_int_equal(named()->last_fetched_epoch, EPOCH);
     fixture->world.hold_jobs = true;
-    tell(&(struct told){.diverging_epoch = EPOCH - 1, .diverging_end = 4});
+    tell(&(struct told){.diverging_epoch = EPOCH - 1, .diverging_end = 4, .log_start = 2});
     assert_int_equal(follower()->state, PARTITION_LOADING);
+    assert_int_equal(follower()->log_start_offset, 2); /* frees space that the truncation may wait for */
     fixture->world.hold_jobs = false;
     world_run(&fixture->world);
     assert_int_equal(follower()->state, PARTITION_ONLINE);
@@ -170,19 +171,6 @@ static void what_the_leader_does_not_have_is_cut_by_a_worker(void **state)
     assert_int_equal(follower()->high_watermark, 5);
     assert_int_equal(partition_log_epoch_of(follower()->log, 3), EPOCH - 1);
     assert_int_equal(partition_log_epoch_of(follower()->log, 4), EPOCH + 2);
-}
-
-static void a_diverging_follower_deletes_below_its_leaders_start_before_it_truncates(void **state)
-{
-    (void)state;
-    tell_five();
-    follow_under(OTHER_ID, EPOCH + 2);
-    greet();
-    leader.fixture->world.hold_jobs = true;
-    tell(&(struct told){.diverging_epoch = EPOCH - 1, .diverging_end = 4, .log_start = 2});
-    leader.fixture->world.hold_jobs = false;
-    assert_int_equal(follower()->state, PARTITION_LOADING);
-    assert_int_equal(follower()->log_start_offset, 2);
 }
 
 static void a_leader_whose_damage_hides_an_epoch_cuts_only_uncommitted_records(void **state)
@@ -991,7 +979,6 @@ int main(void)
         FOLLOWS(who_is_in_sync_is_not_throttled),
         FOLLOWS(a_full_listing_adds_to_the_reconnection_time),
         FOLLOWS(a_new_session_lists_the_busy_partition_first),
-        FOLLOWS(a_diverging_follower_deletes_below_its_leaders_start_before_it_truncates),
         FOLLOWS(a_leader_whose_damage_hides_an_epoch_cuts_only_uncommitted_records),
         FOLLOWS(a_throttle_names_replicas),
         FOLLOWS(a_follower_below_the_leaders_purged_end_copies_from_scratch),
