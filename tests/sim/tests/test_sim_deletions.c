@@ -211,13 +211,13 @@ static void last_segments_that_are_put_back_displace_no_newer_records(void **sta
     stop_all();
     rename_on_all(PARTITION_DIRECTORY SEGMENT(3), "/data/last");
     start_all();
-    write_batches(1);
+    write_batches(2);
     const uint64_t size = partition_log_size(log_of(0));
 
     stop_all();
     rename_on_all("/data/last", PARTITION_DIRECTORY SEGMENT(3));
     start_all();
-    expect_logs(0, 9);
+    expect_logs(0, 12);
     assert_int_equal(partition_log_size(log_of(0)), size);
     expect_set_aside(SEGMENT(3));
 }
