@@ -396,6 +396,9 @@ void partition_isr_committed(struct partition *partition, int32_t leader_epoch, 
 void partition_follow(struct partition *partition, int64_t leader_watermark);
 /* Following, or leading a mirror: appends one batch as the leader or the source has it, like partition_append. */
 MUST_USE enum status partition_append_copy(struct partition *partition, struct bytes batch);
+/* Whether consumers may read from this follower: it is in the ISR, or no leader commits anything without it. Any other
+ * follower may stop advancing, and its consumers could not tell that from an idle partition. */
+bool partition_follows_in_sync(const struct partition *partition);
 /* Tells the readers of news. */
 void partition_tell_readers(struct partition *partition);
 /* What a leader sends as the replicated end: see replica_purge.h. */

@@ -84,7 +84,8 @@ enum read_status partition_fetch_check_leader(const struct partition_fetch *read
         return READ_NOT_YET;
     }
     *error = shard_check_epoch(partition, read->position->leader_epoch);
-    if (!partition->role.leader && !read->allow_follower && (*error == ERROR_NONE || !read->epoch_first)) {
+    if (!partition->role.leader && !(read->allow_follower && partition_follows_in_sync(partition)) &&
+        (*error == ERROR_NONE || !read->epoch_first)) {
         *error = ERROR_NOT_LEADER_OR_FOLLOWER;
     }
     return *error == ERROR_NONE ? READ_OK : READ_REJECTED;

@@ -7,6 +7,7 @@
 #include "wire/delete_topics.h"
 #include "wire/describe_cluster.h"
 #include "wire/elect_leaders.h"
+#include "wire/fetch.h"
 #include "wire/metadata.h"
 
 #include <stdlib.h>
@@ -290,6 +291,37 @@ static void no_partition_starts_empty_while_a_replica_is_down(void **state)
     expect_logs(0, 3);
 }
 
+/* --- full disks --- */
+
+static int16_t fetch_from_follower(void)
+{
+    struct fetch_request_topics_partitions partition;
+    struct fetch_request_topics topic = {.topic = rig.topic, .partitions = &partition, .partitions_count = 1};
+    struct fetch_request request;
+
+    fetch_request_topics_partitions_init(&partition);
+    fetch_request_init(&request);
+    request.rack_id = STRING("east");
+    request.topics = &topic;
+    request.topics_count = 1;
+    const struct kafka_route route = {.kind = KAFKA_TO_NODE, .node_id = replica_ids[1]};
+    const struct fetch_response *response = ask(&rig, route, API_FETCH, 11, &request, no_error);
+
+    return response->responses->partitions->error_code;
+}
+
+static void a_follower_that_lacks_records_sends_its_consumers_away(void **state)
+{
+    (void)state;
+    begin(NODES, "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector");
+    write_batches(1);
+    assert_int_equal(fetch_from_follower(), ERROR_NONE);
+    sim_disk_faults_set(node(1), &(struct sim_disk_faults){.capacity = 1});
+    write_batches(1);
+    assert_int_equal(row().isr_count, 2);
+    assert_int_equal(fetch_from_follower(), ERROR_NOT_LEADER_OR_FOLLOWER);
+}
+
 /* --- deleted topics --- */
 
 static int16_t describe_or_create(struct string name)
@@ -332,6 +364,7 @@ int main(void)
         TEST(last_segments_that_are_put_back_displace_no_newer_records),
         TEST(an_election_starts_a_partition_on_a_new_disk_and_spares_the_old_one),
         TEST(no_partition_starts_empty_while_a_replica_is_down),
+        TEST(a_follower_that_lacks_records_sends_its_consumers_away),
         TEST(a_name_that_was_just_deleted_is_unknown_at_first),
     };
 
