@@ -21,6 +21,16 @@ bool partition_log_checks_suspect(const struct partition_log *log)
     return log->integrity.checks_suspect;
 }
 
+void partition_log_note_skipped_head(struct partition_log *log)
+{
+    char path[DISK_PATH_MAX];
+
+    log_file_path(&log->files, SKIPPED_FILE_NAME, path);
+    if (path_probe(log->files.disk, path, FILE_WRITE | FILE_CREATE) == STATUS_OK) {
+        log_mark_dirty(log, DIRTY_NAMES);
+    }
+}
+
 enum status partition_log_skip_to(struct partition_log *log, int64_t end, int32_t leader_epoch)
 {
     /* The batch is short, because a copy in the store may end among the skipped offsets and cannot continue inside a

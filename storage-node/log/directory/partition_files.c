@@ -23,6 +23,7 @@ static const struct {
     [PARTITION_FILE_SIZES] = {SIZES_FILE_NAME, true},
     [PARTITION_FILE_LOST] = {LOST_FILE_NAME, false},
     [PARTITION_FILE_DOUBT] = {DOUBT_FILE_NAME, true},
+    [PARTITION_FILE_SKIPPED] = {SKIPPED_FILE_NAME, true},
 };
 
 enum partition_file partition_file_of(const char *name)

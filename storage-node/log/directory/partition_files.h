@@ -15,6 +15,7 @@ enum partition_file {
     PARTITION_FILE_SIZES,
     PARTITION_FILE_LOST,
     PARTITION_FILE_DOUBT,
+    PARTITION_FILE_SKIPPED,
     PARTITION_FILE_OTHER /* a name with an offset in it, a leftover, or a file that is not ours */
 };
 

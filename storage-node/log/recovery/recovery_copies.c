@@ -18,17 +18,23 @@ enum surplus {
 };
 
 /* Whether the log itself has deleted a segment below its start mark. An interrupted deletion leaves the segment's first
- * mark, and a copy in two passes also an older start mark. A log that gives up a missing segment keeps neither. */
+ * mark, and a copy in two passes also an older start mark. A log that gives up a missing segment keeps neither, but an
+ * operator may put them back too, so in such a log an older start mark proves nothing. */
 static bool copies_was_deleted(const struct recovery *recovery, int64_t offset)
 {
     const struct first_mark *marks = (const void *)recovery->marks.data;
+    char path[DISK_PATH_MAX];
 
+    if (recovery->starts.offsets[0] <= offset) {
+        log_file_path(&recovery->log->files, SKIPPED_FILE_NAME, path);
+        return path_probe(recovery->log->files.disk, path, FILE_READ) == STATUS_NOT_FOUND;
+    }
     for (size_t i = 0; i < recovery->marks.size / sizeof(*marks); i++) {
         if (marks[i].base_offset == offset) {
             return true;
         }
     }
-    return recovery->starts.offsets[0] <= offset;
+    return false;
 }
 
 static enum status copies_remove_segment(struct recovery *recovery, int64_t offset, enum surplus why)

@@ -39,6 +39,8 @@ enum segment_part {
 #define LOST_FILE_NAME ".millrace_lost"
 /* Empty. See partition_log_tail_is_doubtful. */
 #define DOUBT_FILE_NAME ".millrace_doubt"
+/* The log has once given up first records that were missing. */
+#define SKIPPED_FILE_NAME ".millrace_skipped"
 /* How far the log is compacted and purged: compaction_file.h. */
 #define COMPACTED_FILE_NAME ".millrace_compacted"
 /* The sizes of the compacted segments: segment_sizes.h. */

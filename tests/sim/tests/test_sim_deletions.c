@@ -178,7 +178,7 @@ static void expect_set_aside(const char *segment)
 
 static void first_segments_that_are_put_back_are_set_aside(void **state)
 {
-    for (int variant = 0; variant < 3; variant++) {
+    for (int variant = 0; variant < 4; variant++) {
         const bool next_is_missing = variant == 2;
 
         begin(variant == 0 ? NODES : 1, "log.roll.ms=5000");
@@ -191,6 +191,10 @@ static void first_segments_that_are_put_back_are_set_aside(void **state)
         rename_on_all("/data/first", PARTITION_DIRECTORY SEGMENT(0));
         if (next_is_missing) {
             rename_on_all(PARTITION_DIRECTORY SEGMENT(3), "/data/second");
+        } else if (variant == 3) { /* as from a copy of the whole directory */
+            assert_int_equal(path_probe(sim_disk(node(0)), PARTITION_DIRECTORY "/.millrace_start.00000000000000000000",
+                                        FILE_WRITE | FILE_CREATE),
+                             STATUS_OK);
         }
         start_all();
         expect_logs(next_is_missing ? 6 : 3, 9);
