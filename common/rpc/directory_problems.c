@@ -9,12 +9,12 @@ void problems_add_directory(struct problems *problems, const struct impaired_dir
         const char *text;
     } KINDS[DIRECTORY_STATE_COUNT] = {
         [DIRECTORY_RECOVERING] = {"log_directory_recovering", PROBLEM_NOTICE,
-                                  "is recovering: its replicas return within five minutes if the disk stays quick and "
-                                  "has 128 MiB or 2 % free"},
+                                  "is recovering: its replicas return within five minutes if it keeps working"},
         [DIRECTORY_SLOW] = {"log_directory_slow", PROBLEM_UNHEALTHY,
                             "is slow, as its syncs take far longer than those of other nodes: check the disk and what "
                             "else uses it"},
-        [DIRECTORY_FULL] = {"log_directory_full", PROBLEM_UNHEALTHY, "is full: free some space, or grow the disk"},
+        [DIRECTORY_FULL] = {"log_directory_full", PROBLEM_UNHEALTHY,
+                            "is full: free 128 MiB or 2 % of it, or grow the disk"},
         [DIRECTORY_HUNG] = {"log_directory_hung", PROBLEM_UNHEALTHY,
                             "is hung, as it completes no write: check the disk and the kernel's log"},
     };

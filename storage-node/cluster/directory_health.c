@@ -96,7 +96,7 @@ static void health_advance(struct directory_health *health, bool quick)
         health->state = trouble;
         return;
     }
-    if (quick && !health_lacks_space(health, RECOVERED_BYTES((int64_t)health->space.total))) {
+    if (quick && !health->low_on_space) {
         health->working_ms += DIRECTORY_SAMPLE_MS;
     }
     health->state = health->working_ms > health->hold_ms ? DIRECTORY_HEALTHY : DIRECTORY_RECOVERING;
@@ -124,6 +124,7 @@ void directory_health_probed(struct directory_health *health, int64_t took_us, s
     health->probe_us = int64_min(took_us, (health->probe_age_ms + DIRECTORY_SAMPLE_MS) * 1000);
     health->shortest_us = int64_min(health->shortest_us, health->probe_us);
     health->space = space;
+    health->low_on_space = health_lacks_space(health, RECOVERED_BYTES((int64_t)space.total));
     /* A disk that is quick right after a hang has not been slow. */
     if (health->state == DIRECTORY_HUNG && health->probe_us < DIRECTORY_SLOW_US) {
         health->slow_ms = 0;

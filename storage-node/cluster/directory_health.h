@@ -25,6 +25,7 @@ struct directory_health {
     int64_t latency_us;         /* of recent probes, or the age of the one in flight if that is more */
     int64_t written_per_second; /* over about half a minute */
     bool saturated;             /* most recent probes took far longer than the disk needs when it is free */
+    bool low_on_space;          /* too little is free for RECOVERING to end */
     /* The remaining members are private. */
     bool probing;
     struct directory_activity seen;

@@ -27,6 +27,7 @@ struct watched_directory {
     _Atomic int64_t latency_us;
     _Atomic int64_t written_per_second;
     atomic_bool saturated;
+    atomic_bool low_on_space;
     atomic_bool dropped;
 };
 
@@ -78,6 +79,7 @@ static void watched_publish(struct watched_directory *directory)
     atomic_store(&directory->latency_us, health->latency_us);
     atomic_store(&directory->written_per_second, health->written_per_second);
     atomic_store(&directory->saturated, health->saturated);
+    atomic_store(&directory->low_on_space, health->low_on_space);
     atomic_store(&directory->state, (int8_t)health->state);
     if (health->state >= DIRECTORY_FULL && !directory->warned) {
         directory->warned = true;
@@ -179,6 +181,7 @@ void directory_watch_report(const struct directory_watch *watch, struct arena *a
             disk->latency_us = atomic_load(&directory->latency_us);
             disk->written_per_second = atomic_load(&directory->written_per_second);
             disk->saturated = atomic_load(&directory->saturated);
+            disk->low_on_space = atomic_load(&directory->low_on_space);
         }
     }
 }

@@ -31,9 +31,10 @@ void node_watch_directories(struct node *node)
 
 bool shard_follower_is_dispensable(void *context, const struct partition *partition, int32_t id)
 {
-    const struct image *image = ((const struct shard *)context)->image;
-    const struct topic_image *topic =
-        image_impaired_count(image) > 0 ? image_topic_by_id(image, partition->topic->id) : NULL;
+    const struct shard *shard = context;
+    const struct image *image = shard->image;
+    const bool any = image_impaired_count(image) > 0 && node_of_shard(shard)->disks_recorded;
+    const struct topic_image *topic = any ? image_topic_by_id(image, partition->topic->id) : NULL;
     enum directory_state states[METADATA_REPLICAS_MAX];
     struct partition_image row;
 
@@ -56,7 +57,9 @@ void node_check_directories(const struct node *node, struct problems *problems)
 {
     struct broker_heartbeat_request report;
 
-    problems_add_directories(problems, node->image);
+    if (node->disks_recorded) {
+        problems_add_directories(problems, node->image);
+    }
     if (node->directory_watch == NULL) {
         return;
     }

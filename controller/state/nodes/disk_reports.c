@@ -74,7 +74,11 @@ static enum directory_state disk_next_state(const struct decision *decision, con
         impaired = (reported == DIRECTORY_FULL && others.measured > 0) ||
                    (reported == DIRECTORY_HUNG && others.far_quicker > 0) || (lagging && others.far_quicker >= 2);
     }
-    return impaired && !others.earlier_release ? reported : DIRECTORY_HEALTHY;
+    if (!impaired || others.earlier_release) {
+        return DIRECTORY_HEALTHY;
+    }
+    /* A little free space soon runs out again. If all disks are full, leaders would follow it from node to node. */
+    return reported == DIRECTORY_RECOVERING && disk->low_on_space ? DIRECTORY_FULL : reported;
 }
 
 static void disk_record(const struct decision *decision, int32_t node,

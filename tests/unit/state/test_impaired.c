@@ -205,6 +205,9 @@ static void nothing_moves_between_full_disks(void **state)
     (void)report(fixture, 1, FULL);
     others_report(fixture, FULL);
     EXPECT_PARTITION(fixture, ids[0], 3);
+    assert_int_equal(report(fixture, ids[1], DISK(.state = DIRECTORY_RECOVERING, .low_on_space = true)),
+                     DIRECTORY_FULL);
+    EXPECT_PARTITION(fixture, ids[0], 3);
 }
 
 static void a_blocked_node_is_fenced_unless_all_disks_hang(void **state)
