@@ -126,7 +126,9 @@ int leader_prefer_command(struct cli *cli)
 
 int leader_elect_command(struct cli *cli)
 {
-    if (!confirm(cli, "elect leaders that may lack committed records for the offline partitions of %s topics",
+    if (!confirm(cli,
+                 "elect leaders that may lack committed records for the offline partitions of %s topics, and start "
+                 "those empty whose disks are missing",
                  cli->arguments.value_count > 0 ? "these" : "all")) {
         return EXIT_FAILED;
     }

@@ -280,7 +280,7 @@ static void print_blockers(const struct restart_check *check)
     }
     cli_hint(check->unavoidable ? "waiting does not help the unavoidable ones; add replicas: millrace move plan "
                                   "--replicas N; or accept the outage: --ignore-unavoidable"
-                                : "start the fenced nodes, and wait for them to catch up: --wait");
+                                : "see what millrace status reports, and wait for the replicas to catch up: --wait");
 }
 
 static void print_text(const struct restart_check *check, bool safe)

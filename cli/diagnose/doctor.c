@@ -12,6 +12,7 @@
 #include "cli/text/mirror_text.h"
 #include "cli/text/text.h"
 #include "common/base/memory.h"
+#include "common/rpc/directory_problems.h"
 #include "common/rpc/problems.h"
 #include "common/wire/error.h"
 
@@ -181,6 +182,26 @@ static const struct describe_cluster_response *ask_self(const struct member *mem
     return body;
 }
 
+/* Every server relays the impaired log directories of all nodes, so those are listed once, for the cluster. */
+static void add_problem(struct doctor *doctor, const struct describe_cluster_response_problems *problem)
+{
+    struct findings *findings = &doctor->findings;
+    const char *server = findings->subject;
+    const bool relayed = string_starts_with(problem->name, STRING(DIRECTORY_PROBLEM_PREFIX));
+    const bool production = arguments_has(&doctor->cli->arguments, "production");
+    const bool error = problem->severity != PROBLEM_NOTICE || (production && production_rejects_notice(problem->name));
+
+    for (const struct finding *known = findings->first; relayed && known != NULL; known = known->next) {
+        if (string_equal(known->message, problem->message)) {
+            return;
+        }
+    }
+    findings->subject = relayed ? "cluster" : server;
+    findings_add(findings, error ? SEVERITY_ERROR : SEVERITY_WARNING, "server_problem", NULL, "%.*s",
+                 STRING_ARGS(problem->message));
+    findings->subject = server;
+}
+
 static void check_state(struct doctor *doctor, struct member *member)
 {
     struct findings *findings = &doctor->findings;
@@ -207,12 +228,7 @@ static void check_state(struct doctor *doctor, struct member *member)
                          "it does not report its clock, certificate and limits: it is not Millrace, or is older");
         }
         for (int32_t i = 0; i < body->problems_count; i++) {
-            const bool error = body->problems[i].severity != PROBLEM_NOTICE ||
-                               (arguments_has(&doctor->cli->arguments, "production") &&
-                                production_rejects_notice(body->problems[i].name));
-
-            findings_add(findings, error ? SEVERITY_ERROR : SEVERITY_WARNING, "server_problem", NULL, "%.*s",
-                         STRING_ARGS(body->problems[i].message));
+            add_problem(doctor, &body->problems[i]);
         }
         if (denied) {
             findings_add(findings, SEVERITY_UNCHECKED, "access", NULL,

@@ -130,7 +130,7 @@ static const struct advice advices[] = {
     {ERROR_OFFSET_NOT_AVAILABLE, "the new leader's high watermark has not caught up yet", WAIT},
     {ERROR_MEMBER_ID_REQUIRED, "the member must rejoin with the member id it was given", REJOIN},
     {ERROR_PREFERRED_LEADER_NOT_AVAILABLE, "the preferred replica is offline or not in sync",
-     "restart its node or let it catch up: millrace node ls"},
+     "start its node, repair its disk, or let it catch up: millrace status"},
     {ERROR_GROUP_MAX_SIZE_REACHED, "the group has reached its maximum size", "raise group.max.size"},
     {ERROR_FENCED_INSTANCE_ID, "another member uses the same group.instance.id",
      "give each member its own group.instance.id"},

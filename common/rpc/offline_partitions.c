@@ -103,7 +103,8 @@ static void offline_report(struct problems *problems, const struct offline_group
     } else if (group->absent) {
         choice = group->obstacle == OBSTACLE_NODE_DOWN ? "" : ", or start the node of another replica";
     } else if (group->obstacle == OBSTACLE_DIRECTORY) {
-        choice = ", or run it with a new disk and start the partition empty: millrace leader elect TOPIC";
+        choice = ", or give up that disk's records and continue on its present one, which is empty if it is new: "
+                 "millrace leader elect TOPIC";
     }
     problems_add(problems, PROBLEM_UNHEALTHY, "partition_offline", "%.*s-%d %s no leader, because %s%s",
                  STRING_ARGS(group->topic), group->index, verb, cause, choice);

@@ -4,6 +4,7 @@
 #include "common/metadata/directory_states.h"
 #include "common/metadata/log_starts.h"
 #include "common/metadata/restore.h"
+#include "common/trace/trace.h"
 #include "controller/state/partitions/election.h"
 #include "controller/state/partitions/log_ends.h"
 #include "controller/state/repeats.h"
@@ -46,6 +47,9 @@ static bool accept_new_disk(const struct decision *decision, struct topic_partit
             next->directories[i] = image_broker(decision->image, id)->log_dirs[0];
             rules->active = UINT32_C(1) << i;
             rules->lost = id;
+            trace_warn("replaced_disk_accepted",
+                       T_STRING("topic", topic_image_name(image_topic_by_id(decision->image, key.topic_id))),
+                       T_INT("partition", key.index), T_INT("broker", id));
         }
     }
     return id >= 0;

@@ -266,7 +266,7 @@ static void an_election_starts_a_partition_on_a_new_disk_and_spares_the_old_one(
     (void)state;
     replace_disks(1);
     start_all();
-    expect_advice("start the partition empty: millrace leader elect");
+    expect_advice("empty if it is new: millrace leader elect");
     assert_int_equal(elect(), ERROR_NONE);
     write_batches(1);
     expect_logs(0, 3);
