@@ -4,8 +4,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+void (*assert_observer)(void);
+
 void assert_failed(const char *condition, const char *file, int line)
 {
+    if (assert_observer != NULL) {
+        assert_observer();
+    }
     fprintf(stderr, "fatal: assertion failed: %s at %s:%d\n", condition, file, line);
     fflush(stderr);
     abort();

@@ -15,6 +15,9 @@
 
 #define UNREACHABLE() assert_failed("unreachable", __FILE__, __LINE__)
 
+/* Called before a failed assertion prints, which may block. May be NULL; set it before other threads exist. */
+extern void (*assert_observer)(void);
+
 /* Prints the condition and its place to stderr and aborts. */
 NO_RETURN void assert_failed(const char *condition, const char *file, int line);
 

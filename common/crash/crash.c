@@ -15,12 +15,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
+#include <time.h>
 #include <unistd.h>
 
 #define FRAMES_MAX 64
 #define WRITE_TIMEOUT_SECONDS 5
 /* For any other step. Reading debug information takes seconds on an overloaded machine. */
 #define STEP_TIMEOUT_SECONDS 20
+#define KILL_DELAY_SECONDS 2
 #define BUILD_ID_BYTES_MAX 32
 
 /* Like trace_error. tests/references/log_events.py knows this name. */
@@ -33,6 +35,8 @@ static struct {
     char build_id[2 * BUILD_ID_BYTES_MAX + 1];
     struct backtrace_state *symbols;
     struct sigaction previous[NSIG];
+    timer_t kill_timer;
+    bool has_kill_timer;
     atomic_int signal; /* that is being reported; 0 before a crash */
 } crash;
 
@@ -41,6 +45,26 @@ struct frame {
     const char *symbol; /* NULL if unknown */
     bool written;       /* it has a line in the log */
 };
+
+/* Schedules a SIGKILL; 0 cancels it. */
+static void kill_after(unsigned seconds)
+{
+    if (crash.has_kill_timer) {
+        (void)timer_settime(crash.kill_timer, 0, &(struct itimerspec){.it_value.tv_sec = seconds}, NULL);
+    }
+}
+
+/* The alarm may go to a thread that waits for a hung disk and cannot handle it. SIGKILL then ends the others. */
+static void set_deadline(unsigned seconds)
+{
+    (void)alarm(seconds);
+    kill_after(seconds + KILL_DELAY_SECONDS);
+}
+
+static void limit_assertion_message(void)
+{
+    kill_after(WRITE_TIMEOUT_SECONDS);
+}
 
 static void write_event(const char *event, const struct trace_field *fields)
 {
@@ -56,9 +80,9 @@ static void write_event(const char *event, const struct trace_field *fields)
         trace_line_field(&line, fields);
     }
     trace_line_end(&line);
-    (void)alarm(WRITE_TIMEOUT_SECONDS);
+    set_deadline(WRITE_TIMEOUT_SECONDS);
     (void)!write(STDERR_FILENO, line.text, line.size);
-    (void)alarm(STEP_TIMEOUT_SECONDS);
+    set_deadline(STEP_TIMEOUT_SECONDS);
 }
 
 /* A frame without symbols is still written, with its address. */
@@ -169,6 +193,7 @@ static void abandon_report(int alarm_signal UNUSED)
     const sigset_t signals = crash_signals();
     const int number = atomic_load(&crash.signal);
 
+    kill_after(0);
     (void)signal(number, SIG_DFL);
     (void)pthread_sigmask(SIG_UNBLOCK, &signals, NULL);
     (void)raise(number);
@@ -185,7 +210,7 @@ static void handle_fatal_signal(int number, siginfo_t *info, void *context)
         wait_if_crashing();
     }
     (void)sigaction(SIGALRM, &(struct sigaction){.sa_handler = abandon_report}, NULL);
-    (void)alarm(STEP_TIMEOUT_SECONDS);
+    set_deadline(STEP_TIMEOUT_SECONDS);
     (void)trace_options_stderr().flush(NULL);
     write_summary(info);
     const bool replaced = number == SIGSEGV && replace_pc(context, (uintptr_t)info->si_addr, stand_in);
@@ -198,6 +223,7 @@ static void handle_fatal_signal(int number, siginfo_t *info, void *context)
     if ((crash.previous[number].sa_flags & SA_SIGINFO) != 0) {
         crash.previous[number].sa_sigaction(number, info, context); /* a sanitizer's handler */
     }
+    kill_after(0); /* it would cut a long core dump short */
     /* In process 1 of a container, abort() ends with one of these faults, which must not enter this handler again. */
     (void)signal(SIGSEGV, SIG_DFL);
     (void)signal(SIGTRAP, SIG_DFL);
@@ -243,6 +269,10 @@ void crash_install(const char *program)
     /* Symbols are read only after a crash. This path leads to the running program even if an upgrade replaced it. */
     crash.symbols = backtrace_create_state("/proc/self/exe", 0, ignore_error, NULL);
     ASSERT(crash.symbols != NULL);
+    struct sigevent expiry = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGKILL};
+
+    crash.has_kill_timer = timer_create(CLOCK_MONOTONIC, &expiry, &crash.kill_timer) == 0;
+    assert_observer = limit_assertion_message;
     crash_prepare_main_thread();
     (void)atexit(wait_if_crashing);
     for (int number = 1; number < NSIG; number++) {

@@ -3,7 +3,8 @@
  * signal, so its exit status and core dump are those of the crash. A sanitizer's own report follows ours.
  *
  * The other threads keep running meanwhile. The report is therefore abandoned if standard error blocks for 5 seconds,
- * or another step for 20, as when the crashed thread holds a lock of the C library. */
+ * or another step for 20, as when the crashed thread holds a lock of the C library. If even that fails, or the message
+ * of an assertion blocks, the process gets SIGKILL. */
 #ifndef CRASH_CRASH_H
 #define CRASH_CRASH_H
 

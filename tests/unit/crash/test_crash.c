@@ -154,6 +154,22 @@ static void neither_a_blocked_log_nor_an_exit_hides_the_signal(void **state UNUS
     run_child(exit_during_a_blocked_report, SIGSEGV);
 }
 
+static void fail_assertion_with_a_full_pipe(void *unused UNUSED)
+{
+    int ends[2];
+    const int size = pipe(ends) == 0 ? fcntl(ends[1], F_SETPIPE_SZ, 4096) : -1;
+
+    if (size > 0 && write(ends[1], report, (size_t)size) == size && dup2(ends[1], STDERR_FILENO) >= 0) {
+        (void)alarm(60);
+        ASSERT(never);
+    }
+}
+
+static void a_blocked_log_does_not_outlast_a_failed_assertion(void **state UNUSED)
+{
+    run_child(fail_assertion_with_a_full_pipe, SIGKILL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -161,6 +177,7 @@ int main(void)
         cmocka_unit_test(a_failed_assertion_follows_the_queued_lines),
         cmocka_unit_test(a_null_callback_names_its_caller),
         cmocka_unit_test(a_stack_overflow_is_reported_on_any_thread),
+        cmocka_unit_test(a_blocked_log_does_not_outlast_a_failed_assertion),
         cmocka_unit_test(neither_a_blocked_log_nor_an_exit_hides_the_signal),
     };
 
