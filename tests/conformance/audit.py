@@ -245,5 +245,5 @@ def run(suite):
                      no_secret, restarts, fair_parts, unknown_outcome):
             suite.test(test.__name__.replace('_', ' '), test, cluster)
     finally:
-        cluster.kill_all()
+        cluster.stop_all()
         shutil.rmtree(directory, ignore_errors=True)

@@ -105,9 +105,9 @@ class GuardedCluster:
         process.send_signal(how)
         return process.wait(HANG_SECONDS)
 
-    def kill_all(self):
-        for server in list(self.processes):
-            self.stop(server, signal.SIGKILL)
+    def stop_all(self):
+        for server in sorted(self.processes, key=lambda server: server != NODE):
+            self.processes.pop(server).stop()
 
     def run(self, *words, user='member', password=MEMBER_PASSWORD):
         """Runs the command line against the node."""

@@ -336,7 +336,7 @@ def an_authorizer_on_the_nodes_alone_applies():
         await_status(member, 200, 'GET', '/topics/secret')
         check()
     finally:
-        cluster.kill_all()
+        cluster.stop_all()
         shutil.rmtree(cluster.directory, ignore_errors=True)
 
 
@@ -372,5 +372,5 @@ def run(suite):
                      schemas_need_read_on_their_topic, sessions_end, an_open_listener_offers_what_is_set):
             suite.test(test.__name__.replace('_', ' '), test, cluster)
     finally:
-        cluster.kill_all()
+        cluster.stop_all()
         shutil.rmtree(directory, ignore_errors=True)

@@ -230,7 +230,7 @@ def controllers_that_are_stored_users_restart_together():
         cluster.set_password('leaver', PASSWORD)
         for controller in cluster.controllers:
             await_snapshot(cluster, controller, 'leaver')
-        cluster.kill_all()
+        cluster.stop_all()
         cluster.settings.remove(snapshots)
         cluster.own_users = True
         cluster.start()
@@ -239,12 +239,12 @@ def controllers_that_are_stored_users_restart_together():
                    lambda: 'there is no such user' in cluster.run('user', 'delete', 'leaver', '--yes').stderr)
         wait_until('the deletion on controller 1', HANG_SECONDS, lambda: not cluster.accepts('leaver', PASSWORD, 1))
         cluster.stop(1)
-        cluster.kill_all()
+        cluster.stop_all()
         cluster.start(1)
         cluster.await_http()
         expect_no_peer(cluster, 'leaver', 'user was deleted')
     finally:
-        cluster.kill_all()
+        cluster.stop_all()
         shutil.rmtree(cluster.directory, ignore_errors=True)
 
 
@@ -265,7 +265,7 @@ def a_restarted_controller_trusts_no_stored_user():
         await_snapshot(cluster, 1, 'created-next')
         cluster.stop(1)
         wait_until('the deletion', HANG_SECONDS, is_deleted)
-        cluster.kill_all()
+        cluster.stop_all()
         cluster.start(1)
         cluster.await_http()
         with cluster.login('admin', PASSWORD, server=1) as connection:
@@ -279,7 +279,7 @@ def a_restarted_controller_trusts_no_stored_user():
         expect('statuses', [401, 503], [get(cluster, 1, path, 'admin')[0] for path in ('/metrics', '/api/v1/topics')])
         expect_no_peer(cluster, 'admin', 'has not loaded the current users')
     finally:
-        cluster.kill_all()
+        cluster.stop_all()
         shutil.rmtree(cluster.directory, ignore_errors=True)
 
 
@@ -301,7 +301,7 @@ def a_controller_that_has_caught_up_keeps_its_users():
         cluster.stop(3, signal.SIGKILL)
         await_code(cluster, 1, 200, 'admin')
     finally:
-        cluster.kill_all()
+        cluster.stop_all()
         shutil.rmtree(cluster.directory, ignore_errors=True)
 
 
@@ -320,5 +320,5 @@ def run(suite):
                      bad_settings_refuse_the_start):
             suite.test(test.__name__.replace('_', ' '), test, cluster)
     finally:
-        cluster.kill_all()
+        cluster.stop_all()
         shutil.rmtree(directory, ignore_errors=True)

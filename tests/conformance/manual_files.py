@@ -64,7 +64,7 @@ class Site:
             for role in self.files:
                 for machine in MACHINES:
                     words = [f'{PROGRAMS}/millrace-{role}', '--config', self.file_of(role, machine, data)]
-                    stack.callback(stack.enter_context(ServerProcess(words, stdout=log, stderr=log)).kill)
+                    stack.callback(stack.enter_context(ServerProcess(words, stdout=log, stderr=log)).stop)
             try:
                 for machine in MACHINES:
                     self.shell(f'millrace status --wait --bootstrap m{machine}.example:9092 {client_options}')

@@ -400,7 +400,7 @@ def run(suite):
         try:
             run_guarded(suite, cluster)
         finally:
-            cluster.kill_all()
+            cluster.stop_all()
         suite.test('doctor_names_clocks_disks_and_identities', operations_doctor.names_clocks_disks_and_identities)
         suite.test('restart_check_names_the_partitions', restart_check_names_the_partitions, folder)
         suite.test('scrub_reports_damage_and_absent_nodes', scrub_reports_damage_and_absent_nodes, folder)

@@ -68,7 +68,7 @@ class Certified:
         log = stack.enter_context(open(self.path(name + '.log'), 'wb'))  # noqa: SIM115
         process = stack.enter_context(ServerProcess(
             [f'{MILLRACE}-{role}', '--config', self.path(name + '.properties')], stdout=log, stderr=log))
-        stack.callback(process.kill)
+        stack.callback(process.stop)
 
     def ask(self, who, listener, api, version, **values):
         """The error codes of the response, or None if the server is not there or has closed the connection."""

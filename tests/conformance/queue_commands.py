@@ -383,7 +383,7 @@ def acls_and_quotas(suite):
             cluster.start()
             guarded_queue(cluster, pathlib.Path(folder, 'records'))
         finally:
-            cluster.kill_all()
+            cluster.stop_all()
 
 
 def guarded_queue(cluster, records):

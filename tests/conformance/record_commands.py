@@ -489,4 +489,4 @@ def run(suite):
             for test in daily_commands.TESTS:
                 suite.test(test.__name__, functools.partial(test, records))
         finally:
-            records.cluster.kill_all()
+            records.cluster.stop_all()

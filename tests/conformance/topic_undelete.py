@@ -245,9 +245,8 @@ def status_explains_a_restore_that_has_gone_wrong():
         wait_until('the second quorum', HANG_SECONDS, lambda: 'controllers 1 and 2 lead separate quorums' in
                    cluster.attempt('status', '-C', f'{addresses[1]},{addresses[2]}').stdout)
     finally:
-        for server in servers:
-            server.kill()
-            server.wait()
+        for server in reversed(servers):
+            server.stop()
         cluster.stop()
 
 

@@ -26,6 +26,8 @@ def pytest_configure(config):
     # Both signals run the clean-up. A shell's background job ignores SIGINT, and so would the clients of its tests.
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, signal.default_int_handler)
+    if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:
+        signal.signal(signal.SIGHUP, signal.default_int_handler)
     if hasattr(config, 'workerinput'):
         os.dup2(2, 1)  # pytest-xdist discards the standard output of a lane
     elif not (config.option.collectonly or config.option.help):
@@ -61,13 +63,23 @@ def part(request):
 @pytest.fixture
 def steps(request, part):
     request.node.part = part
-    return Steps(request.node, part)
+    request.node.steps = Steps(request.node, part)
+    return request.node.steps
 
 
 @pytest.hookimpl(wrapper=True)
-def pytest_runtest_call():
+def pytest_runtest_call(item):
     with contextlib.suppress(SelectionDone):
         yield
+    if hasattr(item, 'steps') and item.steps.unreported:
+        pytest.fail(f'these steps have ended without a result: {", ".join(item.steps.unreported)}', pytrace=False)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_teardown(nextitem):
+    yield
+    if nextitem is None and not os.environ.get('CONFORMANCE_KEEP'):
+        WATCH.stop_remaining()
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)

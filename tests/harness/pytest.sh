@@ -5,5 +5,7 @@
 set -eu
 root=$(cd "$(dirname "$0")/../.." && pwd)
 "$root/tests/harness/install.sh"
+# By default a sanitizer exits with 1, which some steps allow.
+export ASAN_OPTIONS="exitcode=66:${ASAN_OPTIONS:-}" UBSAN_OPTIONS="exitcode=66:${UBSAN_OPTIONS:-}"
 export PYTHONDONTWRITEBYTECODE=1
 exec "$root/build/pytest/bin/python" -m pytest -c "$root/tests/pytest.ini" "$@"

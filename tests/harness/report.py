@@ -28,7 +28,7 @@ class Report:
 
     def pytest_runtest_logreport(self, report):
         part, step = getattr(report, 'part', None), getattr(report, 'step', None)
-        name = f'{part}/{step}' if step else part or report.nodeid
+        name = f'{part}/{step}' if step else part or f'tests/{report.nodeid}'
         seconds = f'({report.duration:.1f} s)'
         self.unmatched = [pattern for pattern in self.unmatched if not matches(name, pattern)]
         if report.failed:

@@ -13,6 +13,7 @@ import signal
 import subprocess
 import tempfile
 import threading
+import time
 
 from harness.outcomes import HANG_SECONDS, Failure
 
@@ -108,6 +109,18 @@ class Watch:
             yield
         finally:
             self._change_allowances(-1)
+
+    def stop_remaining(self):
+        """Shuts down the servers that a test has left running, whose directories may be gone. One that hangs fails."""
+        deadline = time.monotonic() + HANG_SECONDS
+        with self.lock, self.allow_error_exits():
+            for pid in self.running:
+                os.kill(pid, signal.SIGCONT)
+                os.kill(pid, signal.SIGTERM)
+            while self.running and time.monotonic() < deadline:
+                time.sleep(POLL_SECONDS)
+                self._poll()
+            self.findings += [f'{server} did not end after SIGTERM' for server in self.running.values()]
 
     def save_logs(self, folder):
         """Copies the logs of the running servers, and of those that have ended since `forget_ended`."""

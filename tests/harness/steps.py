@@ -31,7 +31,10 @@ def matches(name, pattern):
 def keep_logs(item):
     """Returns the line that tells where they are."""
     folder = LOGS / '-'.join([*re.findall(r'\w+', item.name[:100]), str(os.getpid())])
-    WATCH.save_logs(folder)
+    try:
+        WATCH.save_logs(folder)
+    except OSError as error:
+        return f'the logs cannot be kept: {error}'
     return f'the logs are in {folder}'
 
 
@@ -58,11 +61,12 @@ class Steps:
         self.error_exits = ()  # patterns of the steps that run with WATCH.allow_error_exits
         self.hints = []  # lines for the report of a failed step
         self.failed = 0
+        self.unreported = []  # steps that have begun; a pool of threads can swallow what ends one early
         self.lock = threading.Lock()
         options = item.config.option
         self.chain = options.chain
         self.patterns = [*options.step, *(name.split('/', 1)[1] for name in options.parts
-                                          if name.startswith(f'{part}/'))]
+                                          if name.startswith(f'{part}/') and part not in options.parts)]
         self.pending = self.patterns  # those that can select a further step
         if self.patterns and not self.chain:
             self.hints.append('if this step needs the earlier steps of its part, add --chain')
@@ -83,6 +87,7 @@ class Steps:
 
     def _run(self, name, function, arguments):
         begin = time.monotonic()
+        self.unreported.append(name)
         allowed = any(matches(name, pattern) for pattern in self.error_exits)
         outcome, details, failures = 'passed', None, []
         try:
@@ -105,4 +110,5 @@ class Steps:
         with self.lock:
             self.failed += report.failed
             self.item.ihook.pytest_runtest_logreport(report=report)
+            self.unreported.remove(name)
         return report.passed

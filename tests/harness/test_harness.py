@@ -104,6 +104,19 @@ def test_only_an_old_controller_may_crash_at_shutdown(run):
     assert steps_with('ok', output) == ['controller 0.5.0']
 
 
+def test_neither_a_thread_nor_a_remaining_server_hides_a_failure(run):
+    output = run('''
+        from concurrent.futures import ThreadPoolExecutor
+
+        def test_part(steps):
+            script = 'echo "WARNING: ThreadSanitizer: data race" >&2; echo; exec sleep 600'
+            ServerProcess(['sh', '-c', script], stdout=subprocess.PIPE).stdout.readline()
+            with ThreadPoolExecutor() as pool:
+                pool.submit(steps.test, 'in a thread', pytest.fail)
+        ''', failed=2)
+    assert 'without a result: in a thread' in output and 'data race' in output
+
+
 def test_a_selected_step_runs_with_those_that_it_depends_on(run):
     output = run(CHAIN, '--parts', 'inner/second_step', '--repeat', '2', passed=4)
     assert steps_with('ok', output) == ['first step', 'second step'] * 2

@@ -114,7 +114,7 @@ def suite(steps):
 
 def test_events(suite, part, pytestconfig):
     options = pytestconfig.option
-    names = options.events + (options.alerts or [])
+    names = [name.removeprefix(f'{part}/') for name in options.events + (options.alerts or [])]
     if unknown := set(names) - set((troubles if part == 'alerts' else events).BY_NAME):
         pytest.fail(f'there is no event {min(unknown)}; see --list', pytrace=False)
     seed = int(os.environ.get('ORDINARY_SEED', random.randrange(1 << 32)))
