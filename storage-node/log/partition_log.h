@@ -305,6 +305,9 @@ struct log_expired {
     bool old;       /* by retention.ms; else all by retention.bytes */
     bool scheduled; /* retention.bytes took records that were not due yet */
 };
+/* Moves the log start offset to the high watermark if that lies inside a segment that has expired by retention.ms. A
+ * follower with a full disk holds the high watermark there, and can then delete its copy. True if the offset moved. */
+bool partition_log_expire_committed(struct partition_log *log, int64_t now_ms, int64_t high_watermark);
 /* Retention by time and size, to be called as often as log.retention.check.interval.ms says: nothing above
  * high_watermark goes. True if log_start_offset moved. */
 bool partition_log_retain(struct partition_log *log, int64_t now_ms, int64_t high_watermark,

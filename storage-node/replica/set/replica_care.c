@@ -54,8 +54,14 @@ static uint32_t partition_retain(struct partition *partition, int64_t now_ms)
     struct partition_log *log = partition->log;
     struct log_expired expired;
 
-    if (!replica_may_expire(partition) || !partition_retains_itself(partition) ||
-        !partition_log_retain(log, now_ms, partition->high_watermark, &expired)) {
+    if (!replica_may_expire(partition) || !partition_retains_itself(partition)) {
+        return 0;
+    }
+    const bool deleted = partition_log_retain(log, now_ms, partition->high_watermark, &expired);
+
+    if (partition->role.replica_count > 1 && partition_log_expire_committed(log, now_ms, partition->high_watermark)) {
+        expired.old = true;
+    } else if (!deleted) {
         return 0;
     }
     trace_info("segments_expired", T_TEXT("topic", partition->topic->name), T_INT("partition", partition->index),

@@ -323,6 +323,18 @@ static void care_alone_deletes_nothing_that_is_old(void **state)
     assert_int_equal(expired.segments, 0);
 }
 
+static void committed_records_expire_inside_a_segment(void **state)
+{
+    struct world *world = *state;
+
+    world->config.retention_ms = 1000;
+    fill_segments(world);
+    assert_false(partition_log_expire_committed(world->log, 0, 18));
+    assert_true(partition_log_expire_committed(world->log, 100000, 18));
+    assert_int_equal(partition_log_start_offset(world->log), 18);
+    assert_false(partition_log_expire_committed(world->log, 100000, 18));
+}
+
 static void a_log_that_is_old_as_a_whole_is_emptied(void **state)
 {
     struct world *world = *state;
@@ -682,6 +694,7 @@ int test_retention(void)
         LOG_TEST(age_counts_from_a_segments_newest_record),
         LOG_TEST(a_time_to_come_does_not_keep_a_segment),
         LOG_TEST(care_alone_deletes_nothing_that_is_old),
+        LOG_TEST(committed_records_expire_inside_a_segment),
         LOG_TEST(a_log_that_is_old_as_a_whole_is_emptied),
         LOG_TEST(the_last_records_go_when_what_follows_them_has_a_durable_name),
         LOG_TEST(a_clock_before_1970_stands_at_1970),
