@@ -56,13 +56,15 @@ static bool health_note_latency(struct directory_health *health)
     const int64_t present_us = int64_max(pending_us, health->probe_us);
     const bool queued = present_us >= int64_max(QUEUED_MIN_US, QUEUED_FACTOR * health->shortest_us);
     const bool quick = present_us < DIRECTORY_SLOW_US;
+    /* A disk that stalls for more than a third of the time becomes slow too. Once it is slow, the hold takes over. */
+    const int64_t credit_ms = health->state == DIRECTORY_SLOW ? 3 * DIRECTORY_SAMPLE_MS : DIRECTORY_SAMPLE_MS / 2;
 
     health->mean_us += (present_us - health->mean_us) / LATENCY_SAMPLES;
     health->latency_us = int64_max(health->mean_us, pending_us);
     health->queued_per_mille += ((queued ? 1000 : 0) - health->queued_per_mille) / LATENCY_SAMPLES;
     health->saturated = health->queued_per_mille >= 500;
-    health->slow_ms = quick ? int64_max(health->slow_ms - (INT64_C(3) * DIRECTORY_SAMPLE_MS), 0)
-                            : int64_min(health->slow_ms + DIRECTORY_SAMPLE_MS, SLOW_MS);
+    health->slow_ms =
+        quick ? int64_max(health->slow_ms - credit_ms, 0) : int64_min(health->slow_ms + DIRECTORY_SAMPLE_MS, SLOW_MS);
     return quick && health->probe_us >= 0;
 }
 

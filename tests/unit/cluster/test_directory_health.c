@@ -121,6 +121,16 @@ static void a_disk_is_slow_if_it_stays_so(void **state UNUSED)
     assert_in_range(seconds_until(&disk, DIRECTORY_HEALTHY, QUICK_MS), 10, 20);
 }
 
+static void a_disk_that_keeps_stalling_is_slow(void **state UNUSED)
+{
+    struct model disk = started(GIB, QUICK_MS);
+
+    for (int stalls = 1; run(&disk, 5, NEVER_MS) != DIRECTORY_SLOW; stalls++) {
+        assert_in_range(stalls, 1, 10);
+        (void)run(&disk, 3, QUICK_MS);
+    }
+}
+
 static void a_full_disk_recovers_only_with_room(void **state UNUSED)
 {
     struct model disk = started(GIB, QUICK_MS);
@@ -169,6 +179,7 @@ int main(void)
         cmocka_unit_test(a_disk_hangs_only_if_no_sync_completes),
         cmocka_unit_test(a_disk_whose_every_sync_hangs_stays_hung),
         cmocka_unit_test(a_disk_is_slow_if_it_stays_so),
+        cmocka_unit_test(a_disk_that_keeps_stalling_is_slow),
         cmocka_unit_test(a_full_disk_recovers_only_with_room),
         cmocka_unit_test(each_relapse_lengthens_the_hold),
         cmocka_unit_test(an_idle_disk_is_probed_less_often),
