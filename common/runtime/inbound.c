@@ -68,6 +68,16 @@ static void refuse_backlog(int listener)
     }
 }
 
+/* Unlike shutdown, this discards unread requests. The client sends them again, so serving them would duplicate them. */
+static void reset_connection(int descriptor)
+{
+    const struct sockaddr none = {.sa_family = AF_UNSPEC};
+
+    if (connect(descriptor, &none, sizeof(none)) != 0) {
+        (void)shutdown(descriptor, SHUT_RDWR);
+    }
+}
+
 void inbound_disconnect(void)
 {
     pthread_mutex_lock(&table.mutex);
@@ -75,7 +85,7 @@ void inbound_disconnect(void)
         if (table.kinds[descriptor] == INBOUND_LISTENER) {
             refuse_backlog(descriptor);
         } else if (table.kinds[descriptor] == INBOUND_CONNECTION) {
-            (void)shutdown(descriptor, SHUT_RDWR);
+            reset_connection(descriptor);
             inbound_remove(descriptor);
         }
     }

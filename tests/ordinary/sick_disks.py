@@ -76,7 +76,8 @@ def hung_disk(team):
     with delayable_disk(team) as (machine, delay):
         with socket.create_connection(('127.0.0.1', machine.node.port), HANG_SECONDS) as client:
             delay(WRITE | SYNC, UNTIL_HEALED_MS)
-            expect('what a client of the node receives', b'', client.recv(1))
+            with contextlib.suppress(ConnectionResetError):  # a connection that stays open ends in a timeout
+                expect('what a client of the node receives', b'', client.recv(1))
         expect_hand_over(team, machine, 'log_directory_hung')
         wait_until('the controller', HANG_SECONDS, lambda: names_problem(team.primary, 'controller_disk_hung', machine))
 
