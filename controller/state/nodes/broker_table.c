@@ -3,7 +3,6 @@
 
 #include "common/base/assert.h"
 #include "common/base/ids.h"
-#include "common/metadata/directory_states.h"
 #include "controller/state/nodes/directory_epochs.h"
 #include "controller/state/nodes/disk_reports.h"
 #include "controller/state/nodes/node_settings.h"
@@ -57,9 +56,8 @@ static enum broker_state next_state(const struct decision *decision, const struc
                                     const struct broker_image *broker, const struct broker_heartbeat_request *request)
 {
     const struct heartbeat *row = heartbeat_table_find(heartbeats, broker->id);
-    /* A blocked node serves nobody. Its disk is not recorded as hung if the others hang too. */
     const bool want_fence =
-        request->want_fence || (request->blocked && image_node_state(decision->image, broker->id) == DIRECTORY_HUNG);
+        request->want_fence || (request->blocked && disk_reports_fence_blocked(decision->image, broker));
 
     if (broker->fenced) {
         if (request->want_shut_down) {

@@ -19,6 +19,7 @@ struct disk_comparison {
     int32_t measured;
     int32_t quicker;      /* they have a disk that is quicker by FACTOR_TO_KEEP */
     int32_t far_quicker;  /* they have one that outperforms the directory */
+    int32_t as_slow;      /* they have one that is slow too */
     bool earlier_release; /* some node reports no disks; as a leader it would add impaired replicas again at once */
 };
 
@@ -40,6 +41,7 @@ static struct disk_comparison disk_compare(const struct decision *decision, cons
     for (const struct heartbeat *row = heartbeats->rows; row < heartbeats->rows + heartbeats->count; row++) {
         bool quicker = false;
         bool far_quicker = false;
+        bool as_slow = false;
 
         if (row->broker_id == node || row->disks_ns == 0 ||
             decision->now_ns > row->disks_ns + row->interval_ns + REPORT_GRACE_NS) {
@@ -48,10 +50,12 @@ static struct disk_comparison disk_compare(const struct decision *decision, cons
         for (int32_t i = 0; i < row->disk_count; i++) {
             quicker |= row->disks[i].latency_us <= disk->latency_us / FACTOR_TO_KEEP;
             far_quicker |= disk_outperforms(&row->disks[i], disk);
+            as_slow |= row->disks[i].latency_us > disk->latency_us / FACTOR_TO_KEEP;
         }
         others.measured++;
         others.quicker += quicker;
         others.far_quicker += far_quicker;
+        others.as_slow += as_slow;
         others.earlier_release |= row->disk_count == 0;
     }
     return others;
@@ -72,7 +76,8 @@ static enum directory_state disk_next_state(const struct decision *decision, con
         impaired = !lagging || others.measured == 0 || others.quicker > 0;
     } else {
         impaired = (reported == DIRECTORY_FULL && others.measured > 0) ||
-                   (reported == DIRECTORY_HUNG && others.far_quicker > 0) || (lagging && others.far_quicker >= 2);
+                   (reported == DIRECTORY_HUNG && others.far_quicker > 0) ||
+                   (lagging && others.far_quicker >= 2 && others.far_quicker > others.as_slow);
     }
     if (!impaired || others.earlier_release) {
         return DIRECTORY_HEALTHY;
@@ -139,6 +144,26 @@ void disk_reports_record(const struct decision *decision, struct heartbeat_table
         }
     }
     disks_clear_except(decision, node, impaired, count);
+}
+
+static bool node_has_unreplicated_partition(const struct image *image, int32_t node)
+{
+    struct partition_image partition;
+
+    for (size_t i = 0; i < image_topic_count(image); i++) {
+        for (int32_t index = 0; topic_image_partition(image_topic_at(image, i), index, &partition); index++) {
+            if (partition.replica_count == 1 && partition.leader == node) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+bool disk_reports_fence_blocked(const struct image *image, const struct broker_image *broker)
+{
+    return image_node_state(image, broker->id) == DIRECTORY_HUNG &&
+           (broker->fenced || broker->log_dir_count > 1 || !node_has_unreplicated_partition(image, broker->id));
 }
 
 void disk_reports_forget(const struct decision *decision, int32_t node)

@@ -14,5 +14,8 @@ void disk_reports_record(const struct decision *decision, struct heartbeat_table
                          const struct broker_heartbeat_request *request);
 /* Adds the records that remove all states of the node. */
 void disk_reports_forget(const struct decision *decision, int32_t node);
+/* Whether to fence a node that reports itself blocked. Its disk must be recorded as hung, which it is not if all disks
+ * hang. A node with one directory keeps its unreplicated partitions, because its other replicas resign in any case. */
+bool disk_reports_fence_blocked(const struct image *image, const struct broker_image *broker);
 
 #endif

@@ -123,6 +123,19 @@ static void shared_trouble_is_not_recorded(void **state)
     assert_int_equal(report(fixture, 1, SLOW), DIRECTORY_HEALTHY);
 }
 
+static void idle_disks_do_not_outvote_the_slow_ones(void **state)
+{
+    struct fixture *fixture = *state;
+
+    start_nodes(fixture, 5);
+    for (int32_t node = 2; node <= 5; node++) {
+        (void)report(fixture, node, node <= 3 ? SLOW : QUICK);
+    }
+    assert_int_equal(report(fixture, 1, SLOW), DIRECTORY_HEALTHY);
+    (void)report(fixture, 3, QUICK);
+    assert_int_equal(report(fixture, 1, SLOW), DIRECTORY_SLOW);
+}
+
 static void a_busy_disk_is_not_slow(void **state)
 {
     struct broker_heartbeat_request_disks *busy =
@@ -225,6 +238,22 @@ static void a_blocked_node_is_fenced_unless_all_disks_hang(void **state)
     assert_false(image_broker(fixture->image, 1)->fenced);
 }
 
+static void a_blocked_node_keeps_its_unreplicated_partitions(void **state)
+{
+    struct fixture *fixture = *state;
+    int32_t ids[3];
+
+    start(fixture, "min.insync.replicas=2", ids);
+    must_create_replicated(fixture, "single", 3, 1);
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(send(fixture, ids[0], HUNG, true), DIRECTORY_HUNG);
+    }
+    EXPECT_PARTITION(fixture, ids[1], 2);
+    for (int32_t i = 0; i < 3; i++) {
+        assert_int_equal(partition_of(fixture, "single", i).leader_epoch, 0);
+    }
+}
+
 static void new_partitions_avoid_an_impaired_node(void **state)
 {
     struct fixture *fixture = *state;
@@ -244,6 +273,7 @@ int run_impaired_tests(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(shared_trouble_is_not_recorded),
+        TEST(idle_disks_do_not_outvote_the_slow_ones),
         TEST(a_busy_disk_is_not_slow),
         TEST(states_end_with_an_earlier_release_or_their_node),
         TEST(a_leader_returns_only_when_healthy),
@@ -251,6 +281,7 @@ int run_impaired_tests(void)
         TEST(a_follower_stays_for_the_minimum),
         TEST(nothing_moves_between_full_disks),
         TEST(a_blocked_node_is_fenced_unless_all_disks_hang),
+        TEST(a_blocked_node_keeps_its_unreplicated_partitions),
         TEST(new_partitions_avoid_an_impaired_node),
     };
 
