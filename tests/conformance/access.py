@@ -27,7 +27,8 @@ SAME_RIGHT = {('Alter Cluster',): ('UnregisterBroker', 'missing'),
 # pattern for 'SERVER API CASE vVERSION STATE', Kafka's outcome, and a pattern for Millrace's.
 DIFFERENCES = (
     # A topic that is created automatically is described, or has no leader yet. KafkaJS gives up at Kafka's error.
-    ('Metadata create', 'm-scratch=3', 'm-scratch=[05]'),
+    # A name that an earlier case has just deleted gets Kafka's error.
+    ('Metadata create', 'm-scratch=3', 'm-scratch=[035]'),
     # A replica's Fetch is refused like every other request of members, and not as a read of the topic.
     ('Fetch replica', 'm-topic=29', '(31 )?m-topic=31'),
     # Kafka lets ClusterAction stand in for Describe for the sake of followers. Here followers are members.

@@ -145,7 +145,9 @@ class Plain(Local):
         self.store(version('old-value', 1, 7, MONEY))
         self.store(version(':.eu:old-value', 1, 7, 'string'))
         self.run('produce', 'eu', '--schema-id=7', input='{"cents": 1}')
-        self.says(0, 'ambiguous', 'consume', 'eu', '--decode', '--exit')
+        # A node answers for an id that it knows without first reading what another registry has just written.
+        wait_until('the warning', HANG_SECONDS,
+                   lambda: 'ambiguous' in self.says(0, 'cents', 'consume', 'eu', '--decode', '--exit').stderr)
 
     def adopt_waits_until_it_is_safe(self):
         self.says(1, 'contexts', 'schema', 'adopt', '--level=FULL')

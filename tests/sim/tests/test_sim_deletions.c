@@ -308,7 +308,8 @@ static int16_t fetch_from_follower(void)
     request.rack_id = STRING("east");
     request.topics = &topic;
     request.topics_count = 1;
-    const struct kafka_route route = {.kind = KAFKA_TO_NODE, .node_id = replica_ids[1]};
+    const struct kafka_route route = {.kind = KAFKA_TO_SERVER,
+                                      .server = kafka_server_of(&rig.client, replica_ids[1], false)};
     const struct fetch_response *response = ask(&rig, route, API_FETCH, 11, &request, no_error);
 
     return response->responses->partitions->error_code;
@@ -321,6 +322,7 @@ static void a_follower_that_lacks_records_sends_its_consumers_away(void **state)
     write_batches(1);
     assert_int_equal(fetch_from_follower(), ERROR_NONE);
     sim_disk_faults_set(node(1), &(struct sim_disk_faults){.capacity = 1});
+    sim_run_for(rig.scene.world, 10 * NS_PER_SECOND);
     write_batches(1);
     assert_int_equal(row().isr_count, 2);
     assert_int_equal(fetch_from_follower(), ERROR_NOT_LEADER_OR_FOLLOWER);
