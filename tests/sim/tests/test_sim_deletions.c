@@ -74,6 +74,7 @@ static void begin(int16_t replicas, const char *setting)
     rig = (struct rig){.topic = STRING(TOPIC), .program = {.start = rig_start, .context = &rig}};
     rig.scene.world = sim_world_create(&(struct sim_options){.seed = 1, .narrate = getenv("SIM_NARRATE") != NULL});
     rig.scene.shape = (struct cluster_options){.controllers = 1, .nodes = NODES, .loops = 2, .node_settings = settings};
+    rig.scene.shape.watch_loop = true;
     rig.scene.cluster = cluster_create(rig.scene.world, &rig.scene.shape);
     rig.scene.hosts[0] = sim_process_name(cluster_node(rig.scene.cluster, 0));
     cluster_start(rig.scene.cluster);
