@@ -64,7 +64,8 @@ struct controller_link {
     uint64_t complain_ns; /* when the log says so next */
     size_t complaints;    /* made so far in this round: one for each controller, as their causes may differ */
     enum status left;     /* why we close the control connection; STATUS_OK: we do not */
-    uint64_t deadline_ns; /* of the last call on `control` */
+    uint64_t called_ns;   /* the start of the last call on `control` */
+    uint64_t deadline_ns; /* of that call */
     uint64_t heard_ns;    /* when a heartbeat was last accepted */
     uint64_t report_ns;   /* when the next heartbeat with a load report is due */
     int32_t suspects[LINK_SUSPECTS_MAX]; /* of the last heartbeat response; `suspect_count` of them */
@@ -224,9 +225,13 @@ static void link_opened(void *context)
     link_register(link);
 }
 
+/* After a stall of the node, its overdue timers fire together: a new heartbeat may precede the timeout of a fetch. */
 static bool link_controller_is_silent(const struct controller_link *link, enum status why)
 {
-    return why == STATUS_TIMEOUT && env_now_ns(link->env) < link->deadline_ns + LINK_LATE_NS;
+    const uint64_t now_ns = env_now_ns(link->env);
+
+    return why == STATUS_TIMEOUT && now_ns >= link->called_ns + LINK_LATE_NS &&
+           now_ns < link->deadline_ns + LINK_LATE_NS;
 }
 
 /* Tries the next controller, soon, or the same one. */
@@ -322,7 +327,8 @@ static void link_call_start(struct controller_link *link, void (*done)(struct rp
         return;
     }
     link->calling = true;
-    link->deadline_ns = env_now_ns(link->env) + (link_patience_ms(link) * NS_PER_MS);
+    link->called_ns = env_now_ns(link->env);
+    link->deadline_ns = link->called_ns + (link_patience_ms(link) * NS_PER_MS);
     rpc_call_init(&link->call, done, link);
     rpc_client_call(link->control.client, &link->call, key, version, request, link_patience_ms(link));
 }
