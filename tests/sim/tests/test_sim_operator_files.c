@@ -4,7 +4,8 @@
  *     O2 no offset is assigned twice
  *     O3 all replicas are in sync, take writes and report no damage, without a command
  *     O4 a loss is reported if all replicas share it
- *     O5 the leftovers of a copy are not taken for segments that were put back: nothing is set aside
+ *     O5 the leftovers of a copy are not set aside, unless the log has given up missing records before: then they may
+ *        be the only copy of those, put back with their hidden files
  *
  * Arguments: the number of seeds, or the first and the last seed. A single seed is traced. */
 #include "common/base/integers.h"
@@ -40,6 +41,7 @@ struct rig {
     int64_t kept[SCRIPT_RECORDS_MAX]; /* by the number in a record's value: its offset; -1: every replica lost it */
     int count;
     int64_t end;
+    bool skipped[NODES]; /* the node's log has given up its first records in an earlier step */
     struct errand errand;
 };
 
@@ -277,7 +279,10 @@ static void check(struct rig *rig, bool lost)
     assert_int_equal(row.isr_count, rig->nodes); /* O3 */
     for (unsigned i = 0; i < rig->nodes; i++) {
         replica_set_each_repair(replica_on(rig, i)->set, note_report, &reported);
-        assert_int_equal(disk_list(files_on(rig, i).disk, "/data/a", refuse_set_aside, NULL), STATUS_OK);
+        struct disk *disk = files_on(rig, i).disk;
+
+        assert_true(rig->skipped[i] || disk_list(disk, "/data/a", refuse_set_aside, NULL) == STATUS_OK);
+        rig->skipped[i] |= path_probe(disk, "/data/a/" TOPIC "-0/" SKIPPED_FILE_NAME, FILE_READ) == STATUS_OK;
     }
     assert_true(reported || !lost); /* O4 */
     write_segments(rig, SEGMENTS);
