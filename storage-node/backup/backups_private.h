@@ -52,6 +52,8 @@ struct copy_upload {
 
 /* Whether the topic's leaders may erase the copies that they do not renew. */
 bool copies_may_be_erased(const struct image *image, struct uuid topic_id);
+/* Whether a reversed mirror is still copying records again that its last backup has. No backup replaces that one. */
+bool copy_awaits_recopy(const struct partition *partition);
 /* The shard must have a verified store. */
 void copy_upload_start(struct copy_upload *upload);
 

@@ -194,7 +194,8 @@ static bool schedule_visit(struct copy_schedule *schedule, const struct partitio
         target->due_ns = 0;
     }
     if (now_ns < target->due_ns || partition->state != PARTITION_ONLINE || !partition_end_is_known(partition) ||
-        shard->replicas.unregistered || tier_store(shard) == NULL || (!erase && !tier_may_upload(shard)) ||
+        shard->replicas.unregistered || tier_store(shard) == NULL ||
+        (!erase && (!tier_may_upload(shard) || copy_awaits_recopy(partition))) ||
         (erase && (target->finished || !copies_may_be_erased(shard->image, target->key.topic_id)))) {
         return false;
     }

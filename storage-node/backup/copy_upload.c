@@ -199,6 +199,11 @@ static void upload_end(struct store_task *task, enum status status)
     upload->done(upload, status);
 }
 
+bool copy_awaits_recopy(const struct partition *partition)
+{
+    return partition_may_be_recopied(partition) && partition->high_watermark < partition->role.mirror.cut_offset;
+}
+
 /* NULL: the copy has to end. */
 static const struct partition *upload_partition(const struct copy_upload *upload)
 {
@@ -207,7 +212,8 @@ static const struct partition *upload_partition(const struct copy_upload *upload
 
     return partition != NULL && partition->state == PARTITION_ONLINE && partition->role.leader &&
                    partition->role.leader_epoch == upload->leader_epoch && !upload->shard->backups->stopping &&
-                   tier_store(upload->shard) != NULL && (!upload->before_cut || partition_has_doomed_tail(partition))
+                   tier_store(upload->shard) != NULL && (!upload->before_cut || partition_has_doomed_tail(partition)) &&
+                   (upload->erase || !copy_awaits_recopy(partition))
                ? partition
                : NULL;
 }

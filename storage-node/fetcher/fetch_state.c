@@ -183,7 +183,7 @@ static enum discard_reason fetch_state_reason(const struct partition *partition,
     if (offset >= partition_log_end_offset(partition->log)) {
         return DISCARD_DELETED;
     }
-    return partition_tail_is_discarded(partition, offset) ||
+    return partition_tail_is_discarded(partition, offset) || partition_may_be_recopied(partition) ||
                    partition_tail_may_be_discarded(partition, offset, leader_start)
                ? DISCARD_REVERSED
                : DISCARD_DIVERGED;

@@ -338,6 +338,9 @@ bool partition_tail_may_be_discarded(const struct partition *partition, int64_t 
 /* Whether a reversal has discarded the marker of a transaction that compaction has already passed. The new source
  * aborts that transaction, but here its records may have replaced earlier ones. The partition must be online. */
 bool partition_lost_compacted_marker(const struct partition *partition);
+/* Whether the partition is a reversed, compacted mirror that has committed nothing beyond the cut. Its leader may have
+ * emptied its log in order to copy it again (copy_rules.h, M3). */
+bool partition_may_be_recopied(const struct partition *partition);
 /* The offset below which an online partition has only copied records. At least the log start offset. */
 int64_t partition_copied_end(const struct partition *partition);
 /* What every leader of a promoted mirror does before it accepts a write: it aborts the transactions that were open in

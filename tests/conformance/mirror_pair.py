@@ -249,7 +249,7 @@ def batches_keep_their_bytes(pair):
 class Transaction:
     """Writes a value to a topic's first partition, and stays open until `commit`."""
 
-    def __init__(self, side, topic, value):
+    def __init__(self, side, topic, value, **options):
         self.side = side
         self.producer = {'transactional_id': f'{topic}-{value}'}
         found = self.ask('InitProducerId', transaction_timeout_ms=600_000)
@@ -259,7 +259,7 @@ class Transaction:
             **{f'v3_and_below_{key}': one for key, one in self.producer.items()}
         )['results_by_topic_v3_and_below'][0]['results_by_partition'][0]['partition_error_code'])
         records = batch.build([value.encode()], producer_id=found['producer_id'], epoch=found['producer_epoch'],
-                              sequence=0, attributes=TRANSACTIONAL)
+                              sequence=0, attributes=TRANSACTIONAL, **options)
         expect('error of the write', 0, side.append(topic, records, 0, self.producer['transactional_id']))
 
     def ask(self, name, **values):

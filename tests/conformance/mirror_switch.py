@@ -1,10 +1,11 @@
 """Promotions, failovers and failbacks between small Millrace clusters: what may stop them, and what clients notice."""
 import concurrent.futures
+import json
 
 import batch
 from cluster import await_equal, wait_until
 from mirror_commands import Site, guarded_site, linked_pair, with_cleanup
-from mirror_pair import POLICY_VIOLATION, Side, Transaction
+from mirror_pair import HOUR_MS, POLICY_VIOLATION, Side, Transaction, hours_ago
 from suite import HANG_SECONDS, expect, expect_in
 
 LEADER_NOT_AVAILABLE = 5
@@ -177,6 +178,52 @@ def backups_go_on_after_a_failback(stack):
         first.await_copy(second, topic)
 
 
+def a_failback_restores_what_discarded_records_have_replaced(stack):
+    """After the failover, the first cluster compacts a key's last common value away: in `plain` for a later record, and
+    in `torn` for that of a transaction which only it commits. A record with the present time begins a new segment."""
+    first = Site(stack).up('--nodes 3 --tiered --set log.cleaner.backoff.ms=200',
+                           '--set log.retention.check.interval.ms=200')
+    second = Site(stack).up()
+    topics = ('plain', 'torn')
+
+    def values(site, topic):
+        return site.run(f'consume {topic} -p 0 -e -f %o:%k:%s\\n').stdout.split()
+
+    second.link('old', first.port)
+    for topic in topics:
+        first.run(f'topic create {topic} -p 1 -r 3 -c cleanup.policy=compact -c segment.ms={HOUR_MS} '
+                  '-c min.cleanable.dirty.ratio=0.01 -c min.insync.replicas=2 -c remote.backup.enable=true')
+        side_of(first).write(topic, ['common'], key=b'a', timestamp=hours_ago(2))
+    side_of(first).ask('FindCoordinator', 1, key='any', key_type=1)
+    transaction = Transaction(side_of(first), 'torn', 'lost', key=b'a', timestamp=hours_ago(2))
+    second.run('mirror add old *')
+    for topic, end in zip(topics, (1, 2), strict=True):
+        await_equal(f'the copy of {topic}', [end], lambda topic=topic: side_of(second).ends(topic))
+    second.run('mirror failover old --yes')
+    transaction.commit()
+    side_of(first).write('plain', ['lost'], key=b'a', timestamp=hours_ago(2))
+    side_of(first).write('plain', ['lost'], key=b'b')
+    await_equal('the compacted topics', [['1:a:lost', '2:b:lost'], ['1:a:lost']],
+                lambda: [values(first, topic) for topic in topics])
+    first.run('store backup')
+    for topic in topics:
+        side_of(second).write(topic, ['new'], key=b'c')
+    first.link('back', second.port)
+    notices = first.run('mirror reverse back --yes').stderr
+    first.run('mirror promote back')
+    expect_in('the notice', 'emptied and copied again', notices)
+    first.run('store backup')
+    first.run('status --wait')
+    for order in ([1, 2, 3], [2, 3, 1], [3, 1, 2]):
+        first.run('move apply -', json.dumps({'version': 1, 'partitions': [
+            {'topic': topic, 'partition': 0, 'replicas': order} for topic in topics]}))
+        first.run('leader prefer')
+        expect(f'the records on node {order[0]}', [['0:a:common', '1:c:new'], ['0:a:common', '3:c:new']],
+               [values(first, topic) for topic in topics])
+    logs = first.run('dev logs -n 10000').stdout
+    expect('false alarms', [], [name for name in ('records_set_aside', 'copy_upload_failed') if name in logs])
+
+
 def a_reversal_names_old_records_that_it_cannot_copy_back(stack):
     first, second = mirrored_pair(stack, 'orders', 'whole')
     second.run('mirror failover old --yes')
@@ -223,7 +270,7 @@ TESTS = (records_that_neither_side_has_are_no_loss, a_shared_acl_is_no_loss_and_
          writers_keep_retrying_after_a_promotion_has_timed_out, a_failback_discards_uploaded_records,
          a_producer_skips_only_the_batches_that_a_failover_has_lost, a_rebuilt_primary_is_followed,
          backups_go_on_after_a_failback, a_reversal_names_old_records_that_it_cannot_copy_back,
-         a_reversal_names_old_records_that_it_deletes)
+         a_reversal_names_old_records_that_it_deletes, a_failback_restores_what_discarded_records_have_replaced)
 
 
 def run(suite):

@@ -2,6 +2,7 @@
  * promoted its topics. Each log is cut where that cluster's own records begin. */
 #include "common/base/assert.h"
 #include "common/base/integers.h"
+#include "common/config/cluster/topic_config.h"
 #include "common/metadata/acls.h"
 #include "common/wire/error.h"
 #include "storage-node/mirror/agent/agent_rules.h"
@@ -162,6 +163,23 @@ static void note_other_start(struct round *round, struct string topic, int64_t t
     }
 }
 
+/* Only the leader can tell whether it must copy the log again, and compaction goes on until the reversal. */
+static void note_recopy(struct round *round, struct string topic, const struct mirror_partition *cut)
+{
+    const struct topic_config_sources sources = {.image = round->image, .broker_id = -1, .topic = topic};
+    struct topic_config config;
+
+    if (cut->cut_end <= cut->cut_offset) {
+        return;
+    }
+    topic_config_effective(&sources, &config);
+    if (config.cleanup_compact) {
+        findings_add(&round->findings, FINDING_NOTICE, "copied_again", topic,
+                     "it is compacted, so a partition in which discarded records have replaced earlier ones is "
+                     "emptied and copied again");
+    }
+}
+
 static void measure_cuts(struct round *round)
 {
     const struct partition_offsets *end = round->query.partitions;
@@ -187,6 +205,7 @@ static void measure_cuts(struct round *round)
             } else {
                 measure_head(round, row->name, cut, end->start);
                 note_other_start(round, row->name, their_start, cut);
+                note_recopy(round, row->name, cut);
             }
         }
     }

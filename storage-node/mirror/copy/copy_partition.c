@@ -356,7 +356,9 @@ static void copy_cut(struct copy *copy, const struct copy_plan *plan, const stru
     struct partition *partition = copy->partition;
     const struct replica_cut cut = {.reason = plan->offset > log->end ? DISCARD_DELETED : DISCARD_REVERSED,
                                     .offset = plan->offset,
-                                    .restart = plan->action == COPY_RESTART};
+                                    .restart = plan->action == COPY_RESTART,
+                                    .purged_end = plan->purged_end,
+                                    .purged_epoch = log->leader_epoch};
     const bool overtaken = cut.restart && cut.offset > log->end && log->end > 0;
     /* Including an upload that is in flight. A new leader's high watermark may be below the remote end. */
     const int64_t uploaded_end = log->high_watermark > log->remote_end ? log->high_watermark : log->remote_end;
@@ -375,7 +377,10 @@ static void copy_cut(struct copy *copy, const struct copy_plan *plan, const stru
     }
     copy_rules_cut(&copy->rules);
     copy_end_read(copy);
-    if (!cut.restart) {
+    if (cut.purged_end > 0) {
+        trace_warn("mirror_copies_again", T_TEXT("topic", partition->topic->name), T_INT("partition", partition->index),
+                   T_INT("from", cut.offset), T_INT("end", log->end));
+    } else if (!cut.restart) {
         trace_warn("mirror_log_cut", T_TEXT("topic", partition->topic->name), T_INT("partition", partition->index),
                    T_INT("from", cut.offset), T_INT("end", log->end));
     } else if (!log->blank || overtaken) {

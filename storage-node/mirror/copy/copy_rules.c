@@ -23,6 +23,8 @@
 #define RESPONSE_SLOW_NS (10 * NS_PER_SECOND)
 #define RESPONSE_LIMIT_RANGE 256 /* the largest limit divided by the smallest */
 
+static const char SOURCE_IS_SHORTER[] = "the source's log is shorter than the copy";
+
 void copy_rules_init(struct copy_rules *rules)
 {
     *rules = (struct copy_rules){.config = {.generation = -1, .from_ms = -1, .cut_epoch = -1}, .source.epoch = -1};
@@ -233,6 +235,39 @@ static bool is_empty_beyond_cut(const struct copy_rules *rules, const struct cop
            log->end <= stored->cut_end;
 }
 
+/* Whether compaction has used records that a reversal discards, or a transaction whose marker it discards. Those may
+ * have replaced earlier records, which only the source still has. */
+static bool is_compacted_beyond_cut(const struct copy_rules *rules, const struct copy_log *log)
+{
+    return log->doomed_tail ? log->compacted_end > rules->config.partition.cut_offset : log->lost_marker;
+}
+
+/* Whether a reversal restarts the log, for which it must know the source's offsets. */
+static bool reversal_may_restart(const struct copy_rules *rules, const struct copy_log *log)
+{
+    return is_compacted_beyond_cut(rules, log) || is_empty_beyond_cut(rules, log);
+}
+
+/* Empties the log, once the source has shown that it can supply the records again. The new log will lack whatever the
+ * source has purged, so no follower may continue an older one. */
+static struct copy_plan plan_recopy(struct copy_rules *rules, const struct copy_log *log)
+{
+    const int64_t cut_offset = rules->config.partition.cut_offset;
+
+    if (!rules->source.start_known) {
+        return plan_of(COPY_WAIT, -1);
+    }
+    if (rules->source.end.offset < cut_offset) {
+        stop_diverged(rules, rules->source.end.offset, SOURCE_IS_SHORTER);
+        return plan_of(COPY_WAIT, -1);
+    }
+    struct copy_plan plan =
+        plan_cut(rules, log, COPY_RESTART, int64_min(int64_max(wanted_start(rules), log->start), cut_offset));
+
+    plan.purged_end = rules->source.end.offset;
+    return plan;
+}
+
 /* After a reversal, the log may have records that the source never got. The store is truncated first, because a leader
  * whose log ends below the uploaded records restarts it after them. */
 static struct copy_plan plan_reversal(struct copy_rules *rules, const struct copy_log *log)
@@ -245,10 +280,8 @@ static struct copy_plan plan_reversal(struct copy_rules *rules, const struct cop
         copy_rules_stop(rules, MIRROR_STOP_UNCONFIRMED_CUT, log->end, "");
         return plan_of(COPY_WAIT, -1);
     }
-    if ((log->doomed_tail ? log->compacted_end > stored->cut_offset : log->lost_marker) && !risk_is_accepted(rules)) {
-        copy_rules_stop(rules, MIRROR_STOP_COMPACTED, stored->cut_offset,
-                        "records that the reversal discards may have replaced earlier ones in this cluster");
-        return plan_of(COPY_WAIT, -1);
+    if (is_compacted_beyond_cut(rules, log)) {
+        return plan_recopy(rules, log);
     }
     if (uploaded) {
         return plan_of(COPY_TRUNCATE_REMOTE, stored->cut_offset);
@@ -332,7 +365,8 @@ static void assert_plan(const struct copy_rules *rules, const struct copy_log *l
     ASSERT(plan->start <= wanted_start(rules));
     ASSERT((plan->action != COPY_TRUNCATE && plan->action != COPY_TRUNCATE_REMOTE) ||
            (plan->offset == stored->cut_offset && log->end <= stored->cut_end));
-    ASSERT(plan->action != COPY_RESTART || plan->offset > log->end || log->start == log->end);
+    ASSERT(plan->action != COPY_RESTART || plan->offset > log->end || log->start == log->end ||
+           (is_compacted_beyond_cut(rules, log) && plan->purged_end >= stored->cut_offset));
 }
 
 struct copy_plan copy_rules_plan(struct copy_rules *rules, const struct copy_log *log, struct copy_time time)
@@ -471,7 +505,7 @@ bool copy_rules_wants_offsets(const struct copy_rules *rules, const struct copy_
         return false;
     }
     return rules->tail.phase == COPY_OUT_OF_RANGE || rules->config.state == MIRROR_PROMOTING ||
-           copy_rules_wants_from(rules, log) || (is_empty_beyond_cut(rules, log) && !rules->source.start_known) ||
+           copy_rules_wants_from(rules, log) || (reversal_may_restart(rules, log) && !rules->source.start_known) ||
            (time.now_ns - rules->source.contact_ns > CONTACT_NS &&
             time.now_ns - rules->fetching.active_ns > CONTACT_NS);
 }
@@ -496,12 +530,12 @@ void copy_rules_offsets(struct copy_rules *rules, const struct copy_log *log, st
     /* A high watermark below the log's end proves nothing by itself: a new leader's may lag. */
     if (rules->tail.phase == COPY_OUT_OF_RANGE) {
         if (offsets->end < log->end && !log->doomed_tail) {
-            stop_diverged(rules, offsets->end, "the source's log is shorter than the copy");
+            stop_diverged(rules, offsets->end, SOURCE_IS_SHORTER);
         }
         rules->source.start = offsets->start;
         rules->tail.phase = COPY_UNVERIFIED;
     }
-    if (is_empty_beyond_cut(rules, log) && offsets->start >= 0) {
+    if (reversal_may_restart(rules, log) && offsets->start >= 0 && offsets->end >= 0) {
         rules->source.start = offsets->start;
         rules->source.start_known = true;
     }

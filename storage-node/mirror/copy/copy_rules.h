@@ -7,7 +7,8 @@
  *      interruption of the fetching, and every change of the log's end other than by an append, ends that.
  *   M2 The epochs of the appended batches never fall, and stay below the mirror's leader epoch. Where that takes a
  *      higher epoch than the source's, the metadata says so first, or M1 could not tell it from a divergence.
- *   M3 Records are discarded only below the source's log start offset, or within a confirmed cut.
+ *   M3 Records are discarded only below the source's log start offset, within a confirmed cut, or in order to copy
+ *      them again from a source that has answered, because compaction has used what the cut discards.
  *   M4 Within one attempt to promote, the log does not grow beyond an end at which it may have been reported as
  *      drained. The agent may have read the group offsets since, and its request to complete may arrive at any time. */
 #ifndef MIRROR_COPY_RULES_H
@@ -176,7 +177,8 @@ struct copy_plan {
     enum copy_action action;
     int64_t offset;
     int32_t epoch;
-    int64_t start; /* the log start offset to move to, if that is above the present one */
+    int64_t start;      /* the log start offset to move to, if that is above the present one */
+    int64_t purged_end; /* COPY_RESTART: the new log counts as purged up to here (replica_purge.h); 0: unchanged */
 };
 
 /* Call after every event and every change of the log. */

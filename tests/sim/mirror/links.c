@@ -27,7 +27,8 @@
 WORKLOAD_SITUATIONS("mirror", "mirror: stopped as diverged", "mirror: stopped as recreated",
                     "mirror: stopped as compacted", "mirror: deleted and added again",
                     "mirror: failed over", "mirror: reversed",
-                    "mirror: reversal discards records", "mirror: paused", "met: mirroring, quotas");
+                    "mirror: reversal discards records", "mirror_copies_again", "mirror: paused",
+                    "met: mirroring, quotas");
 
 /* --- requests --- */
 
@@ -153,9 +154,7 @@ static bool stop_has_cause(const struct pair *pair, const struct mirror_topic *t
     case MIRROR_STOP_DELETED:
         return uuid_equal(topic->source_id, pair->deleted_id);
     case MIRROR_STOP_COMPACTED:
-        /* Or the records that a reversal discards have replaced earlier ones. */
-        return (pair->plan.short_tombstones ||
-                (pair->plan.compaction && partition->cut_end > partition->cut_offset)) &&
+        return pair->plan.short_tombstones &&
                (string_is(topic->name, KEYED_TOPIC) || string_is(topic->name, TRANSFERS_TOPIC));
     case MIRROR_STOP_UNCONFIRMED_CUT:
         return history_bounds(pair->history, topic->id, partition->index).end > partition->cut_end;

@@ -86,6 +86,57 @@ static void an_empty_log_that_has_missed_the_cut_restarts(void **state)
     assert_int_equal(partition_log_end_offset(follower()->log), CUT_OFFSET);
 }
 
+static int tails_set_aside;
+
+static void count_set_aside(void *context)
+{
+    (void)context;
+    tails_set_aside++;
+}
+
+/* The leader of a reversed partition has emptied its log. Returns whether the follower sets its own records aside. */
+static bool keeps_records_of_emptied_leader(bool compact, int64_t cut_offset)
+{
+    struct partition_role role = role_under(LEADER_ID, EPOCH);
+    struct buffer records = {0};
+
+    tails_set_aside = 0;
+    leader.fixture->set.options.set_aside = count_set_aside;
+    add_batch(&records, 0, EPOCH - 1, TRANSACTION_OFFSET);
+    add_batch(&records, TRANSACTION_OFFSET, cut_offset < CUT_OFFSET ? EPOCH : EPOCH - 1, 2);
+    respond_with(&records, CUT_OFFSET);
+    buffer_deinit(&records);
+    role.mirror = (struct mirror_role){
+        .active = true, .cut_epoch = EPOCH, .cut_offset = cut_offset, .cut_end = cut_offset + 1};
+    partition_set_role(follower(), &role);
+    follower()->topic->log.compact = compact;
+    for (int session = 0; session < 2; session++) { /* the one that has brought records discards none */
+        tell(&(struct told){.error = ERROR_OFFSET_OUT_OF_RANGE, .log_start = 0});
+        while (take()) {
+        }
+    }
+    assert_int_equal(partition_log_end_offset(follower()->log), 0);
+    return tails_set_aside > 0;
+}
+
+static void records_that_the_leader_copies_again_are_not_set_aside(void **state)
+{
+    (void)state;
+    assert_false(keeps_records_of_emptied_leader(true, CUT_OFFSET));
+}
+
+static void records_that_were_committed_after_the_reversal_are_set_aside(void **state)
+{
+    (void)state;
+    assert_true(keeps_records_of_emptied_leader(true, TRANSACTION_OFFSET));
+}
+
+static void records_of_a_topic_without_compaction_are_set_aside(void **state)
+{
+    (void)state;
+    assert_true(keeps_records_of_emptied_leader(false, CUT_OFFSET));
+}
+
 static void take_over(void *context, struct partition *partition)
 {
     (void)context;
@@ -234,6 +285,12 @@ int main(void)
         cmocka_unit_test_setup_teardown(discarded_records_are_truncated_for_an_empty_leader, setup_follower,
                                         teardown_follower),
         cmocka_unit_test_setup_teardown(discarded_records_are_truncated_without_a_cut_epoch, setup_follower,
+                                        teardown_follower),
+        cmocka_unit_test_setup_teardown(records_that_the_leader_copies_again_are_not_set_aside, setup_follower,
+                                        teardown_follower),
+        cmocka_unit_test_setup_teardown(records_that_were_committed_after_the_reversal_are_set_aside, setup_follower,
+                                        teardown_follower),
+        cmocka_unit_test_setup_teardown(records_of_a_topic_without_compaction_are_set_aside, setup_follower,
                                         teardown_follower),
         cmocka_unit_test_setup_teardown(an_in_sync_log_awaits_consent, setup_follower, teardown_follower),
         cmocka_unit_test_setup_teardown(an_eligible_log_awaits_consent, setup_follower, teardown_follower),

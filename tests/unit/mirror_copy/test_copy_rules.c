@@ -673,23 +673,74 @@ static void a_reversal_truncates_the_store_first(void **state)
     assert_stops(scene, MIRROR_STOP_UNCONFIRMED_CUT, 11);
 }
 
-static void a_tail_that_compaction_has_used_is_cut_only_by_force(void **state)
+/* The log has offsets 0 to 9, and is compacted up to `compacted_end`. The reversal discards those from 5 on. */
+static void reverse_compacted(struct scene *scene, int64_t compacted_end)
 {
-    struct scene *scene = *state;
-
     copy_ten(scene);
-    scene->log.doomed_tail = true;
-    scene->log.compacted_end = 6;
+    scene->log.doomed_tail = scene->log.compact = true;
+    scene->log.compacted_end = compacted_end;
     scene->config.cut_epoch = 500;
     scene->config.partition.cut_offset = 5;
     scene->config.partition.cut_end = 10;
     elect(scene);
-    assert_stops(scene, MIRROR_STOP_COMPACTED, 5);
-    force_resume(scene);
-    assert_int_equal(plan(scene).action, COPY_TRUNCATE);
 }
 
-static void a_cut_that_reopens_a_compacted_transaction_stops(void **state)
+static void a_log_that_is_compacted_up_to_the_cut_is_truncated(void **state)
+{
+    struct scene *scene = *state;
+
+    reverse_compacted(scene, 5);
+    assert_int_equal(plan(scene).action, COPY_TRUNCATE);
+    assert_int_equal(plan(scene).purged_end, 0);
+}
+
+static void a_log_that_is_compacted_beyond_the_cut_is_copied_again(void **state)
+{
+    struct scene *scene = *state;
+
+    reverse_compacted(scene, 6);
+    assert_int_equal(plan(scene).action, COPY_WAIT);
+    assert_true(copy_rules_wants_offsets(&scene->rules, &scene->log, scene->time));
+    tell_offsets(scene, 0, 8);
+    assert_int_equal(plan(scene).purged_end, 8);
+    restart(scene, 0);
+    scene->log.doomed_tail = false;
+    assert_int_equal(store(scene), MIRROR_NOTE);
+    add_batch(scene, 1, 2, 2, 1);
+    add_batch(scene, 7, 8, 500, 1);
+    scene->response.purged_end = 7;
+    assert_true(respond(scene, 8));
+    assert_int_equal(scene->log.end, 8);
+    assert_int_equal(scene->rules.progress.lost_records, 0);
+}
+
+static void a_second_copy_begins_at_the_later_start_but_not_beyond_the_cut(void **state)
+{
+    static const struct {
+        int64_t own, source, expected;
+    } STARTS[] = {{0, 3, 3}, {2, 0, 2}, {7, 0, 5}, {0, 7, 5}};
+    struct scene *scene = *state;
+
+    reverse_compacted(scene, 8);
+    for (size_t i = 0; i < sizeof(STARTS) / sizeof(STARTS[0]); i++) {
+        elect(scene);
+        scene->log.start = STARTS[i].own;
+        tell_offsets(scene, STARTS[i].source, 8);
+        assert_int_equal(plan(scene).action, COPY_RESTART);
+        assert_int_equal(plan(scene).offset, STARTS[i].expected);
+    }
+}
+
+static void a_log_is_not_emptied_for_a_source_that_has_lost_records(void **state)
+{
+    struct scene *scene = *state;
+
+    reverse_compacted(scene, 6);
+    tell_offsets(scene, 0, 4);
+    assert_stops(scene, MIRROR_STOP_DIVERGED, 4);
+}
+
+static void a_log_whose_compacted_transaction_the_cut_reopens_is_copied_again(void **state)
 {
     struct scene *scene = *state;
 
@@ -699,9 +750,9 @@ static void a_cut_that_reopens_a_compacted_transaction_stops(void **state)
     scene->config.partition.cut_offset = 10;
     scene->config.partition.cut_end = 11;
     elect(scene);
-    assert_stops(scene, MIRROR_STOP_COMPACTED, 10);
-    force_resume(scene);
-    assert_int_equal(plan(scene).action, COPY_FETCH);
+    assert_int_equal(plan(scene).action, COPY_WAIT);
+    tell_offsets(scene, 0, 11);
+    restart(scene, 0);
 }
 
 /* The source has deleted all its records while it was sending the last response. */
@@ -814,8 +865,11 @@ int main(void)
         TEST(an_equal_batch_with_a_lower_epoch_has_diverged),
         TEST(a_raise_by_an_earlier_release_is_recorded_after_the_upgrade),
         TEST(a_log_that_was_emptied_with_its_source_is_not_cut_again),
-        TEST(a_tail_that_compaction_has_used_is_cut_only_by_force),
-        TEST(a_cut_that_reopens_a_compacted_transaction_stops),
+        TEST(a_log_that_is_compacted_up_to_the_cut_is_truncated),
+        TEST(a_log_that_is_compacted_beyond_the_cut_is_copied_again),
+        TEST(a_second_copy_begins_at_the_later_start_but_not_beyond_the_cut),
+        TEST(a_log_is_not_emptied_for_a_source_that_has_lost_records),
+        TEST(a_log_whose_compacted_transaction_the_cut_reopens_is_copied_again),
         TEST(a_verified_log_skips_to_the_start_of_an_empty_source),
         TEST(a_copy_that_cannot_be_verified_goes_on_only_by_force),
         TEST(a_reversal_also_takes_back_the_offsets_of_an_empty_log),
