@@ -32,7 +32,22 @@ enum status log_load_compaction(struct partition_log *log, int64_t now_ms)
         state->purged_epoch = epoch > 0 ? epoch : 0;
         state->purge_due_ms = time_ms_after(now_ms, log->config.delete_retention_ms);
     }
-    return state->compacted_end > log->log_end ? log_uncompact_from(log, 0) : STATUS_OK;
+    return state->compacted_end > log->log_end && state->compacted_end != COMPACTED_END_DISCARDED
+               ? log_uncompact_from(log, 0)
+               : STATUS_OK;
+}
+
+enum status log_discard_compacted(struct partition_log *log, int64_t offset)
+{
+    struct compaction_state state = log->compacted.state;
+
+    if (state.compacted_end <= offset) {
+        return STATUS_OK;
+    }
+    state.compacted_end = COMPACTED_END_DISCARDED;
+    const enum status status = log_store_compaction(log, &state);
+
+    return status == STATUS_NO_SPACE ? STATUS_OK : status; /* the restart may be what frees the disk */
 }
 
 void log_note_compacted(struct partition_log *log, const struct compaction_state *state, bool joined)

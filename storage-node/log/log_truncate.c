@@ -357,9 +357,12 @@ enum status partition_log_restart(struct partition_log *log, int64_t offset)
         return status;
     }
     log_spare_drop(log, log_now(log));
-    status = log_uncompact_from(log, offset);
+    status = log_discard_compacted(log, offset);
     if (status == STATUS_OK) {
         status = log_delete_for_restart(log, offset);
+    }
+    if (status == STATUS_OK) {
+        status = log_uncompact_from(log, offset);
     }
     if (status == STATUS_OK) {
         status = log_add_segment(log, offset, log_now(log));

@@ -8,6 +8,9 @@
 
 #include <stdint.h>
 
+/* The compacted end of a log whose segments are being deleted for a restart. The next open completes that. */
+#define COMPACTED_END_DISCARDED INT64_MAX
+
 /* To purge is to remove a tombstone or a transaction marker whose delete horizon has passed. All zeros describe a log
  * that was never compacted. */
 struct compaction_state {

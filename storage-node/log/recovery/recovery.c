@@ -831,6 +831,13 @@ static enum status recovery_open(struct disk *disk, const struct partition_log_o
         return status;
     }
     recovery_assert_invariants(log);
+    if (log->compacted.state.compacted_end == COMPACTED_END_DISCARDED) {
+        status = partition_log_cut(log, log->log_start, true, options->now_ms);
+    }
+    if (status != STATUS_OK) {
+        partition_log_close(log);
+        return status;
+    }
     *result = log;
     return STATUS_OK;
 }

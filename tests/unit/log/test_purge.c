@@ -442,6 +442,51 @@ static void offsets_that_are_written_again_after_a_truncation_are_compacted_agai
     assert_int_equal(partition_log_purged_end(world->log), 0);
 }
 
+/* Restarts a compacted log at its start, with a crash at the disk's call number `at`. False: the restart was over. */
+static bool crash_in_restart(uint64_t at, enum memory_crash how)
+{
+    void *state;
+
+    assert_int_equal(setup(&state), 0);
+    struct world *world = state;
+
+    put(world, "ab");
+    seal(world);
+    put(world, "a");
+    seal(world);
+    assert_int_equal(compact(world), 1);
+    put(world, "c");
+    seal(world);
+    world->faults.fail_at = world->faults.calls + at;
+    world->faults.fail_on = true;
+    const bool crashed = partition_log_restart(world->log, 0) != STATUS_OK;
+
+    world_crash(world, how);
+    world_open(world, false);
+    const int64_t end = partition_log_end_offset(world->log);
+
+    assert_true(end == 0 || (end == 4 && crashed));
+    assert_int_equal(partition_log_compacted_end(world->log), end == 0 ? 0 : 3);
+    assert_false(partition_log_damage(world->log, NULL));
+    world_teardown(&state);
+    return crashed;
+}
+
+static void a_crash_leaves_a_compacted_log_whole_or_restarted(void **state)
+{
+    static const enum memory_crash WAYS[] = {MEMORY_CRASH_TEARS, MEMORY_CRASH_LOSES, MEMORY_CRASH_KEEPS};
+
+    (void)state;
+    for (size_t way = 0; way < ARRAY_COUNT(WAYS); way++) {
+        uint64_t at = 1;
+
+        while (crash_in_restart(at, WAYS[way])) {
+            at++;
+        }
+        assert_true(at > 10);
+    }
+}
+
 static void an_inherited_purge_ends_where_a_later_epoch_begins(void **state)
 {
     struct world *world = *state;
@@ -612,6 +657,7 @@ int main(void)
         TEST(an_expired_tombstone_outlasts_the_compaction_that_removes_its_value),
         TEST(a_batch_with_more_keys_than_the_map_takes_is_compacted_in_parts),
         TEST(offsets_that_are_written_again_after_a_truncation_are_compacted_again),
+        cmocka_unit_test(a_crash_leaves_a_compacted_log_whole_or_restarted),
         TEST(an_inherited_purge_ends_where_a_later_epoch_begins),
         TEST(the_file_of_an_earlier_release_is_read_and_a_damaged_one_ignored),
         TEST(a_truncation_waits_for_the_compaction_that_it_cancels),
