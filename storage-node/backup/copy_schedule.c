@@ -379,5 +379,7 @@ struct backup_progress copy_schedule_progress(const struct copy_schedule *schedu
     return (struct backup_progress){
         .stored = target != NULL && target->stored && target->stored_request >= request,
         .working = schedule->upload.running && !schedule->current->failing,
-        .error = target != NULL && target->failing ? schedule->error : NULL};
+        .error = copy_awaits_recopy(partition)         ? "it is a reversed mirror that is still being copied again"
+                 : target != NULL && target->failing ? schedule->error
+                                                     : NULL};
 }

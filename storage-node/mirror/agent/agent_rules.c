@@ -161,6 +161,10 @@ bool agent_offset_differs(const struct group_offset *source, const struct group_
 bool agent_offset_to_copy(const struct group_offset *source, const struct group_offset *local, struct copy_end end,
                           struct group_offset *copy)
 {
+    /* The log will have the records again that this cluster's groups have consumed. */
+    if (end.offset < end.cut && source->offset > end.offset) {
+        return false;
+    }
     *copy = *source;
     /* A client may commit the epoch of a leader that has written nothing. The copy does not know that epoch. */
     copy->epoch = end.epoch < source->epoch ? end.epoch : source->epoch;

@@ -68,6 +68,7 @@ struct copy_end {
     int64_t offset;
     int32_t epoch;
     bool reversed; /* the log may have been cut */
+    int64_t cut;   /* by the reversal; a shorter log is being copied again */
     int64_t from;  /* where --from has begun the copy; not positive: at the source's start */
 };
 

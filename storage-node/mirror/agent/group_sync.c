@@ -315,7 +315,8 @@ static bool find_copy_end(struct round *round, const struct followed_group *grou
         findings_add(&round->findings, FINDING_TRANSIENT, "offsets_not_copied", offset->topic,
                      "the end of partition %d is unknown: %s", offset->partition, kafka_error_name(found->error));
     }
-    *end = (struct copy_end){.offset = found->end, .epoch = found->end_epoch, .reversed = topic->cut_epoch >= 0};
+    *end = (struct copy_end){
+        .offset = found->end, .epoch = found->end_epoch, .reversed = topic->cut_epoch >= 0, .cut = stored.cut_offset};
     if (offset->offset < stored.start_offset) {
         findings_add(&round->findings, FINDING_NOTICE, "group_before_start", group->id,
                      "the group has not read all records of %.*s that --from has left out, and will skip them here",

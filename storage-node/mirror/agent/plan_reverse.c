@@ -176,7 +176,7 @@ static void note_recopy(struct round *round, struct string topic, const struct m
     if (config.cleanup_compact) {
         findings_add(&round->findings, FINDING_NOTICE, "copied_again", topic,
                      "it is compacted, so a partition in which discarded records have replaced earlier ones is "
-                     "emptied and copied again");
+                     "emptied and copied again; only the other cluster has all its records until then");
     }
 }
 

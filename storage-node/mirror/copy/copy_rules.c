@@ -242,19 +242,21 @@ static bool is_compacted_beyond_cut(const struct copy_rules *rules, const struct
     return log->doomed_tail ? log->compacted_end > rules->config.partition.cut_offset : log->lost_marker;
 }
 
-/* Whether a reversal restarts the log, for which it must know the source's offsets. */
-static bool reversal_may_restart(const struct copy_rules *rules, const struct copy_log *log)
+/* Whether a log that is to be emptied has no recent offsets of the source. The restart may have waited for this
+ * cluster's replicas while the source was lost. */
+static bool recopy_awaits_source(const struct copy_rules *rules, const struct copy_log *log, struct copy_time time)
 {
-    return is_compacted_beyond_cut(rules, log) || is_empty_beyond_cut(rules, log);
+    return is_compacted_beyond_cut(rules, log) &&
+           (!rules->source.start_known || time.now_ns - rules->source.contact_ns > CONTACT_NS);
 }
 
 /* Empties the log, once the source has shown that it can supply the records again. The new log will lack whatever the
  * source has purged, so no follower may continue an older one. */
-static struct copy_plan plan_recopy(struct copy_rules *rules, const struct copy_log *log)
+static struct copy_plan plan_recopy(struct copy_rules *rules, const struct copy_log *log, struct copy_time time)
 {
     const int64_t cut_offset = rules->config.partition.cut_offset;
 
-    if (!rules->source.start_known) {
+    if (recopy_awaits_source(rules, log, time)) {
         return plan_of(COPY_WAIT, -1);
     }
     if (rules->source.end.offset < cut_offset) {
@@ -270,7 +272,7 @@ static struct copy_plan plan_recopy(struct copy_rules *rules, const struct copy_
 
 /* After a reversal, the log may have records that the source never got. The store is truncated first, because a leader
  * whose log ends below the uploaded records restarts it after them. */
-static struct copy_plan plan_reversal(struct copy_rules *rules, const struct copy_log *log)
+static struct copy_plan plan_reversal(struct copy_rules *rules, const struct copy_log *log, struct copy_time time)
 {
     const struct mirror_partition *stored = &rules->config.partition;
     const bool uploaded =
@@ -281,7 +283,7 @@ static struct copy_plan plan_reversal(struct copy_rules *rules, const struct cop
         return plan_of(COPY_WAIT, -1);
     }
     if (is_compacted_beyond_cut(rules, log)) {
-        return plan_recopy(rules, log);
+        return plan_recopy(rules, log, time);
     }
     if (uploaded) {
         return plan_of(COPY_TRUNCATE_REMOTE, stored->cut_offset);
@@ -318,7 +320,7 @@ static struct copy_plan plan_next(struct copy_rules *rules, const struct copy_lo
         (rules->config.state != MIRROR_COPYING && rules->config.state != MIRROR_PROMOTING)) {
         return plan_of(COPY_WAIT, -1);
     }
-    struct copy_plan plan = plan_reversal(rules, log);
+    struct copy_plan plan = plan_reversal(rules, log, time);
 
     if (plan.action != COPY_FETCH) {
         return plan;
@@ -505,7 +507,8 @@ bool copy_rules_wants_offsets(const struct copy_rules *rules, const struct copy_
         return false;
     }
     return rules->tail.phase == COPY_OUT_OF_RANGE || rules->config.state == MIRROR_PROMOTING ||
-           copy_rules_wants_from(rules, log) || (reversal_may_restart(rules, log) && !rules->source.start_known) ||
+           copy_rules_wants_from(rules, log) || (is_empty_beyond_cut(rules, log) && !rules->source.start_known) ||
+           recopy_awaits_source(rules, log, time) ||
            (time.now_ns - rules->source.contact_ns > CONTACT_NS &&
             time.now_ns - rules->fetching.active_ns > CONTACT_NS);
 }
@@ -535,7 +538,7 @@ void copy_rules_offsets(struct copy_rules *rules, const struct copy_log *log, st
         rules->source.start = offsets->start;
         rules->tail.phase = COPY_UNVERIFIED;
     }
-    if (reversal_may_restart(rules, log) && offsets->start >= 0 && offsets->end >= 0) {
+    if ((is_empty_beyond_cut(rules, log) || is_compacted_beyond_cut(rules, log)) && offsets->start >= 0) {
         rules->source.start = offsets->start;
         rules->source.start_known = true;
     }

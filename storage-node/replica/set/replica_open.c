@@ -161,6 +161,10 @@ static enum status replica_job_cut(struct replica_job *job)
     enum status status =
         job->action == DISCARD_SET_ASIDE ? partition_log_set_aside(job->log, cut->offset, &job->aside) : STATUS_OK;
 
+    /* A mirror's leader has nobody to tell it the purged end again after a crash. */
+    if (status == STATUS_OK && cut->reason == DISCARD_REVERSED && cut->purged_end > 0) {
+        status = partition_log_inherit_purge(job->log, cut->purged_end, cut->purged_epoch);
+    }
     status = status == STATUS_OK ? partition_log_cut(job->log, cut->offset, cut->restart, job->options.now_ms) : status;
     if (status == STATUS_OK) {
         ASSERT(partition_log_end_offset(job->log) <= cut->offset);

@@ -145,6 +145,10 @@ static void an_offset_is_capped_at_the_end_of_the_copy(void **state)
     /* A stale high watermark moves no group back, but a cut and a reset at the source do. */
     assert_false(agent_offset_to_copy(&source, &local, (struct copy_end){.offset = 70}, &copy));
     assert_true(agent_offset_to_copy(&source, &local, (struct copy_end){.offset = 70, .reversed = true}, &copy));
+    assert_false(
+        agent_offset_to_copy(&source, &local, (struct copy_end){.offset = 70, .reversed = true, .cut = 71}, &copy));
+    assert_true(
+        agent_offset_to_copy(&source, &local, (struct copy_end){.offset = 70, .reversed = true, .cut = 70}, &copy));
     assert_int_equal(copy.offset, 70);
     assert_true(agent_offset_to_copy(&source, &ahead, (struct copy_end){.offset = 200}, &copy));
     assert_int_equal(copy.offset, 100);

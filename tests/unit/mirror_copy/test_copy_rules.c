@@ -731,6 +731,19 @@ static void a_second_copy_begins_at_the_later_start_but_not_beyond_the_cut(void 
     }
 }
 
+static void a_log_is_not_emptied_for_a_source_that_has_fallen_silent(void **state)
+{
+    struct scene *scene = *state;
+
+    reverse_compacted(scene, 6);
+    tell_offsets(scene, 0, 8);
+    pass_ms(scene, 11000);
+    assert_int_equal(plan(scene).action, COPY_WAIT);
+    assert_true(copy_rules_wants_offsets(&scene->rules, &scene->log, scene->time));
+    tell_offsets(scene, 0, 8);
+    restart(scene, 0);
+}
+
 static void a_log_is_not_emptied_for_a_source_that_has_lost_records(void **state)
 {
     struct scene *scene = *state;
@@ -868,6 +881,7 @@ int main(void)
         TEST(a_log_that_is_compacted_up_to_the_cut_is_truncated),
         TEST(a_log_that_is_compacted_beyond_the_cut_is_copied_again),
         TEST(a_second_copy_begins_at_the_later_start_but_not_beyond_the_cut),
+        TEST(a_log_is_not_emptied_for_a_source_that_has_fallen_silent),
         TEST(a_log_is_not_emptied_for_a_source_that_has_lost_records),
         TEST(a_log_whose_compacted_transaction_the_cut_reopens_is_copied_again),
         TEST(a_verified_log_skips_to_the_start_of_an_empty_source),
