@@ -135,6 +135,16 @@ static void fetch_state_truncate_now(struct fetch_state *follow)
     }
 }
 
+/* A response does not name its fetch offset, and the leader may still answer a fetch from the log's old end. Those
+ * records would begin the emptied log after a gap, as compaction leaves one. A new session drops that response. */
+static void fetch_state_set_cut(struct fetch_state *follow, struct replica_cut cut)
+{
+    follow->inner_start = 0;
+    follow->cannot_write = false; /* the leader may have deleted the records that did not fit */
+    follow->cut = cut;
+    follow->fetcher->must_restart |= cut.restart && follow->sent_offset > cut.offset;
+}
+
 /* Discards records that the leader does not have. Truncates the log to `offset`, or with `restart` deletes all records
  * and starts an empty log there. */
 static void fetch_state_truncate(struct fetch_state *follow, enum discard_reason reason, int64_t offset, bool restart)
@@ -152,9 +162,7 @@ static void fetch_state_truncate(struct fetch_state *follow, enum discard_reason
         trace_info("log_cut", T_TEXT("topic", partition->topic->name), T_INT("partition", partition->index),
                    T_INT("from", offset), T_INT("end", partition_log_end_offset(partition->log)));
     }
-    follow->inner_start = 0;
-    follow->cannot_write = false; /* the leader may have deleted the records that did not fit */
-    follow->cut = (struct replica_cut){.reason = reason, .offset = offset, .restart = restart};
+    fetch_state_set_cut(follow, (struct replica_cut){.reason = reason, .offset = offset, .restart = restart});
     follow->state = FETCH_STATE_TRUNCATING;
     fetch_state_truncate_now(follow);
 }
@@ -163,9 +171,7 @@ static void fetch_state_truncate(struct fetch_state *follow, enum discard_reason
  * controllers refuse it or a full disk makes it fail. */
 static void fetch_state_refetch(struct fetch_state *follow, struct replica_cut cut)
 {
-    follow->inner_start = 0;
-    follow->cannot_write = false;
-    follow->cut = cut;
+    fetch_state_set_cut(follow, cut);
     fetch_state_pause(follow);
     follow->state = FETCH_STATE_TRUNCATING;
 }
@@ -504,8 +510,6 @@ static void fetch_state_check_head(struct fetch_state *follow)
     struct partition_log *log = follow->partition->log;
 
     if (follow->leader_start >= 0 && follow->leader_start < partition_log_start_offset(log)) {
-        /* A response that repeats the records from this log's end must not begin the empty log. */
-        follow->fetcher->must_restart |= follow->sent_offset > 0;
         fetch_state_refetch(
             follow, (struct replica_cut){.reason = DISCARD_HEAD_LOST, .offset = follow->leader_start, .restart = true});
         return;
@@ -678,7 +682,6 @@ void fetch_state_on_response(struct fetch_state *follow, const struct fetch_resp
     }
     /* Not before the leader sends records: it may have the same loss, which a copy of its log would no longer show. */
     if (result->records.size > 0 && partition_lost_compacted_marker(partition)) {
-        follow->fetcher->must_restart = true; /* a response that repeats these records must not begin the empty log */
         fetch_state_refetch_compacted(follow);
         return;
     }

@@ -874,6 +874,8 @@ static void a_follower_below_the_leaders_purged_end_copies_from_scratch(void **s
         while (take()) {
         }
         assert_int_equal(named()->fetch_offset, offset);
+        /* The old session could still bring the records from offset 5 on, which would begin the empty log. */
+        assert_true(offset > 0 || leader.request->session_id == 0);
         buffer_clear(&records);
         add_batch(&records, offset, EPOCH, 1);
         tell(&(struct told){.replicated_end = offset, .purged_end = 6, .records = buffer_bytes(&records)});

@@ -5,6 +5,7 @@
 #include "common/base/memory.h"
 #include "common/batch/batch_builder.h"
 #include "common/batch/control_record.h"
+#include "storage-node/log/compacted_end.h"
 #include "storage-node/log/compaction/compaction.h"
 #include "storage-node/log/compaction/transaction_outcomes.h"
 #include "storage-node/log/log_damage.h"
