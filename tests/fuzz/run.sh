@@ -46,8 +46,8 @@ limits_of() {
     *) share=1 ;;
     esac
     # By default libFuzzer rereads its corpus every second, and copies compared values, which include addresses, into
-    # its inputs. Both would make the inputs differ from run to run.
-    echo "-seed=1 -runs=$((MILLRACE_FUZZ_RUNS / share)) -timeout=300 -reload=0 -use_cmp=0"
+    # its inputs. Both would make the inputs differ from run to run. Its entropic schedule costs too much.
+    echo "-seed=1 -runs=$((MILLRACE_FUZZ_RUNS / share)) -timeout=300 -reload=0 -use_cmp=0 -entropic=0"
 }
 
 # Writes to $out/TARGET.cpu how many seconds of CPU the children of this shell have used, in hundredths.
