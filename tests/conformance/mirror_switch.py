@@ -189,13 +189,17 @@ def a_failback_restores_what_discarded_records_have_replaced(stack):
     def values(site, topic):
         return site.run(f'consume {topic} -p 0 -e -f %o:%k:%s\\n').stdout.split()
 
+    def coordinator():
+        found = side_of(first).ask('FindCoordinator', 1, key='torn-lost', key_type=1)
+        return Side(f'{found["host"]}:{found["port"]}') if found['error_code'] == 0 else None
+
     second.link('old', first.port)
     for topic in topics:
         first.run(f'topic create {topic} -p 1 -r 3 -c cleanup.policy=compact -c segment.ms={HOUR_MS} '
                   '-c min.cleanable.dirty.ratio=0.01 -c min.insync.replicas=2 -c remote.backup.enable=true')
         side_of(first).write(topic, ['common'], key=b'a', timestamp=hours_ago(2))
-    side_of(first).ask('FindCoordinator', 1, key='any', key_type=1)
-    transaction = Transaction(side_of(first), 'torn', 'lost', key=b'a', timestamp=hours_ago(2))
+    transaction = Transaction(wait_until('the coordinator', HANG_SECONDS, coordinator), 'torn', 'lost', key=b'a',
+                              timestamp=hours_ago(2))
     second.run('mirror add old *')
     for topic, end in zip(topics, (1, 2), strict=True):
         await_equal(f'the copy of {topic}', [end], lambda topic=topic: side_of(second).ends(topic))
@@ -217,7 +221,8 @@ def a_failback_restores_what_discarded_records_have_replaced(stack):
     for order in ([1, 2, 3], [2, 3, 1], [3, 1, 2]):
         first.run('move apply -', json.dumps({'version': 1, 'partitions': [
             {'topic': topic, 'partition': 0, 'replicas': order} for topic in topics]}))
-        first.run('leader prefer')
+        # The command fails while a stall of the machine keeps the replica out of the ISR.
+        await_equal('the exit code of leader prefer', 0, lambda: first.run('leader prefer', code=None).returncode)
         expect(f'the records on node {order[0]}', [['0:a:common', '1:c:new'], ['0:a:common', '3:c:new']],
                [values(first, topic) for topic in topics])
     logs = first.run('dev logs -n 10000').stdout
