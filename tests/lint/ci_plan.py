@@ -50,7 +50,7 @@ INPUTS = {
     "s3": ("common/store/*", "common/runtime/store*", "*/store_config.*", "tests/conformance/stores.py",
            "tests/conformance/tier*", "deploy/conda_forge.sh"),
 }
-# Rough seconds of CPU time that each part adds to a run, and how many keep a run on two cores within 45 minutes.
+# Rough seconds of CPU time that each part adds to a run, and how many all occasional parts may add together.
 COST_SECONDS = {"recipe": 30, "archive": 60, "s3": 60, "libraries": 100, "upgrade": 150, "container": 200,
                 "mirroring": 200, "arm64": 250, "debian13": 250, "sweeps": 250, "tools": 300, "install": 350,
                 "release": 450, "clang": 500, "alerts": 60, "tsan": 450}
