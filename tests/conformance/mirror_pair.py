@@ -127,12 +127,17 @@ class Side:
             'configs': [{'name': key, 'value': str(value)} for key, value in configs.items()]}])
         expect(f'error of configuring {topic}', 0, response['responses'][0]['error_code'])
 
+    def coordinator(self, key, key_type):
+        """Of a group (type 0) or a transactional id (type 1); None while there is none."""
+        found = self.ask('FindCoordinator', 1, key=key, key_type=key_type)
+        return Side(f'{found["host"]}:{found["port"]}') if found['error_code'] == 0 else None
+
     def committed(self, group, topic):
         """The group's offsets in the topic, in the order of the partitions; None while it has no coordinator."""
-        found = self.ask('FindCoordinator', 1, key=group, key_type=0)
-        if found['error_code'] != 0:
+        coordinator = self.coordinator(group, 0)
+        if coordinator is None:
             return None
-        response = Side(f'{found["host"]}:{found["port"]}').ask('OffsetFetch', 5, group_id=group, topics=None)
+        response = coordinator.ask('OffsetFetch', 5, group_id=group, topics=None)
         offsets = {partition['partition_index']: partition['committed_offset'] for one in response['topics']
                    for partition in one['partitions'] if one['name'] == topic}
         return [offsets[index] for index in sorted(offsets)]

@@ -189,17 +189,13 @@ def a_failback_restores_what_discarded_records_have_replaced(stack):
     def values(site, topic):
         return site.run(f'consume {topic} -p 0 -e -f %o:%k:%s\\n').stdout.split()
 
-    def coordinator():
-        found = side_of(first).ask('FindCoordinator', 1, key='torn-lost', key_type=1)
-        return Side(f'{found["host"]}:{found["port"]}') if found['error_code'] == 0 else None
-
     second.link('old', first.port)
     for topic in topics:
         first.run(f'topic create {topic} -p 1 -r 3 -c cleanup.policy=compact -c segment.ms={HOUR_MS} '
                   '-c min.cleanable.dirty.ratio=0.01 -c min.insync.replicas=2 -c remote.backup.enable=true')
         side_of(first).write(topic, ['common'], key=b'a', timestamp=hours_ago(2))
-    transaction = Transaction(wait_until('the coordinator', HANG_SECONDS, coordinator), 'torn', 'lost', key=b'a',
-                              timestamp=hours_ago(2))
+    coordinator = wait_until('the coordinator', HANG_SECONDS, lambda: side_of(first).coordinator('torn-lost', 1))
+    transaction = Transaction(coordinator, 'torn', 'lost', key=b'a', timestamp=hours_ago(2))
     second.run('mirror add old *')
     for topic, end in zip(topics, (1, 2), strict=True):
         await_equal(f'the copy of {topic}', [end], lambda topic=topic: side_of(second).ends(topic))
