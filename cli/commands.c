@@ -436,7 +436,7 @@ static const struct example log_examples[] = {
     NO_EXAMPLE,
 };
 static const struct option generate_prometheus_options[] = {
-    {"name", 0, "NAME", "cluster name used in labels (default millrace)"},
+    {"name", 0, "NAME", "cluster name used in labels (default: its cluster.name, or else millrace)"},
     {"partitions", 0, NULL, "also scrape per-partition metrics"},
     NO_OPTION,
 };

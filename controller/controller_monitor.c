@@ -35,6 +35,8 @@ struct probe_state {
 
 struct controller_monitor {
     struct env *env;
+    const struct config *config;
+    const char *cluster_id;
     const char *directory; /* of the metadata */
     struct rates rates;
     struct controller *controller;
@@ -157,6 +159,7 @@ static void controller_metrics(void *context, struct exposition *out)
     struct controller_monitor *monitor = context;
     struct directory_metrics directory = {.path = monitor->directory};
 
+    monitor_write_cluster(monitor->config, monitor->cluster_id, out);
     directory.measured = disk_space(monitor->env->disk, directory.path, &directory.space) == STATUS_OK;
     disk_metrics_write(&directory, 1, out);
     monitor_refresh(monitor);
@@ -203,6 +206,8 @@ struct controller_monitor *controller_monitor_start(struct env *env, struct cont
     struct controller_monitor *monitor = memory_alloc_zero(1, sizeof(*monitor));
 
     monitor->env = env;
+    monitor->config = config;
+    monitor->cluster_id = machine->options.cluster_id;
     monitor->directory = controller_config_directory(config);
     monitor->controller = controller;
     monitor->handoff = (struct handoff){.env = env, .gather = monitor_gather};

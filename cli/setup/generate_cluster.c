@@ -13,7 +13,7 @@
 
 const struct option generate_cluster_options[] = {
     {"dir", 0, "FOLDER", "the folder of the cluster's files (default cluster)"},
-    {"name", 0, "NAME", "the name of the administrator's profile (default for a new cluster: prod)"},
+    {"name", 0, "NAME", "the name of a new cluster (default prod), and of the administrator's profile"},
     {"store", 0, "URL", "back up to this object store: s3://BUCKET[/PREFIX] or file:///PATH"},
     {"store-region", 0, "REGION", "the bucket's region"},
     {"store-endpoint", 0, "URL", "the S3 server, if it is not Amazon's"},
@@ -90,48 +90,6 @@ static bool plan_clients(struct setup *setup)
     setup_plan(setup, "member.conf", setup_take_text(setup, &member));
     setup_plan(setup, "prometheus/alerts.yml", setup_take_text(setup, &alerts));
     setup_plan(setup, "prometheus/" PASSWORD_FILE, password);
-    return true;
-}
-
-/* Prometheus's configuration for the first `host_count` hosts. */
-static const char *scrape_config(struct setup *setup, size_t host_count)
-{
-    static const int32_t ports[SETUP_ROLES] = {SETUP_CONTROLLER_HTTP_PORT, SETUP_NODE_HTTP_PORT};
-    struct scrape_target *targets = arena_need(&setup->arena, SETUP_ROLES * host_count + 1, sizeof(*targets));
-    struct buffer text = {0};
-    size_t count = 0;
-
-    for (const struct setup_host *host = setup->hosts; host < setup->hosts + host_count; host++) {
-        for (enum setup_role role = 0; role < SETUP_ROLES; role++) {
-            const char *file = host->properties[role];
-
-            if (file != NULL) {
-                targets[count++] = (struct scrape_target){SETUP_ROLE_NAMES[role], host->name,
-                                                          setup_number(setup, file, "node.id", host->id),
-                                                          setup_number(setup, file, "http.port", ports[role])};
-            }
-        }
-    }
-    monitoring_append_config(&text, targets, count);
-    return setup_take_text(setup, &text);
-}
-
-static bool plan_scraping(struct setup *setup)
-{
-    const char *authority = NULL;
-    const char *present = NULL;
-
-    if (!setup_read(setup, "authority.pem", true, &authority) ||
-        !setup_read(setup, "prometheus/prometheus.yml", false, &present)) {
-        return false;
-    }
-    setup_plan(setup, "prometheus/" CA_FILE, authority);
-    if (present == NULL || strcmp(present, scrape_config(setup, setup->old_count)) == 0) {
-        setup_plan(setup, "prometheus/prometheus.yml", scrape_config(setup, setup->host_count));
-    } else if (setup->host_count > setup->old_count) {
-        cli_note("warning: prometheus/prometheus.yml has been changed, so it stays; add the new nodes to it, or remove "
-                 "it and repeat the command");
-    }
     return true;
 }
 
@@ -243,6 +201,7 @@ static int run_setup(struct setup *setup, struct buffer *profile)
     }
     if (setup->old_count == 0) {
         name = name != NULL ? name : "prod";
+        setup->new_name = name;
         plan_passwords(setup);
     }
     if (setup->old_count > 0 && setup->host_count > setup->old_count && !check_added_hosts(setup)) {
@@ -250,7 +209,7 @@ static int run_setup(struct setup *setup, struct buffer *profile)
     }
     /* A host exists once it has properties, so its other files come first. */
     if (!setup_plan_certificates(setup) || !setup_plan_settings(setup) ||
-        (setup->old_count == 0 && !plan_clients(setup)) || !plan_scraping(setup) ||
+        (setup->old_count == 0 && !plan_clients(setup)) || !setup_plan_scraping(setup) ||
         (name != NULL && !plan_profile(setup, name, profile)) || !setup_write(setup)) {
         return EXIT_FAILED;
     }

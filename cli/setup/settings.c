@@ -113,14 +113,15 @@ static void create_settings(struct setup *setup, struct string password)
     }
     const char *shared = SETUP_TEXT(
         setup,
-        "cluster.id=%s\ncontroller.quorum.voters=%s\ndefault.replication.factor=%zu\nmin.insync.replicas=%d\n"
+        "cluster.name=%s\ncluster.id=%s\ncontroller.quorum.voters=%s\n"
+        "default.replication.factor=%zu\nmin.insync.replicas=%d\n"
         "listener.security.protocol.map=CONTROLLER:SASL_SSL,CLIENTS:SASL_SSL\n"
         "ssl.keystore.location=/etc/millrace/server.pem\nssl.truststore.location=/etc/millrace/authority.pem\n"
         "sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=\"member\" "
         "password=\"%.*s\";\n"
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:admin\n"
         "http.host=0.0.0.0\nhttp.ssl.enable=true\nhttp.authentication=basic\n",
-        uuid_format(uuid_random(system_random, NULL), id), voters, replicas, replicas == 3 ? 2 : 1,
+        setup->new_name, uuid_format(uuid_random(system_random, NULL), id), voters, replicas, replicas == 3 ? 2 : 1,
         STRING_ARGS(password));
 
     for (size_t i = 0; i < count; i++) {

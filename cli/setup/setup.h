@@ -41,7 +41,8 @@ struct setup_file {
 struct setup {
     struct cli *cli;
     struct arena arena;
-    const char *folder; /* absolute */
+    const char *folder;   /* absolute */
+    const char *new_name; /* of a new cluster; NULL for an existing one */
     struct setup_host hosts[SETUP_HOSTS_MAX]; /* by id */
     size_t host_count;
     size_t old_count;         /* the first hosts, which the folder had; 0: the cluster is new */
@@ -80,5 +81,8 @@ int32_t setup_number(struct setup *setup, const char *text, const char *key, int
 const struct setup_host *setup_first_node(const struct setup *setup);
 /* Plans the servers' properties and the store's credentials. A new cluster's member.password must be planned. */
 MUST_USE bool setup_plan_settings(struct setup *setup);
+
+/* scraping.c. Plans Prometheus's configuration and its copy of the authority, after the servers' properties. */
+MUST_USE bool setup_plan_scraping(struct setup *setup);
 
 #endif

@@ -6,6 +6,7 @@
 #include "cli/tools/tools_commands.h"
 #include "common/base/memory.h"
 #include "common/config/members.h"
+#include "common/config/monitoring_config.h"
 
 #include <stdio.h>
 
@@ -14,6 +15,7 @@
 #define PORT_PROBE_MS 1000
 /* From a member's port to its HTTP port, where several are on one machine: as `dev up` has it. */
 #define HTTP_PORT_ABOVE (HTTP_PORT - 9092)
+#define TARGET_INDENT 6
 #define SCRAPE_USER "prometheus"
 
 struct member {
@@ -158,7 +160,7 @@ static void write_member_json(struct json_writer *json, const char *cluster, con
     arena_deinit(&arena);
 }
 
-static void write_member(const struct output *out, const struct member *member)
+static void write_member(const struct output *out, const struct member *member, int indent)
 {
     const char *pod = member->role[0] == 'n' ? "kafka-" : "controller-kafka-";
     const char *cluster = out->cluster;
@@ -172,12 +174,12 @@ static void write_member(const struct output *out, const struct member *member)
         return;
     }
     buffer_append_format(out->text,
-                         "      - targets: ['%s']\n"
-                         "        labels: {role: %s, id: '%d', namespace: '%s', strimzi_io_cluster: '%s',\n"
-                         "                 strimzi_io_name: '%s-kafka', kubernetes_pod_name: '%s-%s%d', "
-                         "container: kafka,\n                 kafka_cluster: '%s', env: '%s'}\n",
-                         member_target(member, target), member->role, member->id, cluster, cluster,
-                         cluster, cluster, pod, member->id, cluster, cluster);
+                         "%*s- targets: ['%s']\n"
+                         "%*s  labels: {role: %s, id: '%d', namespace: '%s', strimzi_io_cluster: '%s',\n"
+                         "%*s           strimzi_io_name: '%s-kafka', kubernetes_pod_name: '%s-%s%d', "
+                         "container: kafka,\n%*s           kafka_cluster: '%s', env: '%s'}\n",
+                         indent, "", member_target(member, target), indent, "", member->role, member->id, cluster,
+                         cluster, indent, "", cluster, cluster, pod, member->id, indent, "", cluster, cluster);
 }
 
 /* Lists the controllers with DescribeQuorum, which nodes serve too: clients may be unable to reach controllers. The
@@ -256,7 +258,7 @@ static void write_job_yaml(const struct output *out, size_t count)
     }
     buffer_append_format(out->text, "    static_configs:\n");
     for (size_t i = 0; i < count; i++) {
-        write_member(out, &out->members[i]);
+        write_member(out, &out->members[i], TARGET_INDENT);
     }
 }
 
@@ -275,14 +277,27 @@ static void write_yaml(const struct output *out, bool partitions)
     }
 }
 
-void monitoring_append_config(struct buffer *text, const struct scrape_target *targets, size_t count)
+static struct member member_of_target(const struct scrape_target *target)
 {
-    struct output out = {.text = text, .cluster = "millrace", .tls = true, .password = true, .alerts = true};
+    return (struct member){
+        .role = target->role, .id = target->id, .host = string_of(target->host), .http_port = target->http_port};
+}
+
+void monitoring_append_target(struct buffer *text, int indent, const char *cluster, const struct scrape_target *target)
+{
+    const struct member member = member_of_target(target);
+
+    write_member(&(struct output){.text = text, .cluster = cluster}, &member, indent);
+}
+
+void monitoring_append_config(struct buffer *text, const char *cluster, const struct scrape_target *targets,
+                              size_t count)
+{
+    struct output out = {.text = text, .cluster = cluster, .tls = true, .password = true, .alerts = true};
 
     out.members = memory_alloc_zero(count + 1, sizeof(*out.members));
     for (const struct scrape_target *next = targets; next < targets + count; next++) {
-        out.members[out.count++] = (struct member){
-            .role = next->role, .id = next->id, .host = string_of(next->host), .http_port = next->http_port};
+        out.members[out.count++] = member_of_target(next);
     }
     write_yaml(&out, false);
     memory_free(out.members);
@@ -310,7 +325,7 @@ static void write_job_json(const struct output *out, size_t count)
     json_name(json, "static_configs");
     json_begin_array(json);
     for (size_t i = 0; i < count; i++) {
-        write_member(out, &out->members[i]);
+        write_member(out, &out->members[i], 0);
     }
     json_end_array(json);
     json_end_object(json);
@@ -344,26 +359,19 @@ static void write_json(const struct output *out, bool partitions)
     buffer_append(out->text, "\n", 1);
 }
 
-/* Letters, digits and what names of clusters have beside them: it goes into quotes, and into regular expressions. */
-static bool name_fits(const char *name)
-{
-    const size_t size = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_");
-
-    return size > 0 && name[size] == '\0';
-}
-
 int generate_prometheus_command(struct cli *cli)
 {
     const char *given = arguments_value(&cli->arguments, "name");
-    const char *cluster = given != NULL ? given : "millrace";
+    char reported[CLUSTER_NAME_MAX + 1] = UNNAMED_CLUSTER;
+    const char *cluster = given != NULL ? given : reported;
     const struct describe_cluster_response *nodes;
     struct reply reply = {.done = false};
     struct server *server;
     bool done = false;
 
-    if (!name_fits(cluster)) {
+    if (!cluster_name_is_valid(string_of(cluster))) {
         cli_error("invalid cluster name \"%s\" for metric labels", cluster);
-        cli_hint("use letters, digits, - and _");
+        cli_hint("use " CLUSTER_NAME_RULE);
         return EXIT_USAGE;
     }
     server = cli_node(cli);
@@ -374,6 +382,9 @@ int generate_prometheus_command(struct cli *cli)
     if (nodes != NULL) {
         struct output out = {.text = &cli->text, .json = cli->json ? &cli->writer : NULL, .cluster = cluster};
 
+        if (cluster_name_is_valid(nodes->cluster_name)) {
+            (void)snprintf(reported, sizeof(reported), "%.*s", STRING_ARGS(nodes->cluster_name));
+        }
         find_members(server, nodes, &out);
         print_notes(&out);
         (cli->json ? write_json : write_yaml)(&out, arguments_has(&cli->arguments, "partitions"));

@@ -8,7 +8,30 @@
 
 static const char *const authentications[] = {"none", "basic", NULL};
 
+bool cluster_name_is_valid(struct string name)
+{
+    static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_";
+
+    for (size_t i = 0; i < name.size; i++) {
+        if (memchr(allowed, name.data[i], sizeof(allowed) - 1) == NULL) {
+            return false;
+        }
+    }
+    return name.size > 0 && name.size <= CLUSTER_NAME_MAX;
+}
+
+static enum status check_cluster_name(const struct config_value *value, struct arena *arena UNUSED,
+                                      struct config_problem *problem)
+{
+    return value->text.size == 0 || cluster_name_is_valid(value->text)
+               ? STATUS_OK
+               : config_invalid(problem, "expected " CLUSTER_NAME_RULE);
+}
+
 static const struct config_definition rows[] = {
+    CONFIG_TEXT("cluster.name", CONFIG_FLAG_OWN, NULL, check_cluster_name,
+                "Name by which the command, the console and the alerts show this cluster: " CLUSTER_NAME_RULE
+                ". Give all its servers the same."),
     CONFIG_TEXT("audit.log.file", CONFIG_FLAG_OWN, NULL, NULL,
                 "File of the audit log, in a directory that exists. Each server needs its own. If not set, there is no "
                 "audit log."),
@@ -25,6 +48,13 @@ static const struct config_definition rows[] = {
 };
 
 const struct config_table server_monitoring_keys = {rows, ARRAY_COUNT(rows)};
+
+struct string monitoring_config_cluster_name(const struct config *config)
+{
+    const char *name = config_string(config, "cluster.name");
+
+    return string_of(name != NULL ? name : "");
+}
 
 bool monitoring_config_http_tls(const struct config *config)
 {

@@ -1,4 +1,4 @@
-/* The settings of the audit log, and those that protect the HTTP listener. */
+/* The cluster's name, the settings of the audit log, and those that protect the HTTP listener. */
 #ifndef CONFIG_MONITORING_CONFIG_H
 #define CONFIG_MONITORING_CONFIG_H
 
@@ -11,6 +11,13 @@ struct env;
 #define HTTP_LISTENER_NAME STRING("HTTP")
 
 extern const struct config_table server_monitoring_keys;
+
+#define CLUSTER_NAME_MAX 128
+#define CLUSTER_NAME_RULE "up to 128 letters, digits, dots, - and _"
+/* A valid name is not empty, and needs no escaping in quoted YAML, a shell or a terminal. */
+bool cluster_name_is_valid(struct string name);
+/* cluster.name, borrowed from `config`; empty if it is not set. */
+struct string monitoring_config_cluster_name(const struct config *config);
 
 /* Whether there is an HTTP listener and it uses TLS. */
 bool monitoring_config_http_tls(const struct config *config);

@@ -89,6 +89,18 @@ void monitor_write_staleness(const struct handoffs *handoffs, struct exposition 
     exposition_number(out, NULL, 0, (double)handoffs_stale_ns(handoffs) / 1e9);
 }
 
+void monitor_write_cluster(const struct config *config, const char *id, struct exposition *out)
+{
+    const struct string name = monitoring_config_cluster_name(config);
+    const struct string known_id = string_of(id != NULL ? id : "");
+    const struct metric_label labels[] = {{"millrace_cluster", name.size > 0 ? name : known_id},
+                                          {"millrace_cluster_id", known_id}};
+
+    exposition_family(out, METRIC_GAUGE, "millrace_cluster_info",
+                      "Always 1; the labels are cluster.name, or else the id, and the cluster's id once it is known.");
+    exposition_count(out, labels, ARRAY_COUNT(labels), 1);
+}
+
 static double seconds_now(void)
 {
     struct timespec now;

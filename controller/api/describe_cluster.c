@@ -2,6 +2,7 @@
  * controllers refuse the second question; ours answer it, because the command line talks to controllers. */
 #include "controller/api/api.h"
 
+#include "common/config/monitoring_config.h"
 #include "common/mirror/mirror.h"
 #include "common/rpc/server/apis/self_report.h"
 #include "common/rpc/server/apis/store_check.h"
@@ -98,6 +99,7 @@ void api_describe_cluster(struct rpc_request *request)
     struct describe_cluster_response *response = request->response;
 
     response->cluster_id = string_of(machine->options.cluster_id);
+    response->cluster_name = monitoring_config_cluster_name(machine->options.config);
     response->endpoint_type = body->endpoint_type;
     response->brokers_count = 0;
     if (body->include_cluster_authorized_operations) {

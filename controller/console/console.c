@@ -4,6 +4,7 @@
 #include "common/base/memory.h"
 #include "common/base/version.h"
 #include "common/config/members.h"
+#include "common/config/monitoring_config.h"
 #include "common/config/server_config.h"
 #include "common/runtime/runtime.h"
 #include "controller/console/admission.h"
@@ -118,6 +119,7 @@ static struct caller identify(struct console *console, struct request *request, 
 static void write_session(struct request *request, const struct caller *caller)
 {
     static const char *const levels[] = {"none", "metrics", "read", "write"};
+    const struct string name = monitoring_config_cluster_name(request->service->config);
     struct json_writer *json = request->json;
 
     json_begin_object(json);
@@ -136,6 +138,8 @@ static void write_session(struct request *request, const struct caller *caller)
     member_operations(request, "cluster_operations", ACL_CLUSTER, ACL_CLUSTER_NAME);
     json_member_string(json, "cluster_id",
                        caller->access > ACCESS_METRICS ? string_of(request->service->cluster_id) : STRING_NULL);
+    /* Also before the login, so that users see where they enter their password. */
+    json_member_string(json, "cluster_name", name.size > 0 ? name : STRING_NULL);
     json_member_bool(json, "no_quorum", caller->access != ACCESS_NONE && request->loop.active < 0);
     json_member_number(json, "controller_id", request->service->id);
     json_member_text(json, "version", MILLRACE_VERSION);

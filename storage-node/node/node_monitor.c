@@ -282,7 +282,13 @@ static void write_page(struct node_monitor *monitor, bool partitions, struct exp
 
 static void node_metrics(void *context, struct exposition *out)
 {
-    write_page(context, false, out);
+    struct node_monitor *monitor = context;
+    const struct node *node = monitor->node;
+
+    write_page(monitor, false, out);
+    /* The first loop learns the id at most once, before the node becomes ready. */
+    monitor_write_cluster(node->options.config, monitor->shards[0].last->node.ready ? node->service.cluster_id : NULL,
+                          out);
 }
 
 static void node_partitions(void *context, struct exposition *out)

@@ -120,6 +120,15 @@ def serves_the_registry_on_the_nodes_only():
     assert rendered(on | {"tls": {"secret": "tls"}})["kafka-node"] == ["https://:8081", 8081]
 
 
+def names_the_cluster_in_a_way_that_older_images_ignore():
+    rendered = yaml.safe_load_all(helm("template", "-n", "shop", "kafka", values={}).stdout)
+    servers = [item["spec"]["template"]["spec"]["containers"][0] for item in rendered
+               if item and item["kind"] == "StatefulSet"]
+    assert [each["value"] for server in servers for each in server["env"]
+            if each["name"] == "KAFKA_CLUSTER_NAME"] == ["kafka.shop"] * 2
+    assert not [word for server in servers for word in server["args"] if "cluster.name" in word]
+
+
 def gives_all_servers_the_same_store():
     def check(store, settings, mounts, account=None):
         manifests = helm("template", "kafka", values={"store": store, "mirror": {"secret": "links"}}).stdout
@@ -202,4 +211,5 @@ test_all = as_steps(host, [
     names_the_release_of_the_programs, refuses_values_that_cannot_work, gives_each_node_a_load_balancer,
     gives_link_files_to_the_nodes_only, gives_all_servers_the_same_store, keeps_each_id_on_its_claim,
     frees_the_ids_of_a_zone_only_with_its_claims, serves_the_registry_on_the_nodes_only,
-    guards_the_claims_of_an_uninstalled_release, keeps_the_stages_of_a_restore_in_order])
+    guards_the_claims_of_an_uninstalled_release, keeps_the_stages_of_a_restore_in_order,
+    names_the_cluster_in_a_way_that_older_images_ignore])

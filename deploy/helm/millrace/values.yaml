@@ -15,6 +15,7 @@ image:
 clusterDomain: cluster.local
 
 # Settings of all servers (docs/settings.md). They are visible in the pods' arguments: pass secrets in extraEnv.
+# cluster.name is RELEASE.NAMESPACE unless it is set here.
 config:
   default.replication.factor: 3
   min.insync.replicas: 2

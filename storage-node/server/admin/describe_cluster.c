@@ -3,6 +3,7 @@
 #include "storage-node/backup/backups.h"
 #include "storage-node/server/admin/admin_handlers.h"
 
+#include "common/config/monitoring_config.h"
 #include "common/rpc/problems.h"
 #include "common/rpc/server/audit/audit.h"
 #include "common/rpc/server/auth/authorizer.h"
@@ -178,6 +179,7 @@ void handle_describe_cluster(struct rpc_request *request)
         return;
     }
     response->cluster_id = string_of(shard->service->cluster_id);
+    response->cluster_name = monitoring_config_cluster_name(shard->service->config);
     if (body->registry_count > 0 && shard->service->registry != NULL) {
         registry_handle_request(request);
         return;

@@ -80,6 +80,8 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - {name: FIRST_ID, value: {{ .set.firstId | quote }}}
             - {name: CLUSTER_ID, value: {{ $values.clusterId | quote }}}
+            {{- /* Not an argument: an image of 0.6.0 ignores an unknown variable, but refuses an unknown key. */}}
+            - {name: KAFKA_CLUSTER_NAME, value: {{ printf "%s.%s" $root.Release.Name $root.Release.Namespace | quote }}}
             - {name: KAFKA_PROCESS_ROLES, value: {{ ternary "broker" "controller" $node }}}
             - {name: KAFKA_CONTROLLER_QUORUM_VOTERS, value: {{ include "millrace.voters" $root | quote }}}
             - name: KAFKA_LISTENER_SECURITY_PROTOCOL_MAP

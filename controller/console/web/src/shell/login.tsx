@@ -3,6 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 import { changed, load, send, source } from "../api/client";
 import type { Session } from "../api/session";
 import { Field, useSubmit } from "../ui/form";
+import { windowTitle } from "../ui/page";
 import { Notice } from "../ui/states";
 import { Text } from "../ui/text";
 
@@ -23,14 +24,16 @@ export function Login({ session }: { session: Session }) {
         changed.emit();
     });
     useEffect(() => {
-        document.title = "Log in · Millrace";
+        document.title = windowTitle("Log in", session);
         document.querySelector("input")?.focus();
-    }, [byToken]);
+    }, [byToken, session.cluster_name]);
     return (
         <main class="centered">
             <form class="card login" onSubmit={onSubmit}>
                 <img src="icon.svg" alt="" width="40" height="40" />
-                <h1>Log in to Millrace</h1>
+                <h1 class="cluster-name">
+                    Log in to <Text value={session.cluster_name ?? "Millrace"} max={128} />
+                </h1>
                 <p class="muted">
                     {byToken
                         ? "Paste an access token of this cluster's OAuth provider. The session ends when it expires."

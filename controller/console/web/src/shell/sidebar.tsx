@@ -100,6 +100,7 @@ function About() {
 
 export function Sidebar({ address, onSkip }: { address: Address; onSkip: () => void }) {
     const [open, setOpen] = useState(false);
+    const name = useSession().cluster_name;
     return (
         <header class={open ? "sidebar open" : "sidebar"}>
             <button type="button" class="skip" onClick={onSkip}>
@@ -108,7 +109,7 @@ export function Sidebar({ address, onSkip }: { address: Address; onSkip: () => v
             <div class="brand">
                 <a href={href([])}>
                     <img src="icon.svg" alt="" width="24" height="24" />
-                    Millrace
+                    <span class="cluster-name">{name ? <Text value={name} max={128} /> : "Millrace"}</span>
                 </a>
                 <button type="button" class="menu" aria-expanded={open} onClick={() => setOpen(!open)}>
                     <Icon name="menu" />

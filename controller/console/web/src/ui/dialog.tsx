@@ -2,6 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { changed } from "../api/client";
+import { useSession } from "../api/session";
 import { Field, type FormValue, useSubmit } from "./form";
 import { Icon } from "./icon";
 import { Text } from "./text";
@@ -50,6 +51,7 @@ interface FormDialogProps extends DialogProps {
 }
 
 export function FormDialog({ verb, danger, disabled, action, onInput, children, ...dialog }: FormDialogProps) {
+    const cluster = useSession().cluster_name;
     const { onSubmit, busy, failure } = useSubmit(async (value) => {
         const report = await action(value);
         if (report === undefined) return;
@@ -60,6 +62,14 @@ export function FormDialog({ verb, danger, disabled, action, onInput, children, 
     return (
         <Dialog {...dialog}>
             <form onSubmit={onSubmit} onInput={onInput}>
+                {cluster && (
+                    <p class="cluster-name">
+                        Cluster:{" "}
+                        <strong>
+                            <Text value={cluster} max={128} />
+                        </strong>
+                    </p>
+                )}
                 {children}
                 {failure}
                 <div class="buttons">

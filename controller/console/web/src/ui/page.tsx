@@ -1,15 +1,22 @@
 // The parts of a screen: heading, tabs, key numbers and cards.
 import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
+import { type Session, useSession } from "../api/session";
 import { sliceText, visible } from "../text/visible";
 import { Icon } from "./icon";
 import type { Tone } from "./status";
 import { NOTHING, Text } from "./text";
 
+export const windowTitle = (title: string, session: Session) =>
+    [sliceText(title, 0, 100), session.cluster_name, "Millrace"]
+        .flatMap((part) => (part ? visible(part) : []))
+        .join(" · ");
+
 export function useTitle(title: string): void {
+    const text = windowTitle(title, useSession());
     useEffect(() => {
-        document.title = `${visible(sliceText(title, 0, 100))} · Millrace`;
-    }, [title]);
+        document.title = text;
+    }, [text]);
 }
 
 interface PageProps {
