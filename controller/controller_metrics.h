@@ -4,6 +4,7 @@
 
 #include "common/metadata/image.h"
 #include "common/metrics/exposition.h"
+#include "common/rpc/problems.h"
 #include "common/rpc/server/server.h"
 #include "controller/balancer/balancer.h"
 #include "controller/machine/machine.h"
@@ -17,6 +18,7 @@ struct controller_metrics {
     struct quorum_status quorum;
     struct machine_tally tally;
     struct balancer_metrics balancer;
+    struct problem_set problems; /* those that the loop finds */
     bool has_store;
     int64_t backup_age_ms; /* of the metadata's backup to the store; -1: this controller makes none */
     uint64_t backup_failures;

@@ -7,7 +7,9 @@
 #include "common/http/disk_metrics.h"
 #include "common/http/monitor.h"
 #include "common/http/snapshot_handoff.h"
+#include "common/rpc/cluster_rules.h"
 #include "common/rpc/server/quota/quota_ledger.h"
+#include "controller/api/api.h"
 #include "controller/console/console.h"
 #include "controller/controller.h"
 #include "controller/controller_metrics.h"
@@ -68,6 +70,8 @@ static void monitor_gather(struct handoff *handoff)
     controller_quorum_status(monitor->controller, &metrics->quorum);
     metrics->tally = controller_machine(monitor->controller)->tally;
     metrics->balancer = balancer_measure(controller_machine(monitor->controller)->balancer);
+    api_note_problems(controller_machine(monitor->controller), controller_audit(monitor->controller),
+                      &metrics->problems);
     metrics->has_store = keeper != NULL;
     metrics->backup_age_ms = store.backup_age_ms;
     metrics->backup_failures = store.backup_failures;
@@ -154,6 +158,22 @@ static void monitor_update_rates(struct controller_monitor *monitor)
     metrics->entries_a_second = rates->entries_a_second;
 }
 
+static void monitor_write_problems(const struct controller_monitor *monitor, const struct directory_metrics *directory,
+                                   struct exposition *out)
+{
+    const struct controller_metrics *metrics = monitor->last;
+    struct problem_set set = metrics->problems;
+    struct problems problems = {.set = &set};
+
+    if (directory->measured) {
+        api_check_disk_space(directory->path, &directory->space, &problems);
+    }
+    if (metrics->active) {
+        problems_add_metadata(&problems, metrics->image, monitor->config);
+    }
+    problem_set_write_metric(&set, out);
+}
+
 static void controller_metrics(void *context, struct exposition *out)
 {
     struct controller_monitor *monitor = context;
@@ -166,6 +186,7 @@ static void controller_metrics(void *context, struct exposition *out)
     monitor_update_rates(monitor);
     monitor_write_staleness(&monitor->handoffs, out);
     controller_metrics_write(monitor->last, out);
+    monitor_write_problems(monitor, &directory, out);
     quota_ledger_write_metrics(controller_quotas(monitor->controller), out);
 }
 

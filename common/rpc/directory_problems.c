@@ -4,26 +4,30 @@
 void problems_add_directory(struct problems *problems, const struct impaired_directory *directory)
 {
     static const struct {
-        const char *name;
-        enum problem_severity severity;
+        enum problem_id id;
         const char *text;
     } KINDS[DIRECTORY_STATE_COUNT] = {
-        [DIRECTORY_RECOVERING] = {"log_directory_recovering", PROBLEM_NOTICE,
+        [DIRECTORY_RECOVERING] = {PROBLEM_LOG_DIRECTORY_RECOVERING,
                                   "is recovering: its replicas return within five minutes if it keeps working"},
-        [DIRECTORY_SLOW] = {"log_directory_slow", PROBLEM_UNHEALTHY,
+        [DIRECTORY_SLOW] = {PROBLEM_LOG_DIRECTORY_SLOW,
                             "is slow, as its syncs take far longer than those of other nodes: check the disk and what "
                             "else uses it"},
-        [DIRECTORY_FULL] = {"log_directory_full", PROBLEM_UNHEALTHY,
+        [DIRECTORY_FULL] = {PROBLEM_LOG_DIRECTORY_FULL,
                             "is full: free 128 MiB or 2 % of it, or grow the disk"},
-        [DIRECTORY_HUNG] = {"log_directory_hung", PROBLEM_UNHEALTHY,
+        [DIRECTORY_HUNG] = {PROBLEM_LOG_DIRECTORY_HUNG,
                             "is hung, as it completes no write: check the disk and the kernel's log"},
     };
 
     if (directory->state != DIRECTORY_HEALTHY) {
-        problems_add(problems, KINDS[directory->state].severity, KINDS[directory->state].name,
-                     "the disk of %.*s on node %d %s", STRING_ARGS(directory->path), directory->node,
-                     KINDS[directory->state].text);
+        problems_add(problems, KINDS[directory->state].id, "the disk of %.*s on node %d %s",
+                     STRING_ARGS(directory->path), directory->node, KINDS[directory->state].text);
     }
+}
+
+void problems_add_offline_directory(struct problems *problems, int32_t node, struct string path)
+{
+    problems_add(problems, PROBLEM_LOG_DIRECTORY_OFFLINE, "node %d cannot write to %.*s, see its log for the cause",
+                 node, STRING_ARGS(path));
 }
 
 void problems_add_directories(struct problems *problems, const struct image *image)

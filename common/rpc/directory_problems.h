@@ -10,6 +10,7 @@
 
 /* Adds the problem of one directory, unless it is healthy. `directory->key` is not used. */
 void problems_add_directory(struct problems *problems, const struct impaired_directory *directory);
+void problems_add_offline_directory(struct problems *problems, int32_t node, struct string path);
 /* Adds those that the metadata records. Every server reports them, because the directory's node may not respond. */
 void problems_add_directories(struct problems *problems, const struct image *image);
 

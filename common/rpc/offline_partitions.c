@@ -106,7 +106,7 @@ static void offline_report(struct problems *problems, const struct offline_group
         choice = ", or give up that disk's records and continue on its present one, which is empty if it is new: "
                  "millrace leader elect TOPIC";
     }
-    problems_add(problems, PROBLEM_UNHEALTHY, "partition_offline", "%.*s-%d %s no leader, because %s%s",
+    problems_add(problems, PROBLEM_PARTITION_OFFLINE, "%.*s-%d %s no leader, because %s%s",
                  STRING_ARGS(group->topic), group->index, verb, cause, choice);
 }
 
@@ -137,7 +137,7 @@ void problems_add_offline_partitions(struct problems *problems, const struct ima
         offline_report(problems, &groups[i]);
     }
     if (others > 0) {
-        problems_add(problems, PROBLEM_UNHEALTHY, "partition_offline",
+        problems_add(problems, PROBLEM_PARTITION_OFFLINE,
                      "%d more have no leader, and wait for other nodes: see millrace topic ls --no-leader", others);
     }
 }

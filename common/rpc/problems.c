@@ -1,10 +1,12 @@
 /* See problems.h. */
 #include "common/rpc/problems.h"
 
+#include "common/audit/audit_log.h"
 #include "common/base/format.h"
 #include "common/config/cluster/cluster_acls.h"
 #include "common/config/members.h"
 #include "common/metadata/restore.h"
+#include "common/metrics/exposition.h"
 #include "common/tier/ownership.h"
 #include "wire/describe_cluster.h"
 
@@ -24,7 +26,7 @@ static struct describe_cluster_response_problems *next_entry(struct problems *pr
     }
     response->problems_count = PROBLEMS_MAX;
     response->problems[PROBLEMS_MAX - 1] = (struct describe_cluster_response_problems){
-        .name = STRING("problems_omitted"),
+        .name = string_of(problem_kind(PROBLEM_PROBLEMS_OMITTED)->name),
         .severity = PROBLEM_NOTICE,
         .message = STRING("there are more problems than can be listed: solve these to see the others")};
     for (int32_t i = 0; i < PROBLEMS_MAX - 1; i++) {
@@ -35,9 +37,14 @@ static struct describe_cluster_response_problems *next_entry(struct problems *pr
     return NULL;
 }
 
-void problems_add(struct problems *problems, enum problem_severity severity, const char *name, const char *format, ...)
+void problems_add(struct problems *problems, enum problem_id id, const char *format, ...)
 {
-    struct describe_cluster_response_problems *entry = next_entry(problems, severity);
+    if (problems->response == NULL) {
+        problems->set->has[id] = true;
+        return;
+    }
+    const struct problem_kind *kind = problem_kind(id);
+    struct describe_cluster_response_problems *entry = next_entry(problems, kind->severity);
     char message[PROBLEM_MESSAGE_MAX + 1];
     va_list list;
 
@@ -48,9 +55,34 @@ void problems_add(struct problems *problems, enum problem_severity severity, con
     format_message(message, sizeof(message), format, list);
     va_end(list);
     describe_cluster_response_problems_init(entry);
-    entry->name = string_of(name);
-    entry->severity = (int8_t)severity;
+    entry->name = string_of(kind->name);
+    entry->severity = (int8_t)kind->severity;
     entry->message = arena_copy_string(problems->arena, string_of(message));
+}
+
+bool problems_have(const struct problems *problems, enum problem_id id)
+{
+    const struct describe_cluster_response *response = problems->response;
+    const struct problem_kind *kind = problem_kind(id);
+
+    if (response == NULL) {
+        return problems->set->has[id];
+    }
+    for (int32_t i = 0; i < response->problems_count; i++) {
+        if (response->problems[i].severity == (int8_t)kind->severity &&
+            string_is(response->problems[i].name, kind->name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void problems_add_audit(struct problems *problems, struct audit_log *log)
+{
+    if (log != NULL && audit_log_is_stalled(log)) {
+        problems_add(problems, PROBLEM_AUDIT_LOG_STALLED,
+                     "audit.log.file cannot be written, so administrative changes are refused: see the server's log");
+    }
 }
 
 static const char *explain_old_cluster(const struct image *image)
@@ -72,17 +104,17 @@ void problems_add_restore(struct problems *problems, const struct image *image)
     const struct tier_ownership ownership = tier_ownership_of(image);
 
     if (image_deletion_is_paused(image)) {
-        problems_add(problems, PROBLEM_NOTICE, "deletion_paused", RESTORE_PAUSE_NOTICE);
+        problems_add(problems, PROBLEM_DELETION_PAUSED, RESTORE_PAUSE_NOTICE);
     }
     if (ownership.grace_ms != 0) {
-        problems_add(problems, PROBLEM_NOTICE, "old_cluster_kept",
+        problems_add(problems, PROBLEM_OLD_CLUSTER_KEPT,
                      "%s; to delete what only that cluster needs: millrace store claim --force",
                      ownership.contested ? "the store's former owner has run since the claim, so its objects are kept "
                                            "and purges wait"
                                          : "the objects of the store's former owner are kept, and purges wait, for "
                                            "log.remote.undelete.ms after the claim");
     } else if (!uuid_is_zero(image_former_cluster_at(image, 0)) && !image_old_cluster_is_gone(image)) {
-        problems_add(problems, PROBLEM_NOTICE, "old_cluster_kept", "%s", explain_old_cluster(image));
+        problems_add(problems, PROBLEM_OLD_CLUSTER_KEPT, "%s", explain_old_cluster(image));
     }
 }
 
@@ -94,14 +126,33 @@ void problems_add_security(struct problems *problems, const struct config *confi
         cluster_acls_notices(&own, image, config_int32(config, "node.id"), controller, problems->arena);
 
     for (const char **text = members_notices(config, problems->arena); *text != NULL; text++) {
-        problems_add(problems, PROBLEM_NOTICE, "members_not_verified", "%s", *text);
+        problems_add(problems, PROBLEM_MEMBERS_NOT_VERIFIED, "%s", *text);
     }
     for (; notice->name != NULL; notice++) {
-        problems_add(problems, PROBLEM_NOTICE, notice->name, "%s", notice->message);
+        const bool missing = string_is(string_of(notice->name), problem_kind(PROBLEM_AUTHORIZER_MISSING)->name);
+
+        problems_add(problems, missing ? PROBLEM_AUTHORIZER_MISSING : PROBLEM_ACL_SETTINGS_DIFFER, "%s",
+                     notice->message);
     }
     if (config_has_text_anywhere(config, "sasl.member.alternate.password")) {
-        problems_add(problems, PROBLEM_NOTICE, "two_member_passwords",
+        problems_add(problems, PROBLEM_TWO_MEMBER_PASSWORDS,
                      "the members' user has a second password; once all servers use the new one, remove "
                      "sasl.member.alternate.password and restart them in turn");
+    }
+}
+
+void problem_set_write_metric(const struct problem_set *set, struct exposition *out)
+{
+    exposition_family(out, METRIC_GAUGE, "millrace_problem",
+                      "Always 1; a problem that is present. Only the active controller reports those of the whole "
+                      "cluster.");
+    for (int id = 0; id < PROBLEM_COUNT; id++) {
+        const struct problem_kind *kind = problem_kind((enum problem_id)id);
+        const struct metric_label labels[] = {{"name", string_of(kind->name)},
+                                              {"severity", string_of(problem_severity_name(kind->severity))}};
+
+        if (set->has[id]) {
+            exposition_count(out, labels, ARRAY_COUNT(labels), 1);
+        }
     }
 }

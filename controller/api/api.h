@@ -6,6 +6,7 @@
 #ifndef API_API_H
 #define API_API_H
 
+#include "common/env/disk.h"
 #include "common/rpc/problems.h"
 #include "common/rpc/server/server.h"
 #include "controller/machine/machine.h"
@@ -66,6 +67,10 @@ static inline struct machine *api_machine(const struct rpc_request *request)
 
 /* Adds what this controller finds wrong, for `millrace status`. */
 void api_find_problems(const struct machine *machine, struct problems *problems);
+/* The same for a scrape, without what costs the loop too much: api_check_disk_space and problems_add_metadata. */
+void api_note_problems(const struct machine *machine, struct audit_log *audit, struct problem_set *set);
+/* On any thread. `space` is that of the metadata's directory. */
+void api_check_disk_space(const char *directory, const struct disk_space *space, struct problems *problems);
 
 /* Sets the field `controllers` of a response to a node: where all members are, unless the quorum is static. */
 #define API_LIST_CONTROLLERS(request, response)                                                                        \

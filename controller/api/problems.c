@@ -1,6 +1,7 @@
 /* The problems that a controller reports to `millrace status` (common/rpc/problems.h). Each check reads the
  * controller's current state and must be cheap: it runs for every `status`. */
 #include "common/metadata/restore.h"
+#include "common/rpc/cluster_rules.h"
 #include "common/rpc/directory_problems.h"
 #include "common/tier/ownership.h"
 #include "common/metadata/restored_partitions.h"
@@ -23,26 +24,56 @@ static void check_quorum(const struct machine *machine, struct problems *problem
     }
     quorum_status_get(machine->quorum, &status);
     if (machine->orphaned) {
-        problems_add(problems, PROBLEM_UNHEALTHY, "no_quorum",
+        problems_add(problems, PROBLEM_NO_QUORUM,
                      "the controller has no contact with an active controller: see its log");
     } else if (!status.caught_up) {
-        problems_add(problems, PROBLEM_UNHEALTHY, "controller_behind",
+        problems_add(problems, PROBLEM_CONTROLLER_BEHIND,
                      "the controller has not caught up with the active one: do not stop another controller yet");
     }
 }
 
 /* Only a notice, because a larger disk may need the rolling restart that an unhealthy verdict would stop. */
+void api_check_disk_space(const char *directory, const struct disk_space *space, struct problems *problems)
+{
+    if (space->usable < DISK_RESERVE_SPACE_MIN) {
+        problems_add(problems, PROBLEM_CONTROLLER_DISK_FULL,
+                     "%s has less than %d MiB of free disk space, and the controller exits when its log cannot grow: "
+                     "free some space, or grow the disk",
+                     directory, (int)(DISK_RESERVE_SPACE_MIN >> 20));
+    }
+}
+
 static void check_disk_space(const struct machine *machine, struct problems *problems)
 {
     const char *directory = machine->options.quorum.reserve_directory;
     struct disk_space space;
 
-    if (directory != NULL && disk_space(machine->env->disk, directory, &space) == STATUS_OK &&
-        space.usable < DISK_RESERVE_SPACE_MIN) {
-        problems_add(problems, PROBLEM_NOTICE, "controller_disk_full",
-                     "%s has less than %d MiB of free disk space, and the controller exits when its log cannot grow: "
-                     "free some space, or grow the disk",
-                     directory, (int)(DISK_RESERVE_SPACE_MIN >> 20));
+    if (directory != NULL && disk_space(machine->env->disk, directory, &space) == STATUS_OK) {
+        api_check_disk_space(directory, &space, problems);
+    }
+}
+
+static int64_t age_ms_of(const struct machine *machine, uint64_t at_ns)
+{
+    return at_ns == 0 ? -1 : (int64_t)((env_now_ns(machine->env) - at_ns) / NS_PER_MS);
+}
+
+/* The command and the console find the same in the response to DescribeQuorum. */
+static void check_voters(const struct machine *machine, struct problems *problems)
+{
+    struct quorum_status status;
+
+    machine_quorum_status(machine, &status);
+    for (const struct quorum_voter_status *voter = status.voters; voter < status.voters + status.voter_count; voter++) {
+        const struct voter_progress progress = {
+            .id = voter->id,
+            .contact_age_ms = age_ms_of(machine, voter->last_contact_ns),
+            .lacks_entries = metadata_log_end_at(&machine->log, voter->match_index) < machine->log.end_offset,
+            .caught_up_age_ms = age_ms_of(machine, voter->last_caught_up_ns)};
+
+        if (voter->id != status.id) {
+            problems_add_voter(problems, &progress);
+        }
     }
 }
 
@@ -61,7 +92,7 @@ static void check_listed_voters(const struct machine *machine, struct problems *
         same = member != NULL && member->votes;
     }
     if (!same) {
-        problems_add(problems, PROBLEM_NOTICE, "voters_outdated",
+        problems_add(problems, PROBLEM_VOTERS_OUTDATED,
                      "the voters have changed, and with an empty disk the controller could form a second quorum: "
                      "replace controller.quorum.voters by controller.quorum.bootstrap.servers in its file, and set "
                      "advertised.listeners (this notice stays until its next start)");
@@ -72,17 +103,17 @@ static void explain_waiting_partition(const struct image *image, const struct to
                                       const struct partition_image *row, struct problems *problems)
 {
     if (restore_is_unplaced(row)) {
-        problems_add(problems, PROBLEM_UNHEALTHY, "restore_waits",
+        problems_add(problems, PROBLEM_RESTORE_WAITS,
                      "the cluster was restored from the store, and %zu of the %d nodes that it waits for have "
                      "registered: start them, or run millrace config set cluster " RESTORE_NODES_KEY "=N",
                      image_broker_count(image), (int)image_restore_nodes(image));
     } else if (image_restored_partition(image, (struct topic_partition){topic_image_id(topic), index}).copy.size > 0) {
-        problems_add(problems, PROBLEM_UNHEALTHY, "restore_waits",
+        problems_add(problems, PROBLEM_RESTORE_WAITS,
                      "the cluster was restored from the store, and partitions such as %.*s-%d are being downloaded: "
                      "the nodes log copy_download_failed if that fails",
                      STRING_ARGS(topic_image_name(topic)), index);
     } else {
-        problems_add(problems, PROBLEM_UNHEALTHY, "restore_waits",
+        problems_add(problems, PROBLEM_RESTORE_WAITS,
                      "the metadata was restored, and partitions such as %.*s-%d wait for a replica's node or "
                      "disk; if their only replica is lost for good, delete the topic",
                      STRING_ARGS(topic_image_name(topic)), index);
@@ -111,14 +142,14 @@ static void check_restore(const struct machine *machine, struct problems *proble
         return;
     }
     if (image_restore_is_pending(machine->image) && machine_restore_awaits(machine) >= 0) {
-        problems_add(problems, PROBLEM_UNHEALTHY, "restore_waits",
+        problems_add(problems, PROBLEM_RESTORE_WAITS,
                      "the metadata was restored, and no leader is elected until node %d has been restarted; if it is "
                      "lost for good: millrace node remove %d --force",
                      machine_restore_awaits(machine), machine_restore_awaits(machine));
     } else if (image_restore_is_pending(machine->image)) {
         report_waiting_partition(machine->image, problems);
     } else if (tier_undeleting_at(machine->image, 0) != NULL) {
-        problems_add(problems, PROBLEM_UNHEALTHY, "restore_waits",
+        problems_add(problems, PROBLEM_RESTORE_WAITS,
                      "topic %.*s was undeleted, and its whole copies are being downloaded: if that fails, the "
                      "controller logs copy_lookup_failed, or the nodes log copy_download_failed",
                      STRING_ARGS(topic_image_name(tier_undeleting_at(machine->image, 0))));
@@ -131,36 +162,62 @@ static void check_store(const struct machine *machine, struct problems *problems
     const struct store_keeper_status status = store_keeper_status(machine->keeper);
 
     if (tier_ownership_of(machine->image).role == TIER_GUEST) {
-        problems_add(problems, PROBLEM_UNHEALTHY, "store_not_owned", TIER_GUEST_NOTICE);
+        problems_add(problems, PROBLEM_STORE_GUEST, TIER_GUEST_NOTICE);
     }
     if (status.marker_error != NULL) {
-        problems_add(problems, PROBLEM_NOTICE, "store_unusable", "the controller cannot use the store: %s",
+        problems_add(problems, PROBLEM_STORE_UNUSABLE, "the controller cannot use the store: %s",
                      status.marker_error);
     } else if (status.backup_error != NULL) {
-        problems_add(problems, PROBLEM_NOTICE, "store_backup_failed", "the metadata is not backed up to the store: %s",
+        problems_add(problems, PROBLEM_STORE_BACKUP_FAILED, "the metadata is not backed up to the store: %s",
                      status.backup_error);
     }
 }
 
-void api_find_problems(const struct machine *machine, struct problems *problems)
+/* The checks of both a request and a scrape. */
+static void check_controller(const struct machine *machine, struct problems *problems)
 {
     const char *refusal = keystore_refusal(machine->options.keystore, problems->arena);
 
     if (refusal != NULL) {
-        problems_add(problems, PROBLEM_UNHEALTHY, "certificate_refused", "%s", refusal);
+        problems_add(problems, PROBLEM_CERTIFICATE_REFUSED, "%s", refusal);
     }
     api_find_quorum_problems(machine, problems);
     check_quorum(machine, problems);
-    check_disk_space(machine, problems);
     check_listed_voters(machine, problems);
     check_restore(machine, problems);
     if (machine->active) {
         problems_add_directories(problems, machine->image);
-        problems_add_offline_partitions(problems, machine->image);
     }
     check_store(machine, problems);
     if (machine->balancer != NULL) {
         balancer_find_problems(machine->balancer, problems);
     }
     problems_add_security(problems, machine->options.config, machine->image, true);
+}
+
+void api_find_problems(const struct machine *machine, struct problems *problems)
+{
+    check_controller(machine, problems);
+    check_disk_space(machine, problems);
+    if (machine->active) {
+        problems_add_offline_partitions(problems, machine->image);
+    }
+}
+
+void api_note_problems(const struct machine *machine, struct audit_log *audit, struct problem_set *set)
+{
+    struct arena arena;
+    struct problems problems = {.arena = &arena, .set = set};
+
+    *set = (struct problem_set){0};
+    if (machine->closing) {
+        return;
+    }
+    arena_init(&arena, SIZE_MAX / 2);
+    check_controller(machine, &problems);
+    problems_add_audit(&problems, audit);
+    if (machine->active) {
+        check_voters(machine, &problems);
+    }
+    arena_deinit(&arena);
 }

@@ -489,7 +489,7 @@ void balancer_find_problems(const struct balancer *balancer, struct problems *pr
     const struct string notice = balancer_rack_notice(balancer, problems->arena);
 
     if (notice.size > 0) {
-        problems_add(problems, PROBLEM_NOTICE, "replicas_share_rack", "%.*s", STRING_ARGS(notice));
+        problems_add(problems, PROBLEM_REPLICAS_SHARE_RACK, "%.*s", STRING_ARGS(notice));
     }
 }
 

@@ -70,10 +70,8 @@ void backups_find_problems(const struct backups *backups, struct problems *probl
     const char *why = store_obstacle(shard);
     const char *what = NULL;
 
-    for (int32_t i = 0; i < problems->response->problems_count; i++) {
-        if (string_is(problems->response->problems[i].name, "backup_overdue")) {
-            return;
-        }
+    if (problems_have(problems, PROBLEM_BACKUP_OVERDUE)) {
+        return; /* from another shard */
     }
     if (metadata_is_overdue(backups)) {
         what = shard->service->store != NULL ? "backups of the metadata" : "backups";
@@ -84,7 +82,7 @@ void backups_find_problems(const struct backups *backups, struct problems *probl
         what = "uploads of tiered topics";
     }
     if (what != NULL) {
-        problems_add(problems, PROBLEM_UNHEALTHY, "backup_overdue", "%s are overdue%s%s%s: run millrace doctor", what,
+        problems_add(problems, PROBLEM_BACKUP_OVERDUE, "%s are overdue%s%s%s: run millrace doctor", what,
                      why != NULL ? " (" : "", why != NULL ? why : "", why != NULL ? ")" : "");
     }
 }

@@ -131,6 +131,10 @@ static void snapshot_end(struct shard_metrics *metrics)
     if (metrics->look != NULL) {
         metrics->look(metrics->look_context, &report->node);
     }
+    report->problems = (struct problem_set){0};
+    if (metrics->find_problems != NULL) {
+        metrics->find_problems(metrics->shard, &report->problems);
+    }
     report->known = true;
     handoff_give(&metrics->handoff);
 }

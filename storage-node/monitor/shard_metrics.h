@@ -5,6 +5,7 @@
 #define MONITOR_SHARD_METRICS_H
 
 #include "common/http/snapshot_handoff.h"
+#include "common/rpc/problems.h"
 #include "storage-node/hot_keys/key_table.h"
 #include "storage-node/monitor/damage_metrics.h"
 #include "storage-node/monitor/mirror_metrics.h"
@@ -82,6 +83,7 @@ struct shard_report {
     struct mirror_snapshot mirrors;
     struct tier_snapshot tier;
     struct damage_snapshot damage;
+    struct problem_set problems;
     struct node_metrics node; /* filled by the first loop only */
 };
 
@@ -90,6 +92,8 @@ struct shard_metrics {
     struct shard *shard;
     /* Fills the zeroed `node`. Set for the first loop only, else NULL. */
     void (*look)(void *context, struct node_metrics *node);
+    /* Runs this loop's checks for problems. NULL: there are none. */
+    void (*find_problems)(struct shard *shard, struct problem_set *set);
     void *look_context;
     const struct rpc_route *routes;
     size_t route_count;

@@ -52,23 +52,36 @@ bool shard_follower_is_dispensable(void *context, const struct partition *partit
     return false;
 }
 
-/* The metadata does not record a hang of the only node's disk, or of all disks. */
-void node_check_directories(const struct node *node, struct problems *problems)
+/* The metadata records neither state for the only node's disk, nor a hang of all disks. */
+void node_check_own_directories(const struct node *node, const struct image *image, struct problems *problems)
 {
     struct broker_heartbeat_request report;
 
-    if (node->disks_recorded) {
-        problems_add_directories(problems, node->image);
-    }
     if (node->directory_watch == NULL) {
         return;
     }
     directory_watch_report(node->directory_watch, problems->arena, &report);
     for (const struct broker_heartbeat_request_disks *disk = report.disks; disk < report.disks + report.disks_count;
          disk++) {
-        if (disk->state == DIRECTORY_HUNG && image_directory_state(node->image, node->id, disk->id) != DIRECTORY_HUNG) {
-            problems_add_directory(
-                problems, &(struct impaired_directory){.node = node->id, .state = DIRECTORY_HUNG, .path = disk->path});
+        const enum directory_state state = (enum directory_state)disk->state;
+
+        if (state >= DIRECTORY_FULL && (image == NULL || image_directory_state(image, node->id, disk->id) != state)) {
+            problems_add_directory(problems,
+                                   &(struct impaired_directory){.node = node->id, .state = state, .path = disk->path});
+        }
+    }
+}
+
+void node_check_directories(const struct node *node, struct problems *problems)
+{
+    if (node->disks_recorded) {
+        problems_add_directories(problems, node->image);
+    }
+    node_check_own_directories(node, node->disks_recorded ? node->image : NULL, problems);
+    for (size_t i = 0; i < directories_count(node->service.directories); i++) {
+        if (directories_failed(node->service.directories, i)) {
+            problems_add_offline_directory(problems, node->id,
+                                           string_of(directories_path(node->service.directories, i)));
         }
     }
 }

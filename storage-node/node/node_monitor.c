@@ -241,6 +241,24 @@ static bool monitor_has_snapshots(const struct node_monitor *monitor)
     return true;
 }
 
+/* A loop that waits for a hung disk delivers no snapshot, so the directories' watch is read on this thread. */
+static void write_problems(const struct node_monitor *monitor, struct exposition *out)
+{
+    struct problem_set set = {0};
+    struct arena arena;
+
+    for (uint32_t i = 0; i < monitor->shard_count; i++) {
+        for (int id = 0; id < PROBLEM_COUNT; id++) {
+            set.has[id] = set.has[id] || monitor->shards[i].last->problems.has[id];
+        }
+    }
+    arena_init(&arena, SIZE_MAX / 2);
+    node_check_own_directories(monitor->node, monitor->shards[0].last->node.image,
+                               &(struct problems){.arena = &arena, .set = &set});
+    arena_deinit(&arena);
+    problem_set_write_metric(&set, out);
+}
+
 static void write_page(struct node_monitor *monitor, bool partitions, struct exposition *out)
 {
     const struct shard_report *reports[NODE_LOOPS_MAX];
@@ -275,6 +293,7 @@ static void write_page(struct node_monitor *monitor, bool partitions, struct exp
         node_pages_partitions(&view, out);
     } else {
         node_pages_metrics(&view, &monitor->topics, out);
+        write_problems(monitor, out);
         quota_ledger_write_metrics(monitor->node->gate.quotas, out);
         registry_service_write_metrics(node_registry(monitor->node), out);
     }
@@ -332,6 +351,7 @@ struct node_monitor *node_monitor_start(struct node *node, struct env *env)
     topic_metrics_init(&monitor->topics);
     for (uint32_t i = 0; i < monitor->shard_count; i++) {
         shard_metrics_init(&monitor->shards[i], &node->service.shards[i]);
+        monitor->shards[i].find_problems = node_note_problems;
         handoffs_add(&monitor->handoffs, &monitor->shards[i].handoff);
         monitor->ping[i] = (struct handoff){.env = node->service.shards[i].env, .gather = handoff_give};
         handoffs_add(&monitor->pings, &monitor->ping[i]);

@@ -211,9 +211,15 @@ void node_watch_directories(struct node *node);
 bool shard_follower_is_dispensable(void *context, const struct partition *partition, int32_t id);
 /* Reports the impaired log directories of all nodes. */
 void node_check_directories(const struct node *node, struct problems *problems);
+/* On any thread: the node's full and hung directories, unless `image` records them so. `image` may be NULL. */
+void node_check_own_directories(const struct node *node, const struct image *image, struct problems *problems);
 
 /* problem_checks.c: service.find_problems. */
 void node_find_problems(struct service *service, struct problems *problems);
+struct problem_set;
+/* For a scrape, on the shard's loop: its problems and, on the first loop, the node's. It leaves those of the whole
+ * cluster to the active controller. */
+void node_note_problems(struct shard *shard, struct problem_set *set);
 /* service.report_self. */
 void node_report_self(struct service *service, struct rpc_request *request);
 /* Reports features that the cluster uses at a lower level than all its nodes support. */

@@ -7,10 +7,13 @@
 #include "common/rpc/server/apis/self_report.h"
 #include "common/security/keystore.h"
 #include "storage-node/backup/backups.h"
+#include "storage-node/cluster/directory_watch.h"
 #include "storage-node/node/node_private.h"
 #include "storage-node/node/sync_method.h"
 #include "storage-node/schemas/schema_reader.h"
+#include "storage-node/scrub/damage_report.h"
 #include "storage-node/server/admin/features.h"
+#include "storage-node/server/admin/shard_problems.h"
 #include "storage-node/server/share/dead_letters.h"
 #include "storage-node/tier/report.h"
 
@@ -19,12 +22,12 @@
 static void check_controllers(const struct node *node, struct problems *problems)
 {
     if (controller_link_history_differs(node->service.link)) {
-        problems_add(problems, PROBLEM_UNHEALTHY, "metadata_lost",
+        problems_add(problems, PROBLEM_METADATA_LOST,
                      "the controllers have lost metadata that the node has, or are a second quorum, so it does not "
                      "follow them: if you have restored the quorum, restart the node; else restore the controllers' "
                      "volumes or the quorum");
     } else if (controller_link_active(node->service.link) == NULL) {
-        problems_add(problems, PROBLEM_UNHEALTHY, "no_controller",
+        problems_add(problems, PROBLEM_NO_CONTROLLER,
                      "no active controller responds, so topics cannot be changed and leaders cannot be replaced");
     }
 }
@@ -67,7 +70,7 @@ void node_check_upgrade(const struct image *image, struct problems *problems)
         }
     }
     if (pending.size > 0) {
-        problems_add(problems, PROBLEM_NOTICE, "upgrade_pending",
+        problems_add(problems, PROBLEM_UPGRADE_PENDING,
                      "an upgrade is pending (%.*s): once all controllers run this release, run: millrace upgrade",
                      (int)pending.size, (const char *)pending.data);
     }
@@ -83,13 +86,13 @@ static void check_internal_topics(const struct image *image, struct problems *pr
             continue;
         }
         if (strength.replicas < strength.replicas_wanted) {
-            problems_add(problems, PROBLEM_UNHEALTHY, "weak_internal_topic",
+            problems_add(problems, PROBLEM_WEAK_INTERNAL_TOPIC,
                          "%.*s has %d of the %d replicas required by %s; replicas are "
                          "added when enough nodes are in service",
                          STRING_ARGS(topic_image_name(strength.topic)), strength.replicas, strength.replicas_wanted,
                          strength.factor_key);
         } else if (strength.minimum < strength.minimum_wanted) {
-            problems_add(problems, PROBLEM_UNHEALTHY, "weak_internal_topic",
+            problems_add(problems, PROBLEM_WEAK_INTERNAL_TOPIC,
                          "%.*s has min.insync.replicas %d until %d replicas are in sync",
                          STRING_ARGS(topic_image_name(strength.topic)), strength.minimum, strength.minimum_wanted);
         }
@@ -100,7 +103,7 @@ static void check_copies(const struct service *service, struct problems *problem
 {
     for (uint32_t i = 0; i < service->shard_count; i++) {
         if (backups_are_failing(service->shards[i].backups)) {
-            problems_add(problems, PROBLEM_NOTICE, "store_copy_failed",
+            problems_add(problems, PROBLEM_STORE_COPY_FAILED,
                          "group offsets or topics with remote.backup.enable are not copied to the store: see "
                          "copy_upload_failed in the node's log");
             return;
@@ -111,13 +114,13 @@ static void check_copies(const struct service *service, struct problems *problem
 static void check_descriptors(const struct node_options *options, struct problems *problems)
 {
     if (options->descriptors_needed > options->descriptor_limit) {
-        problems_add(problems, PROBLEM_NOTICE, "loops_limited",
+        problems_add(problems, PROBLEM_LOOPS_LIMITED,
                      "the open file limit of %" PRIu64 " allows only %" PRIu32 " event loops: raise it to at least "
                      "%" PRIu64 " (ulimit -n, LimitNOFILE) or lower num.loops, and restart",
                      options->descriptor_limit, options->env_count, options->descriptors_needed);
     }
     if (options->descriptors_ran_out != NULL && options->descriptors_ran_out()) {
-        problems_add(problems, PROBLEM_UNHEALTHY, "out_of_descriptors",
+        problems_add(problems, PROBLEM_OUT_OF_DESCRIPTORS,
                      "file descriptors ran out within the last minute, so connections and writes can fail: raise the "
                      "open file limit (ulimit -n, LimitNOFILE) and restart");
     }
@@ -129,21 +132,27 @@ void node_find_problems(struct service *service, struct problems *problems)
     const char *refusal = keystore_refusal(node->security, problems->arena);
 
     if (refusal != NULL) {
-        problems_add(problems, PROBLEM_UNHEALTHY, "certificate_refused", "%s", refusal);
+        problems_add(problems, PROBLEM_CERTIFICATE_REFUSED, "%s", refusal);
     }
     check_controllers(node, problems);
     node_check_directories(node, problems);
     check_descriptors(&node->options, problems);
-    node_report_strays(node, problems);
+    /* This check looks at the files of stray partitions, which would block the loop on a hung disk. */
+    if (node->directory_watch == NULL || !directory_watch_finds_hang(node->directory_watch)) {
+        node_report_strays(node, problems);
+    }
     node_check_upgrade(node->image, problems);
     if (image_restore_is_pending(node->image)) {
-        problems_add(problems, PROBLEM_UNHEALTHY, "restore_waits",
+        problems_add(problems, PROBLEM_RESTORE_WAITS,
                      "a restore has not finished: status with --controllers shows what it waits for");
     }
-    problems_add_offline_partitions(problems, node->image);
+    /* It visits every partition, and a scrape would discard the result. */
+    if (problems->response != NULL) {
+        problems_add_offline_partitions(problems, node->image);
+    }
     problems_add_restore(problems, node->image);
     if (node->load.rack_notice[0] != '\0') {
-        problems_add(problems, PROBLEM_NOTICE, "replicas_share_rack", "%s", node->load.rack_notice);
+        problems_add(problems, PROBLEM_REPLICAS_SHARE_RACK, "%s", node->load.rack_notice);
     }
     problems_add_security(problems, node->options.config, node->image, false);
     check_internal_topics(node->image, problems);
@@ -151,6 +160,28 @@ void node_find_problems(struct service *service, struct problems *problems)
     dead_letters_find_problems(&service->shards[0], problems);
     schema_reader_find_problems(&service->shards[0], problems);
     tier_report_problems(&service->shards[0], problems);
+}
+
+void node_note_problems(struct shard *shard, struct problem_set *set)
+{
+    struct node *node = node_of_shard(shard);
+    struct arena arena;
+    struct problems problems = {.arena = &arena, .set = set};
+
+    if (shard->image == NULL || shard->replicas.stopping) {
+        return;
+    }
+    arena_init(&arena, SIZE_MAX / 2);
+    shard_find_problems(shard, &problems);
+    damage_note_problems(shard, &problems);
+    if (shard->index == 0 && node->ready && node->state < NODE_STOPPING) {
+        node_find_problems(&node->service, &problems);
+        problems_add_audit(&problems, node->audit);
+    }
+    arena_deinit(&arena);
+    for (int id = 0; id < PROBLEM_COUNT; id++) {
+        set->has[id] = set->has[id] && problem_kind((enum problem_id)id)->source != PROBLEM_OF_CLUSTER;
+    }
 }
 
 static struct setup_backup stored_copies(const struct node *node, bool internal)

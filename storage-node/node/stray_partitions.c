@@ -497,19 +497,19 @@ void node_report_strays(struct node *node, struct problems *problems)
         }
     }
     if (unknown.count > 0) {
-        problems_add(problems, PROBLEM_UNHEALTHY, "unknown_partitions",
+        problems_add(problems, PROBLEM_UNKNOWN_PARTITIONS,
                      "the node retains %zu partition%s missing from the metadata, such as %s: restore the "
                      "controllers' metadata, or remove the directories if they are not needed",
                      unknown.count, unknown.count == 1 ? "" : "s", unknown.example);
     }
     if (nameless.count > 0) {
-        problems_add(problems, PROBLEM_NOTICE, "partitions_set_aside",
+        problems_add(problems, PROBLEM_PARTITIONS_SET_ASIDE,
                      "the node has set aside %zu partition%s, such as %s: remove the "
                      "directories if other replicas have the records",
                      nameless.count, nameless.count == 1 ? "" : "s", nameless.example);
     }
     if (tails.count > 0) {
-        problems_add(problems, PROBLEM_NOTICE, "records_set_aside",
+        problems_add(problems, PROBLEM_RECORDS_SET_ASIDE,
                      "records that may have been acknowledged are not served, and were set aside in %zu director%s, "
                      "such as %s: read them with `millrace log dump --records DIRECTORY/*.log`, then remove it",
                      tails.count, tails.count == 1 ? "y" : "ies", tails.example);

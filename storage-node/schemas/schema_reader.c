@@ -606,19 +606,19 @@ static void check_topic(const struct shard *shard, const struct topic_image *top
 
     topic_config_effective(&sources, &config);
     if (!config.cleanup_compact || config.cleanup_delete) {
-        problems_add(problems, PROBLEM_NOTICE, "schemas_not_compacted",
+        problems_add(problems, PROBLEM_SCHEMAS_NOT_COMPACTED,
                      "the cleanup.policy of " SCHEMAS_TOPIC " is not just compact, so schemas can be lost, and with "
                      "them the meaning of records: millrace config set topic " SCHEMAS_TOPIC " cleanup.policy=compact");
     }
     /* A compacted topic cannot be tiered, so a restore would bring back records without their schemas. */
     if (shard->service->store != NULL && !config.remote_backup && !config.remote_storage_enable &&
         image_feature(shard->image, STRING(FEATURE_METADATA_VERSION)) >= METADATA_VERSION_WITH_TIERING) {
-        problems_add(problems, PROBLEM_NOTICE, "schemas_not_backed_up",
+        problems_add(problems, PROBLEM_SCHEMAS_NOT_BACKED_UP,
                      SCHEMAS_TOPIC " is not copied to the store, so records could not be decoded after a restore: "
                      "millrace config set topic " SCHEMAS_TOPIC " remote.backup.enable=true");
     }
     if (topic_image_partition_count(topic) > 1) {
-        problems_add(problems, PROBLEM_NOTICE, "schemas_partitioned",
+        problems_add(problems, PROBLEM_SCHEMAS_PARTITIONED,
                      SCHEMAS_TOPIC " has %d partitions, but a registry needs one and schema validation reads only the "
                      "first: move the schemas to a topic with one partition", topic_image_partition_count(topic));
     }
@@ -638,12 +638,12 @@ void schema_reader_find_problems(const struct shard *shard, struct problems *pro
     const struct string validating = topic_with_schema_validation(shard->image);
 
     if (validating.data != NULL && topic == NULL) {
-        problems_add(problems, PROBLEM_NOTICE, "schemas_missing",
+        problems_add(problems, PROBLEM_SCHEMAS_MISSING,
                      "%.*s has schema validation, but the topic " SCHEMAS_TOPIC " does not exist, so its records are "
                      "refused: start a registry that stores its schemas there, or turn the validation off",
                      STRING_ARGS(validating));
     } else if (validating.data != NULL || (topic != NULL && reader->log.contents == SCHEMA_TABLE_REGISTRY)) {
-        problems_add(problems, PROBLEM_NOTICE, "schemas_unreadable",
+        problems_add(problems, PROBLEM_SCHEMAS_UNREADABLE,
                      SCHEMAS_TOPIC " cannot be read (%s), so new schema ids get a retriable error: see "
                      "millrace topic describe " SCHEMAS_TOPIC, reader->failure);
     }

@@ -15,13 +15,14 @@
 #define REPEATED_NAME_MAX 100
 
 static const struct {
-    const char *name;
+    enum problem_id problem;
     const char *outlook;
 } REPAIR_TEXTS[REPAIR_STATE_COUNT] = {
-    [REPAIR_WAITING] = {"replica_damaged", "waiting for repair from another replica, once enough others are in sync"},
-    [REPAIR_NO_SOURCE] = {"no_intact_replica", "with no intact replica available"},
-    [REPAIR_COPYING] = {"replica_repairing", "being copied again from the leader"},
-    [REPAIR_LOST] = {"records_lost", "and no other replica has them (reported until the node restarts)"},
+    [REPAIR_WAITING] = {PROBLEM_REPLICA_DAMAGED,
+                        "waiting for repair from another replica, once enough others are in sync"},
+    [REPAIR_NO_SOURCE] = {PROBLEM_NO_INTACT_REPLICA, "with no intact replica available"},
+    [REPAIR_COPYING] = {PROBLEM_REPLICA_REPAIRING, "being copied again from the leader"},
+    [REPAIR_LOST] = {PROBLEM_RECORDS_LOST, "and no other replica has them (reported until the node restarts)"},
 };
 
 /* The state of a request that visits the shards. */
@@ -91,8 +92,6 @@ static void append_choices(struct buffer *text, const struct damaged_replica *re
 void damage_list_report(const struct damage_list *list, enum repair_state state, struct problems *problems)
 {
     const struct damaged_replica *first = list->first;
-    /* Records that are given up leave nothing to do. */
-    const enum problem_severity severity = state == REPAIR_LOST ? PROBLEM_NOTICE : PROBLEM_UNHEALTHY;
     struct buffer text;
 
     if (list->count == 0) {
@@ -107,7 +106,7 @@ void damage_list_report(const struct damage_list *list, enum repair_state state,
         buffer_append_format(&text, " once there is one: bring back all replicas, or accept a possible loss: "
                                     "millrace leader elect");
     }
-    problems_add(problems, severity, REPAIR_TEXTS[state].name, "%s-%d is damaged: %s records at %.*s",
+    problems_add(problems, REPAIR_TEXTS[state].problem, "%s-%d is damaged: %s records at %.*s",
                  first->topic, first->partition, damage_kind_name(first->damage.kind), (int)text.size,
                  (const char *)text.data);
     buffer_clear(&text);
@@ -122,7 +121,7 @@ void damage_list_report(const struct damage_list *list, enum repair_state state,
         buffer_append_format(&text, " (for all of a log directory: millrace log salvage %s)", first->directory);
     }
     if (list->count > 1) {
-        problems_add(problems, severity, REPAIR_TEXTS[state].name, "also damaged, %s: %.*s",
+        problems_add(problems, REPAIR_TEXTS[state].problem, "also damaged, %s: %.*s",
                      REPAIR_TEXTS[state].outlook, (int)text.size, (const char *)text.data);
     }
     buffer_deinit(&text);
@@ -149,7 +148,7 @@ static void report_unopened(struct damage_visit *visit, struct problems *problem
 
     if (partition != NULL && !visit->named_unopened) {
         visit->named_unopened = true;
-        problems_add(problems, PROBLEM_UNHEALTHY, "replica_not_open",
+        problems_add(problems, PROBLEM_REPLICA_NOT_OPEN,
                      "%s/%s-%d cannot be opened: see the node's log, and check the topic id in its partition.metadata",
                      directories_path(visit->shard->service->directories, partition->directory), partition->topic->name,
                      partition->index);
@@ -181,6 +180,18 @@ static void visit_shard(struct rpc_request *request)
     rpc_request_complete(request);
 }
 
+static void check_scrub(const struct shard *shard, struct problems *problems)
+{
+    for (size_t i = 0; i < directories_count(shard->service->directories); i++) {
+        if (scrub_status(shard->scrub, i).overdue) {
+            problems_add(problems, PROBLEM_SCRUB_OVERDUE,
+                         "the scrub has not completed a pass over %s for twice log.scrub.interval.ms: check "
+                         "log.scrub.max.bytes.per.second, and run: millrace log scrub --wait",
+                         directories_path(shard->service->directories, i));
+        }
+    }
+}
+
 static void report_scrub(const struct shard *shard, struct problems *problems)
 {
     struct describe_cluster_response_integrity *integrity = problems->response->integrity;
@@ -195,12 +206,25 @@ static void report_scrub(const struct shard *shard, struct problems *problems)
         integrity->scrub_enabled = status.enabled;
         integrity->scrub_requested = integrity->scrub_requested || status.requested;
         integrity->scrub_incomplete = integrity->scrub_incomplete || status.incomplete;
-        if (status.overdue) {
-            problems_add(problems, PROBLEM_NOTICE, "scrub_overdue",
-                         "the scrub has not completed a pass over %s for twice log.scrub.interval.ms: check "
-                         "log.scrub.max.bytes.per.second, and run: millrace log scrub --wait",
-                         directories_path(shard->service->directories, i));
-        }
+    }
+    check_scrub(shard, problems);
+}
+
+static void note_replica(void *context, const struct partition *partition UNUSED, const struct repair_report *report)
+{
+    struct problems *problems = context;
+
+    problems->set->has[REPAIR_TEXTS[report->state].problem] = true;
+}
+
+void damage_note_problems(struct shard *shard, struct problems *problems)
+{
+    struct damage_visit visit = {.shard = shard};
+
+    replica_set_each_repair(&shard->replicas, note_replica, problems);
+    report_unopened(&visit, problems);
+    if (shard->index == 0) {
+        check_scrub(shard, problems);
     }
 }
 

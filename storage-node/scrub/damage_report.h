@@ -12,6 +12,7 @@
 
 struct problems;
 struct rpc_request;
+struct shard;
 
 struct damaged_replica {
     char topic[TOPIC_NAME_MAX + 1];
@@ -35,5 +36,7 @@ void damage_list_report(const struct damage_list *list, enum repair_state state,
 /* Call on the first shard, for a DescribeCluster request. Starts a pass if the request asks for that, visits all
  * shards, and completes the request. */
 void damage_report_complete(struct rpc_request *request);
+/* For a scrape, on the shard's loop: the shard's part of the same problems. */
+void damage_note_problems(struct shard *shard, struct problems *problems);
 
 #endif

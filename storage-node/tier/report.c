@@ -97,13 +97,11 @@ static const struct partition *report_find(const struct shard *shard,
 /* No command has shown the loss of a guest, or of a partition that was offline or deleted during the repair. */
 static void report_given_up(const struct shard *shard, struct problems *problems)
 {
-    for (int32_t i = 0; i < problems->response->problems_count; i++) {
-        if (string_is(problems->response->problems[i].name, "remote_records_lost")) {
-            return; /* from another shard */
-        }
+    if (problems_have(problems, PROBLEM_REMOTE_RECORDS_LOST)) {
+        return; /* from another shard */
     }
     if (report_find(shard, report_has_loss) != NULL) {
-        problems_add(problems, PROBLEM_NOTICE, "remote_records_lost",
+        problems_add(problems, PROBLEM_REMOTE_RECORDS_LOST,
                      "records that the store lacked were given up: millrace store repair lists them, and ends this "
                      "notice");
     }
@@ -131,7 +129,7 @@ bool tier_report_unreadable(const struct shard *shard, struct problems *problems
         report_given_up(shard, problems);
         return false;
     }
-    problems_add(problems, PROBLEM_UNHEALTHY, "remote_unreadable",
+    problems_add(problems, PROBLEM_REMOTE_UNREADABLE,
                  "records in the object store cannot be read, such as those of %s-%d from offset %" PRId64
                  ": run millrace %s, and see the node's log",
                  partition->topic->name, partition->index, offset, unusable ? "doctor" : "store repair");
@@ -170,15 +168,16 @@ void tier_report_problems(const struct shard *shard, struct problems *problems)
     const char *problem = tier_store_problem(shard);
 
     if (problem != NULL && shard->tier->marker.differs) {
-        problems_add(problems, PROBLEM_UNHEALTHY, "store_differs", "uploads nothing: %s", problem);
+        problems_add(problems, PROBLEM_STORE_DIFFERS, "uploads nothing: %s", problem);
     } else if (problem != NULL) {
-        problems_add(problems, PROBLEM_NOTICE, "store_unusable", "cannot use the object store: %s", problem);
+        problems_add(problems, PROBLEM_STORE_UNUSABLE, "cannot use the object store: %s", problem);
     } else if (tier_ownership_problem(shard) != NULL) {
-        problems_add(problems, shard->tier->ownership.role == TIER_GUEST ? PROBLEM_UNHEALTHY : PROBLEM_NOTICE,
-                     "store_not_owned", "%s", tier_ownership_problem(shard));
+        problems_add(problems,
+                     shard->tier->ownership.role == TIER_GUEST ? PROBLEM_STORE_GUEST : PROBLEM_STORE_NOT_OWNED,
+                     "%s", tier_ownership_problem(shard));
     } else if (shard->service->store == NULL && shard->image != NULL && !uuid_is_zero(tier_store_id(shard->image)) &&
                tier_store_is_needed(shard->image)) {
-        problems_add(problems, PROBLEM_NOTICE, "store_unusable",
+        problems_add(problems, PROBLEM_STORE_UNUSABLE,
                      "topics use the object store, but remote.storage.url is not set");
     }
 }

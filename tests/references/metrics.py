@@ -2,8 +2,8 @@
 """Checks docs/metrics.md against what a local cluster of one controller and one node exposes.
 
 Some metrics appear only in certain states, so the cluster gets TLS, audit logs, a consumer group, a failed request,
-a mirror and a store. The names in the sources are the cross-check: each must be exposed with a sample, which shows its
-labels. The generated alerts and the dashboard may only query metrics that exist.
+a mirror, a store and a notice. The names in the sources are the cross-check: each must be exposed with a sample, which
+shows its labels. The generated alerts and the dashboard may only query metrics that exist.
 """
 import argparse
 import dataclasses
@@ -106,6 +106,7 @@ class Cluster:
                      str(cluster_port()), '--set', 'offsets.topic.num.partitions=1',
                      '--set', 'group.initial.rebalance.delay.ms=0', '--set', f'audit.log.file={self.directory}/node',
                      '--set', 'schema.registry.listener=https://127.0.0.1:0',
+                     '--set', 'sasl.member.alternate.password=a-problem-to-export',
                      '--set-controller', f'audit.log.file={self.directory}/controller')
             logs = ''.join(path.read_text() for path in pathlib.Path(self.directory).glob('.local/*.log'))
             ports = dict(re.findall(r'from=(\w+)-\d+ event=http_listening .*port=(\d+)', logs))

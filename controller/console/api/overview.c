@@ -33,13 +33,13 @@ static void add_reason(const struct overview *overview, const char *link, struct
 
 static void add_partition_reasons(const struct overview *overview)
 {
-    static const char *const wordings[HEALTH_STATES][2] = {
-        [OFFLINE] = {"is offline", "are offline"},
-        [UNDER_MIN_ISR] = {"has too few in-sync replicas to accept writes",
+    static const char *const wordings[PARTITION_HEALTH_STATES][2] = {
+        [PARTITION_HEALTH_OFFLINE] = {"is offline", "are offline"},
+        [PARTITION_HEALTH_UNDER_MIN_ISR] = {"has too few in-sync replicas to accept writes",
                            "have too few in-sync replicas to accept writes"},
-        [UNDER_REPLICATED] = {"is under-replicated", "are under-replicated"}};
+        [PARTITION_HEALTH_UNDER_REPLICATED] = {"is under-replicated", "are under-replicated"}};
 
-    for (int health = OFFLINE; health > HEALTHY; health--) {
+    for (int health = PARTITION_HEALTH_OFFLINE; health > PARTITION_HEALTH_GOOD; health--) {
         const int64_t count = overview->totals.by_health[health];
 
         if (count > 0) {
@@ -198,9 +198,10 @@ static void write_numbers(const struct overview *overview)
     json_member_known(json, "active_controller", request->loop.active);
     json_member_known(json, "topics", overview->totals.topics);
     json_member_known(json, "partitions", overview->totals.partitions);
-    json_member_known(json, "offline_partitions", by_health[OFFLINE]);
-    json_member_known(json, "under_replicated_partitions", by_health[UNDER_REPLICATED] + by_health[UNDER_MIN_ISR]);
-    json_member_known(json, "under_min_isr_partitions", by_health[UNDER_MIN_ISR]);
+    json_member_known(json, "offline_partitions", by_health[PARTITION_HEALTH_OFFLINE]);
+    json_member_known(json, "under_replicated_partitions",
+                      by_health[PARTITION_HEALTH_UNDER_REPLICATED] + by_health[PARTITION_HEALTH_UNDER_MIN_ISR]);
+    json_member_known(json, "under_min_isr_partitions", by_health[PARTITION_HEALTH_UNDER_MIN_ISR]);
     json_name(json, "fullest_disk_percent");
     value_real(json, fullest);
 }

@@ -8,7 +8,8 @@
 
 static struct ranked health_word(enum partition_health health)
 {
-    static const char *const names[HEALTH_STATES] = {"healthy", "under_replicated", "under_min_isr", "offline"};
+    static const char *const names[PARTITION_HEALTH_STATES] = {"healthy", "under_replicated", "under_min_isr",
+                                                               "unwritable", "offline"};
 
     return (struct ranked){string_of(names[health]), health};
 }
@@ -24,22 +25,6 @@ void topic_settings(const struct image *image, const struct config *config, stru
 static int32_t settled_replicas(const struct partition_image *partition)
 {
     return partition->replica_count - partition->adding_count;
-}
-
-static int32_t effective_min_isr(const struct partition_image *partition, int32_t min_isr)
-{
-    return min_isr < settled_replicas(partition) ? min_isr : settled_replicas(partition);
-}
-
-static enum partition_health health_of(const struct partition_image *partition, int32_t min_isr)
-{
-    if (partition->leader < 0) {
-        return OFFLINE;
-    }
-    if (partition->isr_count < effective_min_isr(partition, min_isr)) {
-        return UNDER_MIN_ISR;
-    }
-    return partition->isr_count < settled_replicas(partition) ? UNDER_REPLICATED : HEALTHY;
 }
 
 static int64_t messages_of(const struct partition_sample *sample)
@@ -76,7 +61,7 @@ static struct partition_row partition_describe(const struct topic_image *topic, 
     (void)topic_image_partition(topic, index, &partition);
     return (struct partition_row){.topic = topic_image_name(topic),
                                   .partition = index,
-                                  .health = health_word(health_of(&partition, min_isr)),
+                                  .health = health_word(partition_health_of(&partition, min_isr)),
                                   .leader = partition.leader,
                                   .preferred = partition.leader == partition.replicas[0],
                                   .leader_epoch = partition.leader_epoch,
@@ -171,7 +156,7 @@ static void add_totals(struct partition_totals *sum, const struct partition_tota
 {
     sum->topics += more->topics;
     sum->partitions += more->partitions;
-    for (int i = 0; i < HEALTH_STATES; i++) {
+    for (int i = 0; i < PARTITION_HEALTH_STATES; i++) {
         sum->by_health[i] += more->by_health[i];
     }
 }
@@ -195,13 +180,13 @@ static void add_topic(struct catalog *catalog, const struct topic_image *topic, 
                             .max_lag = sample != NULL ? sample->max_lag : UNKNOWN,
                             .cleanup_policy = cleanup_policy_of(catalog, name),
                             .retention_ms = retention_of(catalog, name, settings)};
-    enum partition_health worst = HEALTHY;
+    enum partition_health worst = PARTITION_HEALTH_GOOD;
     struct partition_image partition;
 
     *totals = (struct partition_totals){.topics = 1, .partitions = row.partitions};
     for (int32_t p = 0; topic_image_partition(topic, p, &partition); p++) {
         const struct partition_sample *measured = survey_partition(sample, p);
-        const enum partition_health health = health_of(&partition, settings->min_insync_replicas);
+        const enum partition_health health = partition_health_of(&partition, settings->min_insync_replicas);
 
         totals->by_health[health]++;
         worst = health > worst ? health : worst;
@@ -218,7 +203,7 @@ static void add_topic(struct catalog *catalog, const struct topic_image *topic, 
         if (partition.adding_count + partition.removing_count > 0) {
             add_reassignment(catalog, name, p, &partition, measured);
         }
-        if (health == UNDER_REPLICATED || health == UNDER_MIN_ISR) {
+        if (health == PARTITION_HEALTH_UNDER_REPLICATED || health == PARTITION_HEALTH_UNDER_MIN_ISR) {
             count_catching_up(catalog, &partition);
         }
         if (partition.leader >= 0 && partition_blocks_restart(partition.isr_count, settled_replicas(&partition),
@@ -227,7 +212,7 @@ static void add_topic(struct catalog *catalog, const struct topic_image *topic, 
         }
     }
     row.health = health_word(worst);
-    row.unhealthy_partitions = row.partitions - totals->by_health[HEALTHY];
+    row.unhealthy_partitions = row.partitions - totals->by_health[PARTITION_HEALTH_GOOD];
     add_totals(&catalog->totals, totals);
     table_add(catalog->topics, &row);
 }
@@ -256,7 +241,8 @@ struct catalog *catalog_create(const struct image *image, struct survey *survey,
         }
         add_topic(catalog, topic, &settings);
     }
-    catalog->topics->incomplete = survey->disks->incomplete || catalog->totals.by_health[OFFLINE] > 0;
+    catalog->topics->incomplete =
+        survey->disks->incomplete || catalog->totals.by_health[PARTITION_HEALTH_OFFLINE] > 0;
     return catalog;
 }
 
@@ -270,7 +256,7 @@ struct table *catalog_partitions(struct catalog *catalog, const struct topic_ima
     if (catalog->partitions[index] == NULL) {
         catalog->partitions[index] = table_create(&catalog->dataset, &partition_rows);
         catalog->partitions[index]->incomplete =
-            catalog->survey->disks->incomplete || catalog->of_topic[index].by_health[OFFLINE] > 0;
+            catalog->survey->disks->incomplete || catalog->of_topic[index].by_health[PARTITION_HEALTH_OFFLINE] > 0;
         for (int32_t p = 0; p < topic_image_partition_count(topic); p++) {
             const struct partition_row row = partition_describe(topic, p, min_isr, sample);
 

@@ -4,17 +4,16 @@
 #define CONSOLE_CATALOG_H
 
 #include "common/config/cluster/topic_config.h"
+#include "common/rpc/cluster_rules.h"
 #include "controller/console/sample/survey.h"
 
 /* The totals of so many restricted viewers are remembered. */
 #define CATALOG_VIEWERS 64
 
-enum partition_health { HEALTHY, UNDER_REPLICATED, UNDER_MIN_ISR, OFFLINE, HEALTH_STATES };
-
 struct partition_totals {
     int64_t topics;
     int64_t partitions;
-    int64_t by_health[HEALTH_STATES];
+    int64_t by_health[PARTITION_HEALTH_STATES];
 };
 
 struct catalog {

@@ -1,6 +1,5 @@
 /* DescribeCluster (KIP-700, KIP-919): who is in the cluster, as a node sees it. */
 #include "storage-node/registry/service.h"
-#include "storage-node/backup/backups.h"
 #include "storage-node/server/admin/admin_handlers.h"
 
 #include "common/config/monitoring_config.h"
@@ -12,7 +11,7 @@
 #include "common/tier/tier.h"
 #include "common/wire/error.h"
 #include "storage-node/scrub/damage_report.h"
-#include "storage-node/server/admin/waiting_leaders.h"
+#include "storage-node/server/admin/shard_problems.h"
 #include "storage-node/server/shard/describe.h"
 #include "storage-node/server/shard/service.h"
 #include "storage-node/tier/report.h"
@@ -55,37 +54,15 @@ static void add_connections(struct rpc_request *request)
     rpc_request_complete(request);
 }
 
-/* Like add_connections, until a shard has something to report. */
-static void add_unreadable(struct rpc_request *request)
-{
-    struct shard *shard = request->handler_state;
-    struct problems problems = {.arena = &request->arena, .response = request->response};
-
-    backups_find_problems(shard->backups, &problems);
-    const bool done = tier_report_unreadable(shard, &problems) || shard->index + 1 == shard->count;
-    struct shard *next = shard_at(shard, done ? 0 : shard->index + 1);
-
-    request->handler_state = next;
-    rpc_request_run_on(request, next->env, done ? add_node_state : add_unreadable);
-}
-
 /* Like add_connections, and then the other problems. */
-static void add_waiting(struct rpc_request *request)
+static void add_shard_problems(struct rpc_request *request)
 {
     struct shard *shard = request->handler_state;
     struct shard *next = shard_at(shard, (shard->index + 1) % shard->count);
-    struct problems problems = {.arena = &request->arena, .response = request->response};
 
-    waiting_leaders_report(&shard->replicas, &problems);
+    shard_find_problems(shard, &(struct problems){.arena = &request->arena, .response = request->response});
     request->handler_state = next;
-    if (next->index > 0) {
-        rpc_request_run_on(request, next->env, add_waiting);
-        return;
-    }
-    /* A store that has never worked has no id, but its backups become overdue. */
-    const bool has_store = shard->service->store != NULL || !uuid_is_zero(tier_store_id(shard->image));
-
-    rpc_request_run_on(request, next->env, has_store ? add_unreadable : add_node_state);
+    rpc_request_run_on(request, next->env, next->index > 0 ? add_shard_problems : add_node_state);
 }
 
 /* Like add_connections. */
@@ -219,7 +196,8 @@ void handle_describe_cluster(struct rpc_request *request)
             rpc_request_hold_back(request);
         }
         request->handler_state = shard_at(shard, 0);
-        rpc_request_run_on(request, shard_at(shard, 0)->env, body->include_problems ? add_waiting : add_node_state);
+        rpc_request_run_on(request, shard_at(shard, 0)->env,
+                           body->include_problems ? add_shard_problems : add_node_state);
         return;
     }
     rpc_request_complete(request);

@@ -43,12 +43,12 @@ void waiting_leaders_report(const struct replica_set *set, struct problems *prob
     const char *verb = count == 1 ? "waits" : arena_format(problems->arena, "and %d more wait", count - 1).data;
 
     if (awaited < 0) {
-        problems_add(problems, PROBLEM_UNHEALTHY, "leader_waits",
+        problems_add(problems, PROBLEM_LEADER_WAITS,
                      "%s-%d %s for the controllers to elect a replica with a longer log: if this lasts, run "
                      "millrace quorum",
                      first->topic->name, first->index, verb);
     } else {
-        problems_add(problems, PROBLEM_UNHEALTHY, "leader_waits",
+        problems_add(problems, PROBLEM_LEADER_WAITS,
                      "%s-%d %s for another replica to confirm the log after a power failure: start node %d, or "
                      "service resumes without it within %" PRIu64 " s",
                      first->topic->name, first->index, verb, awaited, set->host.replica_lag_ns / NS_PER_SECOND);

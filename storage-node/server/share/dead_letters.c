@@ -536,14 +536,14 @@ void dead_letters_find_problems(const struct shard *shard, struct problems *prob
 
         if (owner_find(shard, group_id, &user, &need) && !rpc_user_is_allowed(shard->server, &user, &need) &&
             reported++ < PROBLEM_GROUPS_MAX) {
-            problems_add(problems, PROBLEM_NOTICE, "dead_letters_denied",
+            problems_add(problems, PROBLEM_DEAD_LETTERS_DENIED,
                          "dead letters of group %.*s wait, because %.*s may no longer write to %.*s: allow that, or "
                          "set " GROUP_CONFIG_DEAD_LETTER_TOPIC " again as a user that may",
                          STRING_ARGS(group_id), STRING_ARGS(user.principal), STRING_ARGS(need.name));
         }
     }
     if (reported > PROBLEM_GROUPS_MAX) {
-        problems_add(problems, PROBLEM_NOTICE, "dead_letters_denied",
+        problems_add(problems, PROBLEM_DEAD_LETTERS_DENIED,
                      "dead letters wait for a right to write in %zu groups, of which %d are named", reported,
                      PROBLEM_GROUPS_MAX);
     }

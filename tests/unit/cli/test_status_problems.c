@@ -35,9 +35,9 @@ static void equal_problems_are_merged_and_notices_are_no_reasons(void **state)
 
         arena_init(&arena, SIZE_MAX / 2);
         describe_cluster_response_init(&response);
-        problems_add(&problems, PROBLEM_UNHEALTHY, "bad", "%d things", 2);
+        problems_add(&problems, PROBLEM_LEADER_WAITS, "%d things", 2);
         if (i == 1) {
-            problems_add(&problems, PROBLEM_NOTICE, "odd", "a\nb");
+            problems_add(&problems, PROBLEM_RECORDS_LOST, "a\nb");
         }
         problem_list_add(&list, servers[i], &response);
         arena_deinit(&arena);
@@ -51,9 +51,10 @@ static void equal_problems_are_merged_and_notices_are_no_reasons(void **state)
     json_begin_object(&json);
     problem_list_json(&list, &json);
     json_end_object(&json);
-    assert_text(&text, "{\"problems\":[{\"name\":\"bad\",\"severity\":\"unhealthy\",\"message\":\"2 things\","
+    assert_text(&text, "{\"problems\":[{\"name\":\"leader_waits\",\"severity\":\"unhealthy\",\"message\":\"2 things\","
                        "\"servers\":[\"node 1\",\"node 2\",\"node 3\",\"node 4\"]},"
-                       "{\"name\":\"odd\",\"severity\":\"notice\",\"message\":\"a\\nb\",\"servers\":[\"node 2\"]}]}");
+                       "{\"name\":\"records_lost\",\"severity\":\"notice\","
+                       "\"message\":\"a\\nb\",\"servers\":[\"node 2\"]}]}");
     buffer_deinit(&text);
     problem_list_deinit(&list);
 }
@@ -68,11 +69,11 @@ static void a_list_full_of_notices_still_takes_an_unhealthy_problem(void **state
     arena_init(&arena, SIZE_MAX / 2);
     describe_cluster_response_init(&response);
     for (int i = 0; i <= PROBLEMS_MAX; i++) {
-        problems_add(&problems, PROBLEM_NOTICE, "odd", "%d", i);
+        problems_add(&problems, PROBLEM_RECORDS_LOST, "%d", i);
     }
-    problems_add(&problems, PROBLEM_UNHEALTHY, "bad", "%*s\xc3\xa9 last", PROBLEM_MESSAGE_MAX - 4, "");
+    problems_add(&problems, PROBLEM_LEADER_WAITS, "%*s\xc3\xa9 last", PROBLEM_MESSAGE_MAX - 4, "");
     assert_int_equal(response.problems_count, PROBLEMS_MAX);
-    assert_true(string_equal(response.problems[0].name, STRING("bad")));
+    assert_true(string_equal(response.problems[0].name, STRING("leader_waits")));
     assert_string_equal(response.problems[0].message.data + PROBLEM_MESSAGE_MAX - 4, "...");
     assert_true(string_equal(response.problems[PROBLEMS_MAX - 1].name, STRING("problems_omitted")));
     arena_deinit(&arena);

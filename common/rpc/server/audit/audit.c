@@ -33,10 +33,7 @@ static struct audit_actor actor_of(const struct rpc_request *request)
 
 void rpc_audit_find_problems(const struct rpc_request *request, struct problems *problems)
 {
-    if (log_of(request->connection) != NULL && audit_log_is_stalled(log_of(request->connection))) {
-        problems_add(problems, PROBLEM_UNHEALTHY, "audit_log_stalled",
-                     "audit.log.file cannot be written, so administrative changes are refused: see the server's log");
-    }
+    problems_add_audit(problems, log_of(request->connection));
 }
 
 /* --- denials --- */

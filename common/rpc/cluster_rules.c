@@ -1,0 +1,163 @@
+/* See cluster_rules.h. */
+#include "common/rpc/cluster_rules.h"
+
+#include "common/config/cluster/topic_config.h"
+#include "common/metadata/image.h"
+#include "common/wire/error.h"
+#include "wire/describe_quorum.h"
+
+#include <inttypes.h>
+
+enum partition_health partition_health_of(const struct partition_image *partition, int32_t min_isr)
+{
+    if (partition->leader < 0) {
+        return PARTITION_HEALTH_OFFLINE;
+    }
+    if (partition->isr_count >= partition->replica_count - partition->adding_count) {
+        return PARTITION_HEALTH_GOOD;
+    }
+    return partition->isr_count < min_isr ? PARTITION_HEALTH_UNDER_MIN_ISR : PARTITION_HEALTH_UNDER_REPLICATED;
+}
+
+void partition_counts_add(struct partition_counts *counts, enum partition_health health)
+{
+    counts->offline += health == PARTITION_HEALTH_OFFLINE;
+    counts->under_replicated += health == PARTITION_HEALTH_UNDER_REPLICATED || health == PARTITION_HEALTH_UNDER_MIN_ISR;
+    counts->under_min_isr += health == PARTITION_HEALTH_UNDER_MIN_ISR;
+}
+
+void partition_counts_add_topic(struct partition_counts *counts, const struct image *image, const struct config *config,
+                                const struct topic_image *topic)
+{
+    const struct topic_config_sources sources = {
+        .image = image, .config = config, .broker_id = -1, .topic = topic_image_name(topic)};
+    struct partition_image partition;
+    int32_t min_isr = 0; /* looked up only if a replica is missing, because that costs more than the count */
+
+    for (int32_t i = 0; topic_image_partition(topic, i, &partition); i++) {
+        if (min_isr == 0 && partition.isr_count < partition.replica_count) {
+            struct topic_config settings;
+
+            topic_config_effective(&sources, &settings);
+            min_isr = settings.min_insync_replicas;
+        }
+        partition_counts_add(counts, partition_health_of(&partition, min_isr));
+    }
+}
+
+void problems_add_partitions(struct problems *problems, const struct partition_counts *counts)
+{
+    if (counts->offline > 0) {
+        problems_add(problems, PROBLEM_PARTITION_OFFLINE, "%" PRId64 " partition%s offline", counts->offline,
+                     counts->offline == 1 ? " is" : "s are");
+    }
+    if (counts->under_replicated > 0) {
+        problems_add(problems, PROBLEM_UNDER_REPLICATED, "%" PRId64 " partition%s under-replicated",
+                     counts->under_replicated, counts->under_replicated == 1 ? " is" : "s are");
+    }
+    if (counts->under_min_isr > 0) {
+        problems_add(problems, PROBLEM_UNDER_MIN_ISR,
+                     "%" PRId64 " partition%s too few in-sync replicas to accept writes", counts->under_min_isr,
+                     counts->under_min_isr == 1 ? " has" : "s have");
+    }
+}
+
+void problems_add_fenced_node(struct problems *problems, int32_t id)
+{
+    problems_add(problems, PROBLEM_NODE_FENCED, "node %d is fenced", id);
+}
+
+void problems_add_no_nodes(struct problems *problems)
+{
+    problems_add(problems, PROBLEM_NO_NODES, "no node is registered");
+}
+
+void problems_add_metadata(struct problems *problems, const struct image *image, const struct config *config)
+{
+    struct partition_counts counts = {0};
+
+    if (image_broker_count(image) == 0) {
+        problems_add_no_nodes(problems);
+    }
+    for (size_t i = 0; i < image_broker_count(image); i++) {
+        if (image_broker_at(image, i)->fenced) {
+            problems_add_fenced_node(problems, image_broker_at(image, i)->id);
+        }
+    }
+    for (size_t i = 0; i < image_topic_count(image); i++) {
+        partition_counts_add_topic(&counts, image, config, image_topic_at(image, i));
+    }
+    problems_add_partitions(problems, &counts);
+}
+
+static bool voter_age_is_recent(int64_t age_ms)
+{
+    return age_ms >= 0 && age_ms <= VOTER_LAG_MAX_MS;
+}
+
+bool voter_is_heard(const struct voter_progress *voter)
+{
+    return voter_age_is_recent(voter->contact_age_ms);
+}
+
+void problems_add_voter(struct problems *problems, const struct voter_progress *voter)
+{
+    if (!voter_is_heard(voter)) {
+        problems_add(problems, PROBLEM_CONTROLLER_UNREACHABLE, "controller %d does not respond to the active one",
+                     voter->id);
+    } else if (voter->lacks_entries && !voter_age_is_recent(voter->caught_up_age_ms)) {
+        problems_add(problems, PROBLEM_CONTROLLER_BEHIND, "controller %d has not caught up with the active one",
+                     voter->id);
+    }
+}
+
+/* By the active controller's clock, like all times of the response; -1: unknown. */
+static int64_t quorum_time_ms(const struct describe_quorum_response_topics_partitions *quorum)
+{
+    for (int32_t i = 0; i < quorum->current_voters_count; i++) {
+        if (quorum->current_voters[i].replica_id == quorum->leader_id) {
+            return quorum->current_voters[i].last_fetch_timestamp;
+        }
+    }
+    return -1;
+}
+
+static int64_t voter_age_ms(int64_t now_ms, int64_t then_ms)
+{
+    if (now_ms < 0 || then_ms < 0) {
+        return -1;
+    }
+    return now_ms > then_ms ? now_ms - then_ms : 0;
+}
+
+struct voter_progress voter_progress_at(const struct describe_quorum_response_topics_partitions *quorum, int32_t at)
+{
+    const struct describe_quorum_response_topics_partitions_current_voters *voter = &quorum->current_voters[at];
+    const int64_t now_ms = quorum_time_ms(quorum);
+
+    return (struct voter_progress){.id = voter->replica_id,
+                                   .contact_age_ms = voter_age_ms(now_ms, voter->last_fetch_timestamp),
+                                   .lacks_entries = voter->log_end_offset < quorum->high_watermark,
+                                   .caught_up_age_ms = voter_age_ms(now_ms, voter->last_caught_up_timestamp)};
+}
+
+void problems_add_quorum(struct problems *problems, const struct describe_quorum_response *response)
+{
+    const struct describe_quorum_response_topics_partitions *quorum =
+        response->topics_count == 1 && response->topics->partitions_count == 1 ? response->topics->partitions : NULL;
+    const int error = response->error_code == ERROR_NONE && quorum != NULL ? quorum->error_code : response->error_code;
+
+    /* A user who may not describe the quorum learns nothing about its health from that. */
+    if (error != ERROR_NONE && error != ERROR_CLUSTER_AUTHORIZATION_FAILED) {
+        problems_add(problems, PROBLEM_NO_CONTROLLER, "no active controller responds (%s)",
+                     kafka_error_name((int16_t)error));
+    }
+    if (error != ERROR_NONE || quorum == NULL || quorum_time_ms(quorum) < 0) {
+        return;
+    }
+    for (int32_t i = 0; i < quorum->current_voters_count; i++) {
+        const struct voter_progress voter = voter_progress_at(quorum, i);
+
+        problems_add_voter(problems, &voter);
+    }
+}

@@ -1,0 +1,61 @@
+/* The rules for the problems that follow from the state of the whole cluster. The command, the console and the active
+ * controller's metric learn that state in different ways, and all judge it here. Pure. */
+#ifndef RPC_CLUSTER_RULES_H
+#define RPC_CLUSTER_RULES_H
+
+#include "common/rpc/problems.h"
+
+/* A voter that is silent or behind for longer is a problem. */
+#define VOTER_LAG_MAX_MS 3000
+
+struct describe_quorum_response;
+struct describe_quorum_response_topics_partitions;
+struct partition_image;
+struct topic_image;
+
+/* In ascending order of severity. */
+enum partition_health {
+    PARTITION_HEALTH_GOOD,
+    PARTITION_HEALTH_UNDER_REPLICATED,
+    PARTITION_HEALTH_UNDER_MIN_ISR,
+    PARTITION_HEALTH_UNWRITABLE, /* the disk of an in-sync replica is full or hung */
+    PARTITION_HEALTH_OFFLINE,
+    PARTITION_HEALTH_STATES
+};
+
+struct partition_counts {
+    int64_t offline;
+    int64_t under_replicated; /* of those with a leader */
+    int64_t under_min_isr;    /* of the under-replicated ones */
+};
+
+/* By the replicas alone, so never PARTITION_HEALTH_UNWRITABLE. Replicas that a reassignment is still adding are not
+ * expected to be in sync. */
+enum partition_health partition_health_of(const struct partition_image *partition, int32_t min_isr);
+void partition_counts_add(struct partition_counts *counts, enum partition_health health);
+/* Adds all partitions of a topic. `config` is the server's file, for the default of min.insync.replicas. */
+void partition_counts_add_topic(struct partition_counts *counts, const struct image *image, const struct config *config,
+                                const struct topic_image *topic);
+
+void problems_add_partitions(struct problems *problems, const struct partition_counts *counts);
+void problems_add_fenced_node(struct problems *problems, int32_t id);
+void problems_add_no_nodes(struct problems *problems);
+/* What the three functions above find in the metadata. Visits every partition. */
+void problems_add_metadata(struct problems *problems, const struct image *image, const struct config *config);
+
+/* A voter as the active controller sees it. A negative age means never. */
+struct voter_progress {
+    int32_t id;
+    int64_t contact_age_ms;
+    bool lacks_entries; /* that are committed */
+    int64_t caught_up_age_ms;
+};
+
+bool voter_is_heard(const struct voter_progress *voter);
+void problems_add_voter(struct problems *problems, const struct voter_progress *voter);
+/* Voter number `at` of a DescribeQuorum response of version 1 or later. */
+struct voter_progress voter_progress_at(const struct describe_quorum_response_topics_partitions *quorum, int32_t at);
+/* What such a response shows: that no controller is active, or voters that are silent or behind. */
+void problems_add_quorum(struct problems *problems, const struct describe_quorum_response *response);
+
+#endif
