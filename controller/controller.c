@@ -199,6 +199,8 @@ static void fill_machine_options(struct controller *controller, struct identity 
     *machine = (struct machine_options){
         .config = options->config,
         .keystore = controller->security,
+        .credentials = controller->logins,
+        .gate = &controller->gate,
         .session_timeout_ns = options->broker_session_timeout_ms * NS_PER_MS,
         .log_bytes_max = options->log_bytes_max,
         .forward_timeout_ms = options->request_timeout_ms,

@@ -25,6 +25,9 @@ struct key_source {
     uint64_t due_ns;   /* of the next one, unless it is requested */
     uint64_t backoff_ns;
     struct env_timer outage_timer; /* runs from the first of consecutive loads that bring no key set */
+    uint64_t outage_end_ns;        /* when it fires */
+    uint32_t failures;
+    char last_problem[DOWNLOAD_PROBLEM_MAX]; /* the loop's copy of `problem` */
     bool requested;
     bool loading;
     /* The load in flight may have begun before the issuer published a waiter's key, so newcomers wait for the next. */
@@ -160,7 +163,10 @@ static void take_result(struct key_source *source)
         instead = "only the first keys are used";
     } else if (source->failed && source->keys != NULL && !source->stopped && !env_timer_active(&source->outage_timer)) {
         env_timer_start(source->env, &source->outage_timer, source->options.outage_max_ns);
+        source->outage_end_ns = env_now_ns(source->env) + source->options.outage_max_ns;
     }
+    source->failures = source->failed ? source->failures + (source->failures < UINT32_MAX) : 0;
+    snprintf(source->last_problem, sizeof(source->last_problem), "%s", source->failed ? source->problem : "");
     if (source->keys == NULL || jwks_count(source->keys) == 0) {
         instead = "no token is accepted";
     }
@@ -168,6 +174,21 @@ static void take_result(struct key_source *source)
         trace_error("jwks_load_failed", T_STRING("listener", source->options.listener), T_TEXT("why", source->problem),
                     T_TEXT("instead", instead));
     }
+}
+
+struct key_source_status key_source_status(const struct key_source *source)
+{
+    struct key_source_status status = {.failures = source->failures,
+                                       .has_keys = source->keys != NULL && jwks_count(source->keys) > 0,
+                                       .left_ms = -1,
+                                       .why = source->last_problem};
+
+    if (env_timer_active(&source->outage_timer)) {
+        const uint64_t now_ns = env_now_ns(source->env);
+
+        status.left_ms = source->outage_end_ns > now_ns ? (int64_t)((source->outage_end_ns - now_ns) / NS_PER_MS) : 0;
+    }
+    return status;
 }
 
 static void schedule(struct key_source *source)

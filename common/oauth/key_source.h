@@ -52,6 +52,16 @@ void key_source_stop(struct key_source *source);
 /* Call after the loop has been drained. */
 void key_source_destroy(struct key_source *source);
 
+/* How the last loads went. */
+struct key_source_status {
+    uint32_t failures; /* consecutive loads that brought no key set, or a faulty one */
+    bool has_keys;     /* some token can be verified */
+    int64_t left_ms;   /* until the keys are dropped unless a load succeeds; -1: they are not about to be */
+    const char *why;   /* of the last failure; valid until the loop's next callback */
+};
+
+struct key_source_status key_source_status(const struct key_source *source);
+
 /* A new reference to the current keys; NULL before the first load and after a long outage. On any thread. */
 MUST_USE struct jwks *key_source_keys(struct key_source *source);
 /* Requests a load from any loop, `env`, and calls `done` on that loop when the load has succeeded or failed: within

@@ -45,7 +45,7 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "raise it to 100000 or more: LimitNOFILE in systemd, --ulimit nofile for a container",
         "limits.md#connections-and-file-descriptors"},
     [PROBLEM_CONNECTIONS_NEAR_LIMIT] = {
-        "connections_near_limit", PROBLEM_NOTICE, PROBLEM_OF_CLIENT, 0,
+        "connections_near_limit", PROBLEM_NOTICE, PROBLEM_OF_SERVER, 0,
         "A server has used 80 % of the connections that it allows.",
         "raise that limit, or find the clients with many connections: millrace client ls",
         "limits.md#connections-and-file-descriptors"},
@@ -155,6 +155,39 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "After a power failure, a leader serves nothing until another replica has confirmed its log.",
         "start the nodes of the other replicas",
         "replication.md#after-a-power-failure"},
+    [PROBLEM_WRITES_REFUSED] = {
+        "writes_refused", PROBLEM_UNHEALTHY, PROBLEM_OF_SERVER, 0,
+        "A partition has a leader, but that has refused all writes for 30 seconds.",
+        "check the object store and the disk of the leader: millrace doctor",
+        "replication.md#partitions-that-hold-up-writes"},
+    [PROBLEM_WRITES_WAIT] = {
+        "writes_wait", PROBLEM_UNHEALTHY, PROBLEM_OF_SERVER, 0,
+        "A partition with enough in-sync replicas has committed none of its new records for a minute or more, so "
+        "producers wait.",
+        "check the controllers and the disks of its in-sync replicas, or restart its leader",
+        "replication.md#partitions-that-hold-up-writes"},
+    [PROBLEM_PRODUCERS_FULL] = {
+        "producers_full", PROBLEM_UNHEALTHY, PROBLEM_OF_SERVER, 0,
+        "A node has no memory left for the state of idempotent producers, and refuses new ones.",
+        "find the application that does not reuse its producer, or give the node more memory",
+        "limits.md#memory"},
+    [PROBLEM_TRANSACTION_HANGING] = {
+        "transaction_hanging", PROBLEM_UNHEALTHY, PROBLEM_OF_SERVER, 0,
+        "A transaction is still open well after transaction.max.timeout.ms, so read_committed consumers wait at it.",
+        "find it with millrace txn ls, and end it with millrace txn abort",
+        "transactions.md#hanging-transactions"},
+    [PROBLEM_COORDINATOR_NOT_LOADED] = {
+        "coordinator_not_loaded", PROBLEM_UNHEALTHY, PROBLEM_OF_SERVER, 0,
+        "A partition of an internal topic cannot be read, so its groups or transactions are unavailable.",
+        "look for damage with millrace log scrub --wait, and see coordinator_not_loaded in the log of the node",
+        "damage.md"},
+    [PROBLEM_UNSYNCED_RECORDS_LOST] = {
+        "unsynced_records_lost", PROBLEM_NOTICE, PROBLEM_OF_SERVER, 0,
+        "Within the last day, a power failure may have taken records of class memory or interval from all replicas. "
+        "Their offsets are reused, so groups may skip new records.",
+        "find the partitions by unsynced_records_lost in the log of the node, and move their groups back: millrace "
+        "group seek",
+        "durability.md#crashes-and-power-failures"},
     [PROBLEM_WEAK_INTERNAL_TOPIC] = {
         "weak_internal_topic", PROBLEM_UNHEALTHY, PROBLEM_OF_SERVER, 0,
         "An internal topic has fewer replicas, or a lower min.insync.replicas, than is configured.",
@@ -203,8 +236,8 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "wait: its replicas return within five minutes if it keeps working",
         "log-directories.md#disk-failures"},
     [PROBLEM_DISK_NEARLY_FULL] = {
-        "disk_nearly_full", PROBLEM_NOTICE, PROBLEM_OF_CLIENT, 0,
-        "Less than 15 % of the disk of a log directory is free.",
+        "disk_nearly_full", PROBLEM_NOTICE, PROBLEM_OF_SERVER, 0,
+        "Less than 5 % of the disk of a log directory is free. The command doctor warns from 15 % on.",
         "grow the disk, reduce retention, or move partitions: millrace move plan",
         "log-directories.md#disk-failures"},
     [PROBLEM_DISK_SATURATED] = {
@@ -297,6 +330,11 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "The last backup of group offsets, or of a topic with remote.backup.enable, failed.",
         "see copy_upload_failed in the log of the node",
         "backup.md"},
+    [PROBLEM_BACKUP_AWAITS_MIRROR] = {
+        "backup_awaits_mirror", PROBLEM_NOTICE, PROBLEM_OF_SERVER, 0,
+        "A reversed mirror is being copied again, and gets no new backup until that is done.",
+        "wait for the mirror, or repair its link: millrace mirror status",
+        "backup.md#what-is-backed-up"},
     [PROBLEM_STORE_GUEST] = {
         "store_not_owned", PROBLEM_UNHEALTHY, PROBLEM_OF_SERVER, 0,
         "The cluster was restored, and writes nothing to an object store that another cluster owns.",
@@ -334,11 +372,27 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "A server has refused a changed certificate file, and would not start with it.",
         "correct the file; the server reloads it without a restart",
         "tls.md#rotating-certificates"},
-    [PROBLEM_CERTIFICATE_EXPIRING] = {
-        "certificate_expiring", PROBLEM_NOTICE, PROBLEM_OF_CLIENT, 0,
-        "The certificate of a listener expires within 30 days.",
+    [PROBLEM_CERTIFICATE_EXPIRED] = {
+        "certificate_expired", PROBLEM_UNHEALTHY, PROBLEM_OF_SERVER, 0,
+        "The certificate of a listener has expired, so new connections fail.",
         "replace the certificate file; the server reloads it without a restart",
         "tls.md#rotating-certificates"},
+    [PROBLEM_CERTIFICATE_EXPIRING] = {
+        "certificate_expiring", PROBLEM_NOTICE, PROBLEM_OF_SERVER, 0,
+        "The certificate of a listener expires within 7 days. The command doctor warns 30 days ahead.",
+        "replace the certificate file; the server reloads it without a restart",
+        "tls.md#rotating-certificates"},
+    [PROBLEM_KEY_SET_MISSING] = {
+        "key_set_missing", PROBLEM_UNHEALTHY, PROBLEM_OF_SERVER, 0,
+        "A listener has no key set of the token issuer, and refuses all OAuth tokens.",
+        "check sasl.oauthbearer.jwks.endpoint.url, and that the server reaches the issuer",
+        "oauth.md#key-sets"},
+    [PROBLEM_KEY_SET_STALE] = {
+        "key_set_stale", PROBLEM_NOTICE, PROBLEM_OF_SERVER, 0,
+        "The key set of the token issuer cannot be loaded in full. The keys that the server has serve for a limited "
+        "time, and not after a restart.",
+        "check sasl.oauthbearer.jwks.endpoint.url, and that the server reaches the issuer",
+        "oauth.md#key-sets"},
     [PROBLEM_AUDIT_LOG_STALLED] = {
         "audit_log_stalled", PROBLEM_UNHEALTHY, PROBLEM_OF_SERVER, 0,
         "The audit log cannot be written, so administrative changes are refused.",

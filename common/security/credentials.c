@@ -198,6 +198,16 @@ void credentials_stop(struct credentials *credentials)
     }
 }
 
+const struct key_source *credentials_key_source(const struct credentials *credentials, size_t index,
+                                                struct string *listener)
+{
+    if (index >= credentials->issuer_count) {
+        return NULL;
+    }
+    *listener = credentials->issuers[index].options.listener;
+    return credentials->issuers[index].keys;
+}
+
 void credentials_destroy(struct credentials *credentials)
 {
     if (credentials != NULL) {

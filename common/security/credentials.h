@@ -13,6 +13,7 @@
 
 struct credentials;
 struct env;
+struct key_source;
 
 /* Takes some milliseconds if a listener uses SASL. Borrows `config`; never returns NULL. `secret` must be random and
  * known to this process only. */
@@ -30,6 +31,9 @@ MUST_USE enum status credentials_start(struct credentials *credentials, struct e
 void credentials_reload(struct credentials *credentials);
 /* Stops loading; a load in flight is cancelled and still returns to the loop. On the loop of credentials_start. */
 void credentials_stop(struct credentials *credentials);
+/* The key source number `index`, from 0, and in *listener the first listener that uses it. NULL after the last. */
+const struct key_source *credentials_key_source(const struct credentials *credentials, size_t index,
+                                                struct string *listener);
 
 /* The SASL rules of each listener in configuration order, NULL for one without SASL; for rpc_server_options. */
 const struct sasl_rules *const *credentials_rules(const struct credentials *credentials);

@@ -10,7 +10,6 @@
 /* The files are small, and a renewed certificate is not urgent. */
 #define RELOAD_INTERVAL_NS (10 * NS_PER_SECOND)
 /* A certificate's expiry is logged daily during its last week. */
-#define EXPIRES_SOON_MS (INT64_C(7) * 86400000)
 #define WARN_INTERVAL_MS INT64_C(86400000)
 
 struct listener_keys {
@@ -46,7 +45,7 @@ static void warn_of_expiry(struct listener_keys *keys, int64_t now_ms)
 {
     const int64_t expires_ms = tls_expires_ms(keys->tls);
 
-    if (expires_ms - now_ms < EXPIRES_SOON_MS && now_ms - keys->warned_ms >= WARN_INTERVAL_MS) {
+    if (expires_ms - now_ms < KEYSTORE_EXPIRES_SOON_MS && now_ms - keys->warned_ms >= WARN_INTERVAL_MS) {
         keys->warned_ms = now_ms;
         trace_warn(expires_ms > now_ms ? "certificate_ends" : "certificate_ended",
                    T_STRING("listener", keys->name),
@@ -192,6 +191,19 @@ const char *keystore_refusal(const struct keystore *keystore, struct arena *aren
         }
     }
     return NULL;
+}
+
+int64_t keystore_first_expiry_ms(const struct keystore *keystore, struct string *listener)
+{
+    int64_t first_ms = INT64_MAX;
+
+    for (size_t i = 0; i < keystore->count; i++) {
+        if (tls_expires_ms(keystore->keys[i].tls) < first_ms) {
+            first_ms = tls_expires_ms(keystore->keys[i].tls);
+            *listener = keystore->keys[i].name;
+        }
+    }
+    return first_ms;
 }
 
 /* --- beginning and end --- */

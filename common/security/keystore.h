@@ -9,6 +9,9 @@
 #include "common/env/env.h"
 #include "common/tls/tls.h"
 
+/* A server warns of a certificate that expires within this time. */
+#define KEYSTORE_EXPIRES_SOON_MS (INT64_C(7) * 86400000)
+
 struct keystore;
 
 /* Call on the loop of `env` or before that runs; blocks while it reads the files. Borrows `config`. On failure returns
@@ -35,6 +38,8 @@ const char *keystore_problem(const struct keystore *keystore, struct string name
 /* A message for `millrace status`, allocated from `arena`, about the first listener whose files the last finished
  * reload has refused; NULL: there is none. Call on the keystore's loop, at any time. */
 const char *keystore_refusal(const struct keystore *keystore, struct arena *arena);
+/* When the first of the certificates expires, by the wall clock, and in *listener whose it is. INT64_MAX: never. */
+int64_t keystore_first_expiry_ms(const struct keystore *keystore, struct string *listener);
 
 /* The TLS context for incoming and outgoing connections of this listener; NULL: plaintext. Borrowed; may be called on
  * any loop. */

@@ -6,7 +6,7 @@
 #include "common/tier/ownership.h"
 #include "common/metadata/restored_partitions.h"
 #include "common/rpc/offline_partitions.h"
-#include "common/security/keystore.h"
+#include "common/rpc/server/apis/listener_problems.h"
 #include "common/tier/tier.h"
 #include "controller/api/api.h"
 #include "controller/api/quorum_problems.h"
@@ -176,11 +176,9 @@ static void check_store(const struct machine *machine, struct problems *problems
 /* The checks of both a request and a scrape. */
 static void check_controller(const struct machine *machine, struct problems *problems)
 {
-    const char *refusal = keystore_refusal(machine->options.keystore, problems->arena);
-
-    if (refusal != NULL) {
-        problems_add(problems, PROBLEM_CERTIFICATE_REFUSED, "%s", refusal);
-    }
+    problems_add_certificates(problems, machine->options.keystore, env_wall_ms(machine->env));
+    problems_add_key_sets(problems, machine->options.credentials);
+    problems_add_connections(problems, machine->options.gate);
     api_find_quorum_problems(machine, problems);
     check_quorum(machine, problems);
     check_listed_voters(machine, problems);

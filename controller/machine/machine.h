@@ -59,7 +59,9 @@ struct machine_write {
 struct machine_options {
     struct quorum_options quorum;
     const struct config *config; /* borrowed: defaults of topics */
-    const struct keystore *keystore; /* borrowed */
+    const struct keystore *keystore; /* borrowed, like the next two */
+    const struct credentials *credentials;
+    const struct rpc_gate *gate;
     char cluster_id[UUID_TEXT_SIZE + 1];
     char listener_name[64];      /* of the controllers' addresses */
     uint64_t session_timeout_ns;

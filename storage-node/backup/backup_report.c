@@ -70,6 +70,11 @@ void backups_find_problems(const struct backups *backups, struct problems *probl
     const char *why = store_obstacle(shard);
     const char *what = NULL;
 
+    if (status.awaits_recopy && !problems_have(problems, PROBLEM_BACKUP_AWAITS_MIRROR)) {
+        problems_add(problems, PROBLEM_BACKUP_AWAITS_MIRROR,
+                     "a reversed mirror is being copied again, and keeps its previous backup until that is done: see "
+                     "millrace mirror status");
+    }
     if (problems_have(problems, PROBLEM_BACKUP_OVERDUE)) {
         return; /* from another shard */
     }

@@ -27,6 +27,7 @@ struct backups_status {
     int64_t copy_age_ms;
     uint64_t unconfirmed; /* of those partitions: not copied since the shard has led them, or the last copy failed */
     bool overdue;         /* the copy of one of them is */
+    bool awaits_recopy;   /* one of them is a reversed mirror that is being copied again, and is not backed up */
     uint64_t failures;    /* of copies and downloads, since the process started */
     uint64_t downloading; /* partitions, including those that wait */
     const char *error;    /* of a copy or download that has not succeeded since; NULL: none. Borrowed for the turn */

@@ -32,6 +32,7 @@ struct copy_target {
     bool stored;   /* any of its copies has */
     bool failing;
     bool cleanup_failing;
+    bool awaits_recopy; /* see copy_awaits_recopy; as of the last pass */
     bool loss_accepted; /* by a repair after `loss_ns`: an earlier one was meant for another loss */
     uint64_t loss_ns;   /* when its log was found to lack records of its newest copy; 0: it was not */
     uint32_t skips;
@@ -185,6 +186,7 @@ static bool schedule_visit(struct copy_schedule *schedule, const struct partitio
     const uint64_t now_ns = env_now_ns(shard->env);
 
     ASSERT(!schedule->upload.running && partition->role.leader);
+    target->awaits_recopy = copy_awaits_recopy(partition);
     if (schedule->request > target->request) {
         target->due_ns = target->backoff_ns = 0;
     }
@@ -195,7 +197,7 @@ static bool schedule_visit(struct copy_schedule *schedule, const struct partitio
     }
     if (now_ns < target->due_ns || partition->state != PARTITION_ONLINE || !partition_end_is_known(partition) ||
         shard->replicas.unregistered || tier_store(shard) == NULL ||
-        (!erase && (!tier_may_upload(shard) || copy_awaits_recopy(partition))) ||
+        (!erase && (!tier_may_upload(shard) || target->awaits_recopy)) ||
         (erase && (target->finished || !copies_may_be_erased(shard->image, target->key.topic_id)))) {
         return false;
     }
@@ -364,6 +366,7 @@ void copy_schedule_measure(const struct copy_schedule *schedule, struct backups_
         if (!target->erase) {
             status->copy_age_ms = age_ms > status->copy_age_ms ? age_ms : status->copy_age_ms;
             status->unconfirmed += !target->stored || target->failing;
+            status->awaits_recopy |= target->awaits_recopy;
             status->overdue |= age_ms > limit_ms && (target->backoff_ns > 0 || !catching_up);
         }
     }

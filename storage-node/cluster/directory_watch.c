@@ -28,6 +28,7 @@ struct watched_directory {
     _Atomic int64_t written_per_second;
     atomic_bool saturated;
     atomic_bool low_on_space;
+    atomic_bool nearly_full;
     atomic_bool dropped;
 };
 
@@ -80,6 +81,8 @@ static void watched_publish(struct watched_directory *directory)
     atomic_store(&directory->written_per_second, health->written_per_second);
     atomic_store(&directory->saturated, health->saturated);
     atomic_store(&directory->low_on_space, health->low_on_space);
+    atomic_store(&directory->nearly_full,
+                 health->space.usable < health->space.total / 100 * DIRECTORY_FREE_PERCENT_MIN);
     atomic_store(&directory->state, (int8_t)health->state);
     if (health->state >= DIRECTORY_FULL && !directory->warned) {
         directory->warned = true;
@@ -161,6 +164,17 @@ bool directory_watch_finds_hang(const struct directory_watch *watch)
         }
     }
     return false;
+}
+
+const char *directory_watch_nearly_full(const struct directory_watch *watch, size_t index)
+{
+    const struct watched_directory *directory = &watch->directories[index];
+
+    ASSERT(index < watch->count);
+    return atomic_load(&directory->nearly_full) && atomic_load(&directory->state) != DIRECTORY_FULL &&
+                   !atomic_load(&directory->dropped)
+               ? directory->path
+               : NULL;
 }
 
 void directory_watch_report(const struct directory_watch *watch, struct arena *arena,

@@ -101,6 +101,7 @@ static void replication_on_partition(struct shard *shard, struct partition *part
 {
     if (event != PARTITION_EVENT_OPENED) {
         replica_fetchers_on_role_change(shard->fetchers, partition);
+        replica_set_inspect(partition);
     }
 }
 

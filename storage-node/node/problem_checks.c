@@ -4,6 +4,7 @@
 #include "common/metadata/restore.h"
 #include "common/rpc/offline_partitions.h"
 #include "common/rpc/problems.h"
+#include "common/rpc/server/apis/listener_problems.h"
 #include "common/rpc/server/apis/self_report.h"
 #include "common/security/keystore.h"
 #include "storage-node/backup/backups.h"
@@ -111,6 +112,20 @@ static void check_copies(const struct service *service, struct problems *problem
     }
 }
 
+static void check_free_space(const struct node *node, struct problems *problems)
+{
+    for (size_t i = 0; node->directory_watch != NULL && i < directories_count(node->service.directories); i++) {
+        const char *path = directory_watch_nearly_full(node->directory_watch, i);
+
+        if (path != NULL) {
+            problems_add(problems, PROBLEM_DISK_NEARLY_FULL,
+                         "less than %d %% of the disk of %s is free: grow the disk, reduce retention, or move "
+                         "partitions",
+                         DIRECTORY_FREE_PERCENT_MIN, path);
+        }
+    }
+}
+
 static void check_descriptors(const struct node_options *options, struct problems *problems)
 {
     if (options->descriptors_needed > options->descriptor_limit) {
@@ -129,13 +144,13 @@ static void check_descriptors(const struct node_options *options, struct problem
 void node_find_problems(struct service *service, struct problems *problems)
 {
     struct node *node = CONTAINER_OF(service, struct node, service);
-    const char *refusal = keystore_refusal(node->security, problems->arena);
 
-    if (refusal != NULL) {
-        problems_add(problems, PROBLEM_CERTIFICATE_REFUSED, "%s", refusal);
-    }
+    problems_add_certificates(problems, node->security, env_wall_ms(node->env));
+    problems_add_key_sets(problems, node->logins);
+    problems_add_connections(problems, &node->gate);
     check_controllers(node, problems);
     node_check_directories(node, problems);
+    check_free_space(node, problems);
     check_descriptors(&node->options, problems);
     /* This check looks at the files of stray partitions, which would block the loop on a hung disk. */
     if (node->directory_watch == NULL || !directory_watch_finds_hang(node->directory_watch)) {

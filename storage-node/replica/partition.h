@@ -31,10 +31,12 @@
 
 struct image;
 struct peer_probes;
+struct power_loss;
 struct remote_reader;
 struct replica_job;
 struct replica_move;
 struct replica_set;
+struct replica_stall;
 struct transaction_marker;
 
 /* What the partitions of a topic on one loop share. */
@@ -129,7 +131,8 @@ struct partition_host {
     struct env_timer unacked_timer;
     struct list resigned; /* partition_handover.c: partitions with `lasting` appends, until the timer fires */
     struct env_timer resigned_timer;
-    struct refused_writes refusals; /* partition.c, like the counters */
+    struct refused_writes refusals; /* partition.c, like the next and the counters */
+    uint64_t producer_refused_ns;   /* when a log last failed an append, as for lack of producer state; 0: never */
     struct replica_tally {
         uint64_t isr_shrinks; /* of partitions that this node leads */
         uint64_t isr_expands;
@@ -181,7 +184,8 @@ struct partition {
         bool told_unknown;        /* ... and partition_end_is_known was false */
         bool yielding;            /* see partition_is_elected */
         bool syncing;
-        bool adopting; /* partition_adopt_copy has work to do */
+        bool adopting;  /* partition_adopt_copy has work to do */
+        bool caught_up; /* see partition_has_caught_up */
     } progress;
 
     struct partition_waits {      /* partition_wait.c */
@@ -215,6 +219,9 @@ struct partition {
         struct replica_repair *own;   /* NULL: the replica is neither damaged nor being repaired */
         struct repair_source *source; /* the last verification for a damaged follower; NULL: none */
     } repair;
+    struct replica_stall *stall;   /* set/replica_stalls.c: NULL unless it holds up clients */
+    struct power_loss *power_loss; /* set/replica_power_loss.c: NULL unless it may have lost unsynced records */
+
     struct list missing_link;    /* partition_commit.c: in host->missing */
     struct list unacked_link;    /* partition_commit.c: in host->unacked or host->unacked_due */
     struct list active_link;     /* set/replica_care.c: in a list of logs that need maintenance soon */
@@ -397,6 +404,11 @@ void partition_isr_committed(struct partition *partition, int32_t leader_epoch, 
                              const struct isr_member *isr, int16_t count, bool has_eligible);
 /* Following: the leader's answer said so. */
 void partition_follow(struct partition *partition, int64_t leader_watermark);
+/* Whether the log has reached the high watermark of another leader in this process. */
+static inline bool partition_has_caught_up(const struct partition *partition)
+{
+    return partition->progress.caught_up;
+}
 /* Following, or leading a mirror: appends one batch as the leader or the source has it, like partition_append. */
 MUST_USE enum status partition_append_copy(struct partition *partition, struct bytes batch);
 /* Whether consumers may read from this follower: it is in the ISR, or no leader commits anything without it. Any other

@@ -83,7 +83,7 @@ def describe_cluster(connection):
 class Cluster:
     """One node and one controller, which get the key set over HTTPS."""
 
-    def __init__(self, directory, issuer):
+    def __init__(self, directory, issuer, node=(), controller=()):
         self.directory, self.issuer = os.path.join(directory, 'cluster'), issuer
         self.token_file = os.path.join(directory, 'token')
         self.member = os.path.join(directory, 'member.conf')
@@ -95,8 +95,11 @@ class Cluster:
                         f'oauthbearer.sasl.jaas.config={SECURITY}oauthbearer.OAuthBearerLoginModule required '
                         f'ssl.truststore.location="{issuer.certificate}";'):
             words += ['--set', setting, '--set-controller', setting]
+        words += [word for setting in node for word in ('--set', setting)]
+        words += [word for setting in controller for word in ('--set-controller', setting)]
         self.audit = os.path.join(directory, 'audit.jsonl')
         report = self.as_member(*words, '--set-controller', f'audit.log.file={self.audit}', '-o', 'json')
+        self.controllers = json.loads(report)['controllers']
         self.api_port = urllib.parse.urlsplit(json.loads(report)['console']).port
         self.as_member('-b', self.bootstrap, 'topic', 'create', 'signed-in')
         shown = json.loads(self.as_member('-b', self.bootstrap, 'config', 'get', 'node', '1', '--all', '-o', 'json'))
@@ -322,6 +325,33 @@ def issuers_fail(issuer, directory):
         expect('once the issuer is back', True, is_accepted(server.address, issuer.token()))
 
 
+def a_lost_key_set_is_reported(issuer, directory):
+    """A notice while the previous keys serve, and a problem once tokens are refused, on nodes and controllers."""
+    folder = tempfile.mkdtemp(dir=directory)
+    prefix = 'sasl.oauthbearer.jwks.endpoint'
+    often = (f'{prefix}.refresh.ms=100', f'{prefix}.retry.backoff.max.ms=200')
+    cluster = Cluster(folder, issuer, node=(*often, f'{prefix}.outage.max.ms=1000'), controller=often)
+
+    def status():
+        done = subprocess.run([MILLRACE, '-b', cluster.bootstrap, '--controllers', cluster.controllers, 'status', '-o',
+                               'json', '-X', '@' + cluster.member], capture_output=True, text=True,
+                              timeout=HANG_SECONDS, check=False, env=ENVIRONMENT)
+        return done.returncode, sorted((problem['name'], problem['severity'], problem['servers'][0].split()[0])
+                                       for problem in json.loads(done.stdout)['problems']
+                                       if problem['name'].startswith('key_set'))
+
+    try:
+        wait_until('the key sets', HANG_SECONDS, lambda: cluster.logs().count('jwks_loaded') >= 2)
+        issuer.status = 503
+        lost = (1, [('key_set_missing', 'unhealthy', 'node'), ('key_set_stale', 'notice', 'controller')])
+        wait_until(f'the status {lost}', HANG_SECONDS, lambda: status() == lost)
+        issuer.status = 200
+        wait_until('a healthy cluster', HANG_SECONDS, lambda: status() == (0, []))
+    finally:
+        issuer.status = 200
+        cluster.stop()
+
+
 def bearer_programs():
     # Java's login handler needs Jackson and jose4j, which come with Kafka's tools but not with the client alone.
     found = {**dict(programs()), 'java': lambda: [*clients.java('tools'), 'SignIn']}
@@ -336,6 +366,7 @@ def run(suite):
         stack.callback(issuer.stop)
         suite.test('algorithms and claims', algorithms_and_claims, issuer, directory)
         suite.test('issuers that fail', issuers_fail, issuer, directory)
+        suite.test('a lost key set is reported', a_lost_key_set_is_reported, issuer, directory)
         cluster = Cluster(directory, issuer)
         stack.callback(cluster.stop)
         for name, find in bearer_programs():

@@ -1,13 +1,16 @@
 """Over TLS every client gets in with the right authority, and is told so if the server's certificate is not right. The
 certificate is exchanged while the cluster runs."""
+import http.client
 import os
+import re
 import shutil
+import signal
 import ssl
 import tempfile
 import time
 
 import clients
-from cluster import MILLRACE, UP_SECONDS, wait_until
+from cluster import MILLRACE, UP_SECONDS, await_equal, wait_until
 from logins import programs, side_by_side
 from ports import cluster_port
 from suite import BUILD, HANG_SECONDS, command, expect, expect_in
@@ -37,8 +40,8 @@ class Secure:
             environment['AUTHORITY'] = self.path(authority)
         return command([*find(), self.bootstrap, 'PLAIN', 'client', self.password], SECONDS, env=environment)
 
-    def give_certificate(self, days, host):
-        """From now on the servers show one for `host` that ends after so many days."""
+    def give_certificate(self, days, host, at_once=False):
+        """From now on the servers show one for `host` that ends after so many days. `at_once` signals the node."""
         request, signed = self.path('new.csr'), self.path('new.crt')
         openssl = clients.needs('openssl', 'openssl')
         command([openssl, 'req', '-new', '-key', self.path('server.pem'), '-subj', '/CN=server', '-out', request],
@@ -54,6 +57,9 @@ class Secure:
         with open(self.path('new.pem'), 'w', encoding='utf-8') as file:
             file.write(key + certificate)
         os.replace(self.path('new.pem'), self.path('server.pem'))
+        if at_once:
+            with open(os.path.join(self.directory, 'node-1.pid'), encoding='utf-8') as file:
+                os.kill(int(file.read().split()[0]), signal.SIGHUP)
         wait_until('the node to present the new certificate', SECONDS, lambda: self.presents(certificate))
 
     def presents(self, certificate):
@@ -70,6 +76,17 @@ class Secure:
         end = ssl.cert_time_to_seconds(line.strip().removeprefix('notAfter='))
         wait_until('the certificate to expire', SECONDS, lambda: time.time() > end + 1)
 
+    def certificate_problems(self):
+        """From the node's metrics, which need no valid certificate."""
+        with open(os.path.join(self.directory, 'node-1.properties'), encoding='utf-8') as file:
+            port = int(re.search(r'^http\.port=(\d+)', file.read(), re.MULTILINE)[1])
+        connection = http.client.HTTPConnection('127.0.0.1', port, timeout=SECONDS)
+        try:
+            connection.request('GET', '/metrics')
+            return re.findall(r'millrace_problem\{name="(certificate_\w+)"', connection.getresponse().read().decode())
+        finally:
+            connection.close()
+
     def stop(self):
         command([MILLRACE, 'dev', 'down', '--dir', self.directory], UP_SECONDS)
 
@@ -80,6 +97,12 @@ def gets_in(cluster, find):
 
 def is_refused(cluster, find, authority):
     expect_in('what the client prints', 'refused', cluster.sign_in(find, authority))
+
+
+def expiry_is_reported(cluster):
+    for days, problems in ((0, ['certificate_expired']), (3, ['certificate_expiring']), (100, [])):
+        cluster.give_certificate(days, 'IP:127.0.0.1', at_once=True)
+        await_equal(f'the problems with {days} days left', problems, cluster.certificate_problems)
 
 
 def all_at_once(suite, what, test, *arguments):
@@ -94,6 +117,7 @@ def run(suite):
         for name, find in programs():
             suite.test(name, gets_in, cluster, find)
         all_at_once(suite, ' without TLS', is_refused, cluster, None)
+        suite.test('expiry is reported', expiry_is_reported, cluster)
         cluster.give_certificate(100, 'DNS:other.example')
         all_at_once(suite, ' and the certificate of another host', is_refused, cluster, 'authority.pem')
         cluster.give_certificate(0, 'IP:127.0.0.1')

@@ -29,6 +29,8 @@ millrace_test(test_sim_many_loops SOURCES tests/test_sim_many_loops.c LINK test_
 millrace_test(test_sim_client SOURCES tests/test_sim_client.c LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 millrace_test(test_sim_deletions SOURCES tests/test_sim_deletions.c
     LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
+millrace_test(test_sim_problems SOURCES tests/test_sim_problems.c
+    LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 millrace_test(test_sim_scale SOURCES tests/test_sim_scale.c LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 millrace_test(test_sim_schemas SOURCES tests/test_sim_schemas.c LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 millrace_test(test_sim_store_trouble SOURCES tests/test_sim_store_trouble.c

@@ -70,6 +70,10 @@ int16_t coordinators_find(struct coordinators *set, struct uuid topic_id, int32_
 /* Iterates over the serving machines: start with `*at` = 0; returns NULL at the end. A coordinator that starts or ends
  * between two calls may be skipped. One that is still loading is skipped and sets `*loading`. */
 void *coordinators_next(const struct coordinators *set, size_t *at, bool *loading);
+/* Finds a coordinator that has been unable to load one part of its log for `duration_ns`, and returns why, with the
+ * partition and the part's first offset. STATUS_OK: there is none. */
+enum status coordinators_find_failing(const struct coordinators *set, uint64_t duration_ns, int32_t *partition,
+                                      int64_t *offset);
 
 /* One record batch that is being built or awaits its commit. */
 struct coordinator_write;

@@ -110,6 +110,11 @@ static void load_replay(struct env_job *base)
  * or to none. Another replica may take over meanwhile. */
 static void load_again(struct coordinator *coordinator, enum status why)
 {
+    struct load_failure *failure = &coordinator->failure;
+
+    if (failure->why == STATUS_OK || failure->offset != coordinator->loaded) {
+        *failure = (struct load_failure){why, coordinator->loaded, env_now_ns(coordinator->set->env)};
+    }
     trace_error("coordinator_not_loaded", T_TEXT("topic", coordinator->set->kind->topic),
                 T_INT("partition", coordinator->index), T_INT("offset", coordinator->loaded), T_STATUS("why", why));
     env_timer_start(coordinator->set->env, &coordinator->timer, RETRY_NS);
@@ -240,4 +245,23 @@ void coordinator_load(struct coordinator *coordinator)
          * leadership. */
         load_again(coordinator, status == STATUS_OK ? STATUS_NOT_FOUND : status);
     }
+}
+
+enum status coordinators_find_failing(const struct coordinators *set, uint64_t duration_ns, int32_t *partition,
+                                      int64_t *offset)
+{
+    const struct coordinator *coordinator;
+    size_t at = 0;
+
+    while ((coordinator = map_next(&set->by_partition, &at)) != NULL) {
+        const struct load_failure *failure = &coordinator->failure;
+
+        if (coordinator->state == COORDINATOR_LOADING && failure->why != STATUS_OK &&
+            failure->offset == coordinator->loaded && env_now_ns(set->env) - failure->since_ns >= duration_ns) {
+            *partition = coordinator->index;
+            *offset = failure->offset;
+            return failure->why;
+        }
+    }
+    return STATUS_OK;
 }

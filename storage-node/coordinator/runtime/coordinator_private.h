@@ -35,6 +35,11 @@ struct coordinator {
     bool loading;       /* a load job is in flight */
     int64_t loaded;     /* the next offset to replay */
     int64_t load_end;   /* the log end offset when loading began */
+    struct load_failure {
+        enum status why;   /* STATUS_OK: no attempt to load has failed */
+        int64_t offset;    /* `loaded` at that time; the failure is over once that has moved */
+        uint64_t since_ns; /* of the first failure at this offset */
+    } failure;
     struct list writes; /* of struct coordinator_write, in log order */
     struct list failed; /* writes that were not appended and whose `done` is still to be called */
     struct env_hook failed_hook;

@@ -3,6 +3,8 @@
 
 #include "common/trace/trace.h"
 #include "storage-node/replica/remote_log.h"
+#include "storage-node/replica/set/replica_power_loss.h"
+#include "storage-node/replica/set/replica_stalls.h"
 #include "storage-node/replica/shared_loss.h"
 
 /* Partitions with recent appends are looked at this often: time-based rolls, interval flushes, files to remove. */
@@ -77,6 +79,12 @@ static uint32_t partition_retain(struct partition *partition, int64_t now_ms)
     return WORK_COST;
 }
 
+void replica_set_inspect(struct partition *partition)
+{
+    replica_stalls_inspect(partition);
+    replica_power_loss_inspect(partition);
+}
+
 /* Returns what it has cost, as a visit of a walk. */
 static uint32_t replica_set_care_for(struct partition *partition, int64_t now_ms)
 {
@@ -96,6 +104,7 @@ static uint32_t replica_set_care_for(struct partition *partition, int64_t now_ms
         cost += (uint32_t)partition_log_expire_producers(partition->log) / PRODUCERS_PER_COST;
         partition_advance(partition);
     }
+    replica_set_inspect(partition);
     return cost + LOOK_COST;
 }
 

@@ -12,6 +12,8 @@
 #include "storage-node/log/directory/tail_directory.h"
 #include "storage-node/log/earlier_producers.h"
 #include "storage-node/log/log_copy.h"
+#include "storage-node/replica/set/replica_power_loss.h"
+#include "storage-node/replica/set/replica_stalls.h"
 #include "storage-node/replica/shared_loss.h"
 
 #include <stdio.h>
@@ -112,6 +114,8 @@ void partition_free(struct replica_set *set, struct partition *partition)
     list_remove(&partition->handover.resigned_link);
     env_hook_cancel(&partition->opening.close_hook);
     replica_repair_end(partition);
+    replica_stalls_forget(partition);
+    replica_power_loss_forget(partition);
     replica_set_topic_release(set, partition->topic);
     followers_free(partition->followers);
     partition_drop_role(partition);
@@ -279,6 +283,8 @@ static void partition_take_log(struct partition *partition, struct partition_log
     partition->state = PARTITION_ONLINE;
     partition_go_online(partition);
     replica_repair_on_damage(partition);
+    replica_stalls_forget(partition);
+    replica_set_inspect(partition);
 }
 
 /* Causes that pass by themselves: a full disk becomes less full. */
@@ -457,6 +463,9 @@ static void replica_open_done(struct env_job *base)
     if (job->status == STATUS_OK) {
         if (job->crashed) {
             partition_tail_recovered(partition);
+        }
+        if (job->crashed && !job->syncs) {
+            replica_power_loss_begin(partition, partition_log_end_offset(job->log));
         }
         partition_take_log(partition, job->log);
     } else {

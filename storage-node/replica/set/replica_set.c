@@ -43,6 +43,8 @@ void replica_set_init(struct replica_set *set, const struct replica_set_options 
     fair_limit_init(&set->producers.reserve);
     map_init(&set->partitions);
     map_init(&set->closing);
+    list_init(&set->stalls);
+    list_init(&set->power_losses);
     map_init(&set->removals);
     map_init(&set->topics);
     list_init(&set->all);
@@ -163,6 +165,7 @@ void replica_set_note_registered(struct replica_set *set)
     {
         struct partition *partition = LIST_ENTRY(link, struct partition, set_link);
 
+        replica_set_inspect(partition);
         if (!set->stopping && partition->state == PARTITION_ONLINE && partition->followers != NULL &&
             partition->high_watermark < partition_log_end_offset(partition->log)) {
             replica_set_mark_dirty(partition, true);

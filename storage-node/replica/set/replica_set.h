@@ -139,6 +139,8 @@ struct replica_set {
     struct list repairs; /* replica_repair.c, with its counters */
     struct repair_counts repair_counts;
     struct list recovered_tails; /* replica_discard.c */
+    struct list stalls;          /* replica_stalls.c */
+    struct list power_losses;    /* replica_power_loss.c */
     struct map removals; /* replica_directories.c: by path, directories that workers delete */
     size_t moving;       /* replica_move.c: its jobs */
     size_t reserving;                                          /* replica_reserve.c: its jobs */
@@ -318,6 +320,8 @@ void replica_set_flush(struct replica_set *set);
 void replica_set_init_writes(struct replica_set *set);
 /* replica_care.c. Something is to be done for the partition soon, though not at the end of this turn. */
 void replica_set_activate(struct partition *partition);
+/* Updates what replica_stalls.h and replica_power_loss.h report. Call it after a change of the partition's role. */
+void replica_set_inspect(struct partition *partition);
 void replica_set_init_care(struct replica_set *set);
 /* replica_compaction.c. replica_set_compact queues the partition's log for compaction if that is due; true: look again
  * soon. */

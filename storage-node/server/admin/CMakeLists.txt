@@ -4,8 +4,8 @@ millrace_library(server_admin
         describe_cluster.c describe_configs.c describe_log_dirs.c describe_topic_partitions.c
         features.c forward.c forward_error.c hot_partitions.c incremental_alter_configs.c log_start_sender.c metadata.c
         describe_tiering.c topic_listing.c waiting_leaders.c
-        shard_problems.c
+        shard_problems.c client_problems.c
     LINK security
         backup
         scrub node_tier store tier server_shard cluster replica log_dirs rpc config topic_config metadata wire env base)
-target_link_libraries(server_admin PUBLIC node_registry)
+target_link_libraries(server_admin PUBLIC node_registry server_transaction)

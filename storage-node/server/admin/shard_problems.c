@@ -4,6 +4,7 @@
 #include "common/rpc/problems.h"
 #include "common/tier/tier.h"
 #include "storage-node/backup/backups.h"
+#include "storage-node/server/admin/client_problems.h"
 #include "storage-node/server/admin/waiting_leaders.h"
 #include "storage-node/server/shard/service.h"
 #include "storage-node/tier/report.h"
@@ -14,6 +15,7 @@ void shard_find_problems(struct shard *shard, struct problems *problems)
     const bool has_store = shard->service->store != NULL || !uuid_is_zero(tier_store_id(shard->image));
 
     waiting_leaders_report(&shard->replicas, problems);
+    client_problems_report(shard, problems);
     if (has_store) {
         backups_find_problems(shard->backups, problems);
     }

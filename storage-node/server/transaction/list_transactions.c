@@ -3,11 +3,15 @@
 #include "common/pattern/pattern.h"
 #include "common/wire/error.h"
 #include "storage-node/server/shard/coordinator_route.h"
+#include "storage-node/server/shard/scatter.h"
+#include "storage-node/server/transaction/overdue_transactions.h"
 #include "storage-node/server/transaction/transaction_handlers.h"
 
 /* Transactions examined per loop iteration. */
 #define TRANSACTIONS_PER_TURN THRESHOLD("transactions.listed_per_turn", 1000, 1, 2)
 #define PROBLEM_MAX 256
+/* Overdue transactions in one response. */
+#define OVERDUE_MAX 1000
 
 struct list_walk {
     struct coordinator_listing listing;
@@ -48,6 +52,40 @@ static void list_finish(struct coordinator_listing *listing, struct rpc_request 
     rpc_request_complete(request);
 }
 
+/* It needs Read on the topic, like DescribeProducers, which shows the same. */
+static void list_add_overdue(void *context, const struct overdue_transaction *transaction)
+{
+    struct rpc_request *request = context;
+    struct list_transactions_response *response = request->response;
+    const struct string topic = string_of(transaction->partition->topic->name);
+
+    if (response->overdue_count == OVERDUE_MAX) {
+        response->overdue_omitted = true;
+    } else if (rpc_is_allowed(request, ACL_READ, ACL_TOPIC, topic)) {
+        if (response->overdue_count == 0) {
+            response->overdue = arena_need(&request->arena, OVERDUE_MAX, sizeof(*response->overdue));
+        }
+        response->overdue[response->overdue_count++] =
+            (struct list_transactions_response_overdue){.topic = arena_copy_string(&request->arena, topic),
+                                                        .partition = transaction->partition->index,
+                                                        .producer_id = transaction->producer->producer_id,
+                                                        .producer_epoch = transaction->producer->producer_epoch,
+                                                        .coordinator_epoch = transaction->producer->coordinator_epoch,
+                                                        .open_ms = transaction->open_ms};
+    }
+}
+
+static void list_visit_overdue(struct shard *shard, struct scatter *scatter)
+{
+    overdue_transactions_each(shard, OVERDUE_MAX + 1, list_add_overdue, scatter->request);
+    scatter_next(scatter);
+}
+
+static void list_coordinators(struct scatter *scatter)
+{
+    coordinator_listing_start(scatter->context, scatter->request);
+}
+
 void handle_list_transactions(struct rpc_request *request)
 {
     const struct list_transactions_request *body = request->body;
@@ -68,5 +106,9 @@ void handle_list_transactions(struct rpc_request *request)
     }
     walk->listing =
         (struct coordinator_listing){.type = COORDINATOR_KEY_TRANSACTION, .list = list_some, .finish = list_finish};
-    coordinator_listing_start(&walk->listing, request);
+    if (body->include_overdue) {
+        shard_scatter_all(request, list_visit_overdue, list_coordinators, &walk->listing);
+    } else {
+        coordinator_listing_start(&walk->listing, request);
+    }
 }

@@ -10,6 +10,7 @@
 #include "tests/unit/fixtures/batches.h"
 #include "wire/add_partitions_to_txn.h"
 #include "wire/create_topics.h"
+#include "wire/describe_cluster.h"
 #include "wire/end_txn.h"
 #include "wire/init_producer_id.h"
 #include "wire/offset_commit.h"
@@ -127,6 +128,20 @@ ERROR_OF(offset_fetch, error_code)
 ERROR_OF(init_producer_id, error_code)
 ERROR_OF(add_partitions_to_txn, results_by_topic_v3_and_below->results_by_partition->partition_error_code)
 ERROR_OF(end_txn, error_code)
+
+/* The message of the problem of that name, valid until the next call; null: the node does not report it. */
+static inline struct string reported_problem(struct rig *rig, struct kafka_route node, const char *name)
+{
+    const struct describe_cluster_request request = {.endpoint_type = 1, .include_problems = true};
+    const struct describe_cluster_response *response = ask(rig, node, API_DESCRIBE_CLUSTER, 1, &request, NULL);
+
+    for (int32_t i = 0; i < response->problems_count; i++) {
+        if (string_is(response->problems[i].name, name)) {
+            return response->problems[i].message;
+        }
+    }
+    return STRING_NULL;
+}
 
 static inline struct kafka_route to_group(void)
 {

@@ -656,8 +656,11 @@ static void lose_marker(bool commit)
 
     elect_without_store(behind);
     assert_true(partition_must_restart(replica(behind)));
+    wait_ns(30 * NS_PER_SECOND);
+    assert_non_null(reported_problem(&site.rig, to_leader(), "writes_refused").data);
     set_store_down(false);
-    wait_ns(FAILOVER_NS);
+    wait_ns(4 * FAILOVER_NS); /* the node's back-off has grown */
+    assert_null(reported_problem(&site.rig, to_leader(), "writes_refused").data);
     assert_int_equal(send_record(0, 0), remote_end + 1);
     (void)expect_records(0, remote_end + 2);
     assert_int_equal(site.marker.producer_id, producer_id);

@@ -2,6 +2,8 @@
 #include "tests/unit/rpc/server_fixture.h"
 
 #include "common/base/endian.h"
+#include "common/rpc/problems.h"
+#include "common/rpc/server/apis/listener_problems.h"
 #include "common/trace/trace.h"
 #include "wire/api_versions.h"
 
@@ -612,6 +614,33 @@ static void more_connections_than_allowed_are_refused(void **state)
     rpc_gate_deinit(&gate); /* asserts that every place has come back */
 }
 
+static bool is_near_limit(const struct rpc_gate *gate)
+{
+    struct problem_set set = {0};
+
+    problems_add_connections(&(struct problems){.set = &set}, gate);
+    return set.has[PROBLEM_CONNECTIONS_NEAR_LIMIT];
+}
+
+static void a_server_reports_that_its_connections_run_short(void **state)
+{
+    struct fixture *fixture = *state;
+    struct rpc_gate gate;
+
+    start(fixture);
+    rpc_gate_init(&gate, world_env(&fixture->world, 0), 5, UINT32_MAX);
+    for (int i = 0; i < 4; i++) {
+        assert_false(is_near_limit(&gate));
+        assert_true(enter(fixture, &gate, "10.0.0.1:1"));
+    }
+    assert_true(is_near_limit(&gate));
+    leave(fixture);
+    assert_false(is_near_limit(&gate));
+    rpc_server_stop(fixture->server, on_stopped, fixture);
+    world_run(&fixture->world);
+    rpc_gate_deinit(&gate);
+}
+
 static bool keep_line(void *context, const char *line, size_t size)
 {
     snprintf(context, TRACE_LINE_MAX, "%.*s", (int)size, line);
@@ -776,6 +805,7 @@ int run_end_tests(void)
         TEST(stop_waits_for_requests_in_flight),
         TEST(more_connections_than_allowed_are_refused),
         TEST(a_refusal_names_its_limit),
+        TEST(a_server_reports_that_its_connections_run_short),
         TEST(who_is_idle_gives_way_when_there_is_no_place),
         TEST(waiting_requests_of_one_address_do_not_stop_another),
         TEST(an_address_has_its_own_limit),

@@ -301,6 +301,10 @@ static void without_its_whole_log_a_coordinator_does_not_serve(void **state)
     struct buffer *file;
     char *directory;
     char path[200];
+    const struct shard *shard = CONTAINER_OF(home(fixture)->set, struct shard, replicas);
+    const struct coordinators *coordinators = &shard->groups.coordinators;
+    int32_t partition;
+    int64_t offset;
 
     assert_int_equal(commit(fixture, "events", 1, 23), ERROR_NONE);
     directory = partition_log_copy_directory(home(fixture)->log);
@@ -313,10 +317,14 @@ static void without_its_whole_log_a_coordinator_does_not_serve(void **state)
     assert_int_equal(commit(fixture, "events", 0, 1), ERROR_COORDINATOR_LOAD_IN_PROGRESS);
     world_sleep(&fixture->box.world, 3 * NS_PER_SECOND);
     assert_int_equal(commit(fixture, "events", 0, 1), ERROR_COORDINATOR_LOAD_IN_PROGRESS);
+    assert_int_equal(coordinators_find_failing(coordinators, 4 * NS_PER_SECOND, &partition, &offset), STATUS_OK);
+    assert_int_not_equal(coordinators_find_failing(coordinators, 2 * NS_PER_SECOND, &partition, &offset), STATUS_OK);
+    assert_int_equal(partition, home(fixture)->index);
     /* It tries again. */
     file->data[RECORD_BATCH_HEADER_SIZE + 1] ^= 1;
     world_sleep(&fixture->box.world, 6 * NS_PER_SECOND); /* the pauses between verifications double */
     assert_int_equal(committed(fixture, 1), 23);
+    assert_int_equal(coordinators_find_failing(coordinators, 0, &partition, &offset), STATUS_OK);
 }
 
 static void a_group_is_listed_and_deleted(void **state)
