@@ -261,7 +261,10 @@ static const struct example mirror_offsets_examples[] = {
 static const struct example txn_ls_examples[] = {
     {"txn ls", "show open transactions with their age and partitions"},
     NO_EXAMPLE};
-static const struct option txn_abort_options[] = {YES_OPTION, NO_OPTION};
+static const struct option txn_abort_options[] = {
+    {"producer", 0, "NUMBER", "abort the hanging transaction of this producer, for which txn ls shows no id"},
+    YES_OPTION,
+    NO_OPTION};
 static const struct option status_options[] = {
     {"wait", 'w', NULL, "wait until the cluster is healthy, for at most --timeout"},
     {"watch", 'W', NULL, "refresh every second until interrupted"},
@@ -695,9 +698,10 @@ const struct command command_table[] = {
      "The groups must have no members at the source. GROUP may be a pattern.", mirror_offsets_options,
      mirror_offsets_examples, mirror_offsets_command},
     {"txn ls", "", 0, 0, "List open transactions",
-     "A read_committed consumer cannot read past the oldest open transaction of a partition.", NULL, txn_ls_examples,
-     txn_ls_command},
-    {"txn abort", "ID...", 1, ARGUMENTS_ANY, "Abort transactions and fence their producers", NULL, txn_abort_options,
+     "A read_committed consumer cannot read past the oldest open transaction of a partition.\n"
+     "A transaction is Hanging if it is still open in a partition well after transaction.max.timeout.ms.",
+     NULL, txn_ls_examples, txn_ls_command},
+    {"txn abort", "[ID...]", 0, ARGUMENTS_ANY, "Abort transactions and fence their producers", NULL, txn_abort_options,
      NULL, txn_abort_command},
     {"produce", "TOPIC [FILE...]", 1, ARGUMENTS_ANY, "Write records to a topic",
      "Reads standard input or the given files in order (- is standard input), one record per line. Blank\n"

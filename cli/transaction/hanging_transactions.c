@@ -2,6 +2,7 @@
 #include "cli/transaction/hanging_transactions.h"
 
 #include "cli/client/cluster.h"
+#include "cli/transaction/overdue.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "wire/describe_producers.h"
@@ -18,6 +19,26 @@ struct open_partition {
     int32_t coordinator_epoch;
 };
 
+static void open_partitions_add(struct open_partitions *found, struct string topic, struct open_partition partition)
+{
+    partition.topic = memory_copy_text(topic.data, topic.size);
+    partition.coordinator_epoch = partition.coordinator_epoch > 0 ? partition.coordinator_epoch : 0;
+    found->rows = memory_resize(found->rows, found->count + 1, sizeof(*found->rows));
+    found->rows[found->count++] = partition;
+}
+
+void open_partitions_of_overdue(const struct overdue_producer *producer, struct open_partitions *found)
+{
+    *found = (struct open_partitions){.producer_id = producer->producer_id};
+    for (const struct overdue_partition *at = producer->partitions; at != NULL; at = at->next) {
+        open_partitions_add(found, at->reported.topic,
+                            (struct open_partition){.leader = at->leader,
+                                                    .index = at->reported.partition,
+                                                    .producer_epoch = at->reported.producer_epoch,
+                                                    .coordinator_epoch = at->reported.coordinator_epoch});
+    }
+}
+
 static void take_partition(struct server *leader, struct string topic,
                            const struct describe_producers_response_topics_partitions *partition,
                            struct open_partitions *found)
@@ -32,13 +53,11 @@ static void take_partition(struct server *leader, struct string topic,
             &partition->active_producers[i];
 
         if (producer->producer_id == found->producer_id && producer->current_txn_start_offset >= 0) {
-            found->rows = memory_resize(found->rows, found->count + 1, sizeof(*found->rows));
-            found->rows[found->count++] = (struct open_partition){
-                .leader = leader,
-                .topic = memory_copy_text(topic.data, topic.size),
-                .index = partition->partition_index,
-                .producer_epoch = (int16_t)producer->producer_epoch,
-                .coordinator_epoch = producer->coordinator_epoch > 0 ? producer->coordinator_epoch : 0};
+            open_partitions_add(found, topic,
+                                (struct open_partition){.leader = leader,
+                                                        .index = partition->partition_index,
+                                                        .producer_epoch = (int16_t)producer->producer_epoch,
+                                                        .coordinator_epoch = producer->coordinator_epoch});
         }
     }
 }

@@ -3,7 +3,9 @@
 #include "cli/client/confirm.h"
 #include "cli/client/groups.h"
 #include "cli/transaction/hanging_transactions.h"
+#include "cli/transaction/overdue.h"
 #include "cli/transaction/transaction_commands.h"
+#include "common/base/integers.h"
 #include "common/wire/error.h"
 #include "wire/describe_transactions.h"
 #include "wire/init_producer_id.h"
@@ -12,52 +14,118 @@
 #include <stdio.h>
 
 #define DESCRIBED_AT_ONCE 1000
-/* For the producer that takes the transaction's place, and never begins one. */
-#define TIMEOUT_MS 60000
+/* For the producer that takes the transaction's place, and never begins one. Every node allows it. */
+#define TIMEOUT_MS 1
 
 struct listing {
     struct cli *cli;
     struct table table;
     int64_t now_ms;
+    struct overdue overdue;
 };
 
-static void list_one(struct listing *listing, const struct describe_transactions_response_transaction_states *row,
-                     int32_t node_id)
+/* A row of `txn ls`. Null strings and negative numbers are not known. */
+struct listed_transaction {
+    struct string id;
+    struct string state;
+    int64_t age_ms;
+    int64_t timeout_ms;
+    int64_t producer_id;
+    int64_t producer_epoch;
+    int32_t coordinator;
+    struct string client;
+    struct buffer partitions;
+};
+
+/* Frees the row's `partitions`. */
+static void list_row(struct listing *listing, struct listed_transaction *row)
 {
     struct json_writer *json = &listing->cli->writer;
-    const int64_t began_ms = row->transaction_start_time_ms;
-    const int64_t age_ms = began_ms > 0 && began_ms < listing->now_ms ? listing->now_ms - began_ms : 0;
-    struct buffer partitions;
-
-    buffer_init(&partitions);
-    for (int32_t i = 0; i < row->topics_count; i++) {
-        partition_list_append(&partitions, "", row->topics[i].topic, row->topics[i].partitions,
-                              row->topics[i].partitions_count);
-    }
-    const struct string shown = {partitions.size > 0 ? (const char *)partitions.data : "-",
-                                 partitions.size > 0 ? partitions.size : 1};
+    const struct string partitions = row->partitions.size > 0
+                                         ? (struct string){(const char *)row->partitions.data, row->partitions.size}
+                                         : STRING("-");
 
     if (listing->cli->json) {
         json_begin_object(json);
-        json_member_string(json, "id", row->transactional_id);
-        json_member_string(json, "state", row->transaction_state);
-        json_member_number(json, "age_ms", age_ms);
-        json_member_number(json, "timeout_ms", row->transaction_timeout_ms);
+        json_member_string(json, "id", row->id);
+        json_member_string(json, "state", row->state);
+        json_member_number(json, "age_ms", row->age_ms);
+        json_member_known(json, "timeout_ms", row->timeout_ms);
         json_member_number(json, "producer_id", row->producer_id);
         json_member_number(json, "producer_epoch", row->producer_epoch);
-        json_member_number(json, "coordinator", node_id);
+        json_member_known(json, "coordinator", row->coordinator);
         json_member_string(json, "client", row->client);
-        json_member_string(json, "partitions", shown);
+        json_member_string(json, "partitions", partitions);
         json_end_object(json);
     }
-    table_string(&listing->table, row->transactional_id);
-    table_string(&listing->table, row->transaction_state);
-    table_cell(&listing->table, "%.1f s", (double)age_ms / 1000);
+    table_string(&listing->table, row->id.data != NULL ? row->id : STRING("-"));
+    table_string(&listing->table, row->state);
+    table_cell(&listing->table, "%.1f s", (double)row->age_ms / 1000);
     table_cell(&listing->table, "%lld", (long long)row->producer_id);
-    table_cell(&listing->table, "%d", node_id);
+    table_known(&listing->table, row->coordinator);
     table_string(&listing->table, row->client.size > 0 ? row->client : STRING("-"));
-    table_string(&listing->table, shown);
-    buffer_deinit(&partitions);
+    table_string(&listing->table, partitions);
+    buffer_deinit(&row->partitions);
+}
+
+static void list_one(struct listing *listing, const struct describe_transactions_response_transaction_states *state,
+                     int32_t node_id)
+{
+    const int64_t began_ms = state->transaction_start_time_ms;
+    struct listed_transaction row = {
+        .id = state->transactional_id,
+        .state = state->transaction_state,
+        .age_ms = began_ms > 0 && began_ms < listing->now_ms ? listing->now_ms - began_ms : 0,
+        .timeout_ms = state->transaction_timeout_ms,
+        .producer_id = state->producer_id,
+        .producer_epoch = state->producer_epoch,
+        .coordinator = node_id,
+        .client = state->client};
+
+    buffer_init(&row.partitions);
+    for (int32_t i = 0; i < state->topics_count; i++) {
+        partition_list_append(&row.partitions, "", state->topics[i].topic, state->topics[i].partitions,
+                              state->topics[i].partitions_count);
+    }
+    list_row(listing, &row);
+}
+
+/* The producer may have a second row, for a transaction that its coordinator knows. */
+static void list_hanging(struct listing *listing, const struct overdue_producer *producer)
+{
+    struct listed_transaction row = {.id = producer->id,
+                                     .state = STRING("Hanging"),
+                                     .timeout_ms = -1,
+                                     .producer_id = producer->producer_id,
+                                     .coordinator = producer->coordinator};
+    struct string topic = STRING_NULL;
+
+    buffer_init(&row.partitions);
+    for (const struct overdue_partition *at = producer->partitions; at != NULL; at = at->next) {
+        row.age_ms = int64_max(row.age_ms, at->reported.open_ms);
+        row.producer_epoch = int64_max(row.producer_epoch, at->reported.producer_epoch);
+        if (topic.data != NULL && string_equal(topic, at->reported.topic)) {
+            buffer_append_format(&row.partitions, ",%d", at->reported.partition);
+        } else {
+            partition_list_append(&row.partitions, "", at->reported.topic, &at->reported.partition, 1);
+        }
+        topic = at->reported.topic;
+    }
+    list_row(listing, &row);
+}
+
+/* False after an error line. */
+static bool list_overdue(struct listing *listing)
+{
+    struct overdue *overdue = &listing->overdue;
+
+    if (!overdue_find_ids(overdue, listing->cli)) {
+        return false;
+    }
+    for (const struct overdue_producer *producer = overdue->producers; producer != NULL; producer = producer->next) {
+        list_hanging(listing, producer);
+    }
+    return true;
 }
 
 /* Describes transactions that the node coordinates. One that has ended meanwhile is omitted. */
@@ -91,6 +159,7 @@ static bool list_node(void *context, struct server *node, int32_t node_id, const
     const struct list_transactions_response *body = response;
     bool done = server_check(node, "list transactions", body->error_code, STRING_NULL);
 
+    overdue_add(&listing->overdue, node, body);
     for (int32_t i = 0; done && i < body->transaction_states_count; i++) {
         ids[count++] = body->transaction_states[i].transactional_id;
         if (count == DESCRIBED_AT_ONCE || i + 1 == body->transaction_states_count) {
@@ -104,8 +173,10 @@ static bool list_node(void *context, struct server *node, int32_t node_id, const
 int txn_ls_command(struct cli *cli)
 {
     struct string states[] = {STRING("Ongoing"), STRING("PrepareCommit"), STRING("PrepareAbort")};
-    const struct list_transactions_request request = {
-        .state_filters = states, .state_filters_count = (int32_t)ARRAY_COUNT(states), .duration_filter = -1};
+    const struct list_transactions_request request = {.state_filters = states,
+                                                      .state_filters_count = (int32_t)ARRAY_COUNT(states),
+                                                      .duration_filter = -1,
+                                                      .include_overdue = true};
     const struct kafka_call call = {.key = API_LIST_TRANSACTIONS, .request = &request};
     struct server *node = cli_node(cli);
     struct listing listing = {.cli = cli};
@@ -118,9 +189,16 @@ int txn_ls_command(struct cli *cli)
 
     listing.now_ms = env_wall_ms(node->session->env);
     cli_rows_begin(cli, "transactions", "ID STATE AGE> PRODUCER> NODE> CLIENT PARTITIONS", &listing.table);
-    done = cluster_each_node(cli, "transactions", call, list_node, &listing);
+    overdue_init(&listing.overdue);
+    done = cluster_each_node(cli, "transactions", call, list_node, &listing) && list_overdue(&listing);
     cli_rows_end(cli, &listing.table, done);
-    return done && complete ? EXIT_DONE : EXIT_FAILED;
+    const bool truncated = listing.overdue.truncated;
+
+    if (truncated) {
+        cli_error("more transactions hang than a node can list: abort these, and list again");
+    }
+    overdue_deinit(&listing.overdue);
+    return done && complete && !truncated ? EXIT_DONE : EXIT_FAILED;
 }
 
 /* --- abort --- */
@@ -165,7 +243,7 @@ static bool abort_one(struct session *session, struct string id, const char *wha
 }
 
 /* Checks first, so that an unknown id is not created and a producer without an open transaction is not fenced. */
-static bool abort_if_open(struct session *session, struct string id)
+static bool abort_if_open(struct session *session, struct string id, const struct overdue *overdue)
 {
     const struct describe_transactions_request request = {.transactional_ids = &id, .transactional_ids_count = 1};
     struct open_partitions hanging = {0};
@@ -179,12 +257,16 @@ static bool abort_if_open(struct session *session, struct string id)
     if (open) {
         const struct describe_transactions_response *body = reply_body(&reply);
         const struct string state = body->transaction_states[0].transaction_state;
+        const int64_t producer_id = body->transaction_states[0].producer_id;
+        const struct overdue_producer *late = overdue_of_producer(overdue, producer_id);
 
         open = string_is(state, "Ongoing") || string_is(state, "PrepareAbort");
         if (!open && !string_is(state, "PrepareCommit")) {
-            open_partitions_find(session, body->transaction_states[0].producer_id, &hanging);
-            open = hanging.count > 0;
+            open_partitions_find(session, producer_id, &hanging); /* it may hang without being overdue yet */
+        } else if (late != NULL) {
+            open_partitions_of_overdue(late, &hanging); /* an earlier transaction of a producer that has gone on */
         }
+        open = open || hanging.count > 0;
         if (!open && hanging.incomplete) {
             cli_error("%.*s has no open transaction in the partitions that could be searched", STRING_ARGS(id));
         } else if (!open) {
@@ -197,31 +279,88 @@ static bool abort_if_open(struct session *session, struct string id)
     return open;
 }
 
+/* Only an overdue transaction may be aborted without fencing: a running one may merely be hidden from this user. */
+static bool abort_producer(struct cli *cli, int64_t producer_id, struct overdue *overdue)
+{
+    const struct overdue_producer *producer = overdue_of_producer(overdue, producer_id);
+    struct open_partitions hanging;
+
+    if (producer == NULL) {
+        cli_error("producer %lld has no hanging transaction", (long long)producer_id);
+        return false;
+    }
+    if (!cluster_all_coordinated(cli_node(cli), "find the transactional id", "__transaction_state") ||
+        !overdue_find_ids(overdue, cli)) {
+        return false;
+    }
+    if (producer->id.data != NULL) {
+        return abort_if_open(cli->session, producer->id, overdue);
+    }
+    open_partitions_of_overdue(producer, &hanging);
+    const bool done = open_partitions_abort(&hanging);
+
+    open_partitions_free(&hanging);
+    return done;
+}
+
+/* `id` is null for a transaction that was named by `producer_id`. */
+static void print_abort(struct cli *cli, struct string id, int64_t producer_id, bool aborted)
+{
+    if (cli->json) {
+        json_begin_object(&cli->writer);
+        json_member_string(&cli->writer, "id", id);
+        if (id.data == NULL) {
+            json_member_number(&cli->writer, "producer_id", producer_id);
+        }
+        json_member_bool(&cli->writer, "aborted", aborted);
+        json_end_object(&cli->writer);
+    } else if (aborted && id.data != NULL) {
+        cli_note("%.*s aborted", STRING_ARGS(id));
+    } else if (aborted) {
+        cli_note("the transaction of producer %lld aborted", (long long)producer_id);
+    }
+}
+
 int txn_abort_command(struct cli *cli)
 {
-    struct session *session = cli_session(cli);
-    int code = EXIT_DONE;
+    int64_t producer_id;
+    struct overdue overdue;
 
-    if (session == NULL || !confirm(cli, "abort %d transaction%s and fence the producer%s",
-                                    cli->arguments.value_count, cli->arguments.value_count == 1 ? "" : "s",
-                                    cli->arguments.value_count == 1 ? "" : "s")) {
+    if (!cli_option_integer(cli, "producer", 0, INT64_MAX, -1, &producer_id)) {
+        return EXIT_USAGE;
+    }
+    const int count = cli->arguments.value_count + (producer_id >= 0);
+
+    if (count == 0) {
+        cli_error("txn abort needs a transactional id or --producer");
+        return EXIT_USAGE;
+    }
+    struct session *session = cli_session(cli);
+
+    if (session == NULL || !confirm(cli, "abort %d transaction%s and fence the producer%s", count,
+                                    count == 1 ? "" : "s", count == 1 ? "" : "s")) {
         return EXIT_FAILED;
     }
+    overdue_init(&overdue);
+    /* A node that does not respond must not keep the coordinators from aborting what they know. */
+    const bool searched = overdue_fetch(&overdue, cli);
+    bool done = true;
+
     cli_list_begin(cli, "transactions");
     for (int i = 0; i < cli->arguments.value_count; i++) {
         const struct string id = string_of(cli->arguments.values[i]);
-        const bool aborted = abort_if_open(session, id);
+        const bool aborted = abort_if_open(session, id, &overdue);
 
-        if (cli->json) {
-            json_begin_object(&cli->writer);
-            json_member_string(&cli->writer, "id", id);
-            json_member_bool(&cli->writer, "aborted", aborted);
-            json_end_object(&cli->writer);
-        } else if (aborted) {
-            cli_note("%s aborted", cli->arguments.values[i]);
-        }
-        code = aborted ? code : EXIT_FAILED;
+        print_abort(cli, id, -1, aborted);
+        done = done && aborted;
+    }
+    if (producer_id >= 0) {
+        const bool aborted = searched && abort_producer(cli, producer_id, &overdue);
+
+        print_abort(cli, STRING_NULL, producer_id, aborted);
+        done = done && aborted;
     }
     cli_list_end(cli);
-    return code;
+    overdue_deinit(&overdue);
+    return done ? EXIT_DONE : EXIT_FAILED;
 }

@@ -6,6 +6,7 @@ import time
 
 import batch
 import clients
+import hanging
 import topics
 import wire
 from cluster import MILLRACE, wait_until
@@ -215,6 +216,7 @@ def run(suite):
     suite.test('all or nothing in a large fetch session', all_or_nothing_in_a_large_session, suite)
     suite.test("listed and ended by Kafka's tool", found_by_kafkas_tool, suite)
     suite.test('a hanging transaction is aborted', hanging_is_aborted, suite)
+    suite.test('hanging transactions are reported', hanging.hanging_transactions_are_reported_listed_and_aborted)
     suite.test("copied once by Kafka's copier", copied_by_kafkas_copier, suite)
     suite.test('copied once, by java in a consumer group', copied_once, suite, 'java', 'consumer')
     if suite.full:
