@@ -92,7 +92,7 @@ void monitor_write_staleness(const struct handoffs *handoffs, struct exposition 
 void monitor_write_cluster(const struct config *config, const char *id, struct exposition *out)
 {
     const struct string name = monitoring_config_cluster_name(config);
-    const struct string known_id = string_of(id != NULL ? id : "");
+    const struct string known_id = string_of(id);
     const struct metric_label labels[] = {{"millrace_cluster", name.size > 0 ? name : known_id},
                                           {"millrace_cluster_id", known_id}};
 

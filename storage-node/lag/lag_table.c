@@ -96,6 +96,7 @@ static void take_time(struct lag_row *row, const struct lag_row *old)
         row->time_ms = old->time_ms;
         row->timed_ms = old->timed_ms;
         row->skip_to = old->skip_to;
+        row->watched = old->watched;
     }
 }
 
@@ -229,6 +230,20 @@ size_t lag_rows_plan(struct lag_row *rows, size_t count, size_t wanted_max, int6
     return wanted;
 }
 
+static void take_answer(struct lag_row *row, int64_t time_ms, int64_t now_ms)
+{
+    row->time_ms = time_ms;
+    row->timed_ms = now_ms;
+    /* The leader searches from the log's start, so its answer says nothing about deleted records. */
+    if (row->committed >= 0 && row->start > row_read_from(row)) {
+        return;
+    }
+    row->watched = row->watched || time_ms >= 0 || time_ms == KAFKA_NO_RECORD;
+    if (time_ms == KAFKA_NO_RECORD && row->end > row->committed) {
+        row->skip_to = row->end;
+    }
+}
+
 void lag_table_take(struct lag_table *table, const struct partition_offsets *partition)
 {
     size_t count;
@@ -240,11 +255,7 @@ void lag_table_take(struct lag_table *table, const struct partition_offsets *par
         if (partition->end < rows[i].skip_to) {
             rows[i].skip_to = 0; /* the log was truncated, or may be by the next leader */
         } else if (rows[i].asked > 0) {
-            rows[i].time_ms = partition->times[rows[i].asked - 1];
-            rows[i].timed_ms = table->now_ms;
-            if (rows[i].time_ms == KAFKA_NO_RECORD && partition->end > rows[i].committed) {
-                rows[i].skip_to = partition->end;
-            }
+            take_answer(&rows[i], partition->times[rows[i].asked - 1], table->now_ms);
         }
     }
 }
@@ -258,4 +269,12 @@ struct lag lag_row_lag(const struct lag_row *row, int64_t now_ms)
                                     .subscribed = row->uncommitted};
 
     return lag_of(&facts, now_ms);
+}
+
+int64_t lag_row_deleted(const struct lag_row *row)
+{
+    if (lag_row_lag(row, 0).basis != LAG_BELOW_START || row->start <= row_read_from(row)) {
+        return 0;
+    }
+    return row->watched || !row->markers ? row->start - row_read_from(row) : 0;
 }

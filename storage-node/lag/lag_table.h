@@ -28,6 +28,8 @@ struct lag_row {
     int64_t time_ms;   /* timestamp of the first unconsumed record; -1: unknown; or KAFKA_NO_RECORD */
     int64_t timed_ms;  /* wall clock when `time_ms` was looked up */
     int64_t skip_to;   /* only markers and aborted records lie between `committed` and this offset; or 0 */
+    bool watched;      /* the log was examined from `committed` on, before any of those offsets were deleted */
+    bool markers;      /* the partition may have transaction markers */
     bool uncommitted;  /* members subscribe to the topic, but the partition has no offset; `committed` is -1 */
     bool hidden;       /* not to be reported: see lag_rows_prepare */
     bool abandoned;    /* the group has members, and none subscribes to the topic */
@@ -79,5 +81,8 @@ size_t lag_rows_plan(struct lag_row *rows, size_t count, size_t wanted_max, int6
 /* Stores a leader's answers for the offsets from lag_rows_plan in the partition's rows. */
 void lag_table_take(struct lag_table *table, const struct partition_offsets *partition);
 struct lag lag_row_lag(const struct lag_row *row, int64_t now_ms);
+/* How many offsets after the row's commit were deleted, except the markers and aborted records that follow the commit
+ * of a consumer that has caught up. 0 if they may all have been such, and were deleted before this node looked. */
+int64_t lag_row_deleted(const struct lag_row *row);
 
 #endif

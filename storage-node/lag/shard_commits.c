@@ -3,6 +3,8 @@
 
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
+#include "common/mirror/mirror.h"
+#include "storage-node/coordinator/transaction/transaction_coordinator.h"
 #include "storage-node/lag/queue_backlog.h"
 
 /* The offsets scanned per loop iteration, and per unit of cost (env_spend). */
@@ -38,6 +40,13 @@ static void scan_append(struct shard_commits *share, struct lag_row row)
     share->rows[share->count++] = row;
 }
 
+/* The first transaction of a cluster creates its topic. A mirror has the markers of its source. */
+static bool may_have_markers(const struct image *image, struct string topic)
+{
+    return image_topic_by_name(image, STRING(TRANSACTION_TOPIC)) != NULL ||
+           mirror_topic_state(image, topic) != MIRROR_NONE;
+}
+
 static void scan_add(void *context, struct string group, const struct committed_topic *topic,
                      const struct committed_offset *offset)
 {
@@ -51,7 +60,8 @@ static void scan_add(void *context, struct string group, const struct committed_
                                           .topic = topic->name,
                                           .topic_id = offset->topic_id,
                                           .partition = offset->partition,
-                                          .committed = offset->offset});
+                                          .committed = offset->offset,
+                                          .markers = may_have_markers(share->shard->image, topic->name)});
 }
 
 static size_t scan_add_uncommitted(void *context, struct string group, struct string name,

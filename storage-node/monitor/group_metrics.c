@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 /* The size of the series of a group, and of each of its topics, without the names. */
-#define GROUP_BYTES 250
+#define GROUP_BYTES 340
 #define TOPIC_BYTES 70
 
 /* The lag of a group, or of one of its topics. */
@@ -17,6 +17,9 @@ struct lag_sum {
     struct lag_total total;    /* unknown if the lag of any partition is */
     struct lag_total exported; /* as the exporters have it: of the `measured` partitions */
     size_t measured;
+    int64_t deleted;       /* see lag_row_deleted */
+    int64_t oldest_ms;     /* the age of the oldest record in `exported`; 0: there is none */
+    int64_t oldest_offset; /* the commit of its partition */
     int64_t committed; /* of a topic: the sum of its offsets */
     bool abandoned;    /* likewise: see struct lag_row */
     size_t first; /* of a group: its topics */
@@ -71,6 +74,12 @@ static void sum_row(struct lag_sum *sum, const struct lag_row *row, bool exports
     if (exports && exported.records >= 0) {
         lag_total_add(&sum->exported, exported);
         sum->measured++;
+        sum->deleted += int64_min(lag_row_deleted(row), INT64_MAX - sum->deleted);
+        /* The rows of a topic come in any order, so a tie needs a rule. */
+        if (exported.ms > sum->oldest_ms || (exported.ms == sum->oldest_ms && row->committed < sum->oldest_offset)) {
+            sum->oldest_ms = exported.ms;
+            sum->oldest_offset = row->committed;
+        }
     }
 }
 
@@ -118,7 +127,7 @@ static size_t groups_that_fit(const struct lag_sums *sums)
     for (size_t i = 0; i < sums->group_count; i++) {
         const struct lag_sum *group = &sums->groups[i];
 
-        bytes += GROUP_BYTES + 5 * group->group.size;
+        bytes += GROUP_BYTES + 7 * group->group.size;
         for (size_t j = 0; j < group->count; j++) {
             bytes += TOPIC_BYTES + group->group.size + sums->topics[group->first + j].topic.size;
         }
@@ -178,14 +187,21 @@ static void write_groups(const struct lag_sums *sums, size_t count, struct expos
         {METRIC_GAUGE, "kafka_consumergroup_group_max_lag_seconds",
          "Age of the oldest record in kafka_consumergroup_group_sum_lag; markers and aborted records are ignored.",
          write_seconds},
+        {METRIC_GAUGE, "millrace_group_oldest_unread_offset",
+         "Committed offset before the record of kafka_consumergroup_group_max_lag_seconds, if there is one.",
+         write_lag},
+        {METRIC_GAUGE, "millrace_group_deleted_records",
+         "Records after the group's commits that retention or a trim has deleted, until it commits again.", write_lag},
     };
 
     for (size_t k = 0; k < ARRAY_COUNT(FAMILIES); k++) {
         exposition_family(out, FAMILIES[k].kind, FAMILIES[k].name, FAMILIES[k].help);
         for (const struct lag_sum *group = sums->groups; group < sums->groups + count; group++) {
             const struct lag_total exported = exported_total(group);
-            const int64_t values[ARRAY_COUNT(FAMILIES)] = {group->total.records, group->total.ms_max, exported.records,
-                                                           exported.records_max, exported.ms_max};
+            const int64_t values[ARRAY_COUNT(FAMILIES)] = {
+                group->total.records, group->total.ms_max, exported.records, exported.records_max, exported.ms_max,
+                group->oldest_ms > 0 ? group->oldest_offset : KAFKA_UNKNOWN,
+                group->deleted > 0 || exported.records >= 0 ? group->deleted : KAFKA_UNKNOWN};
 
             FAMILIES[k].write(out, &(struct metric_label){"group", group->group}, 1, values[k]);
         }

@@ -12,6 +12,7 @@
 #include "storage-node/monitor/tier_metrics.h"
 #include "storage-node/schemas/schema_counters.h"
 #include "storage-node/scrub/scrub.h"
+#include "storage-node/server/shard/service.h"
 #include "storage-node/server/shard/shard.h"
 #include "storage-node/server/share/window/share_window.h"
 
@@ -49,6 +50,7 @@ struct hot_metrics {
 
 /* The state of the whole node, which the first loop reports. */
 struct node_metrics {
+    char cluster_id[SERVICE_CLUSTER_ID_MAX + 1]; /* empty until the node knows it */
     struct image *image; /* a reference, or NULL */
     bool ready;          /* the node has registered, caught up and entered service */
     bool fenced;

@@ -11,6 +11,7 @@
 #include "storage-node/node/node_private.h"
 #include "storage-node/registry/service.h"
 
+#include <string.h>
 #include <time.h>
 
 /* The shortest interval over which a loop's idle ratio is measured. */
@@ -56,6 +57,7 @@ static void node_snapshot(void *context, struct node_metrics *state)
 {
     const struct node *node = context;
 
+    memcpy(state->cluster_id, node->service.cluster_id, sizeof(state->cluster_id));
     state->image = image_ref(node->image);
     state->ready = node->ready;
     state->fenced = node->fenced;
@@ -302,12 +304,9 @@ static void write_page(struct node_monitor *monitor, bool partitions, struct exp
 static void node_metrics(void *context, struct exposition *out)
 {
     struct node_monitor *monitor = context;
-    const struct node *node = monitor->node;
 
     write_page(monitor, false, out);
-    /* The first loop learns the id at most once, before the node becomes ready. */
-    monitor_write_cluster(node->options.config, monitor->shards[0].last->node.ready ? node->service.cluster_id : NULL,
-                          out);
+    monitor_write_cluster(monitor->node->options.config, monitor->shards[0].last->node.cluster_id, out);
 }
 
 static void node_partitions(void *context, struct exposition *out)

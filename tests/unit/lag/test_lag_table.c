@@ -192,6 +192,55 @@ static void markers_that_were_passed_are_not_read_again(void **state)
     lag_table_unref(table);
 }
 
+/* A round for a group that stands at offset 3, in which the leader reports this log. Returns the deleted records. */
+static int64_t deleted_after(struct lag_table **table, bool markers, int64_t start, int64_t end, int64_t time_ms)
+{
+    struct lag_table *next = make(*table != NULL ? (*table)->now_ms + LAG_TIME_KNOWN_MS : 0);
+    const struct partition_offsets answer = {.topic = STRING("t"), .start = start, .end = end, .times = &time_ms};
+    int64_t offset;
+
+    add(next, "a", "t", 0, 3);
+    next->rows->markers = markers;
+    lag_table_order(next, *table);
+    assert_true(lag_rows_prepare(next->rows, 1, UUID_ZERO, next->now_ms));
+    (void)lag_rows_plan(next->rows, 1, 1, &offset);
+    lag_table_take(next, &answer);
+    lag_table_unref(*table);
+    *table = next;
+    return lag_row_deleted(next->rows);
+}
+
+static void deleted_records_count_but_deleted_markers_do_not(void **state)
+{
+    static const struct {
+        int64_t first_time_ms; /* of the answer before the deletion; KAFKA_UNKNOWN: the node has not looked */
+        bool markers;
+        int64_t start;
+        int64_t end;
+        int64_t deleted;
+    } cases[] = {
+        {500, true, 4, 4, 1},
+        {500, true, 7, 9, 4},
+        {500, false, 3, 9, 0},
+        {KAFKA_NO_RECORD, true, 9, 9, 0},
+        {KAFKA_UNKNOWN, true, 9, 9, 0},
+        {KAFKA_UNKNOWN, false, 4, 4, 1},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        const int64_t time_ms = cases[i].start == cases[i].end ? KAFKA_NO_RECORD : 600;
+        struct lag_table *table = NULL;
+
+        assert_int_equal(deleted_after(&table, cases[i].markers, 0, cases[i].end, cases[i].first_time_ms), 0);
+        for (int round = 0; round < 2; round++) {
+            assert_int_equal(deleted_after(&table, cases[i].markers, cases[i].start, cases[i].end, time_ms),
+                             cases[i].deleted);
+        }
+        lag_table_unref(table);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -202,6 +251,7 @@ int main(void)
         cmocka_unit_test(what_is_not_known_is_not_zero),
         cmocka_unit_test(each_unknown_offset_is_asked_for_once_and_the_oldest_first),
         cmocka_unit_test(markers_that_were_passed_are_not_read_again),
+        cmocka_unit_test(deleted_records_count_but_deleted_markers_do_not),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

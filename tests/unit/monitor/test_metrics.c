@@ -131,12 +131,36 @@ static void groups_that_are_behind_come_first(void **state)
     lag_table_unref(table);
 }
 
+static void the_oldest_unread_record_has_its_offset(void **state)
+{
+    struct lag_row rows[] = {
+        {.group = STRING("dead"), .topic = STRING("a"), .committed = 5, .end = 9, .time_ms = 700},
+        {.group = STRING("dead"), .topic = STRING("b"), .committed = 8, .end = 9, .time_ms = 600},
+        {.group = STRING("dead"), .topic = STRING("c"), .committed = 1, .start = 4, .end = 9, .abandoned = true},
+        {.group = STRING("dead"), .topic = STRING("d"), .committed = -1, .end = 9, .uncommitted = true},
+        {.group = STRING("late"), .topic = STRING("a"), .committed = 1, .start = 4, .end = 9, .time_ms = 600},
+        {.group = STRING("well"), .topic = STRING("a"), .committed = 8, .end = 9, .time_ms = KAFKA_NO_RECORD},
+    };
+    struct exposition page;
+
+    (void)state;
+    exposition_init(&page, false);
+    group_metrics_write(&(struct lag_table){.rows = rows, .count = ARRAY_COUNT(rows)}, 1000, &page);
+    buffer_append(&page.text, "", 1);
+    assert_int_equal(sample(&page, "millrace_group_oldest_unread_offset{group=\"dead\"} "), 8);
+    assert_int_equal(sample(&page, "millrace_group_oldest_unread_offset{group=\"well\"} "), -1);
+    assert_int_equal(sample(&page, "millrace_group_deleted_records{group=\"dead\"} "), 0);
+    assert_int_equal(sample(&page, "millrace_group_deleted_records{group=\"late\"} "), 3);
+    exposition_deinit(&page);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(few_topics_have_lines_each, setup, teardown),
         cmocka_unit_test_setup_teardown(many_topics_make_no_large_page, setup, teardown),
         cmocka_unit_test(groups_that_are_behind_come_first),
+        cmocka_unit_test(the_oldest_unread_record_has_its_offset),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
