@@ -289,7 +289,7 @@ def ipv6_targets_have_brackets() -> None:
 def unconfirmed_backups() -> list[int]:
     """For each server of a local cluster, the gauge that the alert for failing backups reads."""
     rule = re.search(r"MillraceStoreBackupFailing\n(.*)", HOST.millrace("generate", "alerts").stdout)[1]
-    names = "|".join(re.findall(r"millrace_\w+", rule))
+    names = "|".join(re.findall(r"millrace_store_\w+", rule))
     targets = re.findall(r"targets: \['(.*)'", HOST.millrace("generate", "prometheus").stdout)
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     pages = "".join(opener.open(f"http://{target}/metrics", timeout=HANG_SECONDS).read().decode() for target in targets)

@@ -25,6 +25,7 @@ from suite import WATCH  # noqa: E402
 
 PAGE = ROOT / 'docs' / 'metrics.md'
 COMMAND = 'tests/references/metrics.py --write build/debug/bin'
+CLUSTER_LABELS = {'millrace_cluster', 'millrace_cluster_id', 'kafka_cluster'}  # they look like metrics
 SECONDS = 90  # reached only by a failure
 ENDPOINTS = (('node', '/metrics'), ('controller', '/metrics'), ('node', '/metrics/partitions'))
 SECTIONS = {
@@ -124,6 +125,7 @@ class Cluster:
                  'remote.storage.enable=true')
         self.run('produce', 'orders', text='one\n')
         self.run('consume', 'orders', '--group', 'billing', '--from', 'beginning', '--exit')
+        self.run('produce', 'orders', text='unread\n')
         self.run('produce', 'orders', text='x' * 1000 + '\n', check=False)  # MESSAGE_TOO_LARGE
         self.run('queue', 'create', 'jobs', '--partitions', '2')
         old_job = json.dumps({'value': '', 'timestamp': int(time.time() - 2e5) * 1000})
@@ -138,7 +140,7 @@ class Cluster:
     def check_queries(self, families):
         queries = self.run('generate', 'alerts') + self.run('generate', 'grafana')
         names = {name.removesuffix('_bucket') for name in re.findall(r'\b(?:millrace|kafka|process)_\w+', queries)}
-        if unknown := names - set(families):
+        if unknown := names - set(families) - CLUSTER_LABELS:
             sys.exit(f'millrace generate queries metrics that do not exist: {", ".join(sorted(unknown))}')
 
 

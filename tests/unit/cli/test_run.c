@@ -296,15 +296,15 @@ static void what_is_generated_is_well_formed(void **state)
     assert_non_null(json_find(panels->first, "targets"));
     arena_deinit(&arena);
     assert_int_equal(run(fixture, "generate alerts"), 0);
-    assert_non_null(strstr(fixture->out, "      - alert: MillraceDown\n        expr: 'up{"));
-    assert_non_null(strstr(fixture->out, "expr: 'millrace_omitted_groups{reason=\"unknown\"} > 0'"));
-    assert_non_null(strstr(fixture->out, "expr: 'millrace_scrape_stale_seconds > 0'"));
+    assert_non_null(strstr(fixture->out, "      - alert: MillraceDown\n        expr: '(up == 0) "));
+    assert_non_null(strstr(fixture->out, "expr: '(millrace_omitted_groups{reason=\"unknown\"} > 0) "));
+    assert_non_null(strstr(fixture->out, "expr: '(millrace_scrape_stale_seconds > 0) "));
     assert_int_equal(run(fixture, "generate prometheus --name a'b"), 2);
 }
 
 static void alerts_and_logs_are_printed_as_json(void **state)
 {
-    static const char alerts[] = "{\"groups\":[{\"name\":\"millrace\",\"rules\":[{\"alert\":\"MillraceDown\",";
+    static const char alerts[] = "{\"groups\":[{\"name\":\"millrace\",\"rules\":[{\"record\":\"millrace:";
     struct fixture *fixture = *state;
 
     assert_int_equal(run(fixture, "generate alerts -o json"), 0);
