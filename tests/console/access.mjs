@@ -12,7 +12,7 @@ const SCREENS =
     "users acls/test quotas clients";
 
 const secure = lazy(async () => {
-    const cluster = await startCluster("--secure");
+    const cluster = await startCluster("--secure --set-controller cluster.name=eu-prod");
     await cluster.run("topic create orders payroll prices -p 1");
     await cluster.run("produce payroll", "the salary\n");
     await cluster.run("produce orders", "an order\n");
@@ -63,9 +63,19 @@ async function login(tab) {
     await tab.page.context().clearCookies(); // as if the session had expired
     await logIn(tab, "alice");
     await tab.press("Log out alice");
-    await tab.see("Log in to Millrace");
+    await tab.see("Log in to eu-prod");
     await tab.page.reload();
-    await tab.see("Log in to Millrace");
+    await tab.see("Log in to eu-prod");
+}
+
+async function clusterName(tab) {
+    await tab.go("topics/orders");
+    await logIn(tab, "admin");
+    await tab.see("eu-prod", tab.page.locator(".brand"));
+    await eventually(async () => assert.equal(await tab.page.title(), "orders · eu-prod · Millrace"));
+    await tab.press("Delete");
+    await tab.see("Cluster: eu-prod", tab.dialog);
+    await tab.inspect("cluster-name");
 }
 
 async function withoutRights(tab) {
@@ -141,6 +151,7 @@ async function metricsOnly(tab) {
 
 export const accessTests = {
     "log in, lose the session, log out": inTab(secure, login),
+    "pages and confirmations name the cluster": inTab(secure, clusterName),
     "a user without a right sees neither the topic nor its messages": inTab(secure, withoutRights),
     "users, ACLs and the tester": inTab(secure, administer),
     "a read-only listener": inTab(limited("read"), readOnly),

@@ -46,7 +46,9 @@ INPUTS = {
     "mirroring": ("storage-node/mirror/*", "common/mirror/*", "common/client/*", "cli/mirror/*", "*/mirror_table.*",
                   "docs/migration.md", "tests/conformance/mirror_*", "tests/conformance/kafka_broker.py",
                   "tests/conformance/java/kafka-*"),
-    "alerts": ("cli/tools/generate_alerts.c", "tests/ordinary/prometheus.py", "tests/ordinary/troubles.py"),
+    "alerts": ("cli/tools/*alert*", "cli/tools/generate_files.c", "common/rpc/problem_table.*",
+               "tests/ordinary/prometheus.py", "tests/ordinary/troubles.py", "tests/ordinary/rule_tests.py",
+               "tests/ordinary/agreement.py"),
     "s3": ("common/store/*", "common/runtime/store*", "*/store_config.*", "tests/conformance/stores.py",
            "tests/conformance/tier*", "deploy/conda_forge.sh"),
 }

@@ -29,14 +29,16 @@ def upgrade(team):
     """Both sites roll from the previous release to this one, and raise their feature levels."""
     for site in team.shuffled(team.sites):
         site.install(BIN)
-        roll(team, site, team.shuffled(site.controller_servers) + team.shuffled(site.nodes), stop)
+        with team.prometheus.no_page():
+            roll(team, site, team.shuffled(site.controller_servers) + team.shuffled(site.nodes), stop)
         site.run('upgrade')
         team.verify()
 
 
 def restarts(team):
-    """Each server is restarted."""
-    roll(team, team.primary, team.shuffled(team.primary.servers), stop)
+    """Each server is restarted, and nobody is paged."""
+    with team.prometheus.no_page():
+        roll(team, team.primary, team.shuffled(team.primary.servers), stop)
 
 
 def kills(team):
@@ -270,9 +272,9 @@ def idle_applications(team):
     site.produce_old('scratch', 5, 100)
     site.produce_old('reminders', 5, 100, '--delay', '124h')
     with site.consumer('scratch', '--group', 'idle', '--from', 'end'):
-        wait_until('the consumer', HANG_SECONDS, lambda: site.prometheus.query('millrace_group_lag{group="idle"}'))
-        await_equal('the scheduled jobs', 5, lambda: site.prometheus.value('sum(millrace_queue_scheduled_jobs)'))
-        site.prometheus.await_quiet_now()
+        wait_until('the consumer', HANG_SECONDS, lambda: team.prometheus.query('millrace_group_lag{group="idle"}'))
+        await_equal('the scheduled jobs', 5, lambda: team.prometheus.value('sum(millrace_queue_scheduled_jobs)'))
+        team.prometheus.await_quiet_now()
     site.run('queue', 'delete', 'reminders', '--yes')
     site.run('topic', 'delete', 'scratch', '--yes')
 

@@ -6,7 +6,7 @@
 #   tests/ordinary/run.sh EVENT... --repeat N    the same N times, each time with new sites
 #   tests/ordinary/run.sh --list            the events
 #   tests/ordinary/run.sh --soak MINUTES    only the load, with each server's memory over time
-#   tests/ordinary/run.sh --alerts [NAME...]  the troubles of troubles.py, whose alerts must fire and clear
+#   tests/ordinary/run.sh --alerts [NAME...]  rule_tests.py, and troubles.py, whose alerts must fire and clear
 #
 # Environment:
 #

@@ -42,7 +42,6 @@ class Site(Cluster):
         self.links.mkdir()
         for server in self.servers:
             server.settings['http.port'] = free_port()
-        self.prometheus = None
         self.security = {}  # the properties of its clients
         self.machines = []
         for number, servers in enumerate(zip(self.controller_servers, self.nodes, strict=True), 1):
@@ -55,6 +54,9 @@ class Site(Cluster):
         self.millrace = os.path.join(programs, 'millrace')
         for machine in self.machines:
             machine.install(programs)
+        if programs == BIN:  # the previous release refuses the key
+            for server in self.servers:
+                server.settings['cluster.name'] = self.name
 
     def boot(self):
         for machine in self.machines:

@@ -21,6 +21,7 @@ class Team:
         self.store = Minio(suite.memory)
         self.primary, self.standby = self.sites = [Site(suite, name, self.store, programs)
                                                    for name in ('primary', 'standby')]
+        self.prometheus = None
         self.later_topics = []  # outside the ledger: each has one record, which is its name
         self.verified = 0  # both sites and the consumers are known to have the records with stamps up to this one
 
@@ -34,7 +35,7 @@ class Team:
             site.await_healthy()
             # The controllers refuse this config until they have marked the store.
             site.run_until_done('topic', 'create', TIERED, '--config=remote.storage.enable=true', '--dry-run')
-            site.prometheus = Prometheus(self.suite, site)
+        self.prometheus = Prometheus(self.suite, self.sites)
 
     def start(self):
         self.start_sites()
@@ -67,7 +68,6 @@ class Team:
             site.await_quiet()
             self.compare(site)
         self.standby.run_until_done('mirror', 'status')
-        for site in self.sites:
-            expect(f'false alerts of {site.name}', set(), site.prometheus.ever_fired() & NEVER_FIRING)
-            site.prometheus.await_quiet(ended)
+        expect('false alerts', set(), self.prometheus.ever_fired() & NEVER_FIRING)
+        self.prometheus.await_quiet(ended)
         self.verified = now

@@ -8,6 +8,7 @@ import tempfile
 
 import events
 import pytest
+import rule_tests
 import soak
 import troubles
 from machines import can_change_boot_id
@@ -70,15 +71,19 @@ class Suite:
     def provoke(self, trouble):
         if self.steps.failed:
             raise Skip('an earlier step has failed')
-        for site in self.team.sites:
-            site.prometheus.await_quiet_now()
+        self.team.prometheus.await_quiet_now()
         trouble(self.team)
 
     def run_troubles(self, chance, names):
+        names = names or [*rule_tests.BY_NAME, *troubles.BY_NAME]
+        for name in filter(rule_tests.BY_NAME.get, names):
+            self.test(name, rule_tests.BY_NAME[name])
+        if not (names := list(filter(troubles.BY_NAME.get, names))):
+            return
         self.team = Team(self, chance, self.programs)
         if not self.test('set-up', self.team.start_sites):
             return
-        for name in names or troubles.BY_NAME:
+        for name in names:
             self.test(name, self.provoke, troubles.BY_NAME[name])
 
     def shut_down(self):
@@ -115,7 +120,7 @@ def suite(steps):
 def test_events(suite, part, pytestconfig):
     options = pytestconfig.option
     names = [name.removeprefix(f'{part}/') for name in options.events + (options.alerts or [])]
-    if unknown := set(names) - set((troubles if part == 'alerts' else events).BY_NAME):
+    if unknown := set(names) - set(troubles.BY_NAME | rule_tests.BY_NAME if part == 'alerts' else events.BY_NAME):
         pytest.fail(f'there is no event {min(unknown)}; see --list', pytrace=False)
     seed = int(os.environ.get('ORDINARY_SEED', random.randrange(1 << 32)))
     print(f'seed {seed}', flush=True)

@@ -1,10 +1,16 @@
-"""Provokes the trouble behind each critical alert and each alert of queues, and sees it fire and clear."""
+"""Provokes the trouble behind each critical alert and each alert of queues and groups, and sees it fire and clear.
+Meanwhile and afterwards the command, the console and Prometheus must agree, and the other site must stay quiet."""
 import contextlib
 import json
 import pathlib
+import re
+import time
 
+import confluent_kafka as kafka
+from agreement import await_agreement
 from cluster import await_equal, wait_until
 from machines import kill, stop
+from prometheus import generate
 from shim import Shim
 from suite import HANG_SECONDS, expect
 
@@ -13,15 +19,18 @@ OVERDUE_SECONDS = 120 + HANG_SECONDS
 
 
 @contextlib.contextmanager
-def firing(site, *names, meanwhile=lambda: None, seconds=HANG_SECONDS):
-    """Waits for the alerts, runs the remedy in the body, and waits until no alert is left."""
+def firing(team, site, *names, problems=(), meanwhile=lambda: None, seconds=HANG_SECONDS):
+    """Waits for the alerts, runs the remedy in the body, and waits until no alert is left. `problems` make the site
+    Unhealthy; without any, the trouble is one of applications and leaves it Healthy."""
     def silent():
         meanwhile()
-        return {f'Millrace{name}' for name in names} - site.prometheus.firing()
+        return {f'Millrace{name}' for name in names} - team.prometheus.firing(site)
 
     await_equal('alerts that do not fire', set(), silent, seconds)
+    await_agreement(team.prometheus, site, problems, meanwhile)
     yield
-    site.prometheus.await_quiet_now()
+    team.prometheus.await_quiet_now()
+    await_agreement(team.prometheus, site)
 
 
 def create_on_first_node(site, topic):
@@ -36,8 +45,10 @@ def dead_nodes(team):
     site.run('topic', 'create', 'strict', '-c', 'min.insync.replicas=3')
     site.run('queue', 'create', 'fragile', '-p', 3, '-r', 1)
     kill(site.nodes[0])
-    with firing(site, 'Down', 'UnderMinIsr', 'UnderReplicated', 'PartitionsOffline', 'QueueUnknown'):
-        await_equal('kafka_brokers', 2, lambda: site.prometheus.value('kafka_brokers'))
+    with firing(team, site, 'Down', 'UnderMinIsr', 'UnderReplicated', 'PartitionsOffline', 'QueueUnknown',
+                problems=('node_fenced', 'under_min_isr', 'under_replicated', 'partition_offline')):
+        await_equal('kafka_brokers', 2, lambda: team.prometheus.value('kafka_brokers{site="primary"}'))
+        expect('the alerts of the other site', set(), team.prometheus.firing(team.standby))
         site.nodes[0].start()
     site.run('queue', 'delete', 'fragile', '--yes')
 
@@ -46,7 +57,7 @@ def no_quorum(team):
     site = team.primary
     for server in site.controller_servers[:2]:
         kill(server)
-    with firing(site, 'ActiveController'):
+    with firing(team, site, 'ActiveController', problems=('no_controller', 'no_quorum')):
         for server in site.controller_servers[:2]:
             server.start()
 
@@ -62,7 +73,7 @@ def failed_directory(team):
     site.run('topic', 'create', 'spread', '-p', 6)
     shim.fail(second)
     site.run('produce', 'spread', '-K', ':', input=''.join(f'{key}:x\n' for key in range(60)))
-    with firing(site, 'DirectoryOffline'):
+    with firing(team, site, 'DirectoryOffline', problems=('log_directory_offline',)):
         shim.heal()
         node.stop()
         node.start()
@@ -77,9 +88,10 @@ def damaged_only_replica(team):
     for path in pathlib.Path(node.settings['log.dirs']).glob('single-0/*.log'):
         path.write_bytes(path.read_bytes().replace(b'second', b'SECOND'))
     node.start()
-    with firing(site, 'NoIntactReplica', 'DamageFound', meanwhile=lambda: site.attempt('log', 'scrub', '--wait')):
+    with firing(team, site, 'NoIntactReplica', 'DamageFound', problems=('no_intact_replica',),
+                meanwhile=lambda: site.attempt('log', 'scrub', '--wait')):
         site.run('topic', 'delete', 'single', '--yes')
-        await_equal('the alerts', False, lambda: 'MillraceNoIntactReplica' in site.prometheus.firing())
+        await_equal('the alerts', False, lambda: 'MillraceNoIntactReplica' in team.prometheus.firing(site))
         stop(node)  # DamageFound would last for the shortened hour
         node.start()
 
@@ -88,16 +100,16 @@ def neglected_queue(team):
     site = team.primary
     site.run('queue', 'create', 'emails', '-p', 1)
     site.produce_old('emails', 7, 100)
-    with firing(site, 'QueueStuck', 'QueueNearRetention'):
+    with firing(team, site, 'QueueStuck', 'QueueNearRetention'):
         site.run('consume', 'emails', '--queue', '-c', 7)
     site.produce_old('emails', 1, 100)
     site.run('consume', 'emails', '--queue', '-c', 1, '--ack', 'reject')
-    with firing(site, 'QueueDeadLetters'):
+    with firing(team, site, 'QueueDeadLetters'):
         site.run('topic', 'trim', 'dlq.emails', '--before', 'end', '--yes')
     site.produce_old('emails', 3, 100)
     site.run('topic', 'set', 'emails', 'retention.ms=1000', '--yes')
-    with firing(site, 'QueueJobsDeleted'):
-        expect('the deleted jobs', 3, site.prometheus.value('sum(millrace_queue_deleted_jobs)'))
+    with firing(team, site, 'QueueJobsDeleted'):
+        expect('the deleted jobs', 3, team.prometheus.value('sum(millrace_queue_deleted_jobs)'))
 
 
 def abandoned_topic(team):
@@ -106,8 +118,46 @@ def abandoned_topic(team):
     site.produce_old('old', 2, 1)
     site.run('consume', 'old', '--group', 'billing', '-c', 1)
     with site.consumer('new', '--group', 'billing'), \
-            firing(site, 'LagGrows', meanwhile=lambda: site.produce_old('old', 1, 1)):
+            firing(team, site, 'LagGrows', meanwhile=lambda: site.produce_old('old', 1, 1)):
         site.run_until_done('group', 'delete-offsets', 'billing', 'old', '--yes')
+
+
+def dead_consumer(team):
+    """The topic is quiet, so the lag does not grow."""
+    site = team.primary
+    site.run('topic', 'create', 'quiet', '-p', 1)
+    site.produce_old('quiet', 4, 1)
+    site.run('consume', 'quiet', '--group', 'dead', '-c', 1)
+    with firing(team, site, 'GroupStalled'):
+        site.run('consume', 'quiet', '--group', 'dead', '-c', 3)
+    site.run('produce', 'quiet', input='one\ntwo\n')
+    site.run('topic', 'trim', 'quiet', '--before', 'end', '--yes')
+    with firing(team, site, 'GroupRecordsDeleted'):
+        expect('the deleted records', 2, team.prometheus.value('millrace_group_deleted_records{group="dead"}'))
+        site.run('group', 'delete', 'dead', '--yes')
+
+
+def caught_up_consumer(team):
+    """A group has read all records of a compacted, transactional topic. Old markers and aborted records follow its
+    offset, and are later deleted: neither is a trouble."""
+    site, prometheus = team.primary, team.prometheus
+    site.run('topic', 'create', 'ledger', '-p', 1, '-c', 'cleanup.policy=compact,delete')
+    producer = kafka.Producer({'bootstrap.servers': site.bootstrap, 'transactional.id': 'ledger'})
+    producer.init_transactions(HANG_SECONDS)
+    for finish in (producer.commit_transaction, producer.abort_transaction):
+        producer.begin_transaction()
+        for key in 'ab':
+            producer.produce('ledger', 'value', key, timestamp=int(time.time() - 3600) * 1000)
+        producer.flush(HANG_SECONDS)
+        finish(HANG_SECONDS)
+    del producer, finish
+    site.run('consume', 'ledger', '--group', 'auditor', '-c', 2)
+    for metric, value in (('millrace_group_lag', 4), ('millrace_group_lag_seconds', 0)):
+        await_equal(metric, value, lambda metric=metric: prometheus.value(f'{metric}{{group="auditor"}}'))
+    prometheus.await_quiet_now()
+    site.run('topic', 'trim', 'ledger', '--before', 'end', '--yes')
+    await_equal('the lag', 0, lambda: prometheus.value('millrace_group_lag{group="auditor"}'))
+    prometheus.await_quiet_now()
 
 
 def mirror_troubles(team):
@@ -117,14 +167,14 @@ def mirror_troubles(team):
     site.run_until_done('mirror', 'status')
     for node in source.nodes:
         kill(node)
-    with firing(site, 'MirrorStalled'):
+    with firing(team, site, 'MirrorStalled'):
         for node in source.nodes:
             node.start()
     source.run('topic', 'delete', 'doomed', '--yes')
-    with firing(site, 'MirrorStopped'):
+    with firing(team, site, 'MirrorStopped'):
         site.run('mirror', 'failover', 'primary', '--yes')
     source.run('produce', 'moved', input='late')
-    with firing(site, 'MirrorStranded'):
+    with firing(team, site, 'MirrorStranded'):
         site.run('mirror', 'accept', 'primary', 'stranded:moved-*')
 
 
@@ -137,8 +187,9 @@ def damaged_object(team):
     intact = store.get(name)
     store.put(name, intact.replace(b'precious', b'PRECIOUS'))
     wait_until('the deletion of the local records', HANG_SECONDS,
-               lambda: site.prometheus.query('sum(millrace_topic_bytes{topic="archive"}) == 0'))
-    with site.consumer('archive', '--from', 'beginning'), firing(site, 'StoreDamaged'):
+               lambda: team.prometheus.query('sum(millrace_topic_bytes{topic="archive"}) == 0'))
+    with site.consumer('archive', '--from', 'beginning'), \
+            firing(team, site, 'StoreDamaged', problems=('remote_unreadable',)):
         store.put(name, intact)
 
 
@@ -152,18 +203,36 @@ def refused_credentials(team):
         site.run('produce', 'tiered', input='waits')
         site.run('consume', 'tiered', '--group', 'reader', '-c', 1)
 
-    with firing(site, 'StoreDenied', 'StoreUnusable', 'UploadsOverdue', 'StoreBackupOverdue', meanwhile=work,
-                seconds=OVERDUE_SECONDS):
+    with firing(team, site, 'StoreDenied', 'StoreUnusable', 'UploadsOverdue', 'StoreBackupOverdue',
+                problems=('backup_overdue',), meanwhile=work, seconds=OVERDUE_SECONDS):
         store.write_credentials()
         site.run_until_done('store', 'backup')
 
 
 def all_were_provoked(team):
-    wanted = {rule['alert'] for rule in team.primary.prometheus.rules
-              if rule['labels']['severity'] == 'critical' or 'Queue' in rule['alert']}
-    expect('alerts without a test', set(), wanted.difference(*(site.prometheus.ever_fired() for site in team.sites)))
+    """The alerts for problems are all made alike, and rule_tests.py tries each."""
+    wanted = {rule['alert'] for rule in team.prometheus.rules if 'problem' not in rule['labels']
+              and (rule['labels']['severity'] == 'critical' or re.search('^Millrace(Queue|Group)', rule['alert']))}
+    expect('alerts without a test', set(), wanted - team.prometheus.ever_fired())
 
 
-ALL = [dead_nodes, no_quorum, failed_directory, damaged_only_replica, neglected_queue, abandoned_topic, mirror_troubles,
-       damaged_object, refused_credentials, all_were_provoked]
+def each_panel_shows_one_cluster(team):
+    """Grafana's variables are replaced as Grafana does it."""
+    dashboard = json.loads(generate('grafana'))
+    menu = dashboard['templating']['list'][1]['query'].removeprefix('query_result').replace('$__range', '1m')
+    choices = {row['metric']['millrace_cluster']: row['metric']['millrace_cluster_id']
+               for row in team.prometheus.query(menu)}
+    expect('the clusters', {site.name: site.id for site in team.sites}, choices)
+    for cluster in choices.values():
+        counts = {}
+        for panel in dashboard['panels']:
+            query = panel['targets'][0]['expr'].replace('$cluster', cluster).replace('$__rate_interval', '1m')
+            counts[panel['title']] = [row['value'][1] for row in team.prometheus.query(query)]
+        expect('the active controllers', ['1'], counts['Active controllers'])
+        expect('the servers with memory', 6, len(counts['Memory']))
+
+
+ALL = [each_panel_shows_one_cluster, dead_nodes, no_quorum, failed_directory, damaged_only_replica, neglected_queue,
+       abandoned_topic, dead_consumer, caught_up_consumer, mirror_troubles, damaged_object, refused_credentials,
+       all_were_provoked]
 BY_NAME = {trouble.__name__: trouble for trouble in ALL}

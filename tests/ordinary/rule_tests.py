@@ -1,0 +1,209 @@
+"""What the generated rules do over minutes and hours, with their real durations: promtool evaluates them on made-up
+series, which have a sample for each minute."""
+import json
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import tempfile
+
+from prometheus import generate, generated_rules, problem_table
+from suite import HANG_SECONDS, ROOT, Failure, Skip, command, expect
+
+HOME = pathlib.Path(ROOT, 'build/promtool')
+DOWNLOAD_SECONDS = 300
+ACTIVE = 'kafka_controller_kafkacontroller_activecontrollercount'
+# What prometheus.yml of 0.6.0 gives each target, whatever its cluster.
+OLD_LABELS = {'role': 'node', 'namespace': 'millrace', 'strimzi_io_cluster': 'millrace', 'kafka_cluster': 'millrace'}
+
+
+def find_promtool():
+    """conda-forge's Prometheus lacks it. Debian's package is only unpacked, because installing it starts a server."""
+    if found := shutil.which('promtool', path=f'{HOME}/usr/bin:{os.environ["PATH"]}'):
+        return found
+    HOME.mkdir(parents=True, exist_ok=True)
+    script = ('{ apt-get download -qq promtool || apt-get download -qq prometheus; } && '
+              'dpkg-deb --fsys-tarfile ./*.deb | tar -x ./usr/bin/promtool; status=$?; rm -f ./*.deb; exit $status')
+    done = subprocess.run(['sh', '-c', script], cwd=HOME, capture_output=True, text=True, check=False,
+                          timeout=DOWNLOAD_SECONDS)
+    if done.returncode != 0:
+        shutil.rmtree(HOME)
+        raise Skip(f'promtool is not installed, and apt-get cannot download it: {done.stderr.strip()}')
+    return f'{HOME}/usr/bin/promtool'
+
+
+def selector(name, labels):
+    return name + '{' + ', '.join(f'{key}="{value}"' for key, value in labels.items()) + '}'
+
+
+class Server:
+    """A target that is up during `minutes`, by default always. Without `cluster` it runs 0.6.0."""
+
+    def __init__(self, scenario, instance, cluster=None, name=None, job='millrace', labels=None, minutes=None):
+        self.scenario, self.labels = scenario, {'job': job, 'instance': instance} | (labels or {})
+        self.minutes = range(scenario.last + 1) if minutes is None else minutes
+        scenario.add(selector('up', self.labels), [int(minute in self.minutes) for minute in range(scenario.last + 1)])
+        self.exports('millrace_build_info', 1)
+        if cluster:
+            self.belongs_to(cluster, name)
+
+    def belongs_to(self, cluster, name=None, value=1):
+        return self.exports('millrace_cluster_info', value, millrace_cluster=name or cluster,
+                            millrace_cluster_id=cluster)
+
+    def exports(self, metric, value, /, **labels):
+        """`value` is a number, or a function of the minute that returns None while there is no series."""
+        self.scenario.add(selector(metric, self.labels | labels),
+                          [(value(minute) if callable(value) else value) if minute in self.minutes else None
+                           for minute in range(self.scenario.last + 1)])
+        return self
+
+    def has_problem(self, name, start, end):
+        return self.exports('millrace_problem', lambda minute: 1 if start <= minute < end else None, name=name,
+                            severity='unhealthy')
+
+
+class Scenario:
+    def __init__(self, last):
+        self.last, self.series, self.checks = last, [], []
+
+    def add(self, series, values):
+        self.series.append({'series': series,
+                            'values': ' '.join('stale' if value is None else str(value) for value in values)})
+
+    def gives(self, minute, expression, *samples):
+        """The result has the value 1 for each of these sets of labels."""
+        self.checks.append({'expr': expression, 'eval_time': f'{minute}m',
+                            'exp_samples': [{'labels': selector('', labels), 'value': 1} for labels in samples]})
+
+    def firing(self, minute, *alerts, by='millrace_cluster', ever=False):
+        """Exactly these alerts fire, each once: pairs of a name without its prefix and the value of the label `by`."""
+        series = 'ALERTS{alertstate="firing"}'
+        self.gives(minute, f'count by (alertname, {by}) ({f"max_over_time({series}[1y])" if ever else series})',
+                   *({'alertname': f'Millrace{name}', by: value} for name, value in alerts))
+
+    def run(self, more_rules=''):
+        promtool = find_promtool()
+        test = {'interval': '1m', 'input_series': self.series, 'promql_expr_test': self.checks}
+        with tempfile.TemporaryDirectory() as name:
+            folder = pathlib.Path(name)
+            (folder / 'alerts.yml').write_text(generate('alerts'))
+            (folder / 'more.yml').write_text(more_rules)
+            (folder / 'test.json').write_text(json.dumps({'rule_files': ['more.yml', 'alerts.yml'], 'tests': [test]}))
+            command([promtool, 'test', 'rules', str(folder / 'test.json')], HANG_SECONDS)
+
+
+def clusters_are_told_apart():
+    """Two clusters without names share a job and all labels. Two that run 0.6.0 differ in their job or in --name."""
+    scenario = Scenario(last=10)
+    for instance, cluster in enumerate(('one', 'two')):
+        Server(scenario, instance, cluster, labels=OLD_LABELS).exports(
+            ACTIVE, lambda minute, cluster=cluster: int(cluster == 'one' or minute < 5)).exports(
+            'millrace_queue_dead_letters', lambda minute: minute // 5, queue='jobs')
+    for instance, (job, name) in enumerate((('old', 'a'), ('old', 'b'), ('older', 'b'))):
+        Server(scenario, instance, job=job, labels={'kafka_cluster': name}).exports(ACTIVE, 1)
+    scenario.add(selector(ACTIVE, {'job': 'kafka', 'instance': 'not-ours'}), [0] * 11)
+    scenario.firing(4, ever=True)
+    scenario.firing(10, ('ActiveController', 'two'), ('QueueDeadLetters', 'one'), ('QueueDeadLetters', 'two'))
+    scenario.run()
+
+
+def servers_are_missed_under_any_job():
+    scenario = Scenario(last=10)
+    Server(scenario, 'dies', 'id', 'prod', job='streams', minutes=range(3))
+    Server(scenario, 'old-dies', job='legacy', minutes=range(3))
+    Server(scenario, 'never-up', job='second', labels=OLD_LABELS, minutes=())
+    Server(scenario, 'never-up', job='second-partitions', labels=OLD_LABELS, minutes=())
+    Server(scenario, 'bare', minutes=())
+    Server(scenario, 'not-ours', job='databases', minutes=())
+    scenario.firing(10, ('Down', 'prod'), ('Down', 'legacy'), ('Down', 'second/millrace/millrace'),
+                    ('Down', 'millrace'))
+    scenario.run()
+
+
+def a_rolling_upgrade_raises_nothing():
+    """Each controller is down for a minute and returns with this release. Later each gets a name in the same way."""
+    scenario = Scenario(last=40)
+    for number in range(3):
+        upgraded, named = 2 + 6 * number, 22 + 6 * number
+        server = Server(scenario, number, labels=OLD_LABELS, minutes=set(range(41)) - {upgraded, named})
+        server.belongs_to('id', value=lambda minute, start=upgraded, end=named: 1 if start < minute < end else None)
+        server.belongs_to('id', 'prod', lambda minute, start=named: 1 if minute > start else None)
+        server.exports(ACTIVE, lambda minute, number=number: int(number == (2 if minute % 20 < 12 else 0)))
+    for problem in problem_table():
+        if problem.during_restart:
+            server.has_problem(problem.name, 2, 6)
+    scenario.firing(40, ever=True)
+    scenario.gives(40, 'group by (millrace_cluster) (millrace:server:info)', {'millrace_cluster': 'prod'})
+    scenario.run()
+
+
+def words(text):
+    """Without the capitals and the markup of the manual."""
+    return ' '.join(re.findall('[a-z0-9]+', text.lower()))
+
+
+def each_problem_raises_its_alert():
+    problems = [problem for problem in problem_table() if problem.unhealthy and problem.exporter != 'none']
+    rules = {rule['labels']['problem']: rule for rule in generated_rules('alerts')
+             if 'problem' in rule.get('labels', {})}
+    expect('the problems that have an alert', {problem.name for problem in problems}, set(rules))
+    scenario = Scenario(last=33)
+    sick = Server(scenario, 'sick', 'id', 'prod')
+    Server(scenario, 'well', 'other')
+    for problem in problems:
+        texts = rules[problem.name]['annotations']
+        if (words(problem.sentence) not in words(texts['summary'])
+                or words(problem.remedy) != words(texts['description'])):
+            raise Failure(f'the alert for {problem.name} differs from the table: {texts}')
+        if problem.during_restart:
+            expect(f'the severity for {problem.name}', 'warning', rules[problem.name]['labels']['severity'])
+        sick.has_problem(problem.name, 0, 32)
+    scenario.firing(31, *((rule['alert'].removeprefix('Millrace'), name) for name, rule in rules.items()), by='problem')
+    scenario.gives(31, 'group by (millrace_cluster) (ALERTS)', {'millrace_cluster': 'prod'})
+    scenario.firing(33)
+    scenario.run()
+
+
+def old_servers_keep_their_alerts():
+    scenario = Scenario(last=6)
+    server = Server(scenario, 'old').exports('millrace_damaged_replicas', 1, state='no_source')
+    for metric in (ACTIVE, 'kafka_controller_kafkacontroller_offlinepartitionscount', 'millrace_store_backup_overdue',
+                   'kafka_server_replicamanager_underminisrpartitioncount',
+                   'kafka_server_replicamanager_underreplicatedpartitions',
+                   'kafka_log_logmanager_offlinelogdirectorycount'):
+        server.exports(metric, 1)
+    scenario.firing(6, *((name, 'millrace') for name in (
+        'PartitionsOffline', 'UnderMinIsr', 'UnderReplicated', 'DirectoryOffline', 'NoIntactReplica',
+        'StoreBackupOverdue')))
+    scenario.run()
+
+
+def stalled_groups_are_found():
+    """The nightly job is exempted by the manual's example."""
+    manual = pathlib.Path(ROOT, 'docs/monitoring.md').read_text()
+    scenario = Scenario(last=40)
+    server = Server(scenario, 'node', 'id')
+    allowed_minutes = 26 * 60
+    for group, age_minutes, offset, lag in (
+            ('dead', lambda minute: minute, 7, 1),
+            ('replaying', lambda minute: 600 + minute, lambda minute: minute, lambda minute: 100 - minute),
+            ('behind-a-marker', lambda _: 0, None, 1),
+            ('nightly-report', lambda minute: allowed_minutes - 25 + minute, 7, lambda minute: minute)):
+        for metric in ('millrace_group_lag_seconds', 'kafka_consumergroup_group_max_lag_seconds'):
+            server.exports(metric, lambda minute, age=age_minutes: 60 * age(minute), group=group)
+        for metric in ('millrace_group_lag', 'kafka_consumergroup_group_sum_lag'):
+            server.exports(metric, lag, group=group)
+        server.exports('millrace_group_oldest_unread_offset', offset, group=group)
+    server.exports('millrace_group_deleted_records', lambda minute: 3 * (minute == 5), group='replaying')
+    scenario.firing(15, by='group', ever=True)
+    scenario.firing(25, ('GroupStalled', 'dead'), by='group', ever=True)
+    scenario.firing(40, ('GroupStalled', 'dead'), ('GroupStalled', 'nightly-report'), ('LagGrows', 'nightly-report'),
+                    by='group')
+    scenario.run(re.search(r'```yaml\n(groups:\n[^`]*allowed_lag_seconds[^`]*)```', manual)[1])
+
+
+ALL = [clusters_are_told_apart, servers_are_missed_under_any_job, a_rolling_upgrade_raises_nothing,
+       each_problem_raises_its_alert, old_servers_keep_their_alerts, stalled_groups_are_found]
+BY_NAME = {test.__name__: test for test in ALL}
