@@ -3,6 +3,7 @@
 
 #include "common/base/memory.h"
 #include "common/metadata/records.h"
+#include "common/metadata/image.h"
 #include "common/wire/error.h"
 
 #include <inttypes.h>
@@ -308,6 +309,37 @@ void partition_totals_add(struct partition_totals *totals, const struct metadata
         totals->leaderless += partition->leader_id < 0;
         totals->under_replicated += partition->isr_nodes_count < partition->replica_nodes_count;
     }
+}
+
+struct partition_counts cluster_partition_counts(struct server *node, const struct metadata_response *topics)
+{
+    static const struct describe_cluster_request request = {.endpoint_type = CLUSTER_NODES,
+                                                            .include_partition_counts = true};
+    struct partition_counts counts = {0};
+    struct reply reply;
+
+    for (int32_t t = 0; t < topics->topics_count; t++) {
+        for (int32_t p = 0; p < topics->topics[t].partitions_count; p++) {
+            const struct metadata_response_topics_partitions *partition = &topics->topics[t].partitions[p];
+            const struct partition_image row = {.leader = partition->leader_id,
+                                                .replica_count = (int16_t)partition->replica_nodes_count,
+                                                .isr_count = (int16_t)partition->isr_nodes_count};
+
+            partition_counts_add(&counts, partition_health_of(&row, 0));
+        }
+    }
+    if (counts.under_replicated == 0) {
+        return counts;
+    }
+    const struct describe_cluster_response *body = server_query(node, API_DESCRIBE_CLUSTER, &request, &reply);
+
+    if (body != NULL && body->partition_counts_count > 0) {
+        counts.under_replicated = body->partition_counts->under_replicated;
+        counts.under_min_isr = body->partition_counts->under_min_isr;
+        counts.adding = body->partition_counts->adding;
+    }
+    reply_deinit(&reply);
+    return counts;
 }
 
 struct node_load cluster_node_load(const struct metadata_response *topics, int32_t node_id)

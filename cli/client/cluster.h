@@ -3,6 +3,7 @@
 #define CLI_CLUSTER_H
 
 #include "cli/client/session.h"
+#include "common/rpc/cluster_rules.h"
 #include "wire/describe_cluster.h"
 #include "wire/describe_quorum.h"
 #include "wire/metadata.h"
@@ -71,6 +72,9 @@ struct partition_totals {
     int64_t replicas;
 };
 void partition_totals_add(struct partition_totals *totals, const struct metadata_response_topics *topic);
+/* The counts for the verdict, from `node`'s response about all topics. Asks the node again if a replica is out of sync.
+ * One of release 0.6.0 cannot say more, so replicas that are being added then count as out of sync. */
+struct partition_counts cluster_partition_counts(struct server *node, const struct metadata_response *topics);
 
 /* How many partitions of `topics`, which may be NULL, a node leads and holds. */
 struct node_load {

@@ -2,6 +2,8 @@
 #include "cli/client/voters.h"
 
 #include "cli/client/cluster.h"
+#include "common/rpc/cluster_rules.h"
+#include "common/rpc/verdict.h"
 #include "common/wire/error.h"
 #include "wire/add_raft_voter.h"
 #include "wire/remove_raft_voter.h"
@@ -11,8 +13,6 @@
 /* By default a controller that runs responds to the active one ten times in this time. A long round trip delays the
  * responses, but does not space them out. */
 #define SILENCE_MS 1000
-/* A voter that is silent or behind for longer is reported. */
-#define VOTER_LAG_MAX_MS 3000
 
 /* The three responses have the same fields. */
 #define OUTCOME(type, body) ((struct outcome){((const struct type *)(body))->error_code,                              \
@@ -49,39 +49,38 @@ static int64_t quorum_now_ms(const struct describe_quorum_response_topics_partit
 
 bool quorum_hears(const struct describe_quorum_response_topics_partitions *quorum, int32_t id)
 {
-    const int64_t now_ms = quorum_now_ms(quorum);
+    for (int32_t i = 0; i < quorum->current_voters_count; i++) {
+        if (quorum->current_voters[i].replica_id == id) {
+            const struct voter_progress voter = voter_progress_at(quorum, i);
 
-    return now_ms >= 0 && voter_heard_ms(quorum, id) >= now_ms - VOTER_LAG_MAX_MS;
-}
-
-static void voter_reasons(const struct describe_quorum_response_topics_partitions *quorum, struct buffer *reasons)
-{
-    const int64_t now_ms = quorum_now_ms(quorum);
-
-    for (int32_t i = 0; now_ms >= 0 && i < quorum->current_voters_count; i++) {
-        const struct describe_quorum_response_topics_partitions_current_voters *voter = &quorum->current_voters[i];
-        const bool silent = !quorum_hears(quorum, voter->replica_id);
-        const bool behind = voter->log_end_offset < quorum->high_watermark &&
-                            voter->last_caught_up_timestamp < now_ms - VOTER_LAG_MAX_MS;
-
-        if (silent || behind) {
-            buffer_append_format(reasons, "%scontroller %d %s the active one", reasons->size > 0 ? "; " : "",
-                                 voter->replica_id, silent ? "does not respond to" : "has not caught up with");
+            return voter_is_heard(&voter);
         }
     }
+    return false;
 }
 
-void quorum_reasons(const struct describe_quorum_response *response, struct buffer *reasons)
+const struct describe_quorum_response_reports *quorum_report_of(const struct describe_quorum_response *response,
+                                                                int32_t id)
 {
-    const struct describe_quorum_response_topics_partitions *quorum = quorum_of(response);
-    const int error = response->error_code == ERROR_NONE && quorum != NULL ? quorum->error_code : response->error_code;
+    for (int32_t i = 0; i < response->reports_count; i++) {
+        if (response->reports[i].controller_id == id) {
+            return &response->reports[i];
+        }
+    }
+    return NULL;
+}
 
-    /* A user who may not describe the quorum learns nothing about its health from that. */
-    if (error != ERROR_NONE && error != ERROR_CLUSTER_AUTHORIZATION_FAILED) {
-        buffer_append_format(reasons, "%sno active controller responds (%s)", reasons->size > 0 ? "; " : "",
-                             kafka_error_name((int16_t)error));
-    } else if (error == ERROR_NONE && quorum != NULL) {
-        voter_reasons(quorum, reasons);
+void quorum_report_list(const struct describe_quorum_response_reports *report, struct problem_list *list)
+{
+    const struct problem_reporter reporter = {
+        .name = arena_format(list->arena, "controller %d", report->controller_id), .node_id = -1};
+
+    for (int32_t i = 0; i < report->problems_count; i++) {
+        problem_list_add(list, &reporter,
+                         &(struct describe_cluster_response_problems){.name = report->problems[i].name,
+                                                                      .severity = report->problems[i].severity,
+                                                                      .message = report->problems[i].message,
+                                                                      .server_id = -1});
     }
 }
 

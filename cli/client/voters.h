@@ -6,13 +6,17 @@
 #include "cli/client/session.h"
 #include "wire/describe_quorum.h"
 
+struct problem_list;
+
 /* The quorum in a response; NULL if that is NULL or has none. */
 const struct describe_quorum_response_topics_partitions *quorum_of(const struct describe_quorum_response *response);
 /* Whether the active controller has heard from voter `id` in the last seconds. */
 bool quorum_hears(const struct describe_quorum_response_topics_partitions *quorum, int32_t id);
-/* Appends to `reasons` what a DescribeQuorum response (version 1 or later) shows: no active controller, or voters that
- * have been silent or behind for some seconds. */
-void quorum_reasons(const struct describe_quorum_response *response, struct buffer *reasons);
+/* The problems of a voter, if the request has set `include_problems`. NULL: the voter has not responded to the active
+ * controller, or a server on the way is of release 0.6.0. */
+const struct describe_quorum_response_reports *quorum_report_of(const struct describe_quorum_response *response,
+                                                                int32_t id);
+void quorum_report_list(const struct describe_quorum_response_reports *report, struct problem_list *list);
 
 /* Waits until the controller, which observes the quorum, has caught up and votes. */
 bool voters_add(struct server *server, int32_t id);

@@ -2,6 +2,8 @@
 #include "cli/client/cluster.h"
 #include "cli/client/configs.h"
 #include "cli/cluster/cluster_commands.h"
+#include "common/rpc/directory_problems.h"
+#include "common/rpc/verdict.h"
 #include "common/wire/error.h"
 #include "wire/api_versions.h"
 #include "wire/describe_log_dirs.h"
@@ -217,8 +219,19 @@ int quorum_command(struct cli *cli)
     return code;
 }
 
+static const char *disk_state(const struct problem_list *problems, int32_t node_id,
+                              const struct describe_log_dirs_response_results *dir)
+{
+    const enum directory_state state = problem_list_directory_state(problems, node_id, dir->log_dir);
+
+    if (dir->error_code != ERROR_NONE) {
+        return dir->error_code == ERROR_KAFKA_STORAGE_ERROR ? "offline" : kafka_error_name(dir->error_code);
+    }
+    return state != DIRECTORY_HEALTHY ? directory_state_name(state) : "online";
+}
+
 static void disk_row(struct cli *cli, struct table *table, int32_t node_id,
-                     const struct describe_log_dirs_response_results *dir)
+                     const struct describe_log_dirs_response_results *dir, const char *state)
 {
     struct json_writer *json = &cli->writer;
     int64_t size = 0;
@@ -229,6 +242,7 @@ static void disk_row(struct cli *cli, struct table *table, int32_t node_id,
         json_member_number(json, "node", node_id);
         json_member_string(json, "directory", dir->log_dir);
         json_member_text(json, "error", dir->error_code != ERROR_NONE ? kafka_error_name(dir->error_code) : NULL);
+        json_member_text(json, "state", state);
         json_member_number(json, "total_bytes", dir->total_bytes);
         json_member_number(json, "usable_bytes", dir->usable_bytes);
         json_name(json, "replicas");
@@ -256,11 +270,7 @@ static void disk_row(struct cli *cli, struct table *table, int32_t node_id,
         json_end_object(json);
     }
     table_cell(table, "%d", node_id);
-    if (dir->error_code == ERROR_NONE || dir->error_code == ERROR_KAFKA_STORAGE_ERROR) {
-        table_cell(table, "%s", dir->error_code == ERROR_NONE ? "online" : "offline");
-    } else {
-        table_cell(table, "%s", kafka_error_name(dir->error_code));
-    }
+    table_cell(table, "%s", state);
     table_cell(table, "%" PRId64, replicas);
     table_size(table, size);
     table_size(table, dir->usable_bytes);
@@ -278,11 +288,24 @@ static bool disk_of_node(struct cli *cli, struct server *server, int32_t node_id
     const struct describe_log_dirs_response *body =
         server_call_or_complain(server, "list log directories", API_DESCRIBE_LOG_DIRS, &request, &reply);
     bool ok = body != NULL && server_check(server, "list log directories", body->error_code, STRING_NULL);
+    struct reply problems_reply = {.done = false};
+    const struct describe_cluster_response *reported =
+        ok ? cluster_describe_problems(server, 0, &problems_reply) : NULL;
+    struct arena arena;
+    struct problem_list problems = {.arena = &arena};
+    struct problems described = problem_list_sink(&problems);
 
+    arena_init(&arena, SIZE_MAX / 2);
+    if (reported != NULL) {
+        problem_list_add_response(&problems, NULL, reported);
+    }
     for (int32_t i = 0; body != NULL && i < body->results_count; i++) {
-        disk_row(cli, table, node_id, &body->results[i]);
+        problems_add_described_directory(&described, node_id, &body->results[i]);
+        disk_row(cli, table, node_id, &body->results[i], disk_state(&problems, node_id, &body->results[i]));
         ok = ok && body->results[i].error_code == ERROR_NONE;
     }
+    arena_deinit(&arena);
+    reply_deinit(&problems_reply);
     reply_deinit(&reply);
     return ok;
 }

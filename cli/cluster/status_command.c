@@ -1,6 +1,5 @@
-/* millrace status: one sentence, then the numbers behind it. Healthy means: every registered node and every known
- * controller answers, controllers have a leader, nodes can write, every partition has a leader and all its replicas in
- * sync, and no server reports a problem that makes it unhealthy (common/rpc/problems.h).
+/* millrace status: one sentence, then the numbers behind it. This file asks the servers and lists the problems that
+ * they report or that it observes; the verdict is that of common/rpc/verdict.h.
  *
  * Each request is sent as soon as its server is known, so the number of round trips does not grow with the cluster. */
 #include "cli/client/cluster.h"
@@ -9,32 +8,31 @@
 #include "cli/client/voters.h"
 #include "cli/cluster/balance_command.h"
 #include "cli/cluster/cluster_commands.h"
-#include "cli/cluster/status_problems.h"
 #include "cli/text/integrity_text.h"
 #include "cli/text/mirror_text.h"
 #include "cli/text/text.h"
 #include "common/balance/view.h"
-#include "common/base/format.h"
 #include "common/base/memory.h"
-#include "common/rpc/problems.h"
+#include "common/config/monitoring_config.h"
+#include "common/rpc/directory_problems.h"
+#include "common/rpc/verdict.h"
 #include "common/wire/error.h"
 #include "wire/describe_acls.h"
 #include "wire/describe_log_dirs.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <unistd.h>
 
 /* For each step of connecting, which takes two round trips at most. */
 #define PROBE_MS 2000
-/* With less free a disk takes no batch, or none for long. */
-#define DISK_FULL_BYTES (1 << 20)
 #define WATCH_MS 1000
 #define WAIT_POLL_MS 200
 
 struct health {
-    struct buffer reasons; /* "; "-separated, empty if healthy */
+    struct arena arena;
+    struct problem_list problems;
+    struct problems observed; /* adds to `problems` */
     int64_t controllers;
     int64_t controllers_up;
     bool voters_listed;               /* a controller has listed the voters, and the two numbers count those */
@@ -47,8 +45,10 @@ struct health {
     bool acls;         /* the cluster has an authorizer */
     bool partial;      /* the user may not describe the cluster */
     struct partition_totals totals;
-    struct problem_list problems;
+    struct partition_counts counts;
+    int64_t unreported; /* controllers that are online, and whose problems are unknown */
     char cluster_id[64];
+    char cluster_name[CLUSTER_NAME_MAX + 1]; /* "": none */
     char balancer[512]; /* "": unknown */
     struct buffer mirrors; /* a summary of each link, separated by "; " */
     struct tier_status tiering;
@@ -77,17 +77,12 @@ struct overview {
     struct session_flag mirrors_done;
 };
 
-static void reason(struct health *health, const char *format, ...) PRINTF_LIKE(2, 3);
-
-static void reason(struct health *health, const char *format, ...)
+static void take_cluster(const struct describe_cluster_response *body, struct health *health)
 {
-    char text[256];
-    va_list list;
-
-    va_start(list, format);
-    format_message(text, sizeof(text), format, list);
-    va_end(list);
-    buffer_append_format(&health->reasons, "%s%s", health->reasons.size > 0 ? "; " : "", text);
+    snprintf(health->cluster_id, sizeof(health->cluster_id), "%.*s", STRING_ARGS(body->cluster_id));
+    if (body->cluster_name.size > 0) {
+        snprintf(health->cluster_name, sizeof(health->cluster_name), "%.*s", STRING_ARGS(body->cluster_name));
+    }
 }
 
 static void probe_controller(struct probe *probe, struct server *server)
@@ -144,16 +139,22 @@ static bool probe_connects(const struct probe *probe)
     return server_wait(probe->server, PROBE_MS) || probe->problems.call.sent;
 }
 
-/* What one server finds wrong. `name` is the server's in the output, as in "node 1". */
-static void collect_problems(struct probe *probe, const char *name, struct health *health)
+/* What one server finds wrong. `node_id` is -1 for a controller, which is named by its address. */
+static void collect_problems(struct probe *probe, int32_t node_id, struct health *health)
 {
     const struct describe_cluster_response *body = reply_await(probe->server->session, &probe->problems);
+    const struct problem_reporter reporter = {
+        .name = node_id >= 0 ? arena_format(&health->arena, "node %d", node_id)
+                             : arena_format(&health->arena, "controller %s", probe->server->name),
+        .node_id = node_id};
 
     if (body != NULL) {
-        problem_list_add(&health->problems, name, body);
+        problem_list_add_response(&health->problems, &reporter, body);
         integrity_totals_add(&health->integrity, body);
     } else if (probe->problems.call.status != STATUS_UNSUPPORTED) {
-        reason(health, "%s does not report its state (%s)", name, status_text(probe->problems.call.status));
+        problems_add(&health->observed, node_id >= 0 ? PROBLEM_NODE_UNREACHABLE : PROBLEM_CONTROLLER_UNREACHABLE,
+                     "%.*s does not report its state (%s)", STRING_ARGS(reporter.name),
+                     status_text(probe->problems.call.status));
     }
 }
 
@@ -172,8 +173,9 @@ static void look_for_second_quorum(struct session *session, struct probe *first,
             session_wait(session, &probe->details.done, PROBE_MS) ? reply_body(&probe->details) : NULL;
 
         if (is_sole_voter(other) && other->controller_id != body->controller_id) {
-            reason(health, "controllers %d and %d lead separate quorums (a restore must run on one controller only)",
-                   body->controller_id, other->controller_id);
+            problems_add(&health->observed, PROBLEM_SECOND_QUORUM,
+                         "controllers %d and %d lead separate quorums (a restore must run on one controller only)",
+                         body->controller_id, other->controller_id);
         }
     }
 }
@@ -244,15 +246,13 @@ static void look_at_voters(struct session *session, const struct describe_cluste
     for (size_t i = 0; i < count; i++) {
         const struct describe_cluster_response *body =
             probe_connects(&others[i]) ? reply_await(session, &others[i].details) : NULL;
-        char name[sizeof("controller ") + sizeof(others->server->name)];
 
         if (body == NULL || !string_equal(body->cluster_id, cluster->cluster_id)) {
             health->unreached[health->unreached_count++] = ids[i];
             continue;
         }
         health->controllers_up++;
-        snprintf(name, sizeof(name), "controller %s", others[i].server->name);
-        collect_problems(&others[i], name, health);
+        collect_problems(&others[i], -1, health);
     }
     probes_free(others);
 }
@@ -285,21 +285,21 @@ static void look_at_controllers(struct session *session, struct probe *probes, s
     health->leader = -1;
     for (struct probe *probe = probes; probe->server != NULL; probe++) {
         const struct server *server = probe->server;
-        char name[sizeof("controller ") + sizeof(server->name)];
 
         health->controllers++;
         if (!probe_connects(probe)) {
-            reason(health, "controller %s does not respond (%s)", server->name, status_text(server_why(server)));
+            problems_add(&health->observed, PROBLEM_CONTROLLER_UNREACHABLE,
+                         "controller %s does not respond (%s)", server->name, status_text(server_why(server)));
             continue;
         }
         if (server_version(server, API_PRODUCE) >= 0) {
-            reason(health, "%s is a storage node, not a controller", server->name);
+            problems_add(&health->observed, PROBLEM_WRONG_SERVER,
+                         "%s is a storage node, not a controller", server->name);
             continue;
         }
         health->controllers_up++;
         probe->online = true;
-        snprintf(name, sizeof(name), "controller %s", server->name);
-        collect_problems(probe, name, health);
+        collect_problems(probe, -1, health);
         if (health->leader >= 0) {
             continue;
         }
@@ -310,7 +310,7 @@ static void look_at_controllers(struct session *session, struct probe *probes, s
         if (body != NULL && body->error_code == ERROR_NONE) {
             cluster = body;
             health->leader = body->controller_id;
-            snprintf(health->cluster_id, sizeof(health->cluster_id), "%.*s", STRING_ARGS(body->cluster_id));
+            take_cluster(body, health);
         }
     }
     if (cluster != NULL && cluster->brokers_count > 0) {
@@ -318,27 +318,7 @@ static void look_at_controllers(struct session *session, struct probe *probes, s
     }
     /* Controllers that deny us do not name their leader; the nodes report if there is none. */
     if (responded && health->leader < 0 && !session->controllers_deny) {
-        reason(health, "the controllers have no leader");
-    }
-}
-
-/* What keeps a node from taking records: a full disk, a directory that has failed. */
-static void look_at_directories(const struct describe_log_dirs_response *body, int32_t node_id, struct health *health)
-{
-    for (int32_t i = 0; body != NULL && i < body->results_count; i++) {
-        const struct describe_log_dirs_response_results *dir = &body->results[i];
-
-        if (dir->usable_bytes >= 0 && dir->usable_bytes < DISK_FULL_BYTES) {
-            const struct string text = arena_format(&health->problems.arena, "the disk of %.*s on node %d is full",
-                                                    STRING_ARGS(dir->log_dir), node_id);
-
-            if (!problem_list_has(&health->problems, text)) {
-                reason(health, "%.*s", STRING_ARGS(text));
-            }
-        } else if (dir->error_code != ERROR_NONE) {
-            reason(health, "node %d cannot write to %.*s, see its log for the cause", node_id,
-                   STRING_ARGS(dir->log_dir));
-        }
+        problems_add(&health->observed, PROBLEM_NO_CONTROLLER, "the controllers have no leader");
     }
 }
 
@@ -349,17 +329,20 @@ static void look_at_node(struct probe *probe, struct health *health,
 
     health->nodes++;
     if (node->is_fenced) {
-        reason(health, "node %d is fenced", node->broker_id);
-    } else if (!probe_connects(probe)) {
-        reason(health, "node %d at %s does not respond (%s)", node->broker_id, server->name,
-               status_text(server_why(server)));
-    } else {
-        char name[sizeof("node -2147483648")];
+        problems_add_fenced_node(&health->observed, node->broker_id);
+        return;
+    }
+    if (!probe_connects(probe)) {
+        problems_add(&health->observed, PROBLEM_NODE_UNREACHABLE, "node %d at %s does not respond (%s)",
+                     node->broker_id, server->name, status_text(server_why(server)));
+        return;
+    }
+    health->nodes_up++;
+    collect_problems(probe, node->broker_id, health);
+    const struct describe_log_dirs_response *directories = reply_await(server->session, &probe->details);
 
-        health->nodes_up++;
-        snprintf(name, sizeof(name), "node %d", node->broker_id);
-        collect_problems(probe, name, health);
-        look_at_directories(reply_await(server->session, &probe->details), node->broker_id, health);
+    for (int32_t i = 0; directories != NULL && i < directories->results_count; i++) {
+        problems_add_described_directory(&health->observed, node->broker_id, &directories->results[i]);
     }
 }
 
@@ -369,8 +352,9 @@ static void look_for_shared_address(const struct probe *probes, const struct des
 {
     for (int32_t i = 0; i < index && !nodes[index].is_fenced; i++) {
         if (!nodes[i].is_fenced && probes[i].server == probes[index].server) {
-            reason(health, "nodes %d and %d both advertise %s: correct advertised.listeners", nodes[i].broker_id,
-                   nodes[index].broker_id, probes[i].server->name);
+            problems_add(&health->observed, PROBLEM_ADDRESS_SHARED,
+                         "nodes %d and %d both advertise %s: correct advertised.listeners", nodes[i].broker_id,
+                         nodes[index].broker_id, probes[i].server->name);
             return;
         }
     }
@@ -378,21 +362,16 @@ static void look_for_shared_address(const struct probe *probes, const struct des
 
 static void look_at_topics(const struct server *server, const struct metadata_response *body, struct health *health)
 {
-    if (body == NULL) {
-        reason(health, "%s %s", server->name,
-               server_is_controller(server) ? "is a controller, not a storage node" : "did not return topic metadata");
-    }
-    for (int32_t i = 0; body != NULL && i < body->topics_count; i++) {
-        partition_totals_add(&health->totals, &body->topics[i]);
-    }
-    health->topics_known = body != NULL;
-    if (health->totals.leaderless > 0) {
-        reason(health, "%" PRId64 " partition%s offline", health->totals.leaderless,
-               health->totals.leaderless == 1 ? " is" : "s are");
-    }
-    if (health->totals.under_replicated > 0) {
-        reason(health, "%" PRId64 " partition%s under-replicated", health->totals.under_replicated,
-               health->totals.under_replicated == 1 ? " is" : "s are");
+    if (body == NULL && server_is_controller(server)) {
+        problems_add(&health->observed, PROBLEM_WRONG_SERVER, "%s is a controller, not a storage node", server->name);
+    } else if (body == NULL) {
+        problems_add(&health->observed, PROBLEM_NODE_UNREACHABLE, "%s did not return topic metadata", server->name);
+    } else {
+        for (int32_t i = 0; i < body->topics_count; i++) {
+            partition_totals_add(&health->totals, &body->topics[i]);
+        }
+        health->topics_known = true;
+        problems_add_partitions(&health->observed, &health->counts);
     }
 }
 
@@ -408,10 +387,50 @@ static void look_at_access(const struct describe_acls_response *body, struct hea
 static void look_at_quorum(const struct server *server, struct reply *reply, struct health *health)
 {
     if (reply_await(server->session, reply) != NULL) {
-        quorum_reasons(reply_body(reply), &health->reasons);
+        problems_add_quorum(&health->observed, reply_body(reply));
     } else if (reply->call.status != STATUS_UNSUPPORTED) {
-        reason(health, "%s did not describe the controller quorum (%s)", server->name, status_text(reply->call.status));
+        problems_add(&health->observed, PROBLEM_NO_CONTROLLER,
+                     "%s did not describe the controller quorum (%s)", server->name, status_text(reply->call.status));
     }
+}
+
+static bool is_unreached(const struct health *health, int32_t id)
+{
+    for (size_t i = 0; i < health->unreached_count; i++) {
+        if (health->unreached[i] == id) {
+            return true;
+        }
+    }
+    return !health->voters_listed;
+}
+
+/* Takes the problems of the voters that this command has not reached from the active controller. */
+static void look_at_reports(const struct describe_quorum_response *response, struct health *health)
+{
+    const struct describe_quorum_response_topics_partitions *quorum = quorum_of(response);
+
+    for (int32_t i = 0; quorum != NULL && i < quorum->current_voters_count; i++) {
+        const int32_t id = quorum->current_voters[i].replica_id;
+        const struct describe_quorum_response_reports *report = quorum_report_of(response, id);
+
+        if (is_unreached(health, id) && report != NULL) {
+            quorum_report_list(report, &health->problems);
+        } else if (is_unreached(health, id) && quorum_hears(quorum, id)) {
+            health->unreported++;
+        }
+    }
+}
+
+/* For a problem that the command finds at something other than a server, which the output names like one. */
+static void add_notice_of(struct health *health, struct string place, enum problem_id id, struct string message)
+{
+    const struct problem_kind *kind = problem_kind(id);
+
+    problem_list_add(&health->problems, &(struct problem_reporter){.name = place, .node_id = -1},
+                     &(struct describe_cluster_response_problems){.name = string_of(kind->name),
+                                                                  .severity = (int8_t)kind->severity,
+                                                                  .message = message,
+                                                                  .server_id = -1});
 }
 
 /* A mirror's problems are only notices: a lost source must not stop a rolling restart of its replacement.
@@ -425,15 +444,14 @@ static bool look_at_mirrors(struct session *session, struct mirror_status_call *
         buffer_append_format(&health->mirrors, "%s", i > 0 ? "; " : "");
         mirror_append_summary(&health->mirrors, &mirrors->view.links[i]);
     }
-    mirror_remarks_collect(&mirrors->view, &health->problems.arena, &remarks);
+    mirror_remarks_collect(&mirrors->view, &health->arena, &remarks);
     for (size_t i = 0; i < remarks.count; i++) {
         const struct mirror_remark *remark = &remarks.items[i];
-        struct describe_cluster_response_problems problem = {
-            .name = STRING("mirror_problem"), .severity = PROBLEM_NOTICE, .message = remark->message};
-        const struct describe_cluster_response response = {.problems = &problem, .problems_count = remark->problem};
 
-        problem_list_add(&health->problems,
-                         arena_format(&health->problems.arena, "link %.*s", STRING_ARGS(remark->link)).data, &response);
+        if (remark->problem) {
+            add_notice_of(health, arena_format(&health->arena, "link %.*s", STRING_ARGS(remark->link)),
+                          PROBLEM_MIRROR_PROBLEM, remark->message);
+        }
     }
     return answered;
 }
@@ -444,14 +462,11 @@ static void look_at_tiering(struct server *server, struct health *health)
     const struct tier_view *view = &health->tiering.view;
 
     tier_status_await(server->session, &health->tiering);
-    struct describe_cluster_response_problems problem = {
-        .name = STRING("uploads_behind"),
-        .severity = PROBLEM_NOTICE,
-        .message = tier_uploads_problem(view->topics, view->topic_count, &health->problems.arena)};
-    const struct describe_cluster_response response = {.problems = &problem,
-                                                       .problems_count = problem.message.data != NULL};
+    const struct string message = tier_uploads_problem(view->topics, view->topic_count, &health->arena);
 
-    problem_list_add(&health->problems, "tiered storage", &response);
+    if (message.data != NULL) {
+        add_notice_of(health, STRING("tiered storage"), PROBLEM_UPLOADS_BEHIND, message);
+    }
 }
 
 /* Without a node's address this asks the controllers, and waits only briefly if they were found to have no leader. */
@@ -489,18 +504,31 @@ static void overview_start(struct server *server, struct overview *overview)
     server_start(server, API_DESCRIBE_ACLS, 0, &no_acl, &overview->access);
 }
 
+static bool has_observed_problem(const struct health *health)
+{
+    const struct listed_problem *problem = health->problems.first;
+
+    while (problem != NULL && problem->reporters != NULL) {
+        problem = problem->next;
+    }
+    return problem != NULL;
+}
+
 /* Returns whether the node was asked about the quorum. That request goes last, because the node forwards it and holds
  * back later ones meanwhile. */
 static bool look_at_listed_nodes(struct session *session, struct overview *overview, struct health *health)
 {
     const struct describe_cluster_response *body = reply_await(session, &overview->nodes);
-    const bool may_have_leader = health->reasons.size == 0 || health->leader >= 0;
+    const bool controllers_failed = has_observed_problem(health);
+    const bool may_have_leader = health->leader >= 0 || !controllers_failed;
 
     if (body == NULL || body->error_code != ERROR_NONE) {
         const bool anonymous = overview->nodes.call.status == STATUS_CLOSED && session->identity == NULL;
 
-        reason(health, "%s did not list the cluster's nodes%s", overview->server->name,
-               anonymous ? " (it closed the connection: perhaps it requires SASL, see -X security.protocol)" : "");
+        problems_add(&health->observed, PROBLEM_NODE_UNREACHABLE,
+                     "%s did not list the cluster's nodes%s", overview->server->name,
+                     anonymous ? " (it closed the connection: perhaps it requires SASL, see -X security.protocol)"
+                               : "");
         return false;
     }
     struct probe *probes = probe_nodes(session, body);
@@ -508,15 +536,16 @@ static bool look_at_listed_nodes(struct session *session, struct overview *overv
     if (may_have_leader) {
         overview->quorum_request = cluster_quorum_request;
         overview->quorum_request.include_balancer = BALANCER_VIEW_SUMMARY;
+        overview->quorum_request.include_problems = !health->voters_listed || health->unreached_count > 0;
         server_start(overview->server, API_DESCRIBE_QUORUM, 1, &overview->quorum_request, &overview->quorum);
     }
-    snprintf(health->cluster_id, sizeof(health->cluster_id), "%.*s", STRING_ARGS(body->cluster_id));
+    take_cluster(body, health);
     for (int32_t i = 0; i < body->brokers_count; i++) {
         look_at_node(&probes[i], health, &body->brokers[i]);
         look_for_shared_address(probes, body->brokers, i, health);
     }
     if (body->brokers_count == 0) {
-        reason(health, "no node is registered");
+        problems_add_no_nodes(&health->observed);
     }
     probes_free(probes);
     return may_have_leader;
@@ -527,7 +556,8 @@ static void look_at_nodes(struct session *session, struct overview *overview, st
     struct server *server = overview->server;
 
     if (server == NULL && session->cli->nodes.count == 0 && health->controllers_up > 0) {
-        reason(health, "no storage node responds (the controllers name none: specify one with --bootstrap)");
+        problems_add(&health->observed, PROBLEM_NODE_UNREACHABLE,
+                     "no storage node responds (the controllers name none: specify one with --bootstrap)");
         return;
     }
     if (server == NULL) {
@@ -536,12 +566,15 @@ static void look_at_nodes(struct session *session, struct overview *overview, st
         buffer_init(&why);
         session_tell_why(session, &session->cli->nodes, &why);
         health->nodes = (int64_t)session->cli->nodes.count;
-        reason(health, "no storage node responds (%.*s)", (int)why.size, why.size > 0 ? (const char *)why.data : "");
+        problems_add(&health->observed, PROBLEM_NODE_UNREACHABLE,
+                     "no storage node responds (%.*s)", (int)why.size, why.size > 0 ? (const char *)why.data : "");
         buffer_deinit(&why);
         return;
     }
     if (reply_await(session, &overview->topics) != NULL) {
         look_at_access(reply_await(session, &overview->access), health);
+        /* Before the request about the quorum, which would hold this one back. */
+        health->counts = cluster_partition_counts(server, reply_body(&overview->topics));
     }
     const bool sees_all = reply_body(&overview->topics) != NULL && !health->partial;
 
@@ -556,18 +589,19 @@ static void look_at_nodes(struct session *session, struct overview *overview, st
         look_at_tiering(server, health);
     }
     /* Not if the verdict stands already: without an active controller the request would wait for its timeout. */
-    const bool decided = health->reasons.size > 0 || problem_list_unhealthy(&health->problems);
+    const bool decided = !problem_list_is_healthy(&health->problems);
 
     if (quorum_asked && !decided) {
         look_at_quorum(server, &overview->quorum, health);
     }
     if (quorum_asked && sees_all && session_wait(session, &overview->quorum.done, PROBE_MS)) {
         balance_describe_briefly(reply_body(&overview->quorum), health->balancer, sizeof(health->balancer));
+        look_at_reports(reply_body(&overview->quorum), health);
         count_heard_voters(quorum_of(reply_body(&overview->quorum)), health);
         /* A voter whose address was given has its reason already. */
         if (decided && health->controllers_up < health->controllers && reply_body(&overview->quorum) != NULL &&
             (session->cli->controllers.count == 0 || health->unreached_count > 0)) {
-            quorum_reasons(reply_body(&overview->quorum), &health->reasons);
+            problems_add_quorum(&health->observed, reply_body(&overview->quorum));
         }
     }
 }
@@ -655,39 +689,71 @@ static void json_tiering(struct json_writer *json, const struct tier_status *tie
     }
 }
 
-static void print_health(struct cli *cli, const struct health *health)
+static void json_problems(struct json_writer *json, const struct problem_list *list)
 {
-    const bool healthy = health->reasons.size == 0;
+    json_name(json, "problems");
+    json_begin_array(json);
+    for (const struct listed_problem *problem = list->first; problem != NULL; problem = problem->next) {
+        json_begin_object(json);
+        json_member_string(json, "name", problem->name);
+        json_member_text(json, "severity", problem_severity_name(problem->severity));
+        json_member_string(json, "message", problem->message);
+        json_name(json, "servers");
+        json_begin_array(json);
+        for (const struct problem_reporter *server = problem->reporters; server != NULL; server = server->next) {
+            json_string(json, server->name);
+        }
+        json_end_array(json);
+        json_member_text(json, "remedy", problem->kind != NULL ? problem->kind->remedy : NULL);
+        json_end_object(json);
+    }
+    json_end_array(json);
+}
+
+static void print_health_json(struct cli *cli, const struct health *health, bool healthy, struct string reasons)
+{
+    struct json_writer *json = cli_json_begin(cli);
+
+    json_member_bool(json, "healthy", healthy);
+    json_member_string(json, "reasons", reasons);
+    json_member_text(json, "cluster_id", health->cluster_id);
+    json_member_text(json, "cluster_name", health->cluster_name[0] != '\0' ? health->cluster_name : NULL);
+    json_member_number(json, "controllers", health->controllers);
+    json_member_number(json, "controllers_up", health->controllers_up);
+    json_member_number(json, "controllers_unchecked", health->unreported);
+    json_member_number(json, "controller_leader", health->leader);
+    json_member_number(json, "nodes", health->nodes);
+    json_member_number(json, "nodes_up", health->nodes_up);
+    json_member_number(json, "topics", health->totals.topics);
+    json_member_number(json, "partitions", health->totals.partitions);
+    json_member_number(json, "partitions_without_leader", health->totals.leaderless);
+    json_member_number(json, "partitions_under_replicated", health->totals.under_replicated);
+    json_member_number(json, "partitions_adding_replicas", health->counts.adding);
+    json_member_text(json, "access", cli->session->identity != NULL ? "signed_in" : "anybody");
+    json_member_bool(json, "acls", health->acls);
+    json_member_bool(json, "partial", health->partial);
+    json_member_text(json, "balancer", health->balancer);
+    json_member_string(json, "mirrors", (struct string){(const char *)health->mirrors.data, health->mirrors.size});
+    json_tiering(json, &health->tiering);
+    integrity_json(json, &health->integrity, health->nodes);
+    json_problems(json, &health->problems);
+    cli_json_end(cli);
+}
+
+static void print_health(struct cli *cli, struct health *health, const struct cluster_verdict *verdict)
+{
+    const bool healthy = verdict->healthy;
+    const struct string reasons = cluster_verdict_reasons(verdict, SIZE_MAX, &health->arena);
 
     if (cli->json) {
-        struct json_writer *json = cli_json_begin(cli);
-
-        json_member_bool(json, "healthy", healthy);
-        json_member_string(json, "reasons", (struct string){(const char *)health->reasons.data, health->reasons.size});
-        json_member_text(json, "cluster_id", health->cluster_id);
-        json_member_number(json, "controllers", health->controllers);
-        json_member_number(json, "controllers_up", health->controllers_up);
-        json_member_number(json, "controller_leader", health->leader);
-        json_member_number(json, "nodes", health->nodes);
-        json_member_number(json, "nodes_up", health->nodes_up);
-        json_member_number(json, "topics", health->totals.topics);
-        json_member_number(json, "partitions", health->totals.partitions);
-        json_member_number(json, "partitions_without_leader", health->totals.leaderless);
-        json_member_number(json, "partitions_under_replicated", health->totals.under_replicated);
-        json_member_text(json, "access", cli->session->identity != NULL ? "signed_in" : "anybody");
-        json_member_bool(json, "acls", health->acls);
-        json_member_bool(json, "partial", health->partial);
-        json_member_text(json, "balancer", health->balancer);
-        json_member_string(json, "mirrors", (struct string){(const char *)health->mirrors.data, health->mirrors.size});
-        json_tiering(json, &health->tiering);
-        integrity_json(json, &health->integrity, health->nodes);
-        problem_list_json(&health->problems, json);
-        cli_json_end(cli);
+        print_health_json(cli, health, healthy, reasons);
         return;
     }
     buffer_append_format(&cli->text, "%s", healthy ? "Healthy" : "Unhealthy: ");
-    text_append_shown(&cli->text, (struct string){(const char *)health->reasons.data, health->reasons.size});
-    buffer_append_format(&cli->text, "\n\nCluster       ");
+    text_append_shown(&cli->text, reasons);
+    buffer_append_format(&cli->text, "\n\n");
+    append_status_line(&cli->text, "Name", string_of(health->cluster_name));
+    buffer_append_format(&cli->text, "Cluster       ");
     text_append_shown(&cli->text, string_of(health->cluster_id));
     buffer_append_format(&cli->text, "\n");
     if (health->controllers > 0) {
@@ -699,12 +765,17 @@ static void print_health(struct cli *cli, const struct health *health)
     buffer_append_format(&cli->text, "Nodes         %" PRId64 " of %" PRId64 " online\n", health->nodes_up,
                          health->nodes);
     if (health->topics_known) {
+        const struct string adding =
+            health->counts.adding > 0
+                ? arena_format(&health->arena, " (%" PRId64 " only by a reassignment)", health->counts.adding)
+                : STRING("");
+
         buffer_append_format(&cli->text,
                              "Topics        %" PRId64 " with %" PRId64 " partition%s, %" PRId64
-                             " offline, %" PRId64 " under-replicated\nAccess        %s\n",
+                             " offline, %" PRId64 " under-replicated%s\nAccess        %s\n",
                              health->totals.topics, health->totals.partitions,
                              health->totals.partitions == 1 ? "" : "s", health->totals.leaderless,
-                             health->totals.under_replicated, access_text(cli, health));
+                             health->totals.under_replicated, adding.data, access_text(cli, health));
     } else {
         buffer_append_format(&cli->text, "Topics        unknown\nAccess        unknown\n");
     }
@@ -715,35 +786,44 @@ static void print_health(struct cli *cli, const struct health *health)
     append_status_line(&cli->text, "Mirrors",
                        (struct string){(const char *)health->mirrors.data, health->mirrors.size});
     append_tiering(&cli->text, &health->tiering);
-    problem_list_notices(&health->problems, &cli->text);
+    if (health->unreported > 0) {
+        buffer_append_format(&cli->text, "Unchecked     the own problems of %" PRId64 " controller%s: add "
+                                         "--controllers\n", health->unreported, plural_s(health->unreported));
+    }
+    for (size_t i = 0; i < verdict->notice_count; i++) {
+        append_status_line(&cli->text, "Notice", verdict->notices[i].text);
+    }
     (void)cli_print(buffer_bytes(&cli->text));
     buffer_clear(&cli->text);
 }
 
-/* Looks once; true if all is well. */
-static bool look(struct cli *cli, struct session *session, bool print)
+enum look_result { LOOK_SETTLED, LOOK_MOVING, LOOK_UNHEALTHY };
+
+/* Asks the servers once. Prints the result if `print` is set, or if `--wait` has nothing left to wait for. */
+static enum look_result look(struct cli *cli, struct session *session, bool print)
 {
     struct health health = {0};
 
-    buffer_init(&health.reasons);
+    arena_init(&health.arena, SIZE_MAX / 2);
+    health.problems.arena = &health.arena;
+    health.observed = problem_list_sink(&health.problems);
     buffer_init(&health.mirrors);
-    problem_list_init(&health.problems);
     look_at_servers(session, &health);
-    problem_list_reasons(&health.problems, &health.reasons);
     if (cli->cluster_id[0] != '\0' && health.cluster_id[0] != '\0' && strcmp(cli->cluster_id, health.cluster_id) != 0) {
-        reason(&health, "the servers do not belong to cluster %s, which %s specifies", cli->cluster_id,
-               cli->servers_from);
+        problems_add(&health.observed, PROBLEM_WRONG_SERVER,
+                     "the servers do not belong to cluster %s, which %s specifies", cli->cluster_id, cli->servers_from);
     }
-    const bool healthy = health.reasons.size == 0;
+    const struct cluster_verdict verdict = cluster_verdict_of(&health.problems);
+    const enum look_result result =
+        !verdict.healthy ? LOOK_UNHEALTHY : health.counts.adding > 0 ? LOOK_MOVING : LOOK_SETTLED;
 
-    if (print || healthy) {
-        print_health(cli, &health);
+    if (print || result == LOOK_SETTLED) {
+        print_health(cli, &health, &verdict);
     }
-    problem_list_deinit(&health.problems);
     tier_status_deinit(&health.tiering);
     buffer_deinit(&health.mirrors);
-    buffer_deinit(&health.reasons);
-    return healthy;
+    arena_deinit(&health.arena);
+    return result;
 }
 
 int status_command(struct cli *cli)
@@ -770,10 +850,17 @@ int status_command(struct cli *cli)
     const uint64_t deadline = env_now_ns(session->env) + cli->timeout_ms * NS_PER_MS;
 
     while (wait && env_now_ns(session->env) < deadline) {
-        if (look(cli, session, false)) {
+        if (look(cli, session, false) == LOOK_SETTLED) {
             return EXIT_DONE;
         }
         session_sleep(session, WAIT_POLL_MS);
     }
-    return look(cli, session, true) ? EXIT_DONE : EXIT_FAILED;
+    const enum look_result result = look(cli, session, true);
+
+    /* Scripts rely on `--wait` to outlast reassignments, although those are no problem. */
+    if (wait && result == LOOK_MOVING) {
+        cli_error("timed out waiting for reassignments to add their replicas");
+        return EXIT_FAILED;
+    }
+    return result == LOOK_UNHEALTHY ? EXIT_FAILED : EXIT_DONE;
 }

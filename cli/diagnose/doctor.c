@@ -12,8 +12,7 @@
 #include "cli/text/mirror_text.h"
 #include "cli/text/text.h"
 #include "common/base/memory.h"
-#include "common/rpc/directory_problems.h"
-#include "common/rpc/problems.h"
+#include "common/rpc/cluster_rules.h"
 #include "common/wire/error.h"
 
 /* For each step, unless --timeout is given. It is longer than the session's timeout for connecting. */
@@ -104,8 +103,9 @@ static const struct describe_cluster_response *greet(struct doctor *doctor, stru
     return NULL;
 }
 
-static void check_disks(struct doctor *doctor, struct server *server)
+static void check_disks(struct doctor *doctor, const struct member *member)
 {
+    struct server *server = member->server;
     const struct describe_log_dirs_request no_partitions = {.topics_count = 0};
     struct reply reply;
     const struct describe_log_dirs_response *body = server_query(server, API_DESCRIBE_LOG_DIRS, &no_partitions, &reply);
@@ -115,7 +115,7 @@ static void check_disks(struct doctor *doctor, struct server *server)
                      body == NULL ? status_text(reply.call.status) : kafka_error_name(body->error_code));
     }
     for (int32_t i = 0; body != NULL && i < body->results_count; i++) {
-        judge_directory(&doctor->findings, &body->results[i]);
+        judge_directory(&doctor->findings, member->id, &body->results[i]);
     }
     reply_deinit(&reply);
 }
@@ -182,24 +182,12 @@ static const struct describe_cluster_response *ask_self(const struct member *mem
     return body;
 }
 
-/* Every server relays the impaired log directories of all nodes, so those are listed once, for the cluster. */
-static void add_problem(struct doctor *doctor, const struct describe_cluster_response_problems *problem)
+static void add_reported_problems(struct findings *findings, const struct describe_cluster_response *response)
 {
-    struct findings *findings = &doctor->findings;
-    const char *server = findings->subject;
-    const bool relayed = string_starts_with(problem->name, STRING(DIRECTORY_PROBLEM_PREFIX));
-    const bool production = arguments_has(&doctor->cli->arguments, "production");
-    const bool error = problem->severity != PROBLEM_NOTICE || (production && production_rejects_notice(problem->name));
+    struct problem_list list = {.arena = &findings->arena};
 
-    for (const struct finding *known = findings->first; relayed && known != NULL; known = known->next) {
-        if (string_equal(known->message, problem->message)) {
-            return;
-        }
-    }
-    findings->subject = relayed ? "cluster" : server;
-    findings_add(findings, error ? SEVERITY_ERROR : SEVERITY_WARNING, "server_problem", NULL, "%.*s",
-                 STRING_ARGS(problem->message));
-    findings->subject = server;
+    problem_list_add_response(&list, &(struct problem_reporter){.name = string_of(findings->subject)}, response);
+    findings_add_list(findings, "server_problem", &list);
 }
 
 static void check_state(struct doctor *doctor, struct member *member)
@@ -227,17 +215,15 @@ static void check_state(struct doctor *doctor, struct member *member)
             findings_add(findings, SEVERITY_UNCHECKED, "clock", NULL,
                          "it does not report its clock, certificate and limits: it is not Millrace, or is older");
         }
-        for (int32_t i = 0; i < body->problems_count; i++) {
-            add_problem(doctor, &body->problems[i]);
-        }
         if (denied) {
             findings_add(findings, SEVERITY_UNCHECKED, "access", NULL,
                          "its disks, limits and problems are shown only with Describe on the cluster");
-        } else if (member->role == CLUSTER_NODES) {
-            judge_integrity(findings, body);
-            check_disks(doctor, member->server);
-            check_store(doctor, member->server);
         } else {
+            if (member->role == CLUSTER_NODES) {
+                judge_integrity(findings, body);
+                check_disks(doctor, member);
+            }
+            add_reported_problems(findings, body);
             check_store(doctor, member->server);
         }
     }
@@ -250,10 +236,8 @@ static void check_member(struct doctor *doctor, struct member *member, const cha
 
     doctor->findings.subject = member->name;
     if (member->fenced) {
-        findings_add(&doctor->findings, SEVERITY_ERROR, "fenced",
-                     "start it, or check whether its process hangs or its machine is cut off, and see its log for "
-                     "no_controller; if it is gone for good: millrace node remove",
-                     "it is fenced: the controllers receive no heartbeats from it");
+        findings_add_problem(&doctor->findings, PROBLEM_NODE_FENCED, "fenced",
+                             "it is fenced: the controllers receive no heartbeats from it");
     } else if (judge_advertised_host(&doctor->findings, member->server->address.host, bootstrap_host) &&
                greet(doctor, member->server, member->role, true, &reply) != NULL) {
         check_state(doctor, member);
@@ -360,26 +344,77 @@ static bool has_controllers(struct doctor *doctor)
     return found;
 }
 
+static bool controller_has_responded(const struct doctor *doctor, int32_t id)
+{
+    for (size_t i = 0; i < doctor->inventory.count; i++) {
+        const struct member *member = &doctor->inventory.members[i];
+
+        if (member->role == CLUSTER_CONTROLLERS && member->id == id && member->responds) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The problems of the voters that this command has not asked itself. */
+static void add_relayed_problems(struct doctor *doctor, const struct describe_quorum_response *response)
+{
+    struct findings *findings = &doctor->findings;
+
+    for (int32_t i = 0; i < response->reports_count; i++) {
+        const struct describe_quorum_response_reports *report = &response->reports[i];
+        struct problem_list list = {.arena = &findings->arena};
+
+        if (!controller_has_responded(doctor, report->controller_id)) {
+            findings->subject = arena_format(&findings->arena, "controller %d", report->controller_id).data;
+            quorum_report_list(report, &list);
+            findings_add_list(findings, "server_problem", &list);
+        }
+    }
+}
+
+static void check_partitions(struct doctor *doctor, struct server *node)
+{
+    struct findings *findings = &doctor->findings;
+    struct problem_list list = {.arena = &findings->arena};
+    struct problems problems = problem_list_sink(&list);
+    struct reply reply;
+    const struct metadata_response *topics = cluster_topics(node, NULL, 0, &reply);
+
+    findings->subject = "cluster";
+    if (topics != NULL) {
+        const struct partition_counts counts = cluster_partition_counts(node, topics);
+
+        problems_add_partitions(&problems, &counts);
+        findings_add_list(findings, "partitions", &list);
+    } else {
+        findings_add(findings, SEVERITY_UNCHECKED, "partitions", NULL, "%s did not list the topics (%s)", node->name,
+                     status_text(reply.call.status));
+    }
+    reply_deinit(&reply);
+}
+
 /* The voters as the active controller sees them, which needs no connection to a controller. */
 static void check_quorum(struct doctor *doctor, struct server *node)
 {
     struct findings *findings = &doctor->findings;
+    struct problem_list list = {.arena = &findings->arena};
+    struct problems problems = problem_list_sink(&list);
+    struct describe_quorum_request request = cluster_quorum_request;
     struct reply reply;
-    struct buffer reasons;
 
-    server_start(node, API_DESCRIBE_QUORUM, 1, &cluster_quorum_request, &reply);
+    request.include_problems = true;
+    server_start(node, API_DESCRIBE_QUORUM, 1, &request, &reply);
     const struct describe_quorum_response *body = reply_await(doctor->session, &reply);
     const struct describe_quorum_response_topics_partitions *quorum = quorum_of(body);
 
-    findings->subject = "controllers";
-    buffer_init(&reasons);
     if (body != NULL) {
-        quorum_reasons(body, &reasons);
+        add_relayed_problems(doctor, body);
+        problems_add_quorum(&problems, body);
     }
-    if (reasons.size > 0) {
-        findings_add(findings, SEVERITY_ERROR, "quorum",
-                     "start the controllers that are down, or check their logs and the network between them", "%.*s",
-                     (int)reasons.size, (const char *)reasons.data);
+    findings->subject = "controllers";
+    if (list.first != NULL) {
+        findings_add_list(findings, "quorum", &list);
     } else if (quorum != NULL && quorum->error_code == ERROR_NONE) {
         findings_add(findings, SEVERITY_OK, "quorum", NULL, "%d of %d voters are online",
                      quorum->current_voters_count, quorum->current_voters_count);
@@ -387,7 +422,6 @@ static void check_quorum(struct doctor *doctor, struct server *node)
         findings_add(findings, SEVERITY_UNCHECKED, "quorum", NULL, "%s did not describe the quorum (%s)", node->name,
                      body != NULL ? "that needs Describe on the cluster" : status_text(reply.call.status));
     }
-    buffer_deinit(&reasons);
     reply_deinit(&reply);
 }
 
@@ -414,8 +448,7 @@ static void check_uploads(struct doctor *doctor, struct server *node)
     }
     if (problem.data != NULL) {
         findings_add(findings, view->figures.overdue > 0 ? SEVERITY_ERROR : SEVERITY_WARNING, "uploads",
-                     "repair the store or raise remote.log.manager.copy.max.bytes.per.second before the disks fill",
-                     "%.*s", STRING_ARGS(problem));
+                     problem_kind(PROBLEM_UPLOADS_BEHIND)->remedy, "%.*s", STRING_ARGS(problem));
     }
     tier_status_deinit(&tiering);
 }
@@ -448,40 +481,66 @@ static bool check_mirrors(struct doctor *doctor, struct server *node)
     return answered;
 }
 
+static const char *const SEVERITY_WORDS[SEVERITY_COUNT] = {"ok", "accepted", "unchecked", "warning", "error"};
+
+static void append_finding_text(struct buffer *text, const struct finding *finding, bool production)
+{
+    buffer_append_format(text, "%-10s ", SEVERITY_WORDS[finding->severity]);
+    text_append_shown(text, finding->subject);
+    buffer_append(text, ": ", 2);
+    text_append_shown(text, finding->message);
+    if (production) {
+        buffer_append_format(text, " [%s]", finding->check); /* for --accept */
+    }
+    if (finding->advice != NULL) {
+        buffer_append_format(text, "\n%-10s what to do: ", "");
+        cli_append_commands(text, string_of(finding->advice));
+    }
+    buffer_append(text, "\n", 1);
+}
+
+/* What needs doing comes last, and the errors at its end, where a terminal still shows them. */
+static void append_findings_text(struct buffer *text, const struct findings *findings)
+{
+    const char *heading = "What needs doing:\n";
+
+    for (const struct finding *finding = findings->first; finding != NULL; finding = finding->next) {
+        if (!finding_needs_action(findings, finding)) {
+            append_finding_text(text, finding, findings->production);
+            heading = "\nWhat needs doing:\n";
+        }
+    }
+    for (enum severity severity = SEVERITY_UNCHECKED; severity < SEVERITY_COUNT; severity++) {
+        for (const struct finding *finding = findings->first; finding != NULL; finding = finding->next) {
+            if (finding->severity == severity && finding_needs_action(findings, finding)) {
+                buffer_append_format(text, "%s", heading);
+                append_finding_text(text, finding, findings->production);
+                heading = "";
+            }
+        }
+    }
+}
+
 static void print_findings(struct cli *cli, const struct findings *findings, bool production, bool passed)
 {
-    static const char *const severities[SEVERITY_COUNT] = {"ok", "accepted", "unchecked", "warning", "error"};
     const size_t errors = findings->counts[SEVERITY_ERROR];
     const size_t warnings = findings->counts[SEVERITY_WARNING];
     struct buffer *text = &cli->text;
 
     cli_list_begin(cli, "findings");
-    for (const struct finding *finding = findings->first; finding != NULL; finding = finding->next) {
-        if (cli->json) {
-            json_begin_object(&cli->writer);
-            json_member_text(&cli->writer, "severity", severities[finding->severity]);
-            json_member_text(&cli->writer, "check", finding->check);
-            json_member_string(&cli->writer, "subject", finding->subject);
-            json_member_string(&cli->writer, "message", finding->message);
-            json_member_text(&cli->writer, "advice", finding->advice);
-            json_end_object(&cli->writer);
-            continue;
-        }
-        buffer_append_format(text, "%-10s ", severities[finding->severity]);
-        text_append_shown(text, finding->subject);
-        buffer_append(text, ": ", 2);
-        text_append_shown(text, finding->message);
-        if (production) {
-            buffer_append_format(text, " [%s]", finding->check); /* for --accept */
-        }
-        if (finding->advice != NULL) {
-            buffer_append_format(text, "\n%-10s what to do: ", "");
-            cli_append_commands(text, string_of(finding->advice));
-        }
-        buffer_append(text, "\n", 1);
+    for (const struct finding *finding = findings->first; cli->json && finding != NULL; finding = finding->next) {
+        json_begin_object(&cli->writer);
+        json_member_text(&cli->writer, "severity", SEVERITY_WORDS[finding->severity]);
+        json_member_text(&cli->writer, "check", finding->check);
+        json_member_string(&cli->writer, "subject", finding->subject);
+        json_member_string(&cli->writer, "message", finding->message);
+        json_member_text(&cli->writer, "advice", finding->advice);
+        json_member_string(&cli->writer, "problem", finding->problem);
+        json_end_object(&cli->writer);
     }
     cli_list_end(cli);
     if (!cli->json) {
+        append_findings_text(text, findings);
         buffer_append_format(text, "\n%zu error%s, %zu warning%s", errors, errors == 1 ? "" : "s", warnings,
                              warnings == 1 ? "" : "s");
         if (production) {
@@ -509,6 +568,7 @@ int doctor_command(struct cli *cli)
         cli->timeout_ms = TIMEOUT_DEFAULT_MS;
     }
     findings_init(&doctor.findings);
+    doctor.findings.production = production;
     check_role(&doctor, &cli->nodes, CLUSTER_NODES);
     const size_t node_count = doctor.inventory.count;
     const bool controllers_given = has_controllers(&doctor);
@@ -524,6 +584,7 @@ int doctor_command(struct cli *cli)
     struct server *node = responsive_node(&doctor);
 
     if (node != NULL && check_mirrors(&doctor, node)) {
+        check_partitions(&doctor, node);
         check_uploads(&doctor, node);
         policy_check(node, &doctor.findings);
         if (production || !controllers_given || doctor.inventory.count == node_count) {

@@ -4,7 +4,7 @@
 #include "cli/text/integrity_text.h"
 #include "common/base/format.h"
 #include "common/config/members.h"
-#include "common/wire/error.h"
+#include "common/rpc/directory_problems.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -16,7 +16,6 @@
 #define SKEW_WARNING_MS 2000
 /* The default of log.message.timestamp.after.max.ms. */
 #define SKEW_ERROR_MS 3600000
-#define DISK_FULL_BYTES (1 << 20)
 /* As in the generated alert. */
 #define DISK_FREE_MIN 0.15
 #define DISK_SATURATED_PERCENT 70
@@ -35,24 +34,119 @@ void findings_deinit(struct findings *findings)
     arena_deinit(&findings->arena);
 }
 
+static struct finding *append_finding(struct findings *findings, enum severity severity, const char *check,
+                                      const char *advice, struct string message)
+{
+    struct finding *finding = arena_need(&findings->arena, 1, sizeof(*finding));
+
+    *finding = (struct finding){.severity = severity,
+                                .check = check,
+                                .subject = arena_copy_string(&findings->arena, string_of(findings->subject)),
+                                .message = arena_copy_string(&findings->arena, message),
+                                .advice = advice};
+    *findings->last = finding;
+    findings->last = &finding->next;
+    findings->counts[severity]++;
+    return finding;
+}
+
 void findings_add(struct findings *findings, enum severity severity, const char *check, const char *advice,
                   const char *format, ...)
 {
-    struct finding *finding = arena_need(&findings->arena, 1, sizeof(*finding));
     char message[MESSAGE_MAX];
     va_list list;
 
     va_start(list, format);
     format_message(message, sizeof(message), format, list);
     va_end(list);
-    *finding = (struct finding){.severity = severity,
-                                .check = check,
-                                .subject = arena_copy_string(&findings->arena, string_of(findings->subject)),
-                                .message = arena_copy_string(&findings->arena, string_of(message)),
-                                .advice = advice};
-    *findings->last = finding;
-    findings->last = &finding->next;
-    findings->counts[severity]++;
+    (void)append_finding(findings, severity, check, advice, string_of(message));
+}
+
+/* `kind` is NULL for a problem of a later release. */
+static enum severity severity_of_problem(const struct findings *findings, enum problem_severity severity,
+                                         const struct problem_kind *kind)
+{
+    const bool rejected = findings->production && kind != NULL && (kind->flags & PROBLEM_FAILS_PRODUCTION) != 0;
+
+    return severity != PROBLEM_NOTICE || rejected ? SEVERITY_ERROR : SEVERITY_WARNING;
+}
+
+void findings_add_problem(struct findings *findings, enum problem_id id, const char *check, const char *format, ...)
+{
+    const struct problem_kind *kind = problem_kind(id);
+    char message[MESSAGE_MAX];
+    va_list list;
+
+    va_start(list, format);
+    format_message(message, sizeof(message), format, list);
+    va_end(list);
+    append_finding(findings, severity_of_problem(findings, kind->severity, kind), check, kind->remedy,
+                   string_of(message))->problem = string_of(kind->name);
+}
+
+static bool names_its_subject(const struct listed_problem *problem)
+{
+    return problem->kind != NULL && (problem->kind->flags & PROBLEM_NAMES_SUBJECT) != 0;
+}
+
+static struct finding *find_repeated(const struct findings *findings, const struct listed_problem *problem)
+{
+    const bool measured = listed_problem_is(problem, PROBLEM_DISK_NEARLY_FULL) ||
+                          listed_problem_is(problem, PROBLEM_CONNECTIONS_NEAR_LIMIT);
+
+    for (struct finding *known = findings->first; known != NULL; known = known->next) {
+        if (string_equal(known->problem, problem->name) &&
+            ((names_its_subject(problem) && string_equal(known->message, problem->message)) ||
+             (measured && string_is(known->subject, findings->subject)))) {
+            return known;
+        }
+    }
+    return NULL;
+}
+
+void findings_add_list(struct findings *findings, const char *check, const struct problem_list *list)
+{
+    for (const struct listed_problem *problem = list->first; problem != NULL; problem = problem->next) {
+        const bool reported = problem->reporters != NULL;
+        struct finding *finding = find_repeated(findings, problem);
+
+        if (finding != NULL && reported) {
+            continue;
+        }
+        if (finding == NULL) {
+            finding = append_finding(findings, severity_of_problem(findings, problem->severity, problem->kind), check,
+                                     NULL, problem->message);
+            finding->problem = arena_copy_string(&findings->arena, problem->name);
+        }
+        /* The command's own finding replaces the same one from a server, because scripts match its check. */
+        finding->check = check;
+        finding->subject = arena_copy_string(
+            &findings->arena, string_of(reported && names_its_subject(problem) ? "cluster" : findings->subject));
+        /* A server's message has the remedy in it. */
+        finding->advice = !reported && problem->kind != NULL ? problem->kind->remedy : NULL;
+    }
+}
+
+bool finding_is_required_check(const struct finding *finding)
+{
+    /* The checklist does not ask for a complete scrub, which can take days. */
+    return finding->severity == SEVERITY_UNCHECKED && strcmp(finding->check, "integrity") != 0;
+}
+
+bool finding_needs_action(const struct findings *findings, const struct finding *finding)
+{
+    return finding->severity >= SEVERITY_WARNING || (findings->production && finding_is_required_check(finding));
+}
+
+/* For a measurement, which is shown whether or not it is a problem. */
+static void add_measurement(struct findings *findings, bool problem, enum problem_id id, const char *check,
+                            struct string message)
+{
+    if (problem) {
+        findings_add_problem(findings, id, check, "%.*s", STRING_ARGS(message));
+    } else {
+        (void)append_finding(findings, SEVERITY_OK, check, NULL, message);
+    }
 }
 
 static const struct cause {
@@ -162,27 +256,32 @@ static void judge_clock(struct findings *findings, double server_ms, double sent
         findings_add(findings, SEVERITY_OK, "clock", NULL, "its clock agrees with this machine's");
         return;
     }
-    findings_add(findings, skew_ms > SKEW_ERROR_MS ? SEVERITY_ERROR : SEVERITY_WARNING, "clock",
-                 "synchronize both clocks by NTP: timestamps, retention, tokens and certificates depend on them",
-                 "its clock is %.1f s %s this machine's", skew_ms / 1000, ahead_ms > 0 ? "ahead of" : "behind");
+    const struct string message = arena_format(&findings->arena, "its clock is %.1f s %s this machine's",
+                                               skew_ms / 1000, ahead_ms > 0 ? "ahead of" : "behind");
+
+    /* The cluster may be healthy, but it refuses records with this machine's timestamps, or soon deletes them. */
+    if (skew_ms > SKEW_ERROR_MS) {
+        (void)append_finding(findings, SEVERITY_ERROR, "clock", problem_kind(PROBLEM_CLOCK_DIFFERS)->remedy, message);
+    } else {
+        add_measurement(findings, true, PROBLEM_CLOCK_DIFFERS, "clock", message);
+    }
 }
 
 static void judge_limits(struct findings *findings, const struct describe_cluster_response_self *self)
 {
-    if (self->open_files_limit >= 0) {
-        const bool low = self->open_files_limit < OPEN_FILES_MIN;
+    struct arena *arena = &findings->arena;
 
-        findings_add(findings, low ? SEVERITY_WARNING : SEVERITY_OK, "open_files",
-                     low ? "raise it to 100000 or more: LimitNOFILE in systemd, --ulimit nofile for a container" : NULL,
-                     "it may open %" PRId64 " files and connections", self->open_files_limit);
+    if (self->open_files_limit >= 0) {
+        add_measurement(findings, self->open_files_limit < OPEN_FILES_MIN, PROBLEM_OPEN_FILES_LOW, "open_files",
+                        arena_format(arena, "it may open %" PRId64 " files and connections", self->open_files_limit));
     }
     if (self->connections_limit >= 0) {
         const bool tight = (double)self->connections >= CONNECTIONS_USED_MAX * (double)self->connections_limit;
 
-        findings_add(findings, tight ? SEVERITY_WARNING : SEVERITY_OK, "connections",
-                     tight ? "raise that limit, or find the clients with many connections: millrace client ls" : NULL,
-                     "%" PRId64 " of %" PRId64 " connections are open (limit: %.*s)", self->connections,
-                     self->connections_limit, STRING_ARGS(self->connections_limit_name));
+        add_measurement(findings, tight, PROBLEM_CONNECTIONS_NEAR_LIMIT, "connections",
+                        arena_format(arena, "%" PRId64 " of %" PRId64 " connections are open (limit: %.*s)",
+                                     self->connections, self->connections_limit,
+                                     STRING_ARGS(self->connections_limit_name)));
     }
 }
 
@@ -192,14 +291,13 @@ static void judge_disk_load(struct findings *findings, const struct describe_clu
     const double stored = (double)directory->stored_per_second;
 
     if (stored >= (saturated ? 1 : DISK_REPORTED_BYTES_PER_SECOND)) {
-        findings_add(findings, saturated ? SEVERITY_WARNING : SEVERITY_OK, "disk_load",
-                     saturated ? "look for other users of the disk, add disks, or have producers compress and enlarge "
-                                 "their batches (linger.ms)"
-                               : NULL,
-                     "the disk of %.*s is %s: it stores %.1f MB/s and writes %.2f bytes for each; writes queue %d%% of "
-                     "the time",
-                     STRING_ARGS(directory->path), saturated ? "saturated" : "not saturated", stored / 1e6,
-                     (double)directory->written_per_second / stored, directory->saturation_percent);
+        add_measurement(findings, saturated, PROBLEM_DISK_SATURATED, "disk_load",
+                        arena_format(&findings->arena,
+                                     "the disk of %.*s is %s: it stores %.1f MB/s and writes %.2f bytes for each; "
+                                     "writes queue %d%% of the time",
+                                     STRING_ARGS(directory->path), saturated ? "saturated" : "not saturated",
+                                     stored / 1e6, (double)directory->written_per_second / stored,
+                                     directory->saturation_percent));
     }
 }
 
@@ -208,11 +306,9 @@ void judge_self(struct findings *findings, const struct describe_cluster_respons
 {
     if (self->certificate_expiry_ms >= 0) {
         const double days = ((double)self->certificate_expiry_ms - (double)received_ms) / MS_PER_DAY;
-        const bool soon = days < CERTIFICATE_DAYS_MIN;
 
-        findings_add(findings, soon ? SEVERITY_WARNING : SEVERITY_OK, "certificate",
-                     soon ? "replace the certificate file; the server reloads it without a restart" : NULL,
-                     "its certificate expires in %.1f days", days);
+        add_measurement(findings, days < CERTIFICATE_DAYS_MIN, PROBLEM_CERTIFICATE_EXPIRING, "certificate",
+                        arena_format(&findings->arena, "its certificate expires in %.1f days", days));
     }
     judge_clock(findings, (double)self->now_ms, (double)sent_ms, (double)received_ms);
     judge_limits(findings, self);
@@ -229,25 +325,24 @@ void judge_self(struct findings *findings, const struct describe_cluster_respons
     }
 }
 
-void judge_directory(struct findings *findings, const struct describe_log_dirs_response_results *directory)
+void judge_directory(struct findings *findings, int32_t node,
+                     const struct describe_log_dirs_response_results *directory)
 {
-    static const char advice[] = "grow the disk, reduce retention, or move partitions: millrace move plan";
-    double free_share;
+    struct problem_list list = {.arena = &findings->arena};
+    struct problems problems = problem_list_sink(&list);
 
-    if (directory->usable_bytes >= 0 && directory->usable_bytes < DISK_FULL_BYTES) {
-        findings_add(findings, SEVERITY_ERROR, "disk", advice, "the disk of %.*s is full",
-                     STRING_ARGS(directory->log_dir));
-    } else if (directory->error_code != ERROR_NONE) {
-        findings_add(findings, SEVERITY_ERROR, "disk", "see the node's log; repair or replace the disk, then restart",
-                     "%.*s is offline: %s", STRING_ARGS(directory->log_dir), kafka_error_name(directory->error_code));
+    problems_add_described_directory(&problems, node, directory);
+    if (list.first != NULL) {
+        findings_add_list(findings, "disk", &list);
     } else if (directory->usable_bytes < 0 || directory->total_bytes <= 0) {
         findings_add(findings, SEVERITY_UNCHECKED, "disk", NULL, "the free space of %.*s is not reported",
                      STRING_ARGS(directory->log_dir));
     } else {
-        free_share = (double)directory->usable_bytes / (double)directory->total_bytes;
-        findings_add(findings, free_share < DISK_FREE_MIN ? SEVERITY_WARNING : SEVERITY_OK, "disk",
-                     free_share < DISK_FREE_MIN ? advice : NULL, "the disk of %.*s is %.0f%% full",
-                     STRING_ARGS(directory->log_dir), 100 - 100 * free_share);
+        const double free_share = (double)directory->usable_bytes / (double)directory->total_bytes;
+
+        add_measurement(findings, free_share < DISK_FREE_MIN, PROBLEM_DISK_NEARLY_FULL, "disk",
+                        arena_format(&findings->arena, "the disk of %.*s is %.0f%% full",
+                                     STRING_ARGS(directory->log_dir), 100 - 100 * free_share));
     }
 }
 

@@ -4,6 +4,7 @@
 
 #include "common/base/arena.h"
 #include "common/base/status.h"
+#include "common/rpc/verdict.h"
 #include "wire/describe_cluster.h"
 #include "wire/describe_log_dirs.h"
 
@@ -18,6 +19,7 @@ struct finding {
     struct string subject;
     struct string message; /* may hold a server's text */
     const char *advice;    /* NULL: none */
+    struct string problem; /* its name in the table of problems; null: a check that only `doctor` makes */
 };
 
 struct findings {
@@ -26,6 +28,7 @@ struct findings {
     struct finding **last;
     const char *subject; /* of the findings that are added next, as in "node 1"; borrowed until then */
     size_t counts[SEVERITY_COUNT];
+    bool production; /* some notices are errors */
 };
 
 void findings_init(struct findings *findings);
@@ -33,6 +36,16 @@ void findings_deinit(struct findings *findings);
 /* `check` and `advice` are literals. */
 void findings_add(struct findings *findings, enum severity severity, const char *check, const char *advice,
                   const char *format, ...) PRINTF_LIKE(5, 6);
+/* Adds a problem with the severity and the remedy that the table gives it. */
+void findings_add_problem(struct findings *findings, enum problem_id id, const char *check, const char *format, ...)
+    PRINTF_LIKE(4, 5);
+/* Adds the problems of a list, except those that are there already: every server reports the log directories of all
+ * nodes, and a node gives notice of some things that `doctor` has measured itself. */
+void findings_add_list(struct findings *findings, const char *check, const struct problem_list *list);
+/* Whether the finding is of a check that could not be made, and that production requires. */
+bool finding_is_required_check(const struct finding *finding);
+/* Whether somebody has to act on the finding. */
+bool finding_needs_action(const struct findings *findings, const struct finding *finding);
 
 struct failed_connection {
     const char *address;
@@ -50,7 +63,8 @@ bool judge_advertised_host(struct findings *findings, const char *host, const ch
 /* The server has read its clock between `sent_ms` and `received_ms` of the client's. */
 void judge_self(struct findings *findings, const struct describe_cluster_response_self *self, int64_t sent_ms,
                 int64_t received_ms);
-void judge_directory(struct findings *findings, const struct describe_log_dirs_response_results *directory);
+void judge_directory(struct findings *findings, int32_t node,
+                     const struct describe_log_dirs_response_results *directory);
 /* Of a node that was asked for its problems. Those name the damage that remains, and an overdue scrub. */
 void judge_integrity(struct findings *findings, const struct describe_cluster_response *response);
 /* Of a node that was asked to try its store. */

@@ -42,9 +42,8 @@ static void judge_by_policy(const struct topic_policy *policy, const struct meta
     const struct string violation = topic_policy_violation(policy, NULL, &topic, &findings->arena);
 
     if (violation.data != NULL) {
-        findings_add(findings, SEVERITY_WARNING, "topic_policy",
-                     "change the topic, or add it to " TOPIC_POLICY_PREFIX "exempt.pattern", "%.*s: %.*s",
-                     STRING_ARGS(topic.name), STRING_ARGS(violation));
+        findings_add_problem(findings, PROBLEM_TOPIC_BREAKS_POLICY, "topic_policy", "%.*s: %.*s",
+                             STRING_ARGS(topic.name), STRING_ARGS(violation));
     }
 }
 

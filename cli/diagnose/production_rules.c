@@ -587,20 +587,12 @@ void production_judge(struct findings *findings, const struct production_facts *
     }
 }
 
-bool production_rejects_notice(struct string name)
-{
-    /* With each, the disks fill or the backups stop until somebody acts, however recent the last backup is. */
-    return string_is(name, "store_not_owned") || string_is(name, "deletion_paused") ||
-           string_is(name, "store_unusable") || string_is(name, "controller_disk_full");
-}
-
 size_t production_unchecked(const struct findings *findings)
 {
     size_t count = 0;
 
     for (const struct finding *finding = findings->first; finding != NULL; finding = finding->next) {
-        /* The checklist does not ask for a complete scrub, which can take days. */
-        count += finding->severity == SEVERITY_UNCHECKED && strcmp(finding->check, "integrity") != 0;
+        count += finding_is_required_check(finding);
     }
     return count;
 }

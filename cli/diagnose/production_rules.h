@@ -49,8 +49,6 @@ bool production_exception_valid(const char *text);
 /* Appends the names of all checks, separated by commas. */
 void production_append_checks(struct buffer *out);
 void production_judge(struct findings *findings, const struct production_facts *facts);
-/* Whether a server's notice of this name (common/rpc/problems.h) is an error in production. */
-bool production_rejects_notice(struct string name);
 /* How many unchecked findings, of these rules or of findings.h, keep the cluster from passing. */
 size_t production_unchecked(const struct findings *findings);
 

@@ -1,8 +1,11 @@
 /* See cluster_rules.h. */
 #include "common/rpc/cluster_rules.h"
 
+#include "common/base/ids.h"
 #include "common/config/cluster/topic_config.h"
 #include "common/metadata/image.h"
+#include "common/rpc/directory_problems.h"
+#include "common/rpc/verdict.h"
 #include "common/wire/error.h"
 #include "wire/describe_quorum.h"
 
@@ -17,6 +20,37 @@ enum partition_health partition_health_of(const struct partition_image *partitio
         return PARTITION_HEALTH_GOOD;
     }
     return partition->isr_count < min_isr ? PARTITION_HEALTH_UNDER_MIN_ISR : PARTITION_HEALTH_UNDER_REPLICATED;
+}
+
+/* A replica without a directory id is in its node's only directory. */
+static bool directory_is_reported_stuck(const struct problem_list *reported, int32_t node, struct uuid directory)
+{
+    for (const struct listed_problem *problem = reported->first; problem != NULL; problem = problem->next) {
+        const struct problem_subject *subject = &problem->subject;
+
+        if (subject->server_id == node && listed_problem_directory_state(problem) >= DIRECTORY_FULL &&
+            !uuid_is_zero(subject->directory_id) &&
+            (uuid_is_zero(directory) || uuid_equal(directory, subject->directory_id))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool partition_is_unwritable(const struct image *image, const struct partition_image *partition,
+                             const struct problem_list *reported)
+{
+    for (int16_t i = 0; i < partition->replica_count; i++) {
+        const int32_t node = partition->replicas[i];
+        const struct uuid directory = partition->directories != NULL ? partition->directories[i] : UUID_ZERO;
+
+        if (ids_have(partition->isr, partition->isr_count, node) &&
+            (image_directory_state(image, node, directory) >= DIRECTORY_FULL ||
+             directory_is_reported_stuck(reported, node, directory))) {
+            return true;
+        }
+    }
+    return false;
 }
 
 void partition_counts_add(struct partition_counts *counts, enum partition_health health)
@@ -41,7 +75,10 @@ void partition_counts_add_topic(struct partition_counts *counts, const struct im
             topic_config_effective(&sources, &settings);
             min_isr = settings.min_insync_replicas;
         }
-        partition_counts_add(counts, partition_health_of(&partition, min_isr));
+        const enum partition_health health = partition_health_of(&partition, min_isr);
+
+        partition_counts_add(counts, health);
+        counts->adding += health == PARTITION_HEALTH_GOOD && partition.isr_count < partition.replica_count;
     }
 }
 
@@ -64,7 +101,8 @@ void problems_add_partitions(struct problems *problems, const struct partition_c
 
 void problems_add_fenced_node(struct problems *problems, int32_t id)
 {
-    problems_add(problems, PROBLEM_NODE_FENCED, "node %d is fenced", id);
+    problems_add_about(problems, PROBLEM_NODE_FENCED, (struct problem_subject){.server_id = id},
+                       "node %d is fenced", id);
 }
 
 void problems_add_no_nodes(struct problems *problems)
@@ -102,12 +140,14 @@ bool voter_is_heard(const struct voter_progress *voter)
 
 void problems_add_voter(struct problems *problems, const struct voter_progress *voter)
 {
+    const struct problem_subject subject = {.server_id = voter->id};
+
     if (!voter_is_heard(voter)) {
-        problems_add(problems, PROBLEM_CONTROLLER_UNREACHABLE, "controller %d does not respond to the active one",
-                     voter->id);
+        problems_add_about(problems, PROBLEM_CONTROLLER_UNREACHABLE, subject,
+                           "controller %d does not respond to the active one", voter->id);
     } else if (voter->lacks_entries && !voter_age_is_recent(voter->caught_up_age_ms)) {
-        problems_add(problems, PROBLEM_CONTROLLER_BEHIND, "controller %d has not caught up with the active one",
-                     voter->id);
+        problems_add_about(problems, PROBLEM_CONTROLLER_BEHIND, subject,
+                           "controller %d has not caught up with the active one", voter->id);
     }
 }
 

@@ -27,11 +27,16 @@ struct partition_counts {
     int64_t offline;
     int64_t under_replicated; /* of those with a leader */
     int64_t under_min_isr;    /* of the under-replicated ones */
+    int64_t adding;           /* healthy, but a replica that a reassignment adds is not in sync yet */
 };
 
 /* By the replicas alone, so never PARTITION_HEALTH_UNWRITABLE. Replicas that a reassignment is still adding are not
  * expected to be in sync. */
 enum partition_health partition_health_of(const struct partition_image *partition, int32_t min_isr);
+/* Whether the disk of an in-sync replica is full or hung, so that writes fail or wait. `reported` has the states of
+ * directories that the metadata does not record. The directory is the problem, so such partitions are not counted. */
+bool partition_is_unwritable(const struct image *image, const struct partition_image *partition,
+                             const struct problem_list *reported);
 void partition_counts_add(struct partition_counts *counts, enum partition_health health);
 /* Adds all partitions of a topic. `config` is the server's file, for the default of min.insync.replicas. */
 void partition_counts_add_topic(struct partition_counts *counts, const struct image *image, const struct config *config,

@@ -7,6 +7,7 @@
 #include "common/config/members.h"
 #include "common/metadata/restore.h"
 #include "common/metrics/exposition.h"
+#include "common/rpc/verdict.h"
 #include "common/tier/ownership.h"
 #include "wire/describe_cluster.h"
 
@@ -28,6 +29,7 @@ static struct describe_cluster_response_problems *next_entry(struct problems *pr
     response->problems[PROBLEMS_MAX - 1] = (struct describe_cluster_response_problems){
         .name = string_of(problem_kind(PROBLEM_PROBLEMS_OMITTED)->name),
         .severity = PROBLEM_NOTICE,
+        .server_id = -1,
         .message = STRING("there are more problems than can be listed: solve these to see the others")};
     for (int32_t i = 0; i < PROBLEMS_MAX - 1; i++) {
         if (response->problems[i].severity < (int8_t)severity) {
@@ -37,27 +39,54 @@ static struct describe_cluster_response_problems *next_entry(struct problems *pr
     return NULL;
 }
 
-void problems_add(struct problems *problems, enum problem_id id, const char *format, ...)
+static void add_formatted(struct problems *problems, enum problem_id id, struct problem_subject subject,
+                          const char *format, va_list arguments)
 {
-    if (problems->response == NULL) {
+    const struct problem_kind *kind = problem_kind(id);
+    char message[PROBLEM_MESSAGE_MAX + 1];
+
+    if (problems->set != NULL) {
         problems->set->has[id] = true;
         return;
     }
-    const struct problem_kind *kind = problem_kind(id);
-    struct describe_cluster_response_problems *entry = next_entry(problems, kind->severity);
-    char message[PROBLEM_MESSAGE_MAX + 1];
-    va_list list;
+    format_message(message, sizeof(message), format, arguments);
+    const struct describe_cluster_response_problems problem = {.name = string_of(kind->name),
+                                                               .severity = (int8_t)kind->severity,
+                                                               .message = string_of(message),
+                                                               .server_id = subject.server_id,
+                                                               .path = subject.path,
+                                                               .directory_id = subject.directory_id};
 
-    if (entry == NULL) {
+    if (problems->list != NULL) {
+        problem_list_add(problems->list, NULL, &problem);
         return;
     }
-    va_start(list, format);
-    format_message(message, sizeof(message), format, list);
-    va_end(list);
-    describe_cluster_response_problems_init(entry);
-    entry->name = string_of(kind->name);
-    entry->severity = (int8_t)kind->severity;
-    entry->message = arena_copy_string(problems->arena, string_of(message));
+    struct describe_cluster_response_problems *entry = next_entry(problems, kind->severity);
+
+    if (entry != NULL) {
+        *entry = problem;
+        entry->message = arena_copy_string(problems->arena, problem.message);
+        entry->path = subject.path.size > 0 ? arena_copy_string(problems->arena, subject.path) : STRING("");
+    }
+}
+
+void problems_add(struct problems *problems, enum problem_id id, const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    add_formatted(problems, id, (struct problem_subject){.server_id = -1}, format, arguments);
+    va_end(arguments);
+}
+
+void problems_add_about(struct problems *problems, enum problem_id id, struct problem_subject subject,
+                        const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    add_formatted(problems, id, subject, format, arguments);
+    va_end(arguments);
 }
 
 bool problems_have(const struct problems *problems, enum problem_id id)

@@ -12,6 +12,7 @@
 
 #include "common/base/arena.h"
 #include "common/base/attributes.h"
+#include "common/base/uuid.h"
 #include "common/rpc/problem_table.h"
 
 #define PROBLEMS_MAX 64          /* per response; the last says that further ones are dropped, notices first */
@@ -22,23 +23,36 @@ struct config;
 struct describe_cluster_response;
 struct exposition;
 struct image;
+struct problem_list;
 
 /* Which problems are present. All zero: none. */
 struct problem_set {
     bool has[PROBLEM_COUNT];
 };
 
-/* Where the checks put what they find. All members are borrowed. */
+/* Where the checks put what they find: into one of `response`, `set` and `list`. All members are borrowed. */
 struct problems {
-    struct arena *arena;                        /* holds the list and the messages */
-    struct describe_cluster_response *response; /* NULL for a scrape */
-    struct problem_set *set;                    /* for a scrape; otherwise NULL */
+    struct arena *arena;                        /* holds the messages */
+    struct describe_cluster_response *response; /* for a request */
+    struct problem_set *set;                    /* for a scrape */
+    struct problem_list *list;                  /* for what the command or the console finds itself (verdict.h) */
+};
+
+/* What a problem is about. */
+struct problem_subject {
+    int32_t server_id;  /* of a node or a controller, as the problem implies; -1: none */
+    struct string path; /* of that node's log directory; empty: none */
+    struct uuid directory_id; /* zero unless the metadata lacks the directory's state */
 };
 
 /* Adds a problem. The message is one lower-case clause with the particulars and the remedy, and without "; ". It does
  * not name the reporting server: `status` adds that, and merges equal messages from several servers. */
 void problems_add(struct problems *problems, enum problem_id id, const char *format, ...) PRINTF_LIKE(3, 4);
-/* Whether the problem has been added, for checks that run on every shard and report only the first case. */
+/* Likewise for a problem that the console links to a server, or shows at a log directory. */
+void problems_add_about(struct problems *problems, enum problem_id id, struct problem_subject subject,
+                        const char *format, ...) PRINTF_LIKE(4, 5);
+/* Whether the problem has been added to the response or the set, for checks that run on every shard and report only
+ * the first case. */
 bool problems_have(const struct problems *problems, enum problem_id id);
 /* `log` may be NULL. */
 void problems_add_audit(struct problems *problems, struct audit_log *log);

@@ -7,6 +7,7 @@
 #define API_API_H
 
 #include "common/env/disk.h"
+#include "common/rpc/cluster_rules.h"
 #include "common/rpc/problems.h"
 #include "common/rpc/server/server.h"
 #include "controller/machine/machine.h"
@@ -69,6 +70,8 @@ static inline struct machine *api_machine(const struct rpc_request *request)
 void api_find_problems(const struct machine *machine, struct problems *problems);
 /* The same for a scrape, without what costs the loop too much: api_check_disk_space and problems_add_metadata. */
 void api_note_problems(const struct machine *machine, struct audit_log *audit, struct problem_set *set);
+/* On the active controller. */
+struct voter_progress api_voter_progress(const struct machine *machine, const struct quorum_voter_status *voter);
 /* On any thread. `space` is that of the metadata's directory. */
 void api_check_disk_space(const char *directory, const struct disk_space *space, struct problems *problems);
 

@@ -8,6 +8,7 @@
 #include "controller/api/api.h"
 
 #include "common/wire/error.h"
+#include "controller/api/voter_problems.h"
 #include "controller/balancer/balancer.h"
 #include "wire/describe_quorum.h"
 
@@ -143,22 +144,13 @@ static void fill_partition(struct rpc_request *request, struct string topic, int
     add_observing_controllers(request, answer);
 }
 
-void api_describe_quorum(struct rpc_request *request)
+static void complete_description(struct rpc_request *request)
 {
     const struct machine *machine = api_machine(request);
     const struct describe_quorum_request *body = request->body;
     struct describe_quorum_response *response = request->response;
     bool described = false;
 
-    if (request->named > NAMED_MAX) {
-        /* There is one partition to ask for. */
-        api_fail(request, ERROR_INVALID_REQUEST);
-        return;
-    }
-    if (!machine->active) {
-        api_pass_on(request);
-        return;
-    }
     if (!machine_is_active(machine)) {
         api_fail(request, ERROR_NOT_CONTROLLER);
         return;
@@ -184,4 +176,21 @@ void api_describe_quorum(struct rpc_request *request)
         balancer_describe(machine->balancer, (enum balancer_view)body->include_balancer, &request->arena, response);
     }
     api_confirm(request);
+}
+
+void api_describe_quorum(struct rpc_request *request)
+{
+    const struct machine *machine = api_machine(request);
+    const struct describe_quorum_request *body = request->body;
+
+    if (request->named > NAMED_MAX) {
+        /* There is one partition to ask for. */
+        api_fail(request, ERROR_INVALID_REQUEST);
+    } else if (!machine->active) {
+        api_pass_on(request);
+    } else if (body->include_problems && machine_is_active(machine)) {
+        voter_problems_collect(request, complete_description);
+    } else {
+        complete_description(request);
+    }
 }

@@ -58,6 +58,15 @@ static int64_t age_ms_of(const struct machine *machine, uint64_t at_ns)
     return at_ns == 0 ? -1 : (int64_t)((env_now_ns(machine->env) - at_ns) / NS_PER_MS);
 }
 
+struct voter_progress api_voter_progress(const struct machine *machine, const struct quorum_voter_status *voter)
+{
+    return (struct voter_progress){
+        .id = voter->id,
+        .contact_age_ms = age_ms_of(machine, voter->last_contact_ns),
+        .lacks_entries = metadata_log_end_at(&machine->log, voter->match_index) < machine->log.end_offset,
+        .caught_up_age_ms = age_ms_of(machine, voter->last_caught_up_ns)};
+}
+
 /* The command and the console find the same in the response to DescribeQuorum. */
 static void check_voters(const struct machine *machine, struct problems *problems)
 {
@@ -65,11 +74,7 @@ static void check_voters(const struct machine *machine, struct problems *problem
 
     machine_quorum_status(machine, &status);
     for (const struct quorum_voter_status *voter = status.voters; voter < status.voters + status.voter_count; voter++) {
-        const struct voter_progress progress = {
-            .id = voter->id,
-            .contact_age_ms = age_ms_of(machine, voter->last_contact_ns),
-            .lacks_entries = metadata_log_end_at(&machine->log, voter->match_index) < machine->log.end_offset,
-            .caught_up_age_ms = age_ms_of(machine, voter->last_caught_up_ns)};
+        const struct voter_progress progress = api_voter_progress(machine, voter);
 
         if (voter->id != status.id) {
             problems_add_voter(problems, &progress);
@@ -157,6 +162,23 @@ static void check_restore(const struct machine *machine, struct problems *proble
     problems_add_restore(problems, machine->image);
 }
 
+/* The metadata does not record the state of the only node's disk, or a hang of all disks. A node that waits for its
+ * disk cannot answer `status` either, but its monitoring loop still reports to this controller. */
+static void check_stuck_directories(const struct machine *machine, struct problems *problems)
+{
+    const struct heartbeat_table *table = &machine->heartbeats;
+
+    for (const struct heartbeat *row = table->rows; row < table->rows + table->count; row++) {
+        const struct stuck_directory *stuck = &row->stuck;
+
+        if (stuck->state != DIRECTORY_HEALTHY && env_now_ns(machine->env) < row->disks_ns + table->session_timeout_ns &&
+            image_directory_state(machine->image, row->broker_id, stuck->id) != stuck->state) {
+            problems_add_directory(
+                problems, (struct problem_subject){row->broker_id, string_of(stuck->path), stuck->id}, stuck->state);
+        }
+    }
+}
+
 static void check_store(const struct machine *machine, struct problems *problems)
 {
     const struct store_keeper_status status = store_keeper_status(machine->keeper);
@@ -185,6 +207,7 @@ static void check_controller(const struct machine *machine, struct problems *pro
     check_restore(machine, problems);
     if (machine->active) {
         problems_add_directories(problems, machine->image);
+        check_stuck_directories(machine, problems);
     }
     check_store(machine, problems);
     if (machine->balancer != NULL) {

@@ -381,6 +381,7 @@ enum status machine_create(struct env *env, const struct machine_options *option
                                                .quorum = &machine->quorum,
                                                .timeout_ms = options->forward_timeout_ms,
                                                .waiting_max = options->forwarded_max});
+    peer_reports_init(&machine->peer_reports, env, &machine->quorum);
     status = quorum_create(env, &options->quorum, &QUORUM_HANDLER, machine, &machine->quorum);
     if (status == STATUS_OK && machine->failed) {
         /* The state did not load, although the log did. */
@@ -396,6 +397,13 @@ enum status machine_create(struct env *env, const struct machine_options *option
     }
     *out = machine;
     return STATUS_OK;
+}
+
+static void close_peer_reports(void *context)
+{
+    struct machine *machine = context;
+
+    peer_reports_close(&machine->peer_reports, machine->closed, machine->closed_context);
 }
 
 void machine_close(struct machine *machine, void (*closed)(void *context), void *context)
@@ -417,7 +425,9 @@ void machine_close(struct machine *machine, void (*closed)(void *context), void 
     machine->quorum = NULL;
     quorum_destroy(quorum);
     machine_wake_watches(machine);
-    forwarder_close(&machine->forwarder, closed, context);
+    machine->closed = closed;
+    machine->closed_context = context;
+    forwarder_close(&machine->forwarder, close_peer_reports, machine);
 }
 
 void machine_destroy(struct machine *machine)

@@ -26,6 +26,7 @@
 #include "controller/machine/forwarder.h"
 #include "controller/machine/metadata_log.h"
 #include "controller/machine/observers.h"
+#include "controller/machine/peer_reports.h"
 #include "controller/machine/snapshot_cache.h"
 #include "controller/quorum/quorum.h"
 #include "controller/state/decision.h"
@@ -154,6 +155,9 @@ struct machine {
         uint64_t until_ns; /* it is reported until then */
     } foreign_node;
     struct forwarder forwarder;
+    struct peer_reports peer_reports;
+    void (*closed)(void *context); /* of machine_close */
+    void *closed_context;
     struct list watches;      /* of struct machine_watch */
     struct env_hook watch_hook;
     uint64_t passed_over_total;

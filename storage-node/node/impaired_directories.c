@@ -66,8 +66,7 @@ void node_check_own_directories(const struct node *node, const struct image *ima
         const enum directory_state state = (enum directory_state)disk->state;
 
         if (state >= DIRECTORY_FULL && (image == NULL || image_directory_state(image, node->id, disk->id) != state)) {
-            problems_add_directory(problems,
-                                   &(struct impaired_directory){.node = node->id, .state = state, .path = disk->path});
+            problems_add_directory(problems, (struct problem_subject){node->id, disk->path, disk->id}, state);
         }
     }
 }

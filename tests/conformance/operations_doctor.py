@@ -127,7 +127,7 @@ def examine_impostor(fenced=False, directory=None, **own):
 def names_clocks_disks_and_identities():
     expect_error(examine_impostor(now_ms=int(1000 * time.time()) + 86_400_000), 'clock', 'ahead of')
     expect_error(examine_impostor(directory={'total_bytes': 1 << 30, 'usable_bytes': 0}), 'disk', 'is full')
-    expect_error(examine_impostor(directory={'error_code': STORAGE_ERROR}), 'disk', 'offline')
+    expect_error(examine_impostor(directory={'error_code': STORAGE_ERROR}), 'disk', 'cannot write')
     expect_finding(examine_impostor(directory={'total_bytes': 1 << 30, 'usable_bytes': 1 << 26})[1], 'warning', 'disk',
                    '94% full')
     expect_error(examine_impostor(id=2), 'advertised_address', 'leads to node 2')

@@ -4,7 +4,7 @@
 # `N passed, N failed, N skipped`.
 #
 #   tests/hostile/run.sh [PART...]    peers wide disk moves stop pauses clocks dead lost dirs faults power damage files
-#                                     kafka; default: all
+#                                     kafka verdicts; default: all
 #   tests/hostile/run.sh PART/STEP... [--chain] [--repeat N]    single tests: see tests/harness/README.md
 #
 # The environment may say otherwise:

@@ -7,7 +7,7 @@ import pytest
 from processes import memory_directory
 from suite import ROOT
 
-PARTS = {'peers': 'peers', 'wide': 'peers_wide', 'disk': 'full_disk',
+PARTS = {'peers': 'peers', 'wide': 'peers_wide', 'disk': 'full_disk', 'verdicts': 'verdicts',
          'moves': 'moves', 'stop': 'slow_stop',
          'pauses': 'pauses', 'clocks': 'clocks', 'dead': 'dead_disks',
          'lost': 'lost_records', 'dirs': 'log_dirs', 'faults': 'faults', 'power': 'power_cuts',

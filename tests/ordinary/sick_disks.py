@@ -15,7 +15,7 @@ UNTIL_HEALED_MS = 3_600_000
 
 def names_problem(site, name, machine):
     """Whether `status` has this problem about the machine's disk."""
-    done = site.attempt('status', '--controllers', site.controllers, '-o', 'json')
+    done = site.attempt('status', '-o', 'json')
     problems = json.loads(done.stdout or '{}').get('problems', [])
     return any(problem['name'] == name and str(machine.path) in problem['message'] for problem in problems)
 

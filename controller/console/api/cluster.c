@@ -1,4 +1,5 @@
 /* Nodes, disks, connections, transactions, reassignments and the quorum. */
+#include "common/rpc/directory_problems.h"
 #include "common/wire/error.h"
 #include "controller/console/api/handlers.h"
 #include "wire/alter_partition_reassignments.h"
@@ -23,6 +24,27 @@ static const char *state_of(const struct broker_image *node, const struct node_p
     return node->in_controlled_shutdown ? "stopping" : "online";
 }
 
+/* Of one log directory or, if `path` is null, the worst of the node's. */
+static struct string disk_state_of(struct request *request, int32_t node, struct string path)
+{
+    const struct problem_list *lists[] = {&request_pulse(request)->problems,
+                                          &request_catalog(request)->survey->disk_problems};
+    enum directory_state worst = DIRECTORY_HEALTHY;
+
+    for (size_t i = 0; i < ARRAY_COUNT(lists); i++) {
+        const enum directory_state state = problem_list_directory_state(lists[i], node, path);
+
+        worst = state > worst ? state : worst;
+        for (const struct listed_problem *problem = lists[i]->first; problem != NULL; problem = problem->next) {
+            if (listed_problem_is(problem, PROBLEM_LOG_DIRECTORY_OFFLINE) && problem->subject.server_id == node &&
+                (path.data == NULL || string_equal(problem->subject.path, path))) {
+                return STRING("offline");
+            }
+        }
+    }
+    return string_of(worst != DIRECTORY_HEALTHY ? directory_state_name(worst) : "online");
+}
+
 static struct node_row describe_node(struct request *request, const struct catalog *catalog, size_t index)
 {
     const struct image *image = catalog->dataset.image;
@@ -40,6 +62,7 @@ static struct node_row describe_node(struct request *request, const struct catal
         .leaders = image_holdings(image, node->id)->leading,
         .size = UNKNOWN,
         .disk_percent = UNKNOWN,
+        .disk_state = disk_state_of(request, node->id, STRING_NULL),
         .bytes_in_per_second = pulse != NULL ? pulse->measures[MEASURE_BYTES_IN] : UNKNOWN,
         .bytes_out_per_second = pulse != NULL ? pulse->measures[MEASURE_BYTES_OUT] : UNKNOWN,
         .produce_p99_ms = pulse != NULL ? pulse->measures[MEASURE_PRODUCE_P99] : UNKNOWN,
@@ -50,6 +73,10 @@ static struct node_row describe_node(struct request *request, const struct catal
         /* Without an active controller no leader is replaced, so the count would promise too much. */
         .restart_blockers = request->loop.active >= 0 ? catalog->restart_blockers[index] : UNKNOWN};
 
+    /* The silence of a node does not show that its disks work. */
+    if ((node->fenced || pulse_is_unreachable(pulse)) && string_is(row.disk_state, "online")) {
+        row.disk_state = STRING_NULL;
+    }
     if (node->fenced) {
         row.down_since = journal_down_since(sampler_lock_journal(request->service->sampler), node->id);
         sampler_unlock(request->service->sampler);
@@ -81,9 +108,17 @@ void list_nodes(struct request *request)
 void list_disks(struct request *request)
 {
     const int64_t node = query_integer(request, "node", (struct bounds){0, INT32_MAX, UNKNOWN});
+    const struct table *surveyed = request_catalog(request)->survey->disks;
+    struct table *disks = table_create(request->scratch, &disk_rows);
 
-    respond_list(request, request_catalog(request)->survey->disks,
-                 node != UNKNOWN ? arena_format(request->arena, "%" PRId64, node) : STRING_NULL);
+    disks->incomplete = surveyed->incomplete;
+    for (size_t i = 0; i < surveyed->count; i++) {
+        struct disk_row disk = *(const struct disk_row *)table_row(surveyed, i);
+
+        disk.state = disk.online ? disk_state_of(request, (int32_t)disk.node, disk.path) : STRING("offline");
+        table_add(disks, &disk);
+    }
+    respond_list(request, disks, node != UNKNOWN ? arena_format(request->arena, "%" PRId64, node) : STRING_NULL);
 }
 
 void list_clients(struct request *request)

@@ -1,4 +1,6 @@
 /* The home page: the verdict, key numbers, work in progress, hot spots, plots and events. */
+#include "common/rpc/cluster_rules.h"
+#include "common/rpc/verdict.h"
 #include "controller/console/api/handlers.h"
 #include "controller/console/sample/clock.h"
 
@@ -13,7 +15,9 @@ struct overview {
     struct request *request;
     struct catalog *catalog;
     struct partition_totals totals;
+    struct problem_list problems;
     struct table *reasons;
+    struct table *notices;
     struct table *work;
     int64_t nodes_online;
 };
@@ -24,30 +28,6 @@ static struct table *events_of(struct request *request)
 
     sampler_unlock(request->service->sampler);
     return events;
-}
-
-static void add_reason(const struct overview *overview, const char *link, struct string text)
-{
-    table_add(overview->reasons, &(struct reason_row){.text = text, .since = UNKNOWN, .link = string_of(link)});
-}
-
-static void add_partition_reasons(const struct overview *overview)
-{
-    static const char *const wordings[PARTITION_HEALTH_STATES][2] = {
-        [PARTITION_HEALTH_OFFLINE] = {"is offline", "are offline"},
-        [PARTITION_HEALTH_UNDER_MIN_ISR] = {"has too few in-sync replicas to accept writes",
-                           "have too few in-sync replicas to accept writes"},
-        [PARTITION_HEALTH_UNDER_REPLICATED] = {"is under-replicated", "are under-replicated"}};
-
-    for (int health = PARTITION_HEALTH_OFFLINE; health > PARTITION_HEALTH_GOOD; health--) {
-        const int64_t count = overview->totals.by_health[health];
-
-        if (count > 0) {
-            add_reason(overview, "topics",
-                       arena_format(overview->request->arena, "%" PRId64 " partition%s %s", count,
-                                    count == 1 ? "" : "s", wordings[health][count != 1]));
-        }
-    }
 }
 
 static void add_work(const struct overview *overview, const char *kind, const char *link, struct string text)
@@ -61,57 +41,150 @@ static void add_work(const struct overview *overview, const char *kind, const ch
                                                  .link = string_of(link)});
 }
 
-static void judge_node(struct overview *overview, const struct broker_image *node)
+static void observe_node(struct overview *overview, const struct broker_image *node)
 {
     struct request *request = overview->request;
     const struct node_pulse *pulse = pulse_node(request_pulse(request), node->id);
-    struct reason_row reason = {
-        .since = UNKNOWN, .link = STRING("node"), .target = arena_format(request->arena, "%d", node->id)};
+    struct problems observed = problem_list_sink(&overview->problems);
 
     if (node->fenced) {
-        reason.text = arena_format(request->arena, "node %d is fenced", node->id);
-        reason.since = journal_down_since(sampler_lock_journal(request->service->sampler), node->id);
-        sampler_unlock(request->service->sampler);
+        problems_add_fenced_node(&observed, node->id);
     } else if (pulse_is_unreachable(pulse)) {
-        reason.text = arena_format(request->arena, "node %d %s", node->id,
-                                   pulse->silence == STATUS_LOGIN_REFUSED
-                                       ? "does not admit this controller: check console.node.listener.name"
-                                       : "does not respond");
+        problems_add_about(&observed, PROBLEM_NODE_UNREACHABLE, (struct problem_subject){.server_id = node->id},
+                           "node %d %s", node->id,
+                           pulse->silence == STATUS_LOGIN_REFUSED
+                               ? "does not admit this controller: check console.node.listener.name"
+                               : "does not respond");
     } else {
         overview->nodes_online++;
-    }
-    if (reason.text.data != NULL) {
-        table_add(overview->reasons, &reason);
-    } else if (node->in_controlled_shutdown) {
-        add_work(overview, "shutdown", "nodes", arena_format(request->arena, "node %d is shutting down", node->id));
+        if (node->in_controlled_shutdown) {
+            add_work(overview, "shutdown", "nodes", arena_format(request->arena, "node %d is shutting down", node->id));
+        }
     }
 }
 
-static void judge(struct overview *overview)
+static void copy_problems(struct overview *overview, const struct problem_list *list)
+{
+    for (const struct listed_problem *problem = list->first; problem != NULL; problem = problem->next) {
+        /* Without an active controller every server reports that, and one sentence says it for all. */
+        if (overview->request->loop.active >= 0 ||
+            !(listed_problem_is(problem, PROBLEM_NO_QUORUM) || listed_problem_is(problem, PROBLEM_NO_CONTROLLER))) {
+            problem_list_copy(&overview->problems, problem);
+        }
+    }
+}
+
+static void list_problems(struct overview *overview)
 {
     struct request *request = overview->request;
-    const struct table *problems = request_pulse(request)->problems;
-    const size_t shown =
-        request->viewer.sight == SIGHT_CLUSTER ? problems->count : request_pulse(request)->voter_problems;
+    struct problems observed = problem_list_sink(&overview->problems);
 
     if (request->loop.active < 0) {
-        add_reason(overview, "quorum",
-                   STRING("no controller is active, so topics cannot be changed and leaders cannot be replaced"));
+        problems_add(&observed, PROBLEM_NO_CONTROLLER,
+                     "no controller is active, so topics cannot be changed and leaders cannot be replaced");
     }
     if (image_broker_count(request->loop.image) == 0) {
-        add_reason(overview, "nodes", STRING("no storage node is registered"));
+        problems_add_no_nodes(&observed);
     }
     for (size_t i = 0; i < image_broker_count(request->loop.image); i++) {
-        judge_node(overview, image_broker_at(request->loop.image, i));
+        observe_node(overview, image_broker_at(request->loop.image, i));
     }
-    add_partition_reasons(overview);
-    for (size_t i = 0; i < shown; i++) {
-        table_add(overview->reasons, table_row(problems, i));
+    problems_add_partitions(&observed, &overview->totals.counts);
+    copy_problems(overview, &request_pulse(request)->problems);
+    copy_problems(overview, &overview->catalog->survey->disk_problems);
+}
+
+static int64_t last_contact_of(const struct pulse *pulse, int32_t voter)
+{
+    for (size_t i = 0; i < pulse->members->count; i++) {
+        const struct voter_row *member = table_row(pulse->members, i);
+
+        if (member->id == voter && !string_is(member->role, "observer")) {
+            return member->last_contact;
+        }
     }
-    /* The servers' own texts may name paths and topics. */
-    if (shown < problems->count) {
-        add_reason(overview, "nodes", STRING("a server reports a problem"));
+    return UNKNOWN;
+}
+
+/* The page that tells more about a problem. Sets *node if that is the page of a node. */
+static const char *link_of(const struct listed_problem *problem, int32_t *node)
+{
+    const struct problem_reporter *reporter = problem->reporters;
+
+    if (listed_problem_is(problem, PROBLEM_NO_CONTROLLER) || listed_problem_is(problem, PROBLEM_CONTROLLER_BEHIND) ||
+        listed_problem_is(problem, PROBLEM_CONTROLLER_UNREACHABLE)) {
+        return "quorum";
     }
+    if (problem->subject.server_id >= 0) {
+        *node = problem->subject.server_id;
+        return "node";
+    }
+    if (reporter == NULL) {
+        return problem->kind == NULL || listed_problem_is(problem, PROBLEM_NO_NODES) ? "nodes" : "topics";
+    }
+    if (reporter->next != NULL) {
+        return problem->severity == PROBLEM_NOTICE ? "none" : "nodes";
+    }
+    *node = reporter->node_id;
+    return reporter->node_id >= 0 ? "node" : "quorum";
+}
+
+static void add_line(struct request *request, struct table *table, const struct verdict_line *line)
+{
+    const struct listed_problem *problem = line->problem;
+    int32_t node = -1;
+    struct reason_row row = {.text = line->text,
+                             .since = UNKNOWN,
+                             .link = string_of(link_of(problem, &node)),
+                             .problem = problem->name,
+                             .remedy = problem->kind != NULL ? string_of(problem->kind->remedy) : STRING_NULL};
+
+    row.target = node >= 0 ? arena_format(request->arena, "%d", node) : STRING_NULL;
+    if (listed_problem_is(problem, PROBLEM_NODE_FENCED)) {
+        row.since = journal_down_since(sampler_lock_journal(request->service->sampler), node);
+        sampler_unlock(request->service->sampler);
+    } else if (listed_problem_is(problem, PROBLEM_CONTROLLER_UNREACHABLE)) {
+        row.since = last_contact_of(request_pulse(request), problem->subject.server_id);
+    }
+    table_add(table, &row);
+}
+
+/* The servers' own texts may name paths and topics, so a viewer without Describe on the cluster gets one reason in
+ * place of them all. */
+static void hide_reported_reasons(struct cluster_verdict *verdict)
+{
+    static const struct listed_problem hidden = {.severity = PROBLEM_UNHEALTHY, .subject = {.server_id = -1}};
+    size_t shown = 0;
+
+    for (size_t i = 0; i < verdict->reason_count; i++) {
+        if (verdict->reasons[i].problem->reporters == NULL && verdict->reasons[i].problem->subject.path.size == 0) {
+            verdict->reasons[shown++] = verdict->reasons[i];
+        }
+    }
+    if (shown < verdict->reason_count) {
+        verdict->reasons[shown++] = (struct verdict_line){&hidden, STRING("a server reports a problem")};
+    }
+    verdict->reason_count = shown;
+}
+
+static void write_verdict(struct overview *overview)
+{
+    struct request *request = overview->request;
+    struct cluster_verdict verdict = cluster_verdict_of(&overview->problems);
+
+    if (request->viewer.sight != SIGHT_CLUSTER) {
+        hide_reported_reasons(&verdict);
+    }
+    for (size_t i = 0; i < verdict.reason_count; i++) {
+        add_line(request, overview->reasons, &verdict.reasons[i]);
+    }
+    for (size_t i = 0; i < verdict.notice_count; i++) {
+        add_line(request, overview->notices, &verdict.notices[i]);
+    }
+    json_member_bool(request->json, "healthy", verdict.healthy);
+    json_member_string(request->json, "verdict",
+                       verdict.healthy ? STRING("Healthy")
+                                       : cluster_verdict_reasons(&verdict, REASONS_IN_VERDICT, request->arena));
 }
 
 static void add_reassignments(const struct overview *overview)
@@ -153,26 +226,12 @@ static void find_work(const struct overview *overview)
     }
 }
 
-static struct string verdict_of(const struct table *reasons, struct arena *arena)
-{
-    struct string verdict = STRING("Healthy");
-
-    for (size_t i = 0; i < reasons->count && i < REASONS_IN_VERDICT; i++) {
-        verdict = arena_format(arena, "%s%s%.*s", i > 0 ? verdict.data : "", i > 0 ? "; " : "",
-                               STRING_ARGS(((const struct reason_row *)table_row(reasons, i))->text));
-    }
-    if (reasons->count > REASONS_IN_VERDICT) {
-        verdict = arena_format(arena, "%s; and %zu more", verdict.data, reasons->count - REASONS_IN_VERDICT);
-    }
-    return verdict;
-}
-
 static void write_numbers(const struct overview *overview)
 {
     struct request *request = overview->request;
     const struct table *members = request_pulse(request)->members;
     const struct table *disks = overview->catalog->survey->disks;
-    const int64_t *by_health = overview->totals.by_health;
+    const struct partition_counts *counts = &overview->totals.counts;
     const bool all = request->viewer.sight == SIGHT_CLUSTER;
     struct json_writer *json = request->json;
     int64_t controllers_online = 0;
@@ -198,10 +257,10 @@ static void write_numbers(const struct overview *overview)
     json_member_known(json, "active_controller", request->loop.active);
     json_member_known(json, "topics", overview->totals.topics);
     json_member_known(json, "partitions", overview->totals.partitions);
-    json_member_known(json, "offline_partitions", by_health[PARTITION_HEALTH_OFFLINE]);
-    json_member_known(json, "under_replicated_partitions",
-                      by_health[PARTITION_HEALTH_UNDER_REPLICATED] + by_health[PARTITION_HEALTH_UNDER_MIN_ISR]);
-    json_member_known(json, "under_min_isr_partitions", by_health[PARTITION_HEALTH_UNDER_MIN_ISR]);
+    json_member_known(json, "offline_partitions", counts->offline);
+    json_member_known(json, "under_replicated_partitions", counts->under_replicated);
+    json_member_known(json, "under_min_isr_partitions", counts->under_min_isr);
+    json_member_known(json, "unwritable_partitions", overview->totals.by_health[PARTITION_HEALTH_UNWRITABLE]);
     json_name(json, "fullest_disk_percent");
     value_real(json, fullest);
 }
@@ -233,7 +292,7 @@ static void write_lists(const struct overview *overview)
         enum sight sight;
     } lists[] = {
         {"reasons", overview->reasons, NULL, overview->reasons->count, SIGHT_METRICS},
-        {"notices", request_pulse(request)->notices, NULL, request_pulse(request)->notices->count, SIGHT_CLUSTER},
+        {"notices", overview->notices, NULL, overview->notices->count, SIGHT_CLUSTER},
         {"work", overview->work, NULL, overview->work->count, SIGHT_CLUSTER},
         {"hot_partitions", overview->catalog->busy_partitions, "messages_per_second", HOT_SPOTS, SIGHT_USER},
         {"lagging_groups", survey->groups, "known_lag_seconds", HOT_SPOTS, SIGHT_USER},
@@ -260,13 +319,14 @@ void get_overview(struct request *request)
                                 .catalog = request_catalog(request),
                                 .totals = catalog_totals(request_catalog(request), &request->viewer),
                                 .reasons = table_create(request->scratch, &reason_rows),
+                                .notices = table_create(request->scratch, &reason_rows),
+                                .problems = {.arena = request->arena},
                                 .work = table_create(request->scratch, &work_rows)};
 
-    judge(&overview);
+    list_problems(&overview);
     find_work(&overview);
     json_begin_object(request->json);
-    json_member_bool(request->json, "healthy", overview.reasons->count == 0);
-    json_member_string(request->json, "verdict", verdict_of(overview.reasons, request->arena));
+    write_verdict(&overview);
     write_numbers(&overview);
     write_tiering(&overview);
     write_lists(&overview);

@@ -2,6 +2,7 @@
 #include "controller/console/sample/catalog.h"
 
 #include "common/base/ids.h"
+#include "common/metadata/directory_states.h"
 #include "common/metadata/restart_rule.h"
 #include "common/metadata/topic_name.h"
 #include "common/mirror/mirror.h"
@@ -25,6 +26,19 @@ void topic_settings(const struct image *image, const struct config *config, stru
 static int32_t settled_replicas(const struct partition_image *partition)
 {
     return partition->replica_count - partition->adding_count;
+}
+
+static enum partition_health health_of(const struct catalog *catalog, const struct partition_image *partition,
+                                       int32_t min_isr)
+{
+    const enum partition_health health = partition_health_of(partition, min_isr);
+    const bool any_impaired = catalog->directories.first != NULL || image_impaired_count(catalog->dataset.image) > 0;
+
+    if (health < PARTITION_HEALTH_UNWRITABLE && any_impaired &&
+        partition_is_unwritable(catalog->dataset.image, partition, &catalog->directories)) {
+        return PARTITION_HEALTH_UNWRITABLE;
+    }
+    return health;
 }
 
 static int64_t messages_of(const struct partition_sample *sample)
@@ -51,8 +65,8 @@ static double bytes_per_second(const struct partition_sample *sample)
     return messages_of(sample) > 0 ? sample->messages_per_second * (double)bytes / (double)messages_of(sample) : 0;
 }
 
-static struct partition_row partition_describe(const struct topic_image *topic, int32_t index, int32_t min_isr,
-                                               const struct topic_sample *sample)
+static struct partition_row partition_describe(const struct catalog *catalog, const struct topic_image *topic,
+                                               int32_t index, int32_t min_isr, const struct topic_sample *sample)
 {
     const struct partition_sample *measured = survey_partition(sample, index);
     const struct tier_partition_status tier = measured->tier != NULL ? *measured->tier : tier_partition_unknown(index);
@@ -61,7 +75,7 @@ static struct partition_row partition_describe(const struct topic_image *topic, 
     (void)topic_image_partition(topic, index, &partition);
     return (struct partition_row){.topic = topic_image_name(topic),
                                   .partition = index,
-                                  .health = health_word(partition_health_of(&partition, min_isr)),
+                                  .health = health_word(health_of(catalog, &partition, min_isr)),
                                   .leader = partition.leader,
                                   .preferred = partition.leader == partition.replicas[0],
                                   .leader_epoch = partition.leader_epoch,
@@ -156,6 +170,9 @@ static void add_totals(struct partition_totals *sum, const struct partition_tota
 {
     sum->topics += more->topics;
     sum->partitions += more->partitions;
+    sum->counts.offline += more->counts.offline;
+    sum->counts.under_replicated += more->counts.under_replicated;
+    sum->counts.under_min_isr += more->counts.under_min_isr;
     for (int i = 0; i < PARTITION_HEALTH_STATES; i++) {
         sum->by_health[i] += more->by_health[i];
     }
@@ -186,9 +203,11 @@ static void add_topic(struct catalog *catalog, const struct topic_image *topic, 
     *totals = (struct partition_totals){.topics = 1, .partitions = row.partitions};
     for (int32_t p = 0; topic_image_partition(topic, p, &partition); p++) {
         const struct partition_sample *measured = survey_partition(sample, p);
-        const enum partition_health health = partition_health_of(&partition, settings->min_insync_replicas);
+        const enum partition_health health = health_of(catalog, &partition, settings->min_insync_replicas);
+        const enum partition_health by_replicas = partition_health_of(&partition, settings->min_insync_replicas);
 
         totals->by_health[health]++;
+        partition_counts_add(&totals->counts, by_replicas);
         worst = health > worst ? health : worst;
         row.replication_factor = p == 0 ? settled_replicas(&partition) : row.replication_factor;
         add_count(&row.messages, messages_of(measured));
@@ -196,14 +215,15 @@ static void add_topic(struct catalog *catalog, const struct topic_image *topic, 
         add_real(&row.messages_per_second, measured->messages_per_second);
         add_real(&row.bytes_per_second, bytes_per_second(measured));
         if (measured->messages_per_second > 0 && !row.internal) {
-            const struct partition_row busy = partition_describe(topic, p, settings->min_insync_replicas, sample);
+            const struct partition_row busy =
+                partition_describe(catalog, topic, p, settings->min_insync_replicas, sample);
 
             table_add(catalog->busy_partitions, &busy);
         }
         if (partition.adding_count + partition.removing_count > 0) {
             add_reassignment(catalog, name, p, &partition, measured);
         }
-        if (health == PARTITION_HEALTH_UNDER_REPLICATED || health == PARTITION_HEALTH_UNDER_MIN_ISR) {
+        if (by_replicas == PARTITION_HEALTH_UNDER_REPLICATED || by_replicas == PARTITION_HEALTH_UNDER_MIN_ISR) {
             count_catching_up(catalog, &partition);
         }
         if (partition.leader >= 0 && partition_blocks_restart(partition.isr_count, settled_replicas(&partition),
@@ -217,7 +237,29 @@ static void add_topic(struct catalog *catalog, const struct topic_image *topic, 
     table_add(catalog->topics, &row);
 }
 
-struct catalog *catalog_create(const struct image *image, struct survey *survey, const struct config *config)
+/* The first problem from this one on that names a directory whose state the metadata lacks; NULL: none. */
+static const struct listed_problem *next_unrecorded(const struct listed_problem *problem)
+{
+    while (problem != NULL && uuid_is_zero(problem->subject.directory_id)) {
+        problem = problem->next;
+    }
+    return problem;
+}
+
+bool catalog_agrees_with(const struct catalog *catalog, const struct problem_list *reported)
+{
+    const struct listed_problem *known = catalog->directories.first;
+    const struct listed_problem *problem = next_unrecorded(reported->first);
+
+    while (known != NULL && problem != NULL && uuid_equal(known->subject.directory_id, problem->subject.directory_id)) {
+        known = known->next;
+        problem = next_unrecorded(problem->next);
+    }
+    return known == NULL && problem == NULL;
+}
+
+struct catalog *catalog_create(const struct image *image, struct survey *survey, const struct problem_list *reported,
+                               const struct config *config)
 {
     struct catalog *catalog = dataset_create(sizeof(*catalog), image);
     struct arena *arena = &catalog->dataset.arena;
@@ -225,6 +267,11 @@ struct catalog *catalog_create(const struct image *image, struct survey *survey,
 
     catalog->survey = dataset_ref(&survey->dataset);
     catalog->dataset.base = &survey->dataset;
+    catalog->directories.arena = arena;
+    for (const struct listed_problem *problem = next_unrecorded(reported->first); problem != NULL;
+         problem = next_unrecorded(problem->next)) {
+        problem_list_copy(&catalog->directories, problem);
+    }
     catalog->topics = table_create(&catalog->dataset, &topic_rows);
     catalog->busy_partitions = table_create(&catalog->dataset, &partition_rows);
     catalog->reassignments = table_create(&catalog->dataset, &reassignment_rows);
@@ -258,7 +305,7 @@ struct table *catalog_partitions(struct catalog *catalog, const struct topic_ima
         catalog->partitions[index]->incomplete =
             catalog->survey->disks->incomplete || catalog->of_topic[index].by_health[PARTITION_HEALTH_OFFLINE] > 0;
         for (int32_t p = 0; p < topic_image_partition_count(topic); p++) {
-            const struct partition_row row = partition_describe(topic, p, min_isr, sample);
+            const struct partition_row row = partition_describe(catalog, topic, p, min_isr, sample);
 
             table_add(catalog->partitions[index], &row);
         }

@@ -14,11 +14,13 @@ struct partition_totals {
     int64_t topics;
     int64_t partitions;
     int64_t by_health[PARTITION_HEALTH_STATES];
+    struct partition_counts counts; /* for the verdict */
 };
 
 struct catalog {
     struct dataset dataset;
     struct survey *survey;
+    struct problem_list directories;   /* those of the reported problems that the metadata lacks */
     struct table *topics;              /* in the order of the image */
     struct partition_totals *of_topic; /* likewise */
     struct partition_totals totals;
@@ -34,8 +36,11 @@ struct catalog {
     } seen[CATALOG_VIEWERS];
 };
 
-/* Takes a reference to both. */
-struct catalog *catalog_create(const struct image *image, struct survey *survey, const struct config *config);
+/* Takes a reference to the image and the survey, and copies what it needs of `reported`. */
+struct catalog *catalog_create(const struct image *image, struct survey *survey, const struct problem_list *reported,
+                               const struct config *config);
+/* Whether a catalog from these problems would show the same partitions as unwritable. */
+bool catalog_agrees_with(const struct catalog *catalog, const struct problem_list *reported);
 /* Of the topics that the viewer may describe. */
 struct partition_totals catalog_totals(struct catalog *catalog, const struct viewer *viewer);
 /* The partitions of a topic of the catalog's image. Built on first use; on any thread. */

@@ -2,7 +2,7 @@
 #include "controller/console/sample/pulse.h"
 
 #include "common/metadata/records.h"
-#include "common/rpc/problems.h"
+#include "common/rpc/cluster_rules.h"
 #include "common/wire/error.h"
 #include "controller/console/sample/clock.h"
 #include "wire/describe_cluster.h"
@@ -12,15 +12,12 @@
 #define TIMEOUT_MS 900
 #define DESCRIBE_CLUSTER_VERSION 1
 #define DESCRIBE_QUORUM_VERSION 1
-/* As for `millrace status`. Nodes report less often than voters. */
-#define VOTER_SILENCE_MS 3000
 
 struct pulse *pulse_create_empty(void)
 {
     struct pulse *pulse = dataset_create(sizeof(*pulse), NULL);
 
-    pulse->problems = table_create(&pulse->dataset, &reason_rows);
-    pulse->notices = table_create(&pulse->dataset, &reason_rows);
+    pulse->problems.arena = &pulse->dataset.arena;
     pulse->members = table_create(&pulse->dataset, &voter_rows);
     pulse->high_watermark = UNKNOWN;
     for (int i = 0; i < MEASURES; i++) {
@@ -42,39 +39,6 @@ const struct node_pulse *pulse_node(const struct pulse *pulse, int32_t id)
 bool pulse_is_unreachable(const struct node_pulse *node)
 {
     return node != NULL && node->misses >= (node->silence == STATUS_TIMEOUT ? 2 : 1);
-}
-
-/* A message that several servers report is shown once, without a server's name. */
-static void add_problem(struct pulse *pulse, struct server_id server,
-                        const struct describe_cluster_response_problems *problem)
-{
-    struct table *table = problem->severity == PROBLEM_NOTICE ? pulse->notices : pulse->problems;
-    struct arena *arena = &pulse->dataset.arena;
-    const struct string message = problem->message;
-
-    for (size_t i = 0; i < table->count; i++) {
-        struct reason_row *row = table_row(table, i);
-
-        if (row->text.size >= message.size &&
-            memcmp(row->text.data + row->text.size - message.size, message.data, message.size) == 0) {
-            row->text = (struct string){row->text.data + row->text.size - message.size, message.size};
-            row->link = string_of(table == pulse->notices ? "none" : "nodes");
-            row->target = STRING_NULL;
-            return;
-        }
-    }
-    table_add(table, &(struct reason_row){
-                         .text = arena_format(arena, "%s %d: %.*s", server.controller ? "controller" : "node",
-                                              server.id, STRING_ARGS(message)),
-                         .since = UNKNOWN,
-                         .link = string_of(server.controller ? "quorum" : "node"),
-                         .target = server.controller ? STRING_NULL : arena_format(arena, "%d", server.id)});
-}
-
-/* The verdict has its own sentence for that. */
-static bool follows_from_no_quorum(const struct describe_cluster_response_problems *problem)
-{
-    return string_is(problem->name, "no_quorum") || string_is(problem->name, "no_controller");
 }
 
 static double percentile_ms(const struct histogram *histogram, double fraction)
@@ -180,7 +144,7 @@ static struct voter_row member_of(int32_t id, int64_t end, int64_t contact_ms, i
                               .lag = end >= 0 ? lag : UNKNOWN,
                               .lag_ms = lag == 0 ? 0 : behind_ms,
                               .last_contact = contact_ms,
-                              .online = contact_ms >= now_ms - VOTER_SILENCE_MS};
+                              .online = contact_ms >= now_ms - VOTER_LAG_MAX_MS};
 }
 
 static void take_quorum(struct pulse *pulse, const struct describe_quorum_response_topics_partitions *quorum)
@@ -204,14 +168,6 @@ static void take_quorum(struct pulse *pulse, const struct describe_quorum_respon
         }
         row.role = string_of(voter->replica_id == quorum->leader_id ? "leader" : "follower");
         table_add(pulse->members, &row);
-        if (!row.online || row.lag_ms > VOTER_SILENCE_MS) {
-            table_add(pulse->problems,
-                      &(struct reason_row){.text = arena_format(&pulse->dataset.arena, "controller %d %s",
-                                                                voter->replica_id,
-                                                                row.online ? "has not caught up" : "does not respond"),
-                                           .since = row.online ? UNKNOWN : row.last_contact,
-                                           .link = STRING("quorum")});
-        }
     }
     for (int32_t i = 0; i < quorum->observers_count; i++) {
         const struct describe_quorum_response_topics_partitions_observers *observer = &quorum->observers[i];
@@ -222,6 +178,16 @@ static void take_quorum(struct pulse *pulse, const struct describe_quorum_respon
         row.online = node != NULL && !node->fenced;
         table_add(pulse->members, &row);
     }
+}
+
+static void take_problems(struct pulse *pulse, struct server_id server,
+                          const struct describe_cluster_response *response)
+{
+    const struct problem_reporter reporter = {
+        .name = arena_format(&pulse->dataset.arena, "%s %d", server.controller ? "controller" : "node", server.id),
+        .node_id = server.controller ? -1 : server.id};
+
+    problem_list_add_response(&pulse->problems, &reporter, response);
 }
 
 struct pulse *pulse_take(struct link *link, const struct image *image, int32_t active, const struct pulse *previous)
@@ -260,16 +226,16 @@ struct pulse *pulse_take(struct link *link, const struct image *image, int32_t a
     take_nodes(pulse, calls, previous);
     if (state != NULL && state->topics_count == 1 && state->topics->partitions_count == 1 &&
         state->topics->partitions->error_code == ERROR_NONE) {
+        struct problems observed = problem_list_sink(&pulse->problems);
+
         take_quorum(pulse, state->topics->partitions);
-        pulse->voter_problems = pulse->problems->count;
+        problems_add_quorum(&observed, state);
     }
     for (size_t i = nodes; i < count; i++) {
         const struct describe_cluster_response *response = calls[i]->response;
 
-        for (int32_t k = 0; response != NULL && k < response->problems_count; k++) {
-            if (active >= 0 || !follows_from_no_quorum(&response->problems[k])) {
-                add_problem(pulse, calls[i]->server, &response->problems[k]);
-            }
+        if (response != NULL) {
+            take_problems(pulse, calls[i]->server, response);
         }
     }
     link_end(link);

@@ -4,6 +4,7 @@
 #define CONSOLE_PULSE_H
 
 #include "common/metrics/histogram.h"
+#include "common/rpc/verdict.h"
 #include "controller/console/sample/link.h"
 #include "controller/console/sample/rows.h"
 
@@ -39,9 +40,7 @@ struct pulse {
     double measures[MEASURES];
     struct node_pulse *nodes; /* those of the dataset's image */
     size_t node_count;
-    struct table *problems; /* of reason_rows, as the next */
-    struct table *notices;
-    size_t voter_problems; /* so many of the first problems only name a controller that is silent or behind */
+    struct problem_list problems; /* what the servers report, and the voters that are silent or behind */
     struct table *members; /* of voter_rows; empty if no active controller has responded */
     int64_t high_watermark;
 };

@@ -140,6 +140,8 @@ static const struct column reason_columns[] = {
     COLUMN(reason, since, COUNT, METRICS),
     COLUMN(reason, link, TEXT, METRICS),
     COLUMN(reason, target, TEXT, METRICS),
+    COLUMN(reason, problem, TEXT, METRICS),
+    COLUMN(reason, remedy, TEXT, METRICS),
     {0},
 };
 const struct row_type reason_rows = {.size = sizeof(struct reason_row), .columns = reason_columns};
@@ -180,6 +182,7 @@ static const struct column node_columns[] = {
     COLUMN(node, leaders, COUNT, CLUSTER),
     COLUMN(node, size, COUNT, CLUSTER),
     COLUMN(node, disk_percent, REAL, CLUSTER),
+    COLUMN(node, disk_state, TEXT, USER),
     COLUMN(node, bytes_in_per_second, REAL, CLUSTER),
     COLUMN(node, bytes_out_per_second, REAL, CLUSTER),
     COLUMN(node, produce_p99_ms, REAL, CLUSTER),
@@ -196,6 +199,7 @@ static const struct column disk_columns[] = {
     COLUMN(disk, node, COUNT, USER),
     COLUMN(disk, path, NAME, USER),
     COLUMN(disk, online, BOOL, USER),
+    COLUMN(disk, state, TEXT, USER),
     COLUMN(disk, replicas, COUNT, USER),
     COLUMN(disk, size, COUNT, USER),
     COLUMN(disk, total_bytes, COUNT, USER),

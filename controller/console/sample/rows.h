@@ -9,6 +9,8 @@ struct reason_row {
     int64_t since;
     struct string link;
     struct string target;
+    struct string problem; /* this and the next: from the table of problems; null if they are not known */
+    struct string remedy;
 };
 extern const struct row_type reason_rows;
 
@@ -45,6 +47,7 @@ struct node_row {
     int64_t leaders;
     int64_t size;
     double disk_percent;
+    struct string disk_state;
     double bytes_in_per_second;
     double bytes_out_per_second;
     double produce_p99_ms;
@@ -65,6 +68,7 @@ struct disk_row {
     int64_t total_bytes;
     int64_t usable_bytes;
     double used_percent;
+    struct string state; /* null in a survey */
     bool online;
 };
 extern const struct row_type disk_rows;

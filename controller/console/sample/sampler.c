@@ -272,18 +272,22 @@ struct catalog *sampler_catalog(struct sampler *sampler, const struct image *ima
 {
     struct catalog *catalog;
     struct survey *survey;
+    struct pulse *pulse;
 
     pthread_mutex_lock(&sampler->catalog_lock);
     pthread_mutex_lock(&sampler->lock);
     survey = dataset_ref(&sampler->survey->dataset);
+    pulse = dataset_ref(&sampler->pulse->dataset);
     pthread_mutex_unlock(&sampler->lock);
     catalog = sampler->catalog;
-    if (catalog == NULL || catalog->survey != survey || image_offset(catalog->dataset.image) < image_offset(image)) {
+    if (catalog == NULL || catalog->survey != survey || image_offset(catalog->dataset.image) < image_offset(image) ||
+        !catalog_agrees_with(catalog, &pulse->problems)) {
         dataset_unref(catalog != NULL ? &catalog->dataset : NULL);
-        sampler->catalog = catalog_create(image, survey, sampler->options.config);
+        sampler->catalog = catalog_create(image, survey, &pulse->problems, sampler->options.config);
     }
     catalog = dataset_ref(&sampler->catalog->dataset);
     pthread_mutex_unlock(&sampler->catalog_lock);
+    dataset_unref(&pulse->dataset);
     dataset_unref(&survey->dataset);
     return catalog;
 }

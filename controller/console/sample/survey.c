@@ -2,6 +2,7 @@
 #include "controller/console/sample/survey.h"
 
 #include "common/base/memory.h"
+#include "common/rpc/directory_problems.h"
 #include "common/wire/error.h"
 #include "controller/console/sample/clock.h"
 #include "wire/describe_cluster.h"
@@ -23,6 +24,7 @@ struct survey *survey_create_empty(void)
     struct survey *survey = dataset_create(sizeof(*survey), NULL);
 
     survey->retention_ms = UNKNOWN_SIGNED;
+    survey->disk_problems.arena = &survey->dataset.arena;
     survey->disks = table_create(&survey->dataset, &disk_rows);
     survey->clients = table_create(&survey->dataset, &client_rows);
     survey->groups = table_create(&survey->dataset, &group_rows);
@@ -126,6 +128,7 @@ static void survey_disks(struct survey *survey, struct link *link)
     const struct describe_log_dirs_request request = {.topics_count = -1};
     struct call **calls =
         survey_ask_nodes(link, survey->disks, API_DESCRIBE_LOG_DIRS, DESCRIBE_LOG_DIRS_VERSION, &request);
+    struct problems problems = problem_list_sink(&survey->disk_problems);
 
     for (; *calls != NULL; call_release(*calls++)) {
         const struct describe_log_dirs_response *response = (*calls)->response;
@@ -145,6 +148,7 @@ static void survey_disks(struct survey *survey, struct link *link)
                 take_sizes(survey, &result->topics[t], &disk);
             }
             table_add(survey->disks, &disk);
+            problems_add_described_directory(&problems, (*calls)->server.id, result);
         }
     }
 }

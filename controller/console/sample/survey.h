@@ -5,6 +5,7 @@
 #define CONSOLE_SURVEY_H
 
 #include "common/client/lag_trend.h"
+#include "common/rpc/verdict.h"
 #include "common/tier/status.h"
 #include "controller/console/sample/link.h"
 #include "controller/console/sample/rows.h"
@@ -37,6 +38,7 @@ struct survey {
     size_t cost;                 /* partitions, committed offsets and transactional ids */
     struct topic_sample *topics; /* by index in the dataset's image */
     struct table *disks;
+    struct problem_list disk_problems; /* the directories that DescribeLogDirs shows to be full or offline */
     struct table *clients;
     struct table *groups;
     struct table *queues;

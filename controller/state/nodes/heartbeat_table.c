@@ -8,6 +8,7 @@
 #include "common/env/env.h"
 #include "wire/broker_heartbeat.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 /* How much later than promised a heartbeat comes before the network is suspected. */
@@ -133,10 +134,17 @@ bool heartbeat_table_note_disks(struct heartbeat_table *table, const struct brok
     }
     row->disks_ns = now_ns;
     row->disk_count = request->disks_count;
+    row->stuck.state = DIRECTORY_HEALTHY;
     for (int32_t i = 0; i < request->disks_count; i++) {
         const struct broker_heartbeat_request_disks *disk = &request->disks[i];
 
         row->disks[i] = (struct disk_measurement){disk->latency_us, disk->written_per_second, disk->saturated};
+        if (disk->state >= DIRECTORY_FULL && disk->state < DIRECTORY_STATE_COUNT &&
+            disk->state > (int8_t)row->stuck.state) {
+            row->stuck.state = (enum directory_state)disk->state;
+            row->stuck.id = disk->id;
+            (void)snprintf(row->stuck.path, sizeof(row->stuck.path), "%.*s", STRING_ARGS(disk->path));
+        }
     }
     return true;
 }

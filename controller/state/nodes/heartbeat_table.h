@@ -3,6 +3,7 @@
 #ifndef STATE_HEARTBEAT_TABLE_H
 #define STATE_HEARTBEAT_TABLE_H
 
+#include "common/metadata/directory_states.h"
 #include "common/metadata/image.h"
 
 struct arena;
@@ -30,6 +31,13 @@ struct disk_measurement {
     bool saturated;
 };
 
+/* A log directory that its node finds full or hung. */
+struct stuck_directory {
+    enum directory_state state; /* DIRECTORY_HEALTHY: there is none */
+    struct uuid id;
+    char path[512]; /* a longer one is truncated */
+};
+
 struct heartbeat {
     int32_t broker_id;
     int64_t epoch;
@@ -52,6 +60,7 @@ struct heartbeat {
     int32_t disk_count;
     uint64_t disks_ns; /* when it reported them; 0: never */
     struct disk_measurement disks[METADATA_LOG_DIRS_MAX];
+    struct stuck_directory stuck; /* the worst of them */
 };
 
 struct heartbeat_table {

@@ -3,6 +3,7 @@
 #include "storage-node/server/admin/admin_handlers.h"
 
 #include "common/config/monitoring_config.h"
+#include "common/rpc/cluster_rules.h"
 #include "common/rpc/problems.h"
 #include "common/rpc/server/audit/audit.h"
 #include "common/rpc/server/auth/authorizer.h"
@@ -138,6 +139,25 @@ static void list_brokers(struct rpc_request *request)
     }
 }
 
+/* A Metadata response shows neither min.insync.replicas nor which replicas a reassignment is adding. */
+static void count_partitions(struct rpc_request *request, const struct shard *shard)
+{
+    struct describe_cluster_response *response = request->response;
+    struct partition_counts counts = {0};
+
+    for (size_t i = 0; i < image_topic_count(shard->image); i++) {
+        const struct topic_image *topic = image_topic_at(shard->image, i);
+
+        if (rpc_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, topic_image_name(topic))) {
+            partition_counts_add_topic(&counts, shard->image, shard->service->config, topic);
+        }
+    }
+    response->partition_counts_count = 1;
+    response->partition_counts = arena_need(&request->arena, 1, sizeof(*response->partition_counts));
+    *response->partition_counts = (struct describe_cluster_response_partition_counts){
+        .under_replicated = counts.under_replicated, .under_min_isr = counts.under_min_isr, .adding = counts.adding};
+}
+
 void handle_describe_cluster(struct rpc_request *request)
 {
     const struct describe_cluster_request *body = request->body;
@@ -163,6 +183,9 @@ void handle_describe_cluster(struct rpc_request *request)
     }
     describe_hold_image(shard->image, request);
     list_brokers(request);
+    if (body->include_partition_counts) {
+        count_partitions(request, shard);
+    }
     if (body->include_deleted_topics) {
         response->deleted_topics_count =
             tier_tombstones_list(shard->image, rpc_acl_view(request), &request->arena, &response->deleted_topics);

@@ -10,5 +10,6 @@ millrace_test(test_rpc_login_session SOURCES test_login_session.c LINK test_fixt
 millrace_test(test_rpc_access SOURCES test_access.c LINK test_fixtures rpc)
 millrace_test(test_rpc_quotas SOURCES test_quotas.c LINK test_fixtures rpc)
 millrace_test(test_rpc_block SOURCES test_receive_block.c LINK rpc)
+millrace_test(test_verdict SOURCES test_verdict.c LINK rpc)
 # Real ones.
 millrace_test(test_rpc_loopback SOURCES test_loopback.c LINK rpc runtime)

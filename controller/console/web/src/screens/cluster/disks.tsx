@@ -1,5 +1,6 @@
 // Log directories: all of them, or those of one node.
 import { source } from "../../api/client";
+import type { Schema } from "../../api/types";
 import { nodeHref } from "../../shell/address";
 import { bytes, count } from "../../text/format";
 import { type Columns, List } from "../../ui/list";
@@ -8,14 +9,25 @@ import { DiskUsage, Status } from "../../ui/status";
 import { numeric } from "../../ui/table";
 import { Text } from "../../ui/text";
 
+// The API's values, and their names in docs/troubleshooting.md.
+export const DISK_STATES = {
+    online: ["good", "Online"],
+    recovering: ["busy", "Recovering"],
+    slow: ["warn", "Slow"],
+    full: ["bad", "Full"],
+    hung: ["bad", "Hung"],
+    offline: ["bad", "Offline"],
+} as const;
+
+function state(disk: Schema<"Disk">) {
+    const [tone, name] = DISK_STATES[disk.state];
+    return <Status tone={tone}>{name}</Status>;
+}
+
 const COLUMNS: Columns<"/disks"> = [
     { title: "Node", sort: "node", cell: ({ node }) => <a href={nodeHref(node)}>Node {node}</a> },
     { title: "Directory", sort: "path", kind: "wrap", cell: ({ path }) => <Text value={path} /> },
-    {
-        title: "State",
-        sort: "online",
-        cell: ({ online }) => <Status tone={online ? "good" : "bad"}>{online ? "Online" : "Offline"}</Status>,
-    },
+    { title: "State", sort: "state", cell: state },
     numeric("Replicas", "replicas", count),
     numeric("Logs", "size", bytes),
     numeric("Free", "usable_bytes", bytes),

@@ -8,6 +8,7 @@ import { Page } from "../../ui/page";
 import { DiskUsage, Status, Tag } from "../../ui/status";
 import { numeric } from "../../ui/table";
 import { Name } from "../../ui/text";
+import { DISK_STATES } from "./disks";
 
 type Node = Schema<"Node">;
 
@@ -21,9 +22,11 @@ const STATES = {
 
 export function NodeState({ node }: { node: Node }) {
     const [tone, name] = STATES[node.state];
+    const disk = node.disk_state === "online" ? null : node.disk_state;
     return (
         <span class="inline">
-            <Status tone={tone}>{name}</Status>
+            {(!disk || node.state !== "online") && <Status tone={tone}>{name}</Status>}
+            {disk && <Status tone={DISK_STATES[disk][0]}>Disk {disk}</Status>}
             {node.drained && <Tag>{node.replicas === 0 ? "drained" : "draining"}</Tag>}
         </span>
     );

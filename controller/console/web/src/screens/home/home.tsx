@@ -20,11 +20,16 @@ type Overview = Schema<"Overview">;
 
 const EVENTS_SHOWN = 10;
 const REASONS_SHOWN = 20;
+const REMEDIES_SHOWN = 3;
 
 function Verdict({ overview, stale }: { overview: Overview; stale: boolean }) {
     const { healthy, reasons, verdict } = overview;
     const unavailable =
-        overview.active_controller === null || overview.offline_partitions || overview.under_min_isr_partitions;
+        overview.active_controller === null ||
+        overview.offline_partitions ||
+        overview.under_min_isr_partitions ||
+        overview.unwritable_partitions;
+    const remedies = [...new Set(reasons.flatMap((reason) => reason.remedy ?? []))].slice(0, REMEDIES_SHOWN);
     const tone = stale ? "idle" : healthy ? "good" : unavailable ? "bad" : "warn";
     const clauses = reasons.slice(0, REASONS_SHOWN).map((reason, i) => (
         <span key={reason.text}>
@@ -51,6 +56,17 @@ function Verdict({ overview, stale }: { overview: Overview; stale: boolean }) {
                     {plural(overview.topics, "topic")} with {plural(overview.partitions, "partition")}, internal ones
                     included · as of {recentTime(overview.time)}
                 </p>
+                {!!overview.unwritable_partitions && (
+                    <p>
+                        <a href={linkHref({ link: "topics", target: null })}>
+                            {plural(overview.unwritable_partitions, "partition")} cannot be written to
+                        </a>
+                        , because the disk of an in-sync replica is full or hung.
+                    </p>
+                )}
+                {remedies.map((remedy) => (
+                    <p key={remedy}>What to do: {remedy}</p>
+                ))}
                 {overview.notices.map((notice) => (
                     <p key={notice.text}>
                         Note: <Sentence value={notice.text} href={linkHref(notice)} />.

@@ -8,6 +8,7 @@ const STATES: Record<State, [Tone, string]> = {
     healthy: ["good", "Healthy"],
     under_replicated: ["warn", "Under-replicated"],
     under_min_isr: ["bad", "Under min ISR"],
+    unwritable: ["bad", "Cannot write"],
     offline: ["bad", "Offline"],
 };
 
