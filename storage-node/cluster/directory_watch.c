@@ -111,6 +111,9 @@ static void directory_watch_sample(void *context)
         }
         watched_publish(directory);
     }
+    if (options->hangs != NULL && directory_watch_finds_hang(watch)) {
+        options->hangs(options->context);
+    }
     env_timer_start(options->env, &watch->timer, DIRECTORY_SAMPLE_MS * NS_PER_MS);
 }
 

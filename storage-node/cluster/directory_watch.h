@@ -20,6 +20,7 @@ struct directory_watch_options {
     struct env *env; /* the watch's loop */
     const struct directories *directories;
     struct directory_activity (*activity)(void *context, size_t directory); /* called on the watch's loop */
+    void (*hangs)(void *context); /* likewise, after each sample that finds a hang; may be NULL */
     void *context;
 };
 

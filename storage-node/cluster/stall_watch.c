@@ -47,6 +47,10 @@ struct stall_watch {
     struct stall_target handed; /* travels with the first beat: the first watched loop has it while that is pending */
     _Atomic uint64_t ticked_ns;  /* this and the next are written by the watch's loop; 0: never */
     _Atomic uint64_t resumed_ns; /* the first tick after the last pause */
+    /* The target of stall_watch_report_hang. Either loop skips its access while the other has the lock, because both
+     * repeat it. */
+    atomic_bool fallback_locked;
+    struct stall_target fallback;
     /* These belong to the first watched loop. */
     struct stall_target wanted;
     bool started;
@@ -127,11 +131,11 @@ static void stall_report(void *context)
     arena_deinit(&arena);
 }
 
-static void stall_take_target(struct stall_watch *watch)
+static void stall_take_target(struct stall_watch *watch, const struct stall_target *target)
 {
     const struct controller_place before = watch->target.place;
 
-    watch->target = watch->handed;
+    watch->target = *target;
     if (before.port != watch->target.place.port || strcmp(before.host, watch->target.place.host) != 0) {
         rpc_channel_close(&watch->channel);
     }
@@ -201,7 +205,7 @@ static void stall_tick(void *context)
         }
         beat->missed = 0;
         if (i == 0) {
-            stall_take_target(watch);
+            stall_take_target(watch, &watch->handed);
         } else if (env_is_asleep(beat->env)) {
             continue; /* it would take the message at once */
         }
@@ -214,6 +218,16 @@ static void stall_tick(void *context)
     }
     stall_set_blocked(watch, lasting && directory_watch_finds_hang(watch->disks));
     env_timer_start(watch->env, &watch->timer, STALL_TICK_MS * NS_PER_MS);
+}
+
+void stall_watch_report_hang(struct stall_watch *watch)
+{
+    if (atomic_load(&watch->ticked_ns) != 0 || atomic_exchange(&watch->fallback_locked, true)) {
+        return;
+    }
+    stall_take_target(watch, &watch->fallback);
+    atomic_store(&watch->fallback_locked, false);
+    stall_report(watch);
 }
 
 static void stall_start(struct env_message *message)
@@ -269,8 +283,7 @@ struct stall_watch *stall_watch_create(struct env *env, struct env *const *loops
     return watch;
 }
 
-void stall_watch_set_controller(struct stall_watch *watch, const struct controller_link_listener *controller,
-                                int64_t broker_epoch)
+static struct stall_target stall_target_of(const struct controller_link_listener *controller, int64_t broker_epoch)
 {
     struct stall_target target = {.broker_epoch = broker_epoch};
 
@@ -280,6 +293,23 @@ void stall_watch_set_controller(struct stall_watch *watch, const struct controll
         target.place.port = controller->port;
         memcpy(target.place.host, controller->host.data, controller->host.size);
     }
+    return target;
+}
+
+void stall_watch_set_fallback(struct stall_watch *watch, const struct controller_link_listener *controller,
+                              int64_t broker_epoch)
+{
+    if (!watch->started && !atomic_exchange(&watch->fallback_locked, true)) {
+        watch->fallback = stall_target_of(controller, broker_epoch);
+        atomic_store(&watch->fallback_locked, false);
+    }
+}
+
+void stall_watch_set_controller(struct stall_watch *watch, const struct controller_link_listener *controller,
+                                int64_t broker_epoch)
+{
+    const struct stall_target target = stall_target_of(controller, broker_epoch);
+
     watch->wanted = target;
     if (controller != NULL && !watch->started) {
         watch->started = true;

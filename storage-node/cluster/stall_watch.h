@@ -26,6 +26,12 @@ struct stall_watch *stall_watch_create(struct env *env, struct env *const *loops
  * nothing until it is first given a controller. */
 void stall_watch_set_controller(struct stall_watch *watch, const struct controller_link_listener *controller,
                                 int64_t broker_epoch);
+/* The only node of a cluster is never asked for a pace, so its watch does not run. These two let the controller still
+ * learn of a hung disk that blocks the heartbeats. The first sets the controller, which must record the states of
+ * disks; NULL: none. Call the second on the watch's loop, repeatedly, while a disk hangs. */
+void stall_watch_set_fallback(struct stall_watch *watch, const struct controller_link_listener *controller,
+                              int64_t broker_epoch);
+void stall_watch_report_hang(struct stall_watch *watch);
 /* On any loop: whether the whole process has just been paused for so long that the node may have been fenced, and may
  * not know yet. */
 bool stall_watch_paused_lately(const struct stall_watch *watch, uint64_t now_ns);

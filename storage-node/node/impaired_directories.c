@@ -2,6 +2,7 @@
  * leaders keep out of the ISR, and what it reports to `status`. */
 #include "common/rpc/directory_problems.h"
 #include "storage-node/cluster/directory_watch.h"
+#include "storage-node/cluster/stall_watch.h"
 #include "storage-node/node/node_private.h"
 #include "wire/broker_heartbeat.h"
 
@@ -20,12 +21,18 @@ static struct directory_activity node_directory_activity(void *context, size_t d
     return sum;
 }
 
+static void node_directory_hangs(void *context)
+{
+    stall_watch_report_hang(CONTAINER_OF((struct service *)context, struct node, service)->stall_watch);
+}
+
 void node_watch_directories(struct node *node)
 {
     node->directory_watch =
         directory_watch_start(&(struct directory_watch_options){.env = node->options.watch_env,
                                                                 .directories = node->service.directories,
                                                                 .activity = node_directory_activity,
+                                                                .hangs = node_directory_hangs,
                                                                 .context = &node->service});
 }
 

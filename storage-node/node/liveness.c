@@ -53,6 +53,8 @@ void node_heard_controller(void *context, const struct broker_heartbeat_response
     if (node->stall_watch != NULL) {
         stall_watch_set_controller(node->stall_watch, response->pace_ms > 0 ? controller_link_active(link) : NULL,
                                    controller_link_broker_epoch(link));
+        stall_watch_set_fallback(node->stall_watch, response->records_disks ? controller_link_active(link) : NULL,
+                                 controller_link_broker_epoch(link));
     }
     atomic_store(&node->disks_recorded, response->records_disks);
     peer_suspects_set(&node->service.suspects, response->suspects, response->suspects_count);
@@ -69,6 +71,7 @@ void node_left_controller(void *context)
     }
     if (node->stall_watch != NULL) {
         stall_watch_set_controller(node->stall_watch, NULL, -1);
+        stall_watch_set_fallback(node->stall_watch, NULL, -1);
     }
 }
 

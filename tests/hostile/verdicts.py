@@ -60,7 +60,7 @@ def await_healthy(cluster, console):
 
 def the_only_disk_is_full_and_then_hangs(suite):
     """The metadata records neither state, because no other node could take over."""
-    cluster = Cluster(suite, 'only-disk', settings={'cluster.name': 'shop'})
+    cluster = Cluster(suite, 'only-disk', settings={'cluster.name': 'shop', 'num.loops': 1})
     node = cluster.nodes[0]
     shim = Shim(node)
     try:
@@ -97,7 +97,9 @@ def the_only_disk_is_full_and_then_hangs(suite):
                                lambda server=server: 'log_directory_hung' in exported(server)[0])
                 expect_in('status', 'log_directory_hung',
                           named_by_status(cluster, '--controllers', cluster.controllers, '--timeout', '2'))
-                await_equal('the console', ('hung', 'unwritable', 'unwritable'), lambda: shown_by_console(console)[1:])
+                # The partition is offline once the session of the blocked node has expired.
+                wait_until('the console', HANG_SECONDS, lambda: shown_by_console(console)[1:] in (
+                    ('hung', 'unwritable', 'unwritable'), ('hung', 'offline', 'offline')))
             finally:
                 producer.kill()
         shim.heal()
