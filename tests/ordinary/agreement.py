@@ -9,6 +9,8 @@ from suite import HANG_SECONDS
 
 # The alert for overdue backups leaves a node to this one, if it fires there.
 COVERED_BY = {'MillraceUploadsOverdue': 'backup_overdue'}
+# Without an active controller, the console says just that.
+IMPLIED_BY_NO_CONTROLLER = {'no_quorum', 'controller_unreachable'}
 
 
 def console_overview(site):
@@ -34,7 +36,8 @@ def disagreement(prometheus, site, wanted):
     exported = {problem.name for problem in problem_table()
                 if problem.exporter == 'server' or (problem.exporter == 'active controller' and has_quorum)}
     names = views['status']
-    agreed = (views['console'] == names and views['metrics'] == views['alerts'] == names & exported
+    shown = names if has_quorum else names - IMPLIED_BY_NO_CONTROLLER
+    agreed = (views['console'] == shown and views['metrics'] == views['alerts'] == names & exported
               and status.get('healthy') == overview.get('healthy') == (not names))
     return None if agreed and (names >= wanted if wanted else not names) else views
 

@@ -30,6 +30,8 @@ def expect_hand_over(team, machine, problem, keep_sick=lambda: None):
     site = team.primary
     wait_until(problem, HANG_SECONDS, lambda: keep_sick() or names_problem(site, problem, machine))
     await_equal('ISRs with the sick disk', 0, lambda: keep_sick() or in_sync_count(site, machine))
+    wait_until('the alert', HANG_SECONDS, lambda: keep_sick() or any(
+        labels.get('problem') == problem for labels in team.prometheus.alerts(site)))
     expect('the exit code of status', 1, site.attempt('status').returncode)
     team.workload.progress()
 
