@@ -31,6 +31,7 @@ struct cli {
     struct property_options given; /* -X */
     struct address_list nodes;       /* may be empty */
     struct address_list controllers; /* may be empty */
+    struct address_list known_controllers; /* of a profile that names the nodes; they may be out of reach */
     const char *servers_from;        /* where the two come from, for error texts */
     bool has_profile;                /* `given` includes the properties of a named profile */
     char cluster_id[64];             /* of the cluster that the profile names; "": any */

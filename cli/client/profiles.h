@@ -13,8 +13,8 @@
  * /dev/shm, which is writable with a read-only root and empty at each start. */
 #define CLI_CONTAINER_SERVERS "/etc/kafka/docker/servers"
 
-/* A profile's key for controllers that its properties apply to, but that are only asked if a command names them: the
- * user's machine may not reach them. */
+/* A profile's key for controllers that its properties apply to, but that are only asked if a command names them, or by
+ * `status` when no node responds: the user's machine may not reach them. */
 #define PROFILE_KNOWN_CONTROLLERS "known.controllers"
 
 #define PROFILE_NAME_MAX 64

@@ -147,6 +147,11 @@ static enum status take_named_profile(struct cli *cli, const char *name, struct 
         names->controllers =
             arena_copy_string(arena, unquote(string_of(property_options_get(&profile, "controllers"))));
         cli->servers_from = from;
+        const struct string known = unquote(string_of(property_options_get(&profile, PROFILE_KNOWN_CONTROLLERS)));
+
+        if (known.data == NULL || address_list_parse(known, PORT_CONTROLLER, &cli->known_controllers) != STATUS_OK) {
+            cli->known_controllers.count = 0;
+        }
     }
     if (ok && !names_any(names)) {
         cli_error("%s names no servers", from);

@@ -96,9 +96,8 @@ static void probe_controller(struct probe *probe, struct server *server)
     server_start(server, API_DESCRIBE_CLUSTER, 1, &leader, &probe->details);
 }
 
-static struct probe *probe_controllers(struct session *session)
+static struct probe *probe_controllers(struct session *session, const struct address_list *known)
 {
-    const struct address_list *known = &session->cli->controllers;
     struct probe *probes = memory_alloc_zero(known->count + 1, sizeof(*probes));
 
     for (size_t i = 0; i < known->count; i++) {
@@ -606,26 +605,47 @@ static void look_at_nodes(struct session *session, struct overview *overview, st
     }
 }
 
+/* The controllers may know why no node responds, as with a hung disk. Their own silence means nothing, because this
+ * machine need not reach them. */
+static void look_at_known_controllers(struct session *session, struct health *health)
+{
+    struct probe *probes = probe_controllers(session, &session->cli->known_controllers);
+    const uint64_t deadline_ns = env_now_ns(session->env) + PROBE_MS * NS_PER_MS;
+
+    for (struct probe *probe = probes; probe->server != NULL; probe++) {
+        const uint64_t now_ns = env_now_ns(session->env);
+        const uint32_t left_ms = now_ns < deadline_ns ? (uint32_t)((deadline_ns - now_ns) / NS_PER_MS) : 0;
+
+        if (session_wait(session, &probe->problems.done, left_ms + 1) && reply_body(&probe->problems) != NULL) {
+            collect_problems(probe, -1, health);
+        }
+    }
+    probes_free(probes);
+}
+
 static void look_at_servers(struct session *session, struct health *health)
 {
     const bool knows_nodes = session->cli->nodes.count > 0;
     struct overview overview = {0};
 
     session_check_default_controller(session);
-    struct probe *controllers = probe_controllers(session);
+    struct probe *controllers = probe_controllers(session, &session->cli->controllers);
 
     if (knows_nodes) {
         overview_start(session_find_node(session), &overview);
     }
     if (follow_voters(session, controllers, health)) {
         probes_free(controllers);
-        controllers = probe_controllers(session);
+        controllers = probe_controllers(session, &session->cli->controllers);
     }
     look_at_controllers(session, controllers, health);
     if (!knows_nodes) {
         overview_start(find_node(session, health), &overview);
     }
     look_at_nodes(session, &overview, health);
+    if (health->nodes_up == 0 && session->cli->controllers.count == 0) {
+        look_at_known_controllers(session, health);
+    }
     probes_free(controllers);
     reply_deinit(&overview.nodes);
     reply_deinit(&overview.topics);

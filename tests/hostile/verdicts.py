@@ -2,6 +2,7 @@
 import errno
 import json
 import os
+import pathlib
 import re
 import subprocess
 
@@ -24,6 +25,16 @@ def millrace(cluster, *words):
                           text=True, timeout=HANG_SECONDS, check=False).stdout
 
 
+def status_with_profile(cluster):
+    """The output of `status` with a profile like that of `generate cluster`."""
+    profiles = pathlib.Path(cluster.directory, '.config', 'millrace', 'profiles')
+    profiles.mkdir(parents=True, exist_ok=True)
+    (profiles / 'shop').write_text(f'bootstrap={cluster.bootstrap}\nknown.controllers={cluster.controllers}\n')
+    return subprocess.run([os.path.join(BIN, 'millrace'), '--profile', 'shop', 'status', '--timeout', '1'],
+                          env={'HOME': cluster.directory}, capture_output=True, text=True, timeout=HANG_SECONDS,
+                          check=False).stdout
+
+
 def start(cluster):
     for server in cluster.servers:
         server.settings['http.port'] = free_port()
@@ -37,8 +48,8 @@ def exported(server):
             for severity in ('unhealthy', 'notice')]
 
 
-def named_by_status(cluster, *words):
-    status = json.loads(millrace(cluster, 'status', '-o', 'json', *words))
+def named_by_status(cluster):
+    status = json.loads(millrace(cluster, 'status', '-o', 'json'))
     names = {problem['name'] for problem in status['problems'] if problem['severity'] == 'unhealthy'}
     expect('whether status says healthy', not names, status['healthy'])
     return names
@@ -95,8 +106,7 @@ def the_only_disk_is_full_and_then_hangs(suite):
                 for server in cluster.servers:
                     wait_until(f'the metric of {server.name}', HANG_SECONDS,
                                lambda server=server: 'log_directory_hung' in exported(server)[0])
-                expect_in('status', 'log_directory_hung',
-                          named_by_status(cluster, '--controllers', cluster.controllers, '--timeout', '2'))
+                wait_until('status', HANG_SECONDS, lambda: 'on node 1 is hung' in status_with_profile(cluster))
                 # The partition is offline once the session of the blocked node has expired.
                 wait_until('the console', HANG_SECONDS, lambda: shown_by_console(console)[1:] in (
                     ('hung', 'unwritable', 'unwritable'), ('hung', 'offline', 'offline')))
