@@ -584,7 +584,10 @@ int doctor_command(struct cli *cli)
     struct server *node = responsive_node(&doctor);
 
     if (node != NULL && check_mirrors(&doctor, node)) {
-        check_partitions(&doctor, node);
+        /* The checklist has a rule of its own for replicas that are out of sync, which --accept can waive. */
+        if (!production) {
+            check_partitions(&doctor, node);
+        }
         check_uploads(&doctor, node);
         policy_check(node, &doctor.findings);
         if (production || !controllers_given || doctor.inventory.count == node_count) {

@@ -148,7 +148,7 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
     [PROBLEM_UNDER_REPLICATED] = {
         "under_replicated", PROBLEM_UNHEALTHY, PROBLEM_OF_CLUSTER, PROBLEM_DURING_RESTART,
         "Partitions have replicas that are out of sync.",
-        "start the nodes that are fenced, or wait until their replicas have caught up",
+        "solve any problem of the nodes or disks that have those replicas, and wait until they have caught up",
         "replication.md"},
     [PROBLEM_LEADER_WAITS] = {
         "leader_waits", PROBLEM_UNHEALTHY, PROBLEM_OF_SERVER, 0,
