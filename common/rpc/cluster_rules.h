@@ -18,7 +18,7 @@ enum partition_health {
     PARTITION_HEALTH_GOOD,
     PARTITION_HEALTH_UNDER_REPLICATED,
     PARTITION_HEALTH_UNDER_MIN_ISR,
-    PARTITION_HEALTH_UNWRITABLE, /* the disk of an in-sync replica is full or hung */
+    PARTITION_HEALTH_UNWRITABLE, /* the disk of an in-sync replica is full or hung, or the leader blocks writes */
     PARTITION_HEALTH_OFFLINE,
     PARTITION_HEALTH_STATES
 };

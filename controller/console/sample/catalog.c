@@ -29,13 +29,14 @@ static int32_t settled_replicas(const struct partition_image *partition)
 }
 
 static enum partition_health health_of(const struct catalog *catalog, const struct partition_image *partition,
-                                       int32_t min_isr)
+                                       int32_t min_isr, const struct partition_sample *sample)
 {
     const enum partition_health health = partition_health_of(partition, min_isr);
     const bool any_impaired = catalog->directories.first != NULL || image_impaired_count(catalog->dataset.image) > 0;
 
-    if (health < PARTITION_HEALTH_UNWRITABLE && any_impaired &&
-        partition_is_unwritable(catalog->dataset.image, partition, &catalog->directories)) {
+    if (health < PARTITION_HEALTH_UNWRITABLE &&
+        (sample->blocked_leader == partition->leader ||
+         (any_impaired && partition_is_unwritable(catalog->dataset.image, partition, &catalog->directories)))) {
         return PARTITION_HEALTH_UNWRITABLE;
     }
     return health;
@@ -75,7 +76,7 @@ static struct partition_row partition_describe(const struct catalog *catalog, co
     (void)topic_image_partition(topic, index, &partition);
     return (struct partition_row){.topic = topic_image_name(topic),
                                   .partition = index,
-                                  .health = health_word(health_of(catalog, &partition, min_isr)),
+                                  .health = health_word(health_of(catalog, &partition, min_isr, measured)),
                                   .leader = partition.leader,
                                   .preferred = partition.leader == partition.replicas[0],
                                   .leader_epoch = partition.leader_epoch,
@@ -130,8 +131,11 @@ static void count_catching_up(struct catalog *catalog, const struct partition_im
 {
     for (int16_t i = 0; i < partition->replica_count; i++) {
         const struct broker_image *node = image_broker(catalog->dataset.image, partition->replicas[i]);
+        const struct uuid directory = partition->directories != NULL ? partition->directories[i] : UUID_ZERO;
 
+        /* A replica in an impaired directory is kept out of the ISR, so it is not catching up. */
         if (node != NULL && !node->fenced && !node->in_controlled_shutdown &&
+            image_directory_state(catalog->dataset.image, node->id, directory) == DIRECTORY_HEALTHY &&
             !ids_have(partition->isr, partition->isr_count, node->id) &&
             !ids_have(partition->adding, partition->adding_count, node->id)) {
             catalog->catching_up++;
@@ -203,7 +207,7 @@ static void add_topic(struct catalog *catalog, const struct topic_image *topic, 
     *totals = (struct partition_totals){.topics = 1, .partitions = row.partitions};
     for (int32_t p = 0; topic_image_partition(topic, p, &partition); p++) {
         const struct partition_sample *measured = survey_partition(sample, p);
-        const enum partition_health health = health_of(catalog, &partition, settings->min_insync_replicas);
+        const enum partition_health health = health_of(catalog, &partition, settings->min_insync_replicas, measured);
         const enum partition_health by_replicas = partition_health_of(&partition, settings->min_insync_replicas);
 
         totals->by_health[health]++;

@@ -17,7 +17,7 @@
 #define CLIENTS_MAX 100000
 
 static const struct partition_sample unknown_partition = {UNKNOWN, UNKNOWN, UNKNOWN, UNKNOWN,
-                                                          UNKNOWN, UNKNOWN, UNKNOWN, UNKNOWN, NULL};
+                                                          UNKNOWN, UNKNOWN, UNKNOWN, UNKNOWN, NULL, -1};
 
 struct survey *survey_create_empty(void)
 {
@@ -115,6 +115,7 @@ static void take_sizes(const struct survey *survey, const struct describe_log_di
         struct partition_sample *sizes = &sample->partitions[log->partition_index];
 
         sizes->size = partition.leader == disk->node ? log->partition_size : sizes->size;
+        sizes->blocked_leader = log->blocks_writes ? (int32_t)disk->node : sizes->blocked_leader;
         for (int16_t k = 0; k < partition.adding_count; k++) {
             if (partition.adding[k] == disk->node) {
                 sizes->copied = (sizes->copied > 0 ? sizes->copied : 0) + log->partition_size;
@@ -125,7 +126,7 @@ static void take_sizes(const struct survey *survey, const struct describe_log_di
 
 static void survey_disks(struct survey *survey, struct link *link)
 {
-    const struct describe_log_dirs_request request = {.topics_count = -1};
+    const struct describe_log_dirs_request request = {.topics_count = -1, .include_stalls = true};
     struct call **calls =
         survey_ask_nodes(link, survey->disks, API_DESCRIBE_LOG_DIRS, DESCRIBE_LOG_DIRS_VERSION, &request);
     struct problems problems = problem_list_sink(&survey->disk_problems);

@@ -23,6 +23,7 @@ struct partition_sample {
     int64_t first_copied;     /* of the first survey that saw this copy */
     int64_t first_ms;
     const struct tier_partition_status *tier; /* NULL: as in struct topic_sample */
+    int32_t blocked_leader; /* the node that leads it and reports that writes fail or wait; -1: none */
 };
 
 struct topic_sample {

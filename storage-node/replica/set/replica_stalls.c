@@ -100,6 +100,44 @@ void replica_stalls_inspect(struct partition *partition)
                     stall->transaction.running && same_transactions ? stall->transaction.position : end, now_ns);
 }
 
+static struct stall_report stall_report_of(const struct partition *partition, uint64_t now_ns)
+{
+    const struct replica_stall *stall = partition->stall;
+
+    return (struct stall_report){.partition = partition,
+                                 .refusing_ns = stall_clock_read(&stall->refusing, now_ns),
+                                 .refusal = stall_refusal(partition),
+                                 .uncommitted_ns = stall_clock_read(&stall->uncommitted, now_ns),
+                                 .transaction_ns = stall_clock_read(&stall->transaction, now_ns),
+                                 .transactions_end = stall->transaction.position};
+}
+
+bool stall_refuses_writes(const struct stall_report *report)
+{
+    return report->refusing_ns >= STALL_REPORTED_NS;
+}
+
+bool stall_delays_writes(const struct stall_report *report)
+{
+    const uint64_t lag_ns = report->partition->host->replica_lag_ns;
+
+    /* A follower that does not fetch may stay in the ISR for 1.5 times replica.lag.time.max.ms. */
+    return report->uncommitted_ns >= STALL_REPORTED_NS + lag_ns && report->uncommitted_ns / 2 >= lag_ns;
+}
+
+bool replica_stalls_block_writes(struct partition *partition)
+{
+    if (partition->stall != NULL) {
+        replica_stalls_inspect(partition);
+    }
+    if (partition->stall == NULL || !partition_is_elected(partition)) {
+        return partition_awaits_tail(partition);
+    }
+    const struct stall_report report = stall_report_of(partition, env_now_ns(partition->set->env));
+
+    return stall_refuses_writes(&report) || stall_delays_writes(&report) || partition_awaits_tail(partition);
+}
+
 void replica_stalls_each(struct replica_set *set, void (*visit)(void *context, const struct stall_report *report),
                          void *context)
 {
@@ -110,15 +148,10 @@ void replica_stalls_each(struct replica_set *set, void (*visit)(void *context, c
 
         link = link->next;
         replica_stalls_inspect(partition);
-        const struct replica_stall *stall = partition->stall;
+        if (partition->stall != NULL && partition_is_elected(partition)) {
+            const struct stall_report report = stall_report_of(partition, now_ns);
 
-        if (stall != NULL && partition_is_elected(partition)) {
-            visit(context, &(struct stall_report){.partition = partition,
-                                                  .refusing_ns = stall_clock_read(&stall->refusing, now_ns),
-                                                  .refusal = stall_refusal(partition),
-                                                  .uncommitted_ns = stall_clock_read(&stall->uncommitted, now_ns),
-                                                  .transaction_ns = stall_clock_read(&stall->transaction, now_ns),
-                                                  .transactions_end = stall->transaction.position});
+            visit(context, &report);
         }
     }
 }

@@ -7,7 +7,13 @@
 #ifndef REPLICA_REPLICA_STALLS_H
 #define REPLICA_REPLICA_STALLS_H
 
+#include "common/env/env.h"
+
+#include <stdbool.h>
 #include <stdint.h>
+
+/* The default timeout of a client's request. An election or a restart ends these states much sooner. */
+#define STALL_REPORTED_NS (30 * NS_PER_SECOND)
 
 struct partition;
 struct replica_set;
@@ -24,6 +30,12 @@ struct stall_report {
     uint64_t transaction_ns;
     int64_t transactions_end;
 };
+
+/* Whether the refusal, or the wait for a commit, has lasted long enough to be a problem. */
+bool stall_refuses_writes(const struct stall_report *report);
+bool stall_delays_writes(const struct stall_report *report);
+/* Whether this node leads the partition, and one of the two holds for it or it waits after a power failure. */
+bool replica_stalls_block_writes(struct partition *partition);
 
 /* Starts or stops the partition's clocks. Call it in any state. */
 void replica_stalls_inspect(struct partition *partition);

@@ -9,8 +9,6 @@
 
 #include <inttypes.h>
 
-/* The default timeout of a client's request. An election or a restart ends these states much sooner. */
-#define STALL_REPORTED_NS (30 * NS_PER_SECOND)
 /* A client retries a refused batch well within this time. */
 #define REFUSAL_RECENT_NS (30 * NS_PER_SECOND)
 
@@ -19,13 +17,11 @@ static void report_stall(void *context, const struct stall_report *stall)
     struct problems *problems = context;
     const struct partition *partition = stall->partition;
 
-    if (stall->refusing_ns >= STALL_REPORTED_NS && !problems_have(problems, PROBLEM_WRITES_REFUSED)) {
+    if (stall_refuses_writes(stall) && !problems_have(problems, PROBLEM_WRITES_REFUSED)) {
         problems_add(problems, PROBLEM_WRITES_REFUSED, "partitions refuse all writes, such as %s-%d, because %s",
                      partition->topic->name, partition->index, stall->refusal);
     }
-    /* A follower that does not fetch may stay in the ISR for 1.5 times replica.lag.time.max.ms. */
-    if (stall->uncommitted_ns >= STALL_REPORTED_NS + partition->host->replica_lag_ns &&
-        stall->uncommitted_ns / 2 >= partition->host->replica_lag_ns && !problems_have(problems, PROBLEM_WRITES_WAIT)) {
+    if (stall_delays_writes(stall) && !problems_have(problems, PROBLEM_WRITES_WAIT)) {
         problems_add(problems, PROBLEM_WRITES_WAIT,
                      "partitions commit no records, such as %s-%d since offset %" PRId64 ", so producers wait: check "
                      "the controllers and the disks of its in-sync replicas, or restart its leader",

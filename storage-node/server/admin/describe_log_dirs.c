@@ -4,6 +4,7 @@
 #include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
 #include "storage-node/log_dirs/directories.h"
+#include "storage-node/replica/set/replica_stalls.h"
 #include "storage-node/server/admin/admin_handlers.h"
 #include "storage-node/server/shard/describe.h"
 #include "storage-node/server/shard/replica_selector.h"
@@ -22,6 +23,7 @@ struct log_dir_row {
     int32_t directory; /* DIRECTORY_NONE: it is not open here */
     int64_t size;
     int64_t lag; /* offsets behind the high watermark, or behind the log that this is to replace */
+    bool blocks_writes;
     bool moves;  /* it is being copied elsewhere: */
     bool future; /* ... this row is of there */
     struct replica_move_progress progress;
@@ -30,6 +32,7 @@ struct log_dir_row {
 struct log_dirs {
     struct log_dir_row *rows;
     size_t count;
+    bool with_stalls;
 };
 
 static void log_dirs_add(struct scatter *scatter, const struct topic_image *topic, int32_t index)
@@ -52,6 +55,7 @@ static void log_dirs_add_all(struct rpc_request *request, const struct image *im
     struct log_dirs *found = scatter->context;
     const int32_t id = scatter->home->node_id;
 
+    found->with_stalls = ((const struct describe_log_dirs_request *)request->body)->include_stalls;
     found->rows = arena_need(&request->arena, (size_t)image_holdings(image, id)->replicas, sizeof(*found->rows));
     for (size_t i = 0; i < image_held_topic_count(image, id); i++) {
         const struct topic_image *topic = image_held_topic_at(image, id, i);
@@ -67,6 +71,7 @@ static void log_dirs_add_named(struct rpc_request *request, const struct image *
     const struct describe_log_dirs_request *body = request->body;
     struct log_dirs *found = scatter->context;
 
+    found->with_stalls = body->include_stalls;
     found->rows = arena_need(&request->arena, request->named, sizeof(*found->rows));
     for (int32_t i = 0; i < body->topics_count; i++) {
         const struct topic_image *topic = image_topic_by_name(image, body->topics[i].topic);
@@ -79,14 +84,15 @@ static void log_dirs_add_named(struct rpc_request *request, const struct image *
 
 static void log_dirs_visit(struct shard *shard, struct scatter *scatter, struct scatter_item *item)
 {
+    const struct log_dirs *found = scatter->context;
     struct log_dir_row *row = item->answer;
-    const struct partition *partition = replica_set_find(&shard->replicas, item->topic_id, row->partition);
+    struct partition *partition = replica_set_find(&shard->replicas, item->topic_id, row->partition);
 
-    (void)scatter;
     /* While the node stops a worker may have the logs. */
     if (partition != NULL && partition->state == PARTITION_ONLINE && !shard->replicas.stopping) {
         row->directory = partition->directory;
         row->size = (int64_t)partition_log_size(partition->log);
+        row->blocks_writes = found->with_stalls && replica_stalls_block_writes(partition);
         row->moves = replica_move_progress(partition, &row->progress);
     }
 }
@@ -144,6 +150,7 @@ static void log_dirs_fill(struct rpc_request *request, const struct log_dirs *ro
         partition->partition_size = row->size;
         partition->offset_lag = row->lag;
         partition->is_future_key = row->future;
+        partition->blocks_writes = row->blocks_writes;
     }
 }
 

@@ -5,6 +5,7 @@
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/tests/client_rig.h"
 #include "tests/sim/world/process.h"
+#include "wire/describe_log_dirs.h"
 #include "wire/list_transactions.h"
 #include "wire/write_txn_markers.h"
 
@@ -191,6 +192,19 @@ static void an_abandoned_transaction_is_not_reported_during_a_rolling_restart(vo
 
 /* --- writes --- */
 
+ERROR_OF(describe_log_dirs, error_code)
+
+/* What the console learns about the partition. */
+static bool leader_blocks_writes(void)
+{
+    const struct describe_log_dirs_request request = {.topics_count = -1, .include_stalls = true};
+    const struct describe_log_dirs_response *response =
+        ask(&rig, to_leader(), API_DESCRIBE_LOG_DIRS, 4, &request, describe_log_dirs_error);
+
+    assert_true(string_equal(response->results->topics->name, rig.topic));
+    return response->results->topics->partitions->blocks_writes;
+}
+
 static void a_partition_that_commits_nothing_is_reported_until_it_does(void **state)
 {
     (void)state;
@@ -203,10 +217,13 @@ static void a_partition_that_commits_nothing_is_reported_until_it_does(void **st
     assert_int_equal(send_batch(9, 1, (struct batch_recipe){0}), ERROR_NONE);
     wait_seconds(50);
     assert_false(leader_reports("writes_wait"));
+    assert_false(leader_blocks_writes());
     wait_seconds(15);
+    assert_true(leader_blocks_writes());
     assert_true(leader_reports("writes_wait"));
     sim_process_resume(follower);
     wait_seconds(SETTLE_SECONDS);
+    assert_false(leader_blocks_writes());
     assert_false(leader_reports("writes_wait"));
 }
 

@@ -61,7 +61,7 @@ function Verdict({ overview, stale }: { overview: Overview; stale: boolean }) {
                         <a href={linkHref({ link: "topics", target: null })}>
                             {plural(overview.unwritable_partitions, "partition")} cannot be written to
                         </a>
-                        , because the disk of an in-sync replica is full or hung.
+                        .
                     </p>
                 )}
                 {remedies.map((remedy) => (
