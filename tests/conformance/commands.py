@@ -95,6 +95,9 @@ class Commands:
         wait_until('a second replica', SECONDS, lambda: re.search(r' \d,\d +\d ', described().stdout))
         self.result('produce', 'big', text='a')
         expect('warning', '', described().stderr)
+        status = self.result('status')
+        expect('status during the move', (True, 1), (status['healthy'], status['partitions_adding_replicas']))
+        self.refused('waiting for reassignments', 'status', '--wait', '--timeout', '1')
         self.result('move', 'cancel', 'big')
         self.result('topic', 'delete', 'big', '--yes')
 

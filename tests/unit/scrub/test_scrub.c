@@ -330,7 +330,8 @@ static void thousands_of_replicas_make_two_whole_messages(void **state)
     for (int repair = 0; repair < REPAIR_STATE_COUNT; repair++) {
         struct describe_cluster_response response = {0};
 
-        damage_list_report(&list, (enum repair_state)repair, &(struct problems){&rig->arena, &response});
+        damage_list_report(&list, (enum repair_state)repair,
+                           &(struct problems){.arena = &rig->arena, .response = &response});
         assert_int_equal(response.problems_count, 2);
         for (int i = 0; i < 2; i++) {
             const char *text = arena_format(&rig->arena, "%.*s", STRING_ARGS(response.problems[i].message)).data;
