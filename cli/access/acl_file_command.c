@@ -5,6 +5,7 @@
 #include "cli/text/acl_text.h"
 #include "cli/text/text_file.h"
 #include "common/acl/acl_input.h"
+#include "common/json/json_place.h"
 
 #define IMPORT_ACLS "import ACLs"
 /* Memory for a parsed file: twice what the 500,000 ACLs that a cluster can have take. */
@@ -122,8 +123,9 @@ static int import_text(struct cli *cli, const char *name, struct string text, st
         cli_error("%s: the JSON has too many values or levels", name);
         return EXIT_FAILED;
     }
-    const char *problem = status == STATUS_OK ? acl_file_read(file, &list->arena, &wanted)
-                                              : arena_format(&list->arena, "invalid JSON at byte %zu", error_at).data;
+    const char *problem =
+        status == STATUS_OK ? acl_file_read(file, &list->arena, &wanted)
+                            : arena_format(&list->arena, "invalid JSON at %s", json_place_of(text, error_at).text).data;
 
     if (problem != NULL) {
         cli_error("%s: %s", name, problem);

@@ -9,6 +9,7 @@
 #include "cli/text/text.h"
 #include "cli/text/text_file.h"
 #include "common/base/memory.h"
+#include "common/json/json_place.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -158,7 +159,7 @@ static struct reassignment_row *read_plan(const char *name, struct string text, 
     size_t error_at;
 
     if (json_read(text, arena, &plan, &error_at) != STATUS_OK) {
-        cli_error("%s: invalid JSON at byte %zu", name, error_at);
+        cli_error("%s: invalid JSON at %s", name, json_place_of(text, error_at).text);
         return NULL;
     }
     if (plan->kind == JSON_OBJECT) {
