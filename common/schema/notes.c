@@ -130,6 +130,11 @@ const struct schema_note *schema_notes_find(const struct schema_notes *notes, co
     return map_find(&notes->notes, note_hash(key), note_has_key, key);
 }
 
+const struct schema_note *schema_notes_next(const struct schema_notes *notes, size_t *at)
+{
+    return map_next(&notes->notes, at);
+}
+
 const struct schema_note *schema_notes_next_in_context(const struct schema_notes *notes, size_t *at)
 {
     const struct schema_note *note;

@@ -53,6 +53,8 @@ void schema_notes_replay(struct schema_notes *notes, const struct schema_record_
                          int32_t id);
 /* NULL if there is none. Valid until the next replay. */
 const struct schema_note *schema_notes_find(const struct schema_notes *notes, const struct schema_record_key *key);
+/* Iterates over all notes: start with *at = 0. NULL at the end. */
+const struct schema_note *schema_notes_next(const struct schema_notes *notes, size_t *at);
 /* Iterates over the versions in contexts: start with *at = 0. NULL at the end. */
 const struct schema_note *schema_notes_next_in_context(const struct schema_notes *notes, size_t *at);
 

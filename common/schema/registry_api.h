@@ -6,6 +6,8 @@
 
 /* Our own route: the registry's state, and a row for each subject. */
 #define REGISTRY_OVERVIEW "/millrace/overview"
+/* Our own route: parses a page of the stored versions, and lists those with problems. */
+#define REGISTRY_REVIEW "/millrace/review"
 
 /* False for the subjects "", "." and "..", with which the path would name another resource. */
 bool registry_can_name(const struct schema_key *key);

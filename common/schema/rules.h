@@ -12,18 +12,48 @@ enum schema_form {
     /* The same for `normalize=true`: also without the differences of order and spelling that have no meaning. */
     SCHEMA_FORM_NORMALIZED,
     /* Opaque bytes that are equal for two spellings of one schema, also after another registry has stored one of them.
-     * Defaults, options and documentation count. */
+     * Defaults, options and documentation count. Avro's referenced types are defined in place. */
     SCHEMA_FORM_IDENTITY,
     /* Likewise, but equal also for schemas that differ only in what SCHEMA_FORM_NORMALIZED removes. */
     SCHEMA_FORM_NORMALIZED_IDENTITY,
     /* Likewise, and without what code generators add, such as `avro.java.string`. A failed look-up tries it last. */
     SCHEMA_FORM_LOOSE_IDENTITY,
-    /* Protobuf: a FileDescriptorProto in base64. Other formats: SCHEMA_FORM_STORED. */
+    /* Protobuf descriptors with custom options: SCHEMA_FORM_NORMALIZED_IDENTITY without them, because Confluent's
+     * registry drops them. Otherwise empty. */
+    SCHEMA_FORM_BARE_IDENTITY,
+    /* Protobuf: the nested messages whose positions count entries of maps, each with its position. Identities ignore
+     * these entries, so two schemas can replace each other only if this form is equal too. Otherwise empty. */
+    SCHEMA_FORM_POSITIONS,
+    /* Likewise, of the text that SCHEMA_FORM_NORMALIZED gives. */
+    SCHEMA_FORM_NORMALIZED_POSITIONS,
+    /* Protobuf: the name of the first message that follows a `map<>` field, for which clients count differently.
+     * Otherwise empty. */
+    SCHEMA_FORM_AMBIGUITY,
+    /* Protobuf: a FileDescriptorProto in base64, in which messages have the positions that the text gives them: the
+     * entries of `map<>` fields come last. Other formats: SCHEMA_FORM_STORED. */
     SCHEMA_FORM_SERIALIZED,
+    /* Likewise, but these entries are where a compiler puts them. */
+    SCHEMA_FORM_SERIALIZED_IN_PLACE,
     /* Avro: with the referenced types defined in place. Other formats: SCHEMA_FORM_STORED. */
     SCHEMA_FORM_RESOLVED,
     SCHEMA_FORMS
 };
+
+static inline bool schema_form_is_identity(enum schema_form form)
+{
+    return form >= SCHEMA_FORM_IDENTITY && form <= SCHEMA_FORM_BARE_IDENTITY;
+}
+
+static inline bool schema_form_is_positions(enum schema_form form)
+{
+    return form >= SCHEMA_FORM_POSITIONS && form <= SCHEMA_FORM_AMBIGUITY;
+}
+
+/* Whether the form is empty in the other formats. */
+static inline bool schema_form_is_protobufs(enum schema_form form)
+{
+    return form == SCHEMA_FORM_BARE_IDENTITY || schema_form_is_positions(form);
+}
 
 #define SCHEMA_FINDINGS_MAX 16
 

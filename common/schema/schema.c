@@ -147,7 +147,9 @@ struct string schema_blank_comments(struct string text, struct arena *arena)
             if (copy == NULL || (end == NULL && at[1] == '*')) {
                 break;
             }
-            memset(copy + i, ' ', size);
+            for (size_t k = i; k < i + size; k++) {
+                copy[k] = copy[k] == '\n' ? '\n' : ' '; /* errors name lines */
+            }
             i += size - 1;
         }
     }

@@ -4,12 +4,22 @@
 #include "common/base/encoding.h"
 #include "common/base/map.h"
 #include "common/base/memory.h"
+#include "common/json/json_place.h"
 #include "common/json/json_text.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #define EXCERPT_MAX 80
+
+void schema_tree_locate(struct string text, const char *place, struct schema_problem *problem)
+{
+    const size_t offset = (uintptr_t)place - (uintptr_t)text.data;
+
+    if (place != NULL && offset < text.size) {
+        (void)schema_fail(problem, STATUS_INVALID, "%s: %s", json_place_of(text, offset).text, problem->text);
+    }
+}
 
 enum status schema_tree_read(struct string text, struct arena *arena, struct json_value **root,
                              struct schema_problem *problem)
@@ -22,7 +32,8 @@ enum status schema_tree_read(struct string text, struct arena *arena, struct jso
                            JSON_DEEP_MAX);
     }
     return status == STATUS_OK ? status
-                               : schema_fail(problem, status, "the schema is not valid JSON at byte %zu", error_at);
+                               : schema_fail(problem, status, "%s: the schema is not valid JSON",
+                                             json_place_of(text, error_at).text);
 }
 
 static bool has_member_name(const void *member, const void *name)

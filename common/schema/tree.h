@@ -19,6 +19,8 @@ struct schema_style {
     bool sorted; /* members by name */
 };
 
+/* Puts the line and the column of `place` before the problem, if it is a part of `text`. */
+void schema_tree_locate(struct string text, const char *place, struct schema_problem *problem);
 /* json_read_deep with a problem for users. */
 MUST_USE enum status schema_tree_read(struct string text, struct arena *arena, struct json_value **root,
                                       struct schema_problem *problem);

@@ -2,8 +2,6 @@
 #include "common/schema/avro/types.h"
 #include "common/schema/tree.h"
 
-#include <math.h>
-#include <stdlib.h>
 #include <strings.h>
 
 #define NAME_RULE "must begin with a letter or _, and contain only letters, digits and _"
@@ -108,25 +106,6 @@ static void read_aliases(struct attribute_reader *reader, struct avro_attributes
     map_deinit(&seen);
 }
 
-static bool has_quoted_default(const struct avro_member *field)
-{
-    return (field->type->kind == AVRO_FLOAT || field->type->kind == AVRO_DOUBLE) && field->default_value != NULL &&
-           field->default_value->kind == JSON_STRING;
-}
-
-bool avro_quoted_default(const struct avro_member *field, double *number)
-{
-    char text[64] = {0};
-    char *end;
-
-    if (!has_quoted_default(field) || field->default_value->text.size >= sizeof(text)) {
-        return false;
-    }
-    memcpy(text, field->default_value->text.data, field->default_value->text.size);
-    *number = strtod(text, &end);
-    return end != text && end[strspn(end, "fFdD ")] == 0 && isfinite(*number);
-}
-
 static bool is_order(const struct json_value *order, const char *name)
 {
     return order->text.size == strlen(name) && strncasecmp(order->text.data, name, order->text.size) == 0;
@@ -139,19 +118,19 @@ static void read_field_attributes(struct attribute_reader *reader, const struct 
     double number;
 
     attributes->name = (struct avro_name){STRING(""), field->name};
+    require(reader, is_valid_name(field->name, false), "field name", field->name, NAME_RULE);
     read_aliases(reader, attributes, false);
     if (order != NULL && !is_order(order, "ascending")) {
         attributes->order = is_order(order, "descending") ? "descending" : is_order(order, "ignore") ? "ignore" : NULL;
         require(reader, attributes->order != NULL, "order of", field->name, "must be ascending, descending or ignore");
     }
-    if (has_quoted_default(field)) {
-        require(reader, avro_quoted_default(field, &number) || json_double(field->default_value, &number), "default of",
-                field->name, "must be a number");
+    if (avro_has_quoted_default(field)) {
+        require(reader, avro_quoted_default(field, &number), "default of", field->name, "must be a number");
     }
 }
 
 enum status avro_read_attributes(struct avro_type *type, bool strict, struct arena *arena,
-                                 struct schema_problem *problem)
+                                 const struct json_value **faulty, struct schema_problem *problem)
 {
     struct attribute_reader reader = {.type = type, .arena = arena, .problem = problem, .strict = strict};
     const size_t field_count = type->kind == AVRO_RECORD ? type->member_count : 0;
@@ -159,6 +138,7 @@ enum status avro_read_attributes(struct avro_type *type, bool strict, struct are
     const struct string symbol = schema_member_text(type->definition, "default");
     struct avro_attributes *own = type->attributes = allocate_attributes(&reader, 1 + field_count, sizeof(*own));
 
+    *faulty = type->definition;
     if (own == NULL) {
         return reader.status;
     }
@@ -168,17 +148,17 @@ enum status avro_read_attributes(struct avro_type *type, bool strict, struct are
             NAME_RULE);
     require(&reader, avro_kind_of(type->name) > AVRO_STRING, "name", type->name, "belongs to a primitive type");
     read_aliases(&reader, own, true);
-    for (uint32_t i = 0; i < type->member_count; i++) {
-        require(&reader, is_valid_name(type->members[i].name, false), field_count > 0 ? "field name" : "symbol",
-                type->members[i].name, NAME_RULE);
+    for (uint32_t i = 0; type->kind == AVRO_ENUM && i < type->member_count; i++) {
+        require(&reader, is_valid_name(type->members[i].name, false), "symbol", type->members[i].name, NAME_RULE);
     }
     if (type->kind == AVRO_ENUM && symbol.data != NULL) {
         own->default_symbol = symbol;
         require(&reader, avro_find_member(type, symbol) != NULL, "default", symbol, "must be one of the symbols");
     }
-    for (size_t i = 0; i < field_count; i++) {
+    for (size_t i = 0; i < field_count && reader.status == STATUS_OK; i++) {
         own->fields[i].definition =
             i == 0 ? json_find(type->definition, "fields")->first : own->fields[i - 1].definition->next;
+        *faulty = own->fields[i].definition;
         read_field_attributes(&reader, &type->members[i], &own->fields[i]);
     }
     return reader.status;

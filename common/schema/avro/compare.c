@@ -95,33 +95,6 @@ static void warn_of_meaning(struct resolution *state, const struct avro_type *re
     }
 }
 
-/* Whether a value of this type, which is no union, can be written as this kind of JSON. */
-static bool type_takes_json(const struct avro_type *type, enum json_kind kind)
-{
-    static const enum json_kind kinds[AVRO_UNDEFINED] = {
-        [AVRO_NULL] = JSON_NULL,    [AVRO_BOOLEAN] = JSON_BOOL,  [AVRO_INT] = JSON_NUMBER,   [AVRO_LONG] = JSON_NUMBER,
-        [AVRO_FLOAT] = JSON_NUMBER, [AVRO_DOUBLE] = JSON_NUMBER, [AVRO_BYTES] = JSON_STRING, [AVRO_ENUM] = JSON_STRING,
-        [AVRO_FIXED] = JSON_STRING, [AVRO_STRING] = JSON_STRING, [AVRO_ARRAY] = JSON_ARRAY,  [AVRO_MAP] = JSON_OBJECT,
-        [AVRO_RECORD] = JSON_OBJECT};
-
-    /* NaN and the infinities are strings. */
-    return kinds[type->kind] == kind ||
-           (kind == JSON_STRING && (type->kind == AVRO_FLOAT || type->kind == AVRO_DOUBLE));
-}
-
-/* Judges only the kind of the default, not its contents. */
-static bool default_fits_type(struct resolution *state, const struct avro_member *field)
-{
-    const struct avro_type *type = field->type;
-
-    for (uint32_t i = 0; type->kind == AVRO_UNION && i < type->member_count && --state->steps >= 0; i++) {
-        if (type_takes_json(type->members[i].type, field->default_value->kind)) {
-            return true;
-        }
-    }
-    return type->kind != AVRO_UNION && type_takes_json(type, field->default_value->kind);
-}
-
 static bool field_resolves(struct resolution *state, const struct avro_member *field,
                            const struct avro_attributes *attributes, const struct avro_type *writer)
 {
@@ -140,11 +113,15 @@ static bool field_resolves(struct resolution *state, const struct avro_member *f
     if (source != NULL) {
         return resolves(state, field->type, source->type);
     }
-    if (field->default_value != NULL && !default_fits_type(state, field)) {
-        conclude(state, true, "INVALID_DEFAULT",
-                 "has the default %.*s in the %s schema, which its type does not allow; %s",
-                 EXCERPT(field->default_value->source), state->reader_age,
-                 field->default_value->kind == JSON_NULL ? "use a union with null" : "give it a value of that type");
+    if (field->default_value != NULL && !avro_default_is_usable(field, &state->steps)) {
+        const char *mend =
+            field->default_value->kind == JSON_NULL ? "use a union with null" : "give it a value of that type";
+
+        return conclude(state, false, "INVALID_DEFAULT",
+                        "has the default %.*s in the %s schema, which its type does not allow, and is missing in the "
+                        "%s one; %s",
+                        EXCERPT(field->default_value->source), state->reader_age, state->writer_age,
+                        remedy(state, mend, "keep it, or first register a version with a valid default"));
     }
     return field->default_value != NULL ||
            conclude(state, false, "READER_FIELD_MISSING_DEFAULT_VALUE",

@@ -17,6 +17,8 @@ struct avro_parser {
     struct map names;         /* the named types by their full names */
     struct avro_type *unions; /* they are completed when all names are defined */
     size_t file;
+    struct string text;              /* of that file, without comments */
+    const struct json_value *faulty; /* the innermost value with an error */
     enum status status;
     bool keeps_json;
     bool strict; /* for this file */
@@ -137,7 +139,8 @@ static struct avro_type *declare_named(struct avro_parser *parser, struct string
     return type;
 }
 
-static struct avro_type *use_named(struct avro_parser *parser, struct string name, struct string space)
+static struct avro_type *use_named(struct avro_parser *parser, struct string name, const struct json_value *json,
+                                   struct string space)
 {
     char text[FULL_NAME_MAX] UNINITIALIZED;
     const struct string full = qualify(parser, name, space, text);
@@ -149,11 +152,16 @@ static struct avro_type *use_named(struct avro_parser *parser, struct string nam
 
     /* As in Java, a simple name may also stand for a type without a namespace. */
     type = type != NULL ? type : avro_find_named(&parser->names, name);
-    return type != NULL ? type : declare_named(parser, full);
+    if (type == NULL && (type = declare_named(parser, full)) != NULL) {
+        type->file = parser->file;
+        type->first_use = (size_t)(json->source.data - parser->text.data);
+    }
+    return type;
 }
 
+/* If the file has defined the name already, sets *first to that type, and returns one that has no entry in `names`. */
 static struct avro_type *define_named(struct avro_parser *parser, enum avro_kind kind, const struct json_value *json,
-                                      struct string space)
+                                      struct string space, struct avro_type **first)
 {
     char text[FULL_NAME_MAX] UNINITIALIZED;
     const struct string name = text_attribute(json, "name");
@@ -171,7 +179,14 @@ static struct avro_type *define_named(struct avro_parser *parser, enum avro_kind
 
     if (type != NULL && type->kind != AVRO_UNDEFINED) {
         if (type->file == parser->file) {
-            return refuse(parser, "the type", full, "is defined twice");
+            *first = type;
+            if (type->kind != AVRO_FIXED && type->sorted == NULL) {
+                return refuse(parser, "the type", full, "is defined twice, once within itself");
+            }
+            if ((type = new_type(parser, kind)) != NULL) {
+                type->name = (*first)->name;
+            }
+            return type;
         }
         /* Two references may each contain a type that they share. Each keeps its own definition. */
         (void)map_remove(&parser->names, hash_keyed(full.data, full.size), type);
@@ -252,6 +267,7 @@ static struct avro_type *parse_members(struct avro_parser *parser, struct avro_t
     }
     for (const struct json_value *json = list->first; json != NULL; json = json->next) {
         if (!parse_member(parser, type, json, space, member++)) {
+            parser->faulty = parser->faulty != NULL ? parser->faulty : json;
             return NULL;
         }
     }
@@ -259,18 +275,18 @@ static struct avro_type *parse_members(struct avro_parser *parser, struct avro_t
     return parser->status == STATUS_OK ? type : NULL;
 }
 
-static struct avro_type *parse_named(struct avro_parser *parser, enum avro_kind kind, const struct json_value *json,
-                                     struct string space)
+/* `type` may be NULL. */
+static struct avro_type *parse_contents(struct avro_parser *parser, struct avro_type *type,
+                                        const struct json_value *json, struct string space)
 {
-    struct avro_type *type = define_named(parser, kind, json, space);
     const struct json_value *given = json_find(json, "size");
     int64_t size;
 
     if (type == NULL) {
         return NULL;
     }
-    if (kind != AVRO_FIXED) {
-        return parse_members(parser, type, json_find(json, kind == AVRO_RECORD ? "fields" : "symbols"), space);
+    if (type->kind != AVRO_FIXED) {
+        return parse_members(parser, type, json_find(json, type->kind == AVRO_RECORD ? "fields" : "symbols"), space);
     }
     if (given == NULL || json_integer(given, &size) != STATUS_OK || size < 0 || size > INT32_MAX) {
         return refuse(parser, "the type", type->name, "has no valid \"size\"");
@@ -289,9 +305,25 @@ static struct avro_type *keep_definition(struct avro_parser *parser, struct avro
     }
     type->definition = json;
     if (type->kind >= AVRO_RECORD) {
-        parser->status = avro_read_attributes(type, parser->strict, parser->arena, parser->problem);
+        const struct json_value *faulty;
+
+        parser->status = avro_read_attributes(type, parser->strict, parser->arena, &faulty, parser->problem);
+        parser->faulty = parser->status != STATUS_OK ? faulty : NULL;
     }
     return parser->status == STATUS_OK ? type : NULL;
+}
+
+static struct avro_type *parse_named(struct avro_parser *parser, enum avro_kind kind, const struct json_value *json,
+                                     struct string space)
+{
+    struct avro_type *first = NULL;
+    struct avro_type *type = define_named(parser, kind, json, space, &first);
+
+    type = keep_definition(parser, parse_contents(parser, type, json, space), json);
+    if (type == NULL || first == NULL) {
+        return type;
+    }
+    return avro_repeats(first, type) ? first : refuse(parser, "the type", type->name, "is defined twice, differently");
 }
 
 /* `json` is the string `name`, or an object whose "type" it is. */
@@ -304,15 +336,11 @@ static struct avro_type *parse_by_name(struct avro_parser *parser, struct string
     if (json->kind == JSON_OBJECT && string_is(name, "error")) {
         kind = AVRO_RECORD;
     }
-    if (kind > last && parser->strict && json->kind == JSON_OBJECT) {
-        return refuse(parser, "the \"type\"", schema_excerpt(name),
-                      "is not one of Avro's; to refer to a named type, write its name without an object around it");
-    }
     if (kind > last) {
-        return use_named(parser, name, space);
+        return use_named(parser, name, json, space);
     }
     if (kind >= AVRO_RECORD) {
-        return keep_definition(parser, parse_named(parser, kind, json, space), json);
+        return parse_named(parser, kind, json, space);
     }
     struct avro_type *type = keep_definition(parser, new_type(parser, kind), json);
 
@@ -331,7 +359,7 @@ static struct avro_type *parse_by_name(struct avro_parser *parser, struct string
     return type;
 }
 
-static struct avro_type *parse_type(struct avro_parser *parser, const struct json_value *json, struct string space)
+static struct avro_type *parse_any(struct avro_parser *parser, const struct json_value *json, struct string space)
 {
     const struct json_value *inner = json->kind == JSON_OBJECT ? json_find(json, "type") : json;
 
@@ -356,6 +384,14 @@ static struct avro_type *parse_type(struct avro_parser *parser, const struct jso
     return parse_members(parser, type, json, space);
 }
 
+static struct avro_type *parse_type(struct avro_parser *parser, const struct json_value *json, struct string space)
+{
+    struct avro_type *type = parse_any(parser, json, space);
+
+    parser->faulty = type == NULL && parser->faulty == NULL ? json : parser->faulty;
+    return type;
+}
+
 static const struct avro_type *parse_file(struct avro_parser *parser, struct string text)
 {
     const struct avro_type *type = NULL;
@@ -364,18 +400,22 @@ static const struct avro_type *parse_file(struct avro_parser *parser, struct str
     struct arena *arena = parser->keeps_json ? parser->arena : &tree;
 
     arena_init(&tree, TREE_MEMORY_MAX);
-    parser->status = schema_tree_read(schema_blank_comments(text, arena), arena, &json, parser->problem);
+    parser->text = schema_blank_comments(text, arena);
+    parser->status = schema_tree_read(parser->text, arena, &json, parser->problem);
     if (parser->status == STATUS_OK && parser->keeps_json) {
         parser->status = schema_tree_clean(json, parser->problem);
     }
     if (parser->status == STATUS_OK) {
         type = parse_type(parser, json, STRING_NULL);
     }
+    if (parser->status == STATUS_INVALID && parser->faulty != NULL) {
+        schema_tree_locate(parser->text, parser->faulty->source.data, parser->problem);
+    }
     arena_deinit(&tree);
     return type;
 }
 
-static void check_defined(struct avro_parser *parser)
+static void check_defined(struct avro_parser *parser, const struct schema_file *last)
 {
     const struct avro_type *undefined = NULL;
     const struct avro_type *type;
@@ -388,6 +428,9 @@ static void check_defined(struct avro_parser *parser)
     }
     if (undefined != NULL) {
         refuse(parser, "the type", undefined->name, "is not defined");
+    }
+    if (undefined != NULL && undefined->file + 1 == parser->file) {
+        schema_tree_locate(last->text, last->text.data + undefined->first_use, parser->problem);
     }
 }
 
@@ -408,7 +451,7 @@ enum status avro_parse(const struct schema_file *files, size_t count, struct avr
         }
     }
     if (parser.status == STATUS_OK) {
-        check_defined(&parser);
+        check_defined(&parser, &files[schema->last_file]);
     }
     for (struct avro_type *type = parser.unions; type != NULL && parser.status == STATUS_OK; type = type->next_union) {
         avro_choose_wrappers(type);

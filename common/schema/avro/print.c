@@ -5,6 +5,7 @@
 #include "common/schema/avro/types.h"
 #include "common/schema/tree.h"
 
+#include <math.h>
 #include <stdlib.h>
 
 /* Attributes that are not custom ones. "default" is one only for fields and enums. */
@@ -21,6 +22,7 @@ struct avro_printer {
     struct map defined; /* the named types printed so far */
     struct schema_style style;
     enum schema_form form;
+    bool resolves; /* defines the types of references in place */
     bool too_deep;
 };
 
@@ -137,10 +139,12 @@ static void emit_field(struct avro_printer *printer, const struct avro_type *rec
     emit_string(printer, ",\"doc\":", schema_member_text(attributes->definition, "doc"));
     if (field->default_value != NULL) {
         emit(printer, ",\"default\":");
-        if (avro_quoted_default(field, &number)) {
+        if (!avro_quoted_default(field, &number)) {
+            reach_depth(printer, depth + 1 + schema_tree_print(field->default_value, printer->style, printer->out));
+        } else if (isfinite(number)) {
             schema_tree_print_double(number, printer->style.numbers, printer->out);
         } else {
-            reach_depth(printer, depth + 1 + schema_tree_print(field->default_value, printer->style, printer->out));
+            json_append_double(printer->out, number);
         }
     }
     if (attributes->order != NULL) {
@@ -172,7 +176,7 @@ static void emit_named(struct avro_printer *printer, const struct avro_type *typ
 {
     const struct avro_name name = type->attributes->name;
 
-    if ((type->file != printer->schema->last_file && printer->form != SCHEMA_FORM_RESOLVED) ||
+    if ((type->file != printer->schema->last_file && !printer->resolves) ||
         avro_find_named(&printer->defined, type->name) != NULL) {
         emit_reference(printer, name, space);
         return;
@@ -227,17 +231,31 @@ static void emit_type(struct avro_printer *printer, const struct avro_type *type
     }
 }
 
+static void emit_schema(struct avro_printer *printer)
+{
+    map_init(&printer->defined);
+    emit_type(printer, printer->schema->root, STRING(""), 0);
+    map_deinit(&printer->defined);
+}
+
 enum status avro_print(void *parsed, enum schema_form form, struct buffer *out, struct schema_problem *problem)
 {
-    const bool identity =
-        form == SCHEMA_FORM_IDENTITY || form == SCHEMA_FORM_NORMALIZED_IDENTITY || form == SCHEMA_FORM_LOOSE_IDENTITY;
+    const bool identity = schema_form_is_identity(form);
     struct avro_printer printer = {.schema = parsed, .out = out, .form = form};
+    const size_t start = out->size;
 
+    if (schema_form_is_protobufs(form)) {
+        return STATUS_OK;
+    }
+    printer.resolves = identity || form == SCHEMA_FORM_RESOLVED;
     printer.style.numbers = identity ? SCHEMA_NUMBERS_BY_VALUE : SCHEMA_NUMBERS_JAVA;
     printer.style.sorted = identity || form == SCHEMA_FORM_NORMALIZED;
-    map_init(&printer.defined);
-    emit_type(&printer, printer.schema->root, STRING(""), 0);
-    map_deinit(&printer.defined);
+    emit_schema(&printer);
+    if (printer.too_deep && identity) { /* the schema may be valid with its references left as names */
+        out->size = start;
+        printer.resolves = printer.too_deep = false;
+        emit_schema(&printer);
+    }
     buffer_deinit(&printer.scratch);
     if (printer.too_deep) {
         return schema_fail(problem, STATUS_TOO_LARGE,

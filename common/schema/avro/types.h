@@ -88,7 +88,8 @@ struct avro_type {
     struct avro_member *members;        /* record, enum, union */
     const struct avro_member **sorted;  /* the members by name */
     struct avro_type *next_union;       /* used by the parser */
-    size_t file;                        /* the file that defines a named type */
+    size_t file;                        /* the file that defines a named type, or first uses an undefined one */
+    size_t first_use;                   /* of an undefined type: the offset in that file */
     enum avro_kind kind;
     uint32_t member_count;
     uint32_t size;     /* fixed */
@@ -142,13 +143,22 @@ struct avro_type *avro_find_named(const struct map *names, struct string name);
 enum avro_kind avro_kind_of(struct string name);
 const char *avro_kind_name(enum avro_kind kind);
 
-/* attributes.c. Sets `attributes` of a named type. Without `strict`, invalid ones are ignored. */
+/* attributes.c. Sets `attributes` of a named type. Without `strict`, invalid ones are ignored. After an error, *faulty
+ * is the definition of the type or field that has it. */
 MUST_USE enum status avro_read_attributes(struct avro_type *type, bool strict, struct arena *arena,
-                                          struct schema_problem *problem);
+                                          const struct json_value **faulty, struct schema_problem *problem);
 /* Orders two struct avro_name. */
 int avro_order_names(const void *a, const void *b);
-/* Whether the field is a float or double whose default is a finite number in quotes, which Java takes as a number. */
+
+/* defaults.c. Whether the field is a float or double whose default is in quotes, and whether Java reads a number in
+ * them, which may be infinite or NaN. */
+bool avro_has_quoted_default(const struct avro_member *field);
 bool avro_quoted_default(const struct avro_member *field, double *number);
+/* Whether the field has a default that is a value of its type. Decrements *steps, and is false once they run out. */
+bool avro_default_is_usable(const struct avro_member *field, int64_t *steps);
+
+/* repetition.c. Whether both complete definitions encode and resolve alike. */
+bool avro_repeats(const struct avro_type *first, const struct avro_type *second);
 
 /* print.c and compare.c: the functions of AVRO_RULES. */
 MUST_USE enum status avro_print(void *parsed, enum schema_form form, struct buffer *out,

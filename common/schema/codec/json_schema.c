@@ -3,6 +3,7 @@
 
 #include "common/base/memory.h"
 #include "common/json/json_deep.h"
+#include "common/json/json_place.h"
 #include "common/schema/codec/json_scan.h"
 
 #include <stdio.h>
@@ -423,6 +424,9 @@ static enum status read_document(const struct schema_file *file, struct arena *a
 
     if (status == STATUS_OK && document->root->kind != JSON_OBJECT && document->root->kind != JSON_BOOL) {
         return schema_fail(problem, STATUS_INVALID, "a JSON Schema must be an object or a boolean");
+    }
+    if (status == STATUS_INVALID) {
+        return schema_fail(problem, status, "%s: the schema is not JSON", json_place_of(text, error_at).text);
     }
     return explain_read(status, "the schema", error_at, problem);
 }

@@ -363,6 +363,7 @@ static bool rule_holds(struct js_prover *prover, const struct js_rule *rule, con
                                                       [JS_PATTERN_PROPERTIES] = js_patterns_hold,
                                                       [JS_ADDITIONAL_PROPERTIES] = js_additional_holds,
                                                       [JS_REQUIRED] = js_required_holds,
+                                                      [JS_PROPERTY_NAMES] = js_names_hold,
                                                       [JS_DEPENDENCIES] = js_dependencies_hold,
                                                       [JS_PREFIX_ITEMS] = js_prefix_holds,
                                                       [JS_ITEMS] = js_items_hold,

@@ -102,6 +102,7 @@ static inline const char *js_remedy(const struct js_prover *prover, const char *
 bool js_properties_hold(struct js_prover *prover, const struct js_rule *rule, const struct js_view *view);
 bool js_patterns_hold(struct js_prover *prover, const struct js_rule *rule, const struct js_view *view);
 bool js_additional_holds(struct js_prover *prover, const struct js_rule *rule, const struct js_view *view);
+bool js_names_hold(struct js_prover *prover, const struct js_rule *rule, const struct js_view *view);
 bool js_required_holds(struct js_prover *prover, const struct js_rule *rule, const struct js_view *view);
 bool js_dependencies_hold(struct js_prover *prover, const struct js_rule *rule, const struct js_view *view);
 bool js_prefix_holds(struct js_prover *prover, const struct js_rule *rule, const struct js_view *view);

@@ -92,6 +92,7 @@ static bool check_shape(struct js_compiler *compiler, const struct js_node *node
         compiler->status = schema_fail(compiler->problem, STATUS_INVALID, "at %s, %.*s must be %s, but is %.*s",
                                        js_place(node, place), EXCERPT(what), SHAPE_NAMES[shape],
                                        EXCERPT(json->source));
+        schema_tree_locate(compiler->text, json->source.data, compiler->problem);
     }
     return valid;
 }

@@ -189,6 +189,17 @@ bool js_additional_holds(struct js_prover *prover, const struct js_rule *rule, c
     return covers_undeclared(prover, rule, &rule->items[0], view);
 }
 
+bool js_names_hold(struct js_prover *prover, const struct js_rule *rule, const struct js_view *view)
+{
+    const struct js_view *names = js_view_of_types(prover, &JS_EVERYTHING, JS_STRING);
+    const struct js_rule *theirs;
+
+    while ((theirs = js_view_next(prover, &view, JS_PROPERTY_NAMES)) != NULL) {
+        names = js_view_add(prover, names, theirs->items[0].node);
+    }
+    return js_accepts(prover, rule->items[0].node, names);
+}
+
 bool js_required_holds(struct js_prover *prover, const struct js_rule *rule, const struct js_view *view)
 {
     bool all = true;

@@ -35,7 +35,9 @@ static enum status rules_parse(const struct schema_file *files, size_t count, bo
 static enum status rules_print(void *parsed, enum schema_form form, struct buffer *out,
                                struct schema_problem *problem UNUSED)
 {
-    schema_tree_print(((struct js_schema *)parsed)->json, STYLES[form], out);
+    if (!schema_form_is_protobufs(form)) {
+        schema_tree_print(((struct js_schema *)parsed)->json, STYLES[form], out);
+    }
     return STATUS_OK;
 }
 

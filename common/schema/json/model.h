@@ -108,6 +108,7 @@ struct js_compiler {
     struct buffer scratch;
     struct js_rule *references; /* not yet resolved */
     size_t resources;
+    struct string text; /* of the last file, which alone can be invalid */
     enum status status; /* of the first error */
 };
 

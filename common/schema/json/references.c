@@ -238,6 +238,7 @@ static void resolve_reference(struct js_compiler *compiler, struct js_rule *rule
         compiler->status = schema_fail(compiler->problem, STATUS_INVALID,
                                        "at %s, the $ref \"%.*s\" is in neither the schema nor its references",
                                        js_place(rule->owner, place), EXCERPT(rule->text));
+        schema_tree_locate(compiler->text, rule->json->source.data, compiler->problem);
     }
 }
 
@@ -264,6 +265,7 @@ enum status js_parse(const struct schema_file *files, size_t count, bool strict,
     struct js_compiler compiler = {.arena = &schema->arena, .problem = problem, .resources = count};
     struct js_resource *resources = arena_need(compiler.arena, count, sizeof(*resources));
 
+    compiler.text = files[count - 1].text;
     map_init(&compiler.symbols);
     /* The names of all files are defined first, so that no $id takes one of them. */
     for (size_t i = 0; i < count && compiler.status == STATUS_OK; i++) {

@@ -9,7 +9,8 @@ foreach(name any api descriptor duration empty field_mask source_context struct 
 endforeach()
 file(CONFIGURE OUTPUT google_protobuf.inc CONTENT "@texts@" @ONLY)
 
-set(wrappers compatibility.cc descriptor.cc options.cc printer.cc protobuf_rules.cc reader.cc tree.cc validate.cc)
+set(wrappers compatibility.cc descriptor.cc map_entries.cc options.cc positions.cc printer.cc protobuf_rules.cc
+    reader.cc spellings.cc tree.cc validate.cc)
 millrace_library(schema_protobuf
     SOURCES ${wrappers} decode.c encode.c field_path.c fields.c model.c numbered.c protobuf.c
     LINK schema json_text base ${PROTOBUF_LIBRARY} Threads::Threads)

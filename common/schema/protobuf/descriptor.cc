@@ -2,6 +2,7 @@
 // recurses without limit and takes quadratic time or memory for some schemas, so its input is bounded and simplified.
 // That also hides where its versions differ: see docs/decisions/0068-decoding-records.md.
 #include "common/schema/protobuf/reader.h"
+#include "common/schema/protobuf/spellings.h"
 
 extern "C" {
 #include "common/schema/protobuf/model.h"
@@ -14,6 +15,8 @@ extern "C" {
 
 namespace proto {
 namespace {
+
+const std::string VALUE_SEPARATOR = "_vAlUe_";
 
 // The value of a boolean option that the parser has left uninterpreted, else `otherwise`.
 template <typename Options> bool option_of(const Options &options, const char *name, bool otherwise)
@@ -52,8 +55,13 @@ struct Simplifier {
         values.clear_reserved_range();
         values.clear_reserved_name();
         for (pb::EnumValueDescriptorProto &value : *values.mutable_value()) {
-            declare(scope, value.name());
+            if (reader.status != STATUS_OK) {
+                return; // the longer names would take more memory than the limit allows
+            }
             value.clear_options();
+            // Java lets the enums of one scope share the names of values.
+            value.set_name(values.name() + VALUE_SEPARATOR + value.name());
+            declare(scope, value.name());
         }
     }
 
@@ -78,6 +86,7 @@ struct Simplifier {
         field.clear_default_value();
     }
 
+    // The option `deprecated` tells the model that `map<>` has declared the message.
     void simplify(pb::DescriptorProto &message, size_t scope, int depth)
     {
         const bool is_map_entry = message.options().map_entry();
@@ -88,6 +97,7 @@ struct Simplifier {
         scope = declare(scope, message.name());
         message.clear_options();
         message.mutable_options()->set_map_entry(is_map_entry);
+        message.mutable_options()->set_deprecated(reader.implicit_entries.count(&message) > 0);
         allow_similar_names(message.mutable_options());
         message.clear_extension();
         message.clear_extension_range();
@@ -126,6 +136,7 @@ struct Simplifier {
         for (pb::DescriptorProto &message : *file.mutable_message_type()) {
             simplify(message, file.package().size(), 1);
         }
+        change_names(file, escape_name);
     }
 };
 
@@ -181,9 +192,6 @@ private:
         if (begun_.count(path) > 0) {
             return importer.fail(STATUS_INVALID, "the import of \"" + path + "\" is circular");
         }
-        if (imported_text(files_, count_, path).data == nullptr) {
-            return importer.fail(STATUS_INVALID, "the import \"" + path + "\" is not among the schema's references");
-        }
         return load(path, imported_text(files_, count_, path), &file);
     }
 
@@ -197,13 +205,25 @@ private:
             return reader.status;
         }
         const bool proto3 = proto.syntax() == "proto3";
+        std::set<std::string> missing; // a file may be imported only for its options
 
+        for (const std::string &import : proto.dependency()) {
+            if (imported_text(files_, count_, import).data == nullptr) {
+                missing.insert(import);
+            }
+        }
+        remove_imports(proto, missing);
         Simplifier{reader, declared_, proto3}.simplify(proto);
         for (int i = 0; i < proto.dependency_size() && reader.status == STATUS_OK; i++) {
             reader.status = load_import(proto.dependency(i), reader);
         }
         if (reader.status != STATUS_OK || (*file = pool_.BuildFileCollectingErrors(proto, &reader)) == nullptr) {
-            return reader.fail(STATUS_INVALID, "the schema is invalid");
+            const enum status status = reader.fail(STATUS_INVALID, "the schema is invalid");
+
+            return missing.empty() || strstr(problem_->text, "is not defined") == nullptr
+                       ? status
+                       : schema_fail(problem_, status, "%s; the import \"%s\" is not among the schema's references",
+                                     problem_->text, missing.begin()->c_str());
         }
         for (int i = 0; i < (*file)->message_type_count(); i++) {
             fill((*file)->message_type(i), proto3, reader);
@@ -217,6 +237,8 @@ private:
     }
 
     string copy(Text text) { return arena_copy_string(&schema_->arena, {text.data(), text.size()}); }
+
+    string copy_name(Text name) { return copy(unescape_name({name.data(), name.size()})); }
 
     // A message is filled with the file that declares it.
     protobuf_message *model_of(const pb::Descriptor *descriptor)
@@ -235,12 +257,13 @@ private:
 
         if (values == nullptr) {
             values = allocate<protobuf_enum>(1);
-            values->name = copy(descriptor->full_name());
+            values->name = copy_name(descriptor->full_name());
             values->by_number = allocate<protobuf_name>(descriptor->value_count());
             for (int i = 0; i < descriptor->value_count(); i++) {
                 const pb::EnumValueDescriptor *value = descriptor->value(i);
+                const size_t prefix = descriptor->name().size() + VALUE_SEPARATOR.size();
 
-                values->by_number[values->count++] = {copy(value->name()), value->number(), i};
+                values->by_number[values->count++] = {copy(value->name().substr(prefix)), value->number(), i};
             }
         }
         return values;
@@ -262,8 +285,9 @@ private:
     {
         protobuf_message *message = model_of(descriptor);
 
-        message->name = copy(descriptor->full_name());
+        message->name = copy_name(descriptor->full_name());
         message->is_map_entry = descriptor->options().map_entry();
+        message->is_implicit = descriptor->options().deprecated();
         message->oneof_count = descriptor->oneof_decl_count();
         message->fields = allocate<protobuf_field>(descriptor->field_count());
         for (int i = 0; i < descriptor->field_count(); i++) {

@@ -98,6 +98,7 @@ struct protobuf_message {
     size_t oneof_count;
     enum protobuf_form form;
     bool is_map_entry;
+    bool is_implicit; /* an entry that `map<>` declares: it has no position */
 };
 
 struct protobuf_schema {

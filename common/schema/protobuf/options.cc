@@ -311,7 +311,7 @@ struct Converter {
             out.AddLengthDelimited(field.number, value.text);
         } else if (const auto bits = bits_of(field, value.text)) {
             add_bits(field, *bits, out);
-        } else if (strict) {
+        } else if (strict && tree.is_standard(field)) { // Java prints large unsigned values as negative ones
             element.refuse("has a value for the option " + field.name + " that is not a valid " + field.type_text());
         } else {
             return false;

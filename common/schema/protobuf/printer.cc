@@ -82,6 +82,20 @@ Ranges merged(Ranges ranges)
     return result;
 }
 
+// Whether Confluent's registry lacks the option's definition when it reads a descriptor.
+bool is_custom(const Option &option)
+{
+    return option.name[0] == '(' && option.name.rfind("(confluent.", 0) != 0 &&
+           option.name.rfind("(.confluent.", 0) != 0;
+}
+
+bool has_custom_options(const Element &element)
+{
+    return std::any_of(element.canonical.begin(), element.canonical.end(), is_custom) ||
+           std::any_of(element.children.begin(), element.children.end(),
+                       [](const Element *child) { return has_custom_options(*child); });
+}
+
 bool by_number(const Element *a, const Element *b)
 {
     return a->number < b->number;
@@ -107,10 +121,10 @@ struct Body {
 
 class Printer {
 public:
-    Printer(enum schema_form form, Statements *statements)
-        : loose_(form == SCHEMA_FORM_LOOSE_IDENTITY),
-          identity_(loose_ || form == SCHEMA_FORM_IDENTITY || form == SCHEMA_FORM_NORMALIZED_IDENTITY),
-          sorted_(loose_ || form == SCHEMA_FORM_NORMALIZED || form == SCHEMA_FORM_NORMALIZED_IDENTITY),
+    Printer(const Tree &tree, enum schema_form form, Statements *statements)
+        : tree_(tree), form_(form), loose_(form == SCHEMA_FORM_LOOSE_IDENTITY),
+          identity_(schema_form_is_identity(form)),
+          sorted_(form == SCHEMA_FORM_NORMALIZED || (identity_ && form != SCHEMA_FORM_IDENTITY)),
           canonical_(identity_ || sorted_), statements_(statements)
     {
     }
@@ -136,6 +150,8 @@ private:
     // An empty line separates the sections of a block.
     enum Section { NONE, HEAD, IMPORTS, RESERVED, OPTIONS, FIELDS, ONEOFS, RANGES, TYPES, EXTENDS, SERVICES };
 
+    const Tree &tree_;
+    const enum schema_form form_;
     const bool loose_, identity_, sorted_, canonical_;
     Statements *statements_;
     std::string out_;
@@ -176,10 +192,10 @@ private:
         Options options;
 
         for (const Option &option : canonical_ ? element.canonical : element.written) {
-            // The reader keeps map_entry only where it is true.
             if (loose_ ? element.kind == Kind::FILE && option.name[0] != '('
-                       : option.name != "map_entry" || option.text != "false") {
+                       : form_ != SCHEMA_FORM_BARE_IDENTITY || !is_custom(option)) {
                 options.push_back(option);
+                options.back().name = option.name == MAP_ENTRY_ALIAS ? "map_entry" : option.name;
             }
         }
         return options;
@@ -249,7 +265,8 @@ private:
 
     std::string type_of(const Element &field) const
     {
-        if (field.is_like_map() && field.proto3() && (canonical_ || field.type.written[0] == '.')) {
+        if (field.is_like_map() && !field.type.element->is_map_entry() && field.proto3() &&
+            (canonical_ || field.type.written[0] == '.')) {
             return field.type.element->name; // with an absolute name, the reader would take this list for a map
         }
         return field.field().has_type_name() ? name_of(field.type) : field.type_text();
@@ -266,11 +283,13 @@ private:
     Body body_of(const Element &parent) const
     {
         Body body{parent.all(Kind::MESSAGE), loose_ ? Elements() : parent.all(Kind::EXTENSION), {}};
+        const auto declared = identity_ ? std::set<const Element *>() : entries_to_declare(tree_, parent, form_);
 
         for (const Element *child : parent.children) {
             const Element *type = child->type.element;
 
-            if (child->is_like_map() && (type->is_map_entry() || (identity_ && type->canonical.empty()))) {
+            if (child->is_like_map() && declared.count(type) == 0 &&
+                (type->is_map_entry() || (identity_ && type->canonical.empty()))) {
                 body.owners.emplace(type, child);
             } else if ((child->kind == Kind::FIELD || child->kind == Kind::EXTENSION) &&
                        child->field().type() == Field::TYPE_GROUP) {
@@ -281,7 +300,7 @@ private:
                 body.has_groups = true;
             }
         }
-        if (identity_) { // other registries move the entries of maps
+        if (identity_) { // the positions are compared separately
             const auto is_entry = [&](const Element *message) {
                 return body.owners.count(message) > 0 && body.owners[message]->is_like_map();
             };
@@ -461,7 +480,10 @@ private:
 
 std::string print(const Tree &tree, enum schema_form form, Statements *statements)
 {
-    return Printer(form, statements).print_file(*tree.file);
+    if (form == SCHEMA_FORM_BARE_IDENTITY && !(tree.was_descriptor && has_custom_options(*tree.file))) {
+        return "";
+    }
+    return Printer(tree, form, statements).print_file(*tree.file);
 }
 
 } // namespace proto

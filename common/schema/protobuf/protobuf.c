@@ -55,10 +55,11 @@ static void search_messages(const struct protobuf_message *parent, struct messag
     for (uint32_t i = 0; i < parent->nested_count && !search->exact; i++) {
         const struct protobuf_message *message = parent->nested[i];
 
+        search->path.at[search->path.count - 1] = declared;
+        declared += !message->is_implicit;
         if (message->is_map_entry) {
             continue;
         }
-        search->path.at[search->path.count - 1] = declared++;
         search->exact = string_equal(message->name, search->name);
         if (search->exact || schema_name_split(message->name, '.', search->name, &scope)) {
             search->found = search->path;
@@ -95,41 +96,45 @@ static enum status find_message(void *parsed, struct string name, struct message
     return STATUS_OK;
 }
 
-/* A descriptor has a nested message for each map. Confluent's Java classes count only the messages that the text
- * declares. */
-static const struct protobuf_message *nested_at(const struct protobuf_message *parent, uint32_t index)
+/* Which entries of maps a writer counts among the nested messages. */
+enum counted_entries {
+    COUNTS_DECLARED, /* those that the schema declares as messages; this is the rule */
+    COUNTS_ALL,      /* Python's and Go's serializers, whatever the registered text says */
+    COUNTS_NONE,     /* JavaScript's serializer */
+};
+
+static const struct protobuf_message *nested_at(const struct protobuf_message *parent, uint32_t index,
+                                                enum counted_entries counted)
 {
-    uint32_t declared = 0;
+    uint32_t position = 0;
 
     for (size_t i = 0; i < parent->nested_count; i++) {
-        if (!parent->nested[i]->is_map_entry && declared++ == index) {
-            return parent->nested[i];
+        const struct protobuf_message *nested = parent->nested[i];
+        const bool skipped =
+            counted == COUNTS_NONE ? nested->is_map_entry : counted == COUNTS_DECLARED && nested->is_implicit;
+
+        if (!skipped && position++ == index) {
+            return nested->is_map_entry ? NULL : nested;
         }
     }
     return NULL;
 }
 
-static const struct protobuf_message *message_at(const struct protobuf_schema *schema,
-                                                 const struct message_indexes *indexes)
+static const struct protobuf_message *counted_at(const struct protobuf_schema *schema,
+                                                 const struct message_indexes *indexes, enum counted_entries counted)
 {
-    const struct protobuf_message *message = nested_at(&schema->file, indexes->count > 0 ? indexes->at[0] : 0);
+    const struct protobuf_message *message = nested_at(&schema->file, indexes->count > 0 ? indexes->at[0] : 0, counted);
 
     for (uint32_t i = 1; i < indexes->count && message != NULL; i++) {
-        message = nested_at(message, indexes->at[i]);
+        message = nested_at(message, indexes->at[i], counted);
     }
     return message;
 }
 
-/* The message that the indexes name if the entry types of maps count too. */
-static const struct protobuf_message *descriptor_at(const struct protobuf_schema *schema,
-                                                    const struct message_indexes *indexes)
+static const struct protobuf_message *message_at(const struct protobuf_schema *schema,
+                                                 const struct message_indexes *indexes)
 {
-    const struct protobuf_message *message = &schema->file;
-
-    for (uint32_t i = 0; i < indexes->count && message != NULL; i++) {
-        message = indexes->at[i] < message->nested_count ? message->nested[indexes->at[i]] : NULL;
-    }
-    return message != NULL && !message->is_map_entry ? message : NULL;
+    return counted_at(schema, indexes, COUNTS_DECLARED);
 }
 
 /* Stricter than decoding, which accepts fields that the message lacks. */
@@ -151,18 +156,23 @@ static bool has_written(struct protobuf_schema *schema, const struct protobuf_me
 struct string protobuf_settle_indexes(void *parsed, struct bytes payload, struct string preferred,
                                       struct message_indexes *indexes)
 {
-    const struct protobuf_message *rival = indexes->count > 1 ? descriptor_at(parsed, indexes) : NULL;
-    const struct protobuf_message *declared = rival != NULL ? message_at(parsed, indexes) : NULL;
+    if (indexes->count <= 1) {
+        return STRING_NULL;
+    }
+    const struct protobuf_message *declared = message_at(parsed, indexes);
+    const struct protobuf_message *rival = counted_at(parsed, indexes, COUNTS_ALL);
+    const bool is_ambiguous = rival != NULL && rival != declared;
     struct schema_problem ignored;
 
-    if (rival == declared) {
+    rival = is_ambiguous ? rival : counted_at(parsed, indexes, COUNTS_NONE);
+    if (rival == NULL || rival == declared) {
         return STRING_NULL;
     }
     bool rival_wins = declared == NULL || has_written(parsed, rival, payload);
 
     if (declared != NULL && rival_wins == has_written(parsed, declared, payload)) {
         rival_wins = string_equal(rival->name, preferred);
-        if (!rival_wins && !string_equal(declared->name, preferred)) {
+        if (!rival_wins && is_ambiguous && !string_equal(declared->name, preferred)) {
             return rival->name;
         }
     }

@@ -84,13 +84,13 @@ enum status print_form(void *parsed, enum schema_form form, buffer *out, schema_
     return attempt(problem, [&] {
         const Tree &tree = *static_cast<Tree *>(parsed);
 
-        if (form == SCHEMA_FORM_SERIALIZED) {
-            const std::string bytes = tree.file->descriptor->SerializePartialAsString();
+        if (form == SCHEMA_FORM_SERIALIZED || form == SCHEMA_FORM_SERIALIZED_IN_PLACE) {
+            const std::string bytes = serialize(tree, form);
 
             base64_append(out, bytes_of(bytes.data(), bytes.size()));
             return;
         }
-        const std::string text = print(tree, form);
+        const std::string text = schema_form_is_positions(form) ? describe_positions(tree, form) : print(tree, form);
 
         if (form == SCHEMA_FORM_STORED || form == SCHEMA_FORM_NORMALIZED) { // printing can take it past a limit
             pb::FileDescriptorProto file;

@@ -1,6 +1,8 @@
 // See reader.h.
 #include "common/schema/protobuf/reader.h"
 
+#include "common/schema/protobuf/spellings.h"
+
 extern "C" {
 #include "common/base/base64.h"
 }
@@ -15,10 +17,6 @@ extern "C" {
 
 namespace proto {
 namespace {
-
-// Newer parsers refuse the option map_entry, which Confluent's registry prints, so they get it under this name. It has
-// the same length, which keeps the columns in error messages right.
-const char MAP_ENTRY_ALIAS[] = "mAp_eNtRy";
 
 // Limits of one file. A registry stores a schema in one record, so real ones have less than a megabyte.
 const size_t BRACES_MAX = 64;
@@ -89,85 +87,6 @@ struct RangeCounter {
     }
 };
 
-// Sets map_entry where a text states it, and where Karapace dropped it when it printed a descriptor. Karapace names the
-// entry in full, with a leading dot. A list of entries that a person wrote has a relative name, and stays a list.
-struct MapMarker {
-    bool proto3;
-    std::map<std::string, int> uses; // by absolute type name, or by the last part of a relative one
-
-    void count(const pb::DescriptorProto &message)
-    {
-        for (const Field &field : message.field()) {
-            const std::string &type = field.type_name();
-
-            uses[type[0] == '.' ? type : type.substr(type.rfind('.') + 1)]++;
-        }
-        for (const pb::DescriptorProto &nested : message.nested_type()) {
-            count(nested);
-        }
-    }
-
-    static void interpret(pb::MessageOptions &options)
-    {
-        auto &list = *options.mutable_uninterpreted_option();
-        const auto take = [&](const pb::UninterpretedOption &option) {
-            const bool found = option.name(0).name_part() == MAP_ENTRY_ALIAS;
-
-            if (found && option.identifier_value() == "true") {
-                options.set_map_entry(true);
-            }
-            return found;
-        };
-
-        list.erase(std::remove_if(list.begin(), list.end(), take), list.end());
-    }
-
-    // `scope` ends with a dot, and is restored.
-    void mark(pb::DescriptorProto &message, std::string &scope)
-    {
-        const size_t outer = scope.size();
-        std::map<std::string, const Field *> users;
-
-        if (message.has_options()) {
-            interpret(*message.mutable_options());
-        }
-        scope += message.name() + ".";
-        for (const Field &field : message.field()) {
-            if (proto3 && field.type_name().compare(0, scope.size(), scope) == 0 && uses[field.type_name()] == 1) {
-                users[field.type_name().substr(scope.size())] = &field;
-            }
-        }
-        for (pb::DescriptorProto &nested : *message.mutable_nested_type()) {
-            const Field *user = users[nested.name()];
-
-            if (user != nullptr && uses[nested.name()] == 0 && !nested.has_options() && has_map_shape(*user, nested)) {
-                nested.mutable_options()->set_map_entry(true);
-            }
-            mark(nested, scope);
-        }
-        scope.resize(outer);
-    }
-};
-
-void mark_maps(pb::FileDescriptorProto &file)
-{
-    MapMarker marker{file.syntax() == "proto3", {}};
-    std::string scope = file.package().empty() ? "." : "." + file.package() + ".";
-
-    for (const pb::DescriptorProto &message : file.message_type()) {
-        marker.count(message);
-    }
-    for (pb::DescriptorProto &message : *file.mutable_message_type()) {
-        marker.mark(message, scope);
-    }
-}
-
-bool is_entry_field(const Field &field, const char *name, int number)
-{
-    return field.name() == name && field.number() == number && field.label() == Field::LABEL_OPTIONAL &&
-           field.type() != Field::TYPE_GROUP && !field.has_default_value();
-}
-
 } // namespace
 
 string built_in(const std::string &path)
@@ -180,6 +99,34 @@ string built_in(const std::string &path)
     return {};
 }
 
+void remove_imports(pb::FileDescriptorProto &file, const std::set<std::string> &paths)
+{
+    const std::set<int> is_public(file.public_dependency().begin(), file.public_dependency().end());
+    const std::set<int> is_weak(file.weak_dependency().begin(), file.weak_dependency().end());
+    pb::RepeatedPtrField<std::string> all;
+    std::map<std::string, int> kept;
+
+    all.Swap(file.mutable_dependency());
+    file.clear_public_dependency();
+    file.clear_weak_dependency();
+    for (int i = 0; i < all.size(); i++) {
+        if (paths.count(all[i]) > 0) {
+            continue;
+        }
+        const auto [place, is_new] = kept.emplace(all[i], file.dependency_size());
+
+        if (is_new) {
+            file.add_dependency(all[i]);
+        }
+        if (is_public.count(i) > 0) {
+            file.add_public_dependency(place->second);
+        }
+        if (is_weak.count(i) > 0) {
+            file.add_weak_dependency(place->second);
+        }
+    }
+}
+
 string imported_text(const schema_file *files, size_t count, const std::string &path)
 {
     for (size_t i = 0; i + 1 < count; i++) {
@@ -188,36 +135,6 @@ string imported_text(const schema_file *files, size_t count, const std::string &
         }
     }
     return built_in(path);
-}
-
-std::string camel_case(const std::string &name)
-{
-    std::string result;
-    char previous = 0;
-
-    for (const char c : name) {
-        if (c != '_') {
-            result += previous == '_' && c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
-        }
-        previous = c;
-    }
-    return result;
-}
-
-bool has_map_shape(const Field &field, const pb::DescriptorProto &entry)
-{
-    const int others = entry.nested_type_size() + entry.enum_type_size() + entry.oneof_decl_size() +
-                       entry.extension_size() + entry.extension_range_size() + entry.reserved_range_size() +
-                       entry.reserved_name_size();
-
-    if (field.label() != Field::LABEL_REPEATED || field.type() == Field::TYPE_GROUP || entry.field_size() != 2 ||
-        others > 0 || entry.name() != camel_case("_" + field.name()) + "Entry") {
-        return false;
-    }
-    const Field &key = entry.field(0);
-
-    return is_entry_field(key, "key", 1) && is_entry_field(entry.field(1), "value", 2) && !key.has_type_name() &&
-           key.type() != Field::TYPE_DOUBLE && key.type() != Field::TYPE_FLOAT && key.type() != Field::TYPE_BYTES;
 }
 
 // libprotobuf's messages end with a period, and may quote a name that has zero bytes.
@@ -252,7 +169,7 @@ void Reader::ON_ERROR(int line, int column, Text what)
 void Reader::ON_ERROR(Text /* file */, Text element, const pb::Message * /* descriptor */,
                       ErrorLocation /* location */, Text what)
 {
-    fail(STATUS_INVALID, std::string(element.substr(0, 100)) + ": " + std::string(what));
+    fail(STATUS_INVALID, unescape_name(std::string(element.substr(0, 100)) + ": " + std::string(what)));
 }
 
 void Reader::refuse_editions()
@@ -320,7 +237,8 @@ std::string Reader::prepare(string text)
 
 void Reader::read_text(string text, pb::FileDescriptorProto *file)
 {
-    const std::string prepared = prepare(text);
+    const std::string respelled = respell({text.data, text.size});
+    const std::string prepared = prepare({respelled.data(), respelled.size()});
     Input input({prepared.data(), prepared.size()}, status);
     pb::io::Tokenizer tokens(&input, this);
     pb::compiler::Parser parser;
@@ -328,8 +246,8 @@ void Reader::read_text(string text, pb::FileDescriptorProto *file)
     parser.RecordErrorsTo(this);
     if (!parser.Parse(&tokens, file) && !(lacked_labels && status == STATUS_OK)) {
         fail(STATUS_INVALID, "the schema does not parse");
-    } else {
-        mark_maps(*file);
+    } else if (respelled.size() != text.size) {
+        change_names(*file, unescape_name);
     }
 }
 
@@ -369,6 +287,9 @@ enum status Reader::read(string text, pb::FileDescriptorProto *file)
         read_descriptor(bytes, file);
     } else {
         read_text(text, file);
+    }
+    if (status == STATUS_OK) {
+        implicit_entries = mark_map_entries(*file, was_descriptor);
     }
     return status;
 }

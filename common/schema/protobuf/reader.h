@@ -2,6 +2,8 @@
 #ifndef PROTOBUF_READER_H
 #define PROTOBUF_READER_H
 
+#include "common/schema/protobuf/map_entries.h"
+
 extern "C" {
 #include "common/schema/format.h"
 }
@@ -67,10 +69,8 @@ template <typename Work> enum status guarded(schema_problem *problem, Work work)
 string built_in(const std::string &path);
 string imported_text(const schema_file *files, size_t count, const std::string &path);
 
-// The default JSON name of a field.
-std::string camel_case(const std::string &name);
-// Whether `entry` is what the compiler would generate if `field` were a map, apart from the option map_entry.
-bool has_map_shape(const Field &field, const pb::DescriptorProto &entry);
+// Removes the imports of these paths, and the repetitions of others.
+void remove_imports(pb::FileDescriptorProto &file, const std::set<std::string> &paths);
 
 // Keeps the first error in the file.
 struct Reader : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCollector {
@@ -80,6 +80,7 @@ struct Reader : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCollector {
     bool strict = false; // refuses invalid escapes, which Karapace stores in the options of fields
     bool was_descriptor = false;
     bool lacked_labels = false;
+    MessageSet implicit_entries; // those that `map<>` declares in the file that was read
 
     Reader(const std::string &file_path, schema_problem *first_problem) : path(file_path), problem(first_problem) {}
 

@@ -1,6 +1,8 @@
 // See tree.h.
 #include "common/schema/protobuf/tree.h"
 
+#include "common/schema/protobuf/spellings.h"
+
 namespace proto {
 namespace {
 
@@ -163,6 +165,7 @@ struct Builder {
     bool strict;
     Element *file = nullptr;
     std::vector<Pending> pending = {};
+    MessageSet implicit_entries = {};
 
     Element &create(Kind kind, Element &scope, const std::string &name)
     {
@@ -178,7 +181,7 @@ struct Builder {
         if (element.full_name.size() > FULL_NAME_MAX + 1) {
             element.refuse("has a name of more than " + std::to_string(FULL_NAME_MAX) + " bytes", STATUS_TOO_LARGE);
         }
-        if (has_name && !pb::io::Tokenizer::IsIdentifier(name)) {
+        if (has_name && !(kind == Kind::PACKAGE ? is_package_part(name) : pb::io::Tokenizer::IsIdentifier(name))) {
             element.refuse("has an invalid name");
         }
         if (has_name && !scope.named.emplace(name, &element).second && strict) {
@@ -235,6 +238,7 @@ struct Builder {
         Element &message = declare(Kind::MESSAGE, parent, descriptor);
         std::vector<Element *> oneofs;
 
+        message.is_implicit = implicit_entries.count(&descriptor) > 0;
         for (auto &oneof : *descriptor.mutable_oneof_decl()) {
             oneofs.push_back(&declare(Kind::ONEOF, message, oneof));
         }
@@ -285,8 +289,11 @@ struct Builder {
     {
         TypeName type{*name, tree.resolve(user, *name, false)};
 
-        if (strict && type.element == nullptr) {
-            user.refuse("has the type \"" + *name + "\", which is not defined; declare it, or import its file");
+        if (type.element == nullptr && strict) {
+            tree.refuse_undefined(user, *name);
+        }
+        if (type.element == nullptr && tree.undefined.first == nullptr) {
+            tree.undefined = {&user, *name};
         }
         if (type.element != nullptr && type.element->kind == Kind::ENUM && !may_be_enum) {
             user.refuse("needs a message, but " + *name + " is an enum");
@@ -355,7 +362,9 @@ struct Builder {
                 const string text = imported_text(files, count, path);
 
                 if (text.data == nullptr) {
-                    file->refuse("imports \"" + path + "\", which is not among the schema's references");
+                    tree.spend(path.size());
+                    tree.missing_imports.insert(path);
+                    continue;
                 }
                 tree.files_[path] = nullptr;
                 tree.files_[path] = Builder{tree, files, count, false}.load(tree.root, path, text);
@@ -382,6 +391,9 @@ struct Builder {
         if (reader.read(text, &descriptor) != STATUS_OK) {
             throw Failure{reader.status, problem};
         }
+        const bool is_javas = descriptor.name() == "default";
+
+        implicit_entries = std::move(reader.implicit_entries);
         descriptor.clear_source_code_info();
         descriptor.set_name(path.empty() ? "default" : path); // clients rename a referenced file
         file = &create(Kind::FILE, declare_package(root, descriptor.package()), path);
@@ -402,6 +414,7 @@ struct Builder {
                               *item.uninterpreted, strict);
         }
         tree.was_descriptor = reader.was_descriptor; // the last file finishes last
+        tree.was_javas_descriptor = is_javas;
         return file;
     }
 };
@@ -439,6 +452,25 @@ const Element *Tree::member(const Element &message, int number) const
     const auto found = extensions.find(message.full_name);
 
     return found != extensions.end() && found->second.count(number) > 0 ? found->second.at(number) : nullptr;
+}
+
+bool Tree::is_standard(const Element &field) const
+{
+    const Element *top = &field;
+
+    while (top->scope != nullptr) {
+        top = top->scope;
+    }
+    return top == &standard_;
+}
+
+void Tree::refuse_undefined(const Element &user, const std::string &type) const
+{
+    const std::string remedy = missing_imports.empty() ? "declare it, or import its file"
+                                                       : "the import \"" + *missing_imports.begin() +
+                                                             "\" is not among the schema's references";
+
+    user.refuse("has the type \"" + type + "\", which is not defined; " + remedy);
 }
 
 void Tree::spend(size_t size)

@@ -60,6 +60,7 @@ struct Element {
     TypeName type;                           // of a field or an extension; a method's request
     TypeName target;                         // what an extension extends; a method's response
     const Element *oneof = nullptr;          // not that of a proto3 optional
+    bool is_implicit = false;                  // an entry that `map<>` declares
     Options written;
     Options canonical; // equal for all spellings
 
@@ -85,6 +86,9 @@ public:
     Element root;
     const Element *file = nullptr; // the last
     bool was_descriptor = false;
+    bool was_javas_descriptor = false;
+    std::set<std::string> missing_imports; // of all files; they may be imported only for their options
+    std::pair<const Element *, std::string> undefined; // the first user of a type that is not defined, and its name
     std::map<std::string, std::map<int, const Element *>> extensions; // by the extended message's full name
 
     // `strict` refuses unknown types, repeated names and wrong option values in the last file.
@@ -96,6 +100,9 @@ public:
     const Element *resolve(const Element &user, const std::string &name, bool extension) const;
     // The field or extension with this number, or null.
     const Element *member(const Element &message, int number) const;
+    [[noreturn]] void refuse_undefined(const Element &user, const std::string &type) const;
+    // Whether the field is one of descriptor.proto's own options.
+    bool is_standard(const Element &field) const;
     // Accounts for memory, which can grow faster than the text because names become absolute.
     void spend(size_t size);
 
@@ -124,7 +131,15 @@ const Option *find_option(const Options &options, const char *name);
 // validate.cc: refuses what compilers refuse in the parts of the last file that decoding ignores. Needs `strict`.
 void validate(const Tree &tree);
 
-// printer.cc: any form but SERIALIZED. It can also list the printed statements, each with the element that it is about.
+// positions.cc. A record names its message by its position among those that the text declares.
+// The entries of the message's maps that the text of this form declares as messages, and not by `map<>`.
+std::set<const Element *> entries_to_declare(const Tree &tree, const Element &message, enum schema_form form);
+// The forms POSITIONS, NORMALIZED_POSITIONS and AMBIGUITY.
+std::string describe_positions(const Tree &tree, enum schema_form form);
+// The forms SERIALIZED and SERIALIZED_IN_PLACE, without base64.
+std::string serialize(const Tree &tree, enum schema_form form);
+
+// printer.cc: any other form. It can also list the printed statements, each with the element that it is about.
 using Statements = std::vector<std::pair<const Element *, std::string>>;
 std::string print(const Tree &tree, enum schema_form form, Statements *statements = nullptr);
 

@@ -6,6 +6,7 @@
 #include "common/base/memory.h"
 #include "common/schema/avro/avro_rules.h"
 #include "common/schema/json/json_rules.h"
+#include "common/schema/protobuf/protobuf.h"
 #include "common/schema/protobuf/protobuf_rules.h"
 #include "common/wire/reader.h"
 
@@ -15,6 +16,7 @@ struct analysis_work {
     struct analysis_question question;
     const struct schema_rules *rules;
     struct schema_file files[2][SCHEMA_FILES_MAX];
+    size_t file_counts[2];
     void *parsed[2];
     struct schema_problem problem;
     struct buffer text;
@@ -54,6 +56,7 @@ static enum status work_parse(struct analysis_work *work, size_t index, struct r
         work->files[index][i].name = analysis_read_text(task);
         work->files[index][i].text = analysis_read_text(task);
     }
+    work->file_counts[index] = count;
     const bool strict = index == 0 && work->question.strict;
     const enum status status = work->rules->parse(work->files[index], count, strict, &parsed, &work->problem);
 
@@ -70,6 +73,10 @@ static enum status work_identify(struct analysis_work *work)
         uint8_t digest[SHA256_DIGEST_LENGTH];
 
         status = work->rules->print(work->parsed[0], SCHEMA_FORM_IDENTITY + i, &work->text, &work->problem);
+        if (work->text.size == 0) {
+            work->identities[i] = IDENTITY_OF_NOTHING;
+            continue;
+        }
         if (SHA256(work->text.data, work->text.size, digest) == NULL) {
             return schema_fail(&work->problem, STATUS_UNSUPPORTED, "OpenSSL offers no SHA-256");
         }
@@ -77,6 +84,23 @@ static enum status work_identify(struct analysis_work *work)
         buffer_clear(&work->text);
     }
     return status;
+}
+
+static enum status work_review(struct analysis_work *work)
+{
+    const bool protobuf = work->question.type == SCHEMA_PROTOBUF;
+    enum status status = work->rules->print(work->parsed[0], protobuf ? SCHEMA_FORM_SERIALIZED : SCHEMA_FORM_RESOLVED,
+                                            &work->text, &work->problem);
+    void *model = NULL;
+
+    buffer_clear(&work->text);
+    /* The rules accept more than a consumer's library does, such as a type that is not defined. */
+    if (status == STATUS_OK && protobuf) {
+        status = PROTOBUF_FORMAT.parse(work->files[0], work->file_counts[0], &model, &work->problem);
+        PROTOBUF_FORMAT.destroy(model);
+    }
+    return status == STATUS_OK ? work->rules->print(work->parsed[0], SCHEMA_FORM_AMBIGUITY, &work->text, &work->problem)
+                               : status;
 }
 
 static enum status work_compare(struct analysis_work *work)
@@ -111,6 +135,8 @@ static enum status work_answer(struct analysis_work *work, struct reader *task)
         return work_identify(work);
     case ANALYSIS_PRINT:
         return work->rules->print(work->parsed[0], work->question.form, &work->text, &work->problem);
+    case ANALYSIS_REVIEW:
+        return work_review(work);
     case ANALYSIS_COMPARE:
         return work_compare(work);
     default:

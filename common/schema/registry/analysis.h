@@ -6,7 +6,11 @@
 #include "common/schema/table.h"
 #include "common/wire/writer.h"
 
-enum analysis_kind { ANALYSIS_IDENTIFY, ANALYSIS_PRINT, ANALYSIS_COMPARE, ANALYSIS_DIFFERENCES };
+/* A review succeeds if clients can get the schema in every format, and its text is SCHEMA_FORM_AMBIGUITY. */
+enum analysis_kind { ANALYSIS_IDENTIFY, ANALYSIS_PRINT, ANALYSIS_REVIEW, ANALYSIS_COMPARE, ANALYSIS_DIFFERENCES };
+
+/* The identity of an empty form. */
+#define IDENTITY_OF_NOTHING 1
 
 /* Of bytes only, because it is hashed and sent as it is. */
 struct analysis_question {

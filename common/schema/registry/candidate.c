@@ -1,4 +1,4 @@
-/* The schema in a request's body, and its equality with stored ones. */
+/* The schema in a request's body. */
 #include "common/schema/registry/pass.h"
 
 #include "common/json/json_text.h"
@@ -177,6 +177,9 @@ static bool candidate_resolve(struct pass *pass, bool lenient, struct schema_def
         if (pass_is_stopped(pass) || !pass_authorize_version(pass, reference->subject, version)) {
             return false;
         }
+        if (version == NULL && pass->copies && reference->version > 0) {
+            continue; /* the source has deleted it permanently, which it allows if its users are deleted */
+        }
         if (version == NULL || (version->deleted && !lenient) || version->entry->definition.type != definition->type) {
             pass->exchange->response.reports_absence = true;
             return pass_fail(pass, REGISTRY_INVALID_SCHEMA,
@@ -249,42 +252,13 @@ struct string candidate_inherit_rules(struct pass *pass, const struct candidate 
     return rules;
 }
 
-/* Serializers differ in whether they register the files that every Protobuf compiler has. */
-static bool candidate_is_built_in(const struct schema_definition *definition, struct string name)
-{
-    return definition->type == SCHEMA_PROTOBUF &&
-           (string_starts_with(name, STRING("google/protobuf/")) || string_starts_with(name, STRING("google/type/")) ||
-            string_starts_with(name, STRING("confluent/")));
-}
-
-static bool candidate_has_references(const struct schema_definition *all, const struct schema_definition *some)
-{
-    bool found = true;
-
-    for (size_t i = 0; i < some->reference_count && found; i++) {
-        const struct schema_reference *wanted = &some->references[i];
-
-        found = candidate_is_built_in(some, wanted->name);
-        for (size_t j = 0; j < all->reference_count && !found; j++) {
-            const struct schema_reference *each = &all->references[(i + j) % all->reference_count];
-
-            found = each->version == wanted->version && string_equal(each->name, wanted->name) &&
-                    string_equal(each->subject, wanted->subject);
-        }
-    }
-    return found;
-}
-
-/* Everything but the texts. */
-static bool candidate_fits(const struct pass *pass, const struct candidate *candidate, const struct schema_entry *entry)
+bool candidate_annotations_fit(const struct pass *pass, const struct candidate *candidate,
+                               const struct schema_entry *entry)
 {
     const struct arena_mark mark = arena_mark(pass->arena);
     const struct schema_entry *own = &candidate->entry;
     const struct string stored = candidate_sorted(pass, pass_parse(pass, entry->metadata));
     const bool fits =
-        own->definition.type == entry->definition.type &&
-        candidate_has_references(&own->definition, &entry->definition) &&
-        candidate_has_references(&entry->definition, &own->definition) &&
         (own->metadata.data == NULL ||
          string_equal(own->metadata, stored) || string_equal(candidate->merged, stored)) &&
         (own->rules.data == NULL || string_equal(own->rules, candidate_sorted(pass, pass_parse(pass, entry->rules))));
@@ -293,44 +267,19 @@ static bool candidate_fits(const struct pass *pass, const struct candidate *cand
     return fits;
 }
 
-bool candidate_equals(struct pass *pass, const struct candidate *candidate, const struct schema_entry *entry,
-                      enum schema_form form)
-{
-    const uint64_t identity = pass_identity(pass, &candidate->entry, form);
-
-    return (identity != 0 ? identity == pass_identity(pass, entry, form)
-                          : string_equal(candidate->entry.definition.text, entry->definition.text)) &&
-           candidate_fits(pass, candidate, entry);
-}
-
-const struct schema_version *candidate_find(struct pass *pass, const struct candidate *candidate, bool deleted,
-                                            enum schema_form form)
-{
-    const struct schema_version *version = schema_table_newest(pass->table, pass->subject);
-    const uint64_t identity = version != NULL ? pass_identity(pass, &candidate->entry, form) : 0;
-
-    for (; version != NULL; version = schema_version_older(version)) {
-        if ((deleted || !version->deleted) && (candidate->version == 0 || candidate->version == version->version) &&
-            pass_identity(pass, version->entry, form) == identity && !pass_is_stopped(pass) &&
-            candidate_equals(pass, candidate, version->entry, form)) {
-            return version;
-        }
-    }
-    return NULL;
-}
-
-enum schema_form candidate_form(const struct candidate *candidate)
-{
-    return candidate->normalize ? SCHEMA_FORM_NORMALIZED_IDENTITY : SCHEMA_FORM_IDENTITY;
-}
-
-struct string candidate_validate(struct pass *pass, const struct candidate *candidate, bool strict)
+const struct analysis *candidate_print(struct pass *pass, const struct candidate *candidate, bool strict)
 {
     const struct analysis_question question = {
         .kind = ANALYSIS_PRINT,
         .form = (uint8_t)(candidate->normalize ? SCHEMA_FORM_NORMALIZED : SCHEMA_FORM_STORED),
         .strict = strict};
-    const struct analysis *printed = pass_analyze(pass, question, &candidate->entry, NULL);
+
+    return pass_analyze(pass, question, &candidate->entry, NULL);
+}
+
+struct string candidate_validate(struct pass *pass, const struct candidate *candidate, bool strict)
+{
+    const struct analysis *printed = candidate_print(pass, candidate, strict);
 
     if (printed != NULL && printed->status != STATUS_OK) {
         pass_fail(pass, REGISTRY_INVALID_SCHEMA, "Invalid schema of type %s: %.*s.",

@@ -7,6 +7,12 @@
 
 #include "common/schema/registry/registry.h"
 
+struct subject_alias {
+    const struct subject_alias *next;
+    struct string name;
+    struct string target;
+};
+
 struct pass {
     struct registry_exchange *exchange;
     const struct registry_state *state;
@@ -18,10 +24,12 @@ struct pass {
     struct string number;  /* the path's version, id or GUID */
     struct string query;
     const struct json_value *body; /* an object for POST and PUT, else NULL */
+    const struct subject_alias *aliases; /* that a list of schemas shows */
     /* The outcome. */
     int error; /* a registry_error, or 0 */
     struct string message;
     bool writes;
+    bool copies;    /* an import asks to store the schema without judging it */
     bool skips_ids; /* the counter leaves a gap */
 };
 
@@ -79,7 +87,8 @@ bool pass_authorize_registration(struct pass *pass, bool adds);
  * `second` is a stored schema, or NULL. A pass may ask for many. */
 const struct analysis *pass_analyze(struct pass *pass, struct analysis_question question,
                                     const struct schema_entry *first, const struct schema_entry *second);
-/* The hash of one of the identity forms. 0 if the schema is invalid, or the pass has stopped. */
+/* The hash of one of the forms from SCHEMA_FORM_IDENTITY to SCHEMA_FORM_NORMALIZED_POSITIONS. 0 if the schema is
+ * invalid, or the pass has stopped. */
 uint64_t pass_identity(struct pass *pass, const struct schema_entry *entry, enum schema_form form);
 
 /* --- candidate.c --- */
@@ -90,15 +99,34 @@ bool candidate_read(struct pass *pass, bool lenient, struct candidate *candidate
 bool candidate_metadata_is_valid(const struct json_value *metadata);
 /* The rules of a new version: the latest one's, or else an adopted config's. Fails the pass if it brings others. */
 struct string candidate_inherit_rules(struct pass *pass, const struct candidate *candidate);
-/* Whether both are the same schema by this identity. Metadata and rules count only if the candidate has them. */
-bool candidate_equals(struct pass *pass, const struct candidate *candidate, const struct schema_entry *entry,
-                      enum schema_form form);
-/* The subject's highest version that equals the candidate, or NULL. */
-const struct schema_version *candidate_find(struct pass *pass, const struct candidate *candidate, bool deleted,
-                                            enum schema_form form);
-enum schema_form candidate_form(const struct candidate *candidate);
-/* The text to store, or null. */
+/* Whether the metadata and the rules agree. They count only if the candidate has them. */
+bool candidate_annotations_fit(const struct pass *pass, const struct candidate *candidate,
+                               const struct schema_entry *entry);
+/* The analysis that prints the text to store, as from pass_analyze. */
+const struct analysis *candidate_print(struct pass *pass, const struct candidate *candidate, bool strict);
+/* That text, or null. Fails the pass if the schema is invalid. */
 struct string candidate_validate(struct pass *pass, const struct candidate *candidate, bool strict);
+
+/* --- matching.c --- */
+
+/* The subject's version that is closest to the candidate among those that can replace it, or NULL. */
+const struct schema_version *match_find(struct pass *pass, const struct candidate *candidate, bool deleted);
+/* Likewise, but it then also ignores what generators add and other registries drop. For requests that add nothing. */
+const struct schema_version *match_find_loosely(struct pass *pass, const struct candidate *candidate, bool deleted);
+bool match_equals(struct pass *pass, const struct candidate *candidate, const struct schema_entry *entry);
+/* Whether the positions that the candidate's sender writes name the same messages in the stored schema. */
+bool match_has_positions(struct pass *pass, const struct candidate *candidate, const struct schema_entry *entry);
+/* Whether readers find this schema by its id. Another registry may have given that id twice. */
+bool match_owns_id(const struct pass *pass, const struct schema_entry *entry);
+/* The schema of any subject that has the entry's text and this GUID, or NULL. */
+const struct schema_entry *match_anywhere(const struct pass *pass, const struct schema_entry *entry, struct uuid guid);
+
+/* --- review.c --- */
+
+/* Whether the version is its subject's latest, and may have ambiguous positions. Parses nothing. */
+bool review_suspects_positions(const struct pass *pass, const struct schema_version *version);
+/* Writes a row if the registry cannot serve the version in full, or if its positions are ambiguous. */
+void review_write_row(struct pass *pass, const struct schema_version *version);
 
 /* --- compatibility.c --- */
 
@@ -111,6 +139,8 @@ bool compatibility_require(struct pass *pass, const struct candidate *candidate)
 const struct json_value *settings_find(const struct pass *pass, const char *name);
 /* The subject for which the pass's subject is an alias, or else that subject itself. Aliases form no chains. */
 struct string settings_resolve_alias(struct pass *pass);
+/* The aliases that the caller may read, in no particular order. */
+const struct subject_alias *settings_list_aliases(const struct pass *pass);
 struct string settings_level(const struct pass *pass);
 struct string settings_mode(const struct pass *pass);
 /* Fails the pass if the registry or the subject is read-only. */
@@ -122,6 +152,9 @@ void settings_forget(struct pass *pass);
 
 /* The next id that was never given. SCHEMA_ID_NONE, and the pass fails, if there is none. */
 int32_t records_next_id(struct pass *pass);
+/* Whether the schema was here before the registry moved the entries of `map<>` fields to the end of its descriptors.
+ * Python's consumers have read its records with the entries in place, so they stay there. */
+bool records_keep_entries_in_place(const struct pass *pass, const struct schema_entry *entry);
 /* Fails the pass if the table may not grow. */
 bool records_have_room(struct pass *pass);
 void records_put(struct pass *pass, struct schema_record_key key, struct bytes value);
@@ -163,6 +196,7 @@ void route_get_version_text(struct pass *pass);
 void route_get_by_metadata(struct pass *pass);
 void route_get_referrers(struct pass *pass);
 void route_get_overview(struct pass *pass);
+void route_get_review(struct pass *pass);
 void route_get_cluster(struct pass *pass);
 void route_register(struct pass *pass);
 void route_look_up(struct pass *pass);

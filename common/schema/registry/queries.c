@@ -194,6 +194,7 @@ void route_list_schemas(struct pass *pass)
 {
     struct version_list list = version_list_of(pass);
 
+    pass->aliases = pass_flag(pass, "aliases") ? settings_list_aliases(pass) : NULL;
     version_list_offer_all(&list, pass, pass_flag(pass, "latestOnly"));
     version_list_respond(&list, pass, order_by_version, row_schema);
 }
@@ -269,6 +270,24 @@ void route_get_overview(struct pass *pass)
     json_member_number(&pass->json, "total", (int64_t)(list.rows.size / sizeof(struct schema_version)));
     json_name(&pass->json, "subjects");
     version_list_respond(&list, pass, order_by_subject, row_overview);
+    json_end_object(&pass->json);
+}
+
+void route_get_review(struct pass *pass)
+{
+    const bool only_positions = pass_flag(pass, "positions");
+    struct version_list list = {.live = true, .deleted = true};
+    const struct schema_version *each;
+
+    for (size_t at = 0; (each = schema_table_next(pass->table, &at)) != NULL;) {
+        if (!only_positions || review_suspects_positions(pass, each)) {
+            version_list_offer(&list, pass, each);
+        }
+    }
+    json_begin_object(&pass->json);
+    json_member_number(&pass->json, "total", (int64_t)(list.rows.size / sizeof(struct schema_version)));
+    json_name(&pass->json, "problems");
+    version_list_respond(&list, pass, order_by_version, review_write_row);
     json_end_object(&pass->json);
 }
 

@@ -5,6 +5,8 @@
 #include "common/base/integers.h"
 #include "common/schema/guid.h"
 
+#define IN_PLACE_UP_TO "mapEntriesInPlaceUpTo"
+
 static const struct schema_record_key COUNTER = {.kind = SCHEMA_RECORD_COUNTER};
 
 /* How many ids to skip if the log's last batch has the lineage `then`. The lost records may have skipped ids
@@ -26,10 +28,36 @@ static int64_t records_gap_between(struct string then, const char *now)
     return REGISTRY_ID_GAP;
 }
 
-static int32_t records_highest_id(const struct pass *pass)
+static const struct json_value *records_counter(const struct pass *pass)
 {
     const struct schema_note *note = schema_notes_find(schema_table_notes(pass->table), &COUNTER);
-    const struct json_value *counter = note != NULL ? pass_parse(pass, note->value) : NULL;
+
+    return note != NULL ? pass_parse(pass, note->value) : NULL;
+}
+
+/* Version 0.6.0 writes a counter without the member, so all ids up to that counter's are its own. */
+static int32_t records_last_id_in_place(const struct pass *pass)
+{
+    const struct json_value *counter = records_counter(pass);
+
+    if (counter == NULL) {
+        return SCHEMA_ID_NONE;
+    }
+    return schema_member_int32(counter, registry_member(counter, IN_PLACE_UP_TO) != NULL ? IN_PLACE_UP_TO : "id");
+}
+
+bool records_keep_entries_in_place(const struct pass *pass, const struct schema_entry *entry)
+{
+    const struct arena_mark mark = arena_mark(pass->arena);
+    const int32_t last = records_last_id_in_place(pass);
+
+    arena_rewind(pass->arena, &mark);
+    return entry->definition.id <= last;
+}
+
+static int32_t records_highest_id(const struct pass *pass)
+{
+    const struct json_value *counter = records_counter(pass);
     int64_t skipped = pass->state->original ? 0 : REGISTRY_ID_GAP;
 
     if (counter != NULL) {
@@ -145,6 +173,7 @@ void records_finish(struct pass *pass)
     json_begin_object(&json);
     json_member_number(&json, "id", int64_max(records_highest_id(pass), pass->exchange->response.id));
     json_member_text(&json, "lineage", pass->state->lineage);
+    json_member_number(&json, IN_PLACE_UP_TO, records_last_id_in_place(pass));
     json_end_object(&json);
     records_put(pass, COUNTER, buffer_bytes(&value));
     buffer_deinit(&value);

@@ -17,12 +17,6 @@ static void registration_refuse_tags(struct pass *pass)
     }
 }
 
-/* Whether readers find this schema by its id. Another registry may have given that id twice. */
-static bool registration_owns_id(const struct pass *pass, const struct schema_entry *entry)
-{
-    return schema_table_find(pass->table, &(struct schema_key){.id = entry->definition.id}) == entry;
-}
-
 /* The schema to store in the mode IMPORT, or NULL. Its text stays as it is, and with it the GUID. */
 static const struct schema_entry *registration_import(struct pass *pass, struct candidate *candidate)
 {
@@ -31,10 +25,11 @@ static const struct schema_entry *registration_import(struct pass *pass, struct 
     const struct schema_version *taken = schema_table_version(pass->table, pass->subject, candidate->version);
 
     /* Ids are shared by all subjects. */
-    if (!pass_authorize(pass, ACL_ALTER, STRING_NULL) || candidate_validate(pass, candidate, false).data == NULL) {
+    if (!pass_authorize(pass, ACL_ALTER, STRING_NULL) ||
+        (!pass->copies && candidate_validate(pass, candidate, false).data == NULL)) {
         return NULL;
     }
-    if (holder != NULL && !candidate_equals(pass, candidate, holder, candidate_form(candidate))) {
+    if (holder != NULL && !match_equals(pass, candidate, holder)) {
         pass_fail(pass, REGISTRY_NOT_PERMITTED, "Overwrite new schema with id %d is not permitted.", id);
     } else if (taken != NULL && taken->entry != holder) {
         pass_fail(pass, REGISTRY_NOT_PERMITTED, "Version %d of subject '%.*s' exists with the id %d.", taken->version,
@@ -44,37 +39,52 @@ static const struct schema_entry *registration_import(struct pass *pass, struct 
     return holder != NULL ? holder : &candidate->entry;
 }
 
+/* The schema of another subject that has the candidate's text byte for byte, or NULL. */
+static const struct schema_entry *registration_find_text(struct pass *pass, const struct candidate *candidate,
+                                                         const struct schema_entry *stored)
+{
+    const struct schema_entry *same = match_anywhere(pass, stored, records_guid(pass, stored));
+
+    return same != NULL && (!candidate->normalize || match_has_positions(pass, candidate, same)) ? same : NULL;
+}
+
 /* The schema to store in the mode READWRITE, or NULL. */
 static const struct schema_entry *registration_create(struct pass *pass, struct candidate *candidate)
 {
     struct schema_entry *entry = &candidate->entry;
-    const struct string rules = candidate_inherit_rules(pass, candidate);
-    const struct string text = candidate_validate(pass, candidate, true);
+    struct schema_entry stored = *entry;
+
+    /* A new version inherits both, or it would end the encryption that a rule asks for. */
+    stored.metadata = candidate->merged;
+    stored.rules = candidate_inherit_rules(pass, candidate);
+    const struct schema_entry *same = registration_find_text(pass, candidate, &stored);
+    /* A stored text is not judged again. */
+    const bool prints = same == NULL || candidate->normalize;
+    const struct string text = prints ? candidate_validate(pass, candidate, same == NULL) : entry->definition.text;
 
     if (text.data == NULL || !compatibility_require(pass, candidate)) {
         return NULL;
     }
-    /* A new version inherits both, or it would end the encryption that a rule asks for. */
-    entry->metadata = candidate->merged;
-    entry->rules = rules;
+    *entry = stored;
     candidate->version = 0;
-    const struct schema_version *deleted = candidate_find(pass, candidate, true, candidate_form(candidate));
+    const struct schema_version *deleted = match_find(pass, candidate, true);
 
-    if (deleted != NULL && registration_owns_id(pass, deleted->entry)) {
+    if (deleted != NULL && match_owns_id(pass, deleted->entry)) {
         /* As in Confluent's registry, the schema moves to its new version. */
         if (deleted->deleted && deletion_find_referrer(pass, deleted->version, true) == NULL) {
             records_remove(pass, (struct schema_record_key){SCHEMA_RECORD_VERSION, pass->subject, deleted->version});
         }
         return deleted->entry;
     }
+    if (!prints) {
+        return same;
+    }
     entry->definition.text = text;
     entry->definition.guid = records_guid(pass, entry);
-    const struct schema_entry *equal =
-        schema_table_find(pass->table, &(struct schema_key){.guid = entry->definition.guid});
+    const struct schema_entry *printed = match_anywhere(pass, entry, entry->definition.guid);
 
-    if (equal != NULL && equal->definition.type == entry->definition.type &&
-        string_equal(equal->definition.text, text) && registration_owns_id(pass, equal)) {
-        return equal;
+    if (printed != NULL || same != NULL) {
+        return printed != NULL ? printed : same;
     }
     entry->definition.id = records_next_id(pass);
     return entry;
@@ -108,19 +118,18 @@ void route_register(struct pass *pass)
     const bool importing = string_is(settings_mode(pass), "IMPORT");
     struct candidate candidate;
 
+    pass->copies = importing && pass_flag(pass, "copy");
     registration_refuse_tags(pass);
     if (!pass_authorize_registration(pass, false) || !candidate_read(pass, importing, &candidate)) {
         return;
     }
     const int32_t id = candidate.entry.definition.id;
-    const struct schema_version *found = candidate_find(pass, &candidate, false, candidate_form(&candidate));
-
     /* Karapace drops options of a schema, and its producers must still work where nothing can be added. */
-    if (found == NULL && pass->state->read_only != NULL && !pass_is_stopped(pass)) {
-        found = candidate_find(pass, &candidate, false, SCHEMA_FORM_LOOSE_IDENTITY);
-    }
+    const struct schema_version *found =
+        (pass->state->read_only != NULL ? match_find_loosely : match_find)(pass, &candidate, false);
+
     if (found != NULL && (id == SCHEMA_ID_NONE || id == found->entry->definition.id) &&
-        registration_owns_id(pass, found->entry)) {
+        match_owns_id(pass, found->entry)) {
         pass_write_schema(pass, found->entry, found);
     } else if (!pass_is_stopped(pass) && pass_authorize_registration(pass, true) && settings_allow_change(pass) &&
                records_have_room(pass)) {
@@ -152,6 +161,10 @@ static void look_up_fail(struct pass *pass, const struct candidate *candidate)
     }
     const char *other = nearest->deleted ? "it is deleted" : "its references, metadata or rules differ";
 
+    if (!match_has_positions(pass, candidate, nearest->entry)) {
+        other = "its nested messages have other positions, because it declares the entries of maps differently; let "
+                "the producer register its schema once, or set normalize.schemas=true in Java";
+    }
     pass_fail(pass, REGISTRY_NO_SCHEMA, "Schema not found. The nearest is version %d (id %d): %s.", nearest->version,
               nearest->entry->definition.id, least->count > 0 ? least->text.data : other);
 }
@@ -168,11 +181,8 @@ void route_look_up(struct pass *pass)
         return;
     }
     candidate.version = 0;
-    const struct schema_version *found = candidate_find(pass, &candidate, deleted, candidate_form(&candidate));
+    const struct schema_version *found = match_find_loosely(pass, &candidate, deleted);
 
-    if (found == NULL && !pass_is_stopped(pass)) {
-        found = candidate_find(pass, &candidate, deleted, SCHEMA_FORM_LOOSE_IDENTITY);
-    }
     if (found != NULL) {
         pass_write_schema(pass, found->entry, found);
     } else if (!pass_is_stopped(pass) && candidate_validate(pass, &candidate, false).data != NULL) {

@@ -81,7 +81,8 @@ struct string pass_format(struct pass *pass, const struct schema_entry *entry)
     struct analysis_question question = {.kind = ANALYSIS_PRINT};
 
     if (entry->definition.type == SCHEMA_PROTOBUF && string_is(format, "serialized")) {
-        question.form = SCHEMA_FORM_SERIALIZED;
+        question.form =
+            records_keep_entries_in_place(pass, entry) ? SCHEMA_FORM_SERIALIZED_IN_PLACE : SCHEMA_FORM_SERIALIZED;
     } else if (entry->definition.type == SCHEMA_AVRO && string_is(format, "resolved")) {
         question.form = SCHEMA_FORM_RESOLVED;
     } else {
@@ -96,6 +97,26 @@ struct string pass_format(struct pass *pass, const struct schema_entry *entry)
     return printed != NULL ? printed->text : STRING("");
 }
 
+static void response_write_aliases(struct pass *pass, struct string subject)
+{
+    bool begun = false;
+
+    for (const struct subject_alias *alias = pass->aliases; alias != NULL; alias = alias->next) {
+        if (!string_equal(alias->target, subject)) {
+            continue;
+        }
+        if (!begun) {
+            json_name(&pass->json, "aliases");
+            json_begin_array(&pass->json);
+        }
+        begun = true;
+        json_string(&pass->json, alias->name);
+    }
+    if (begun) {
+        json_end_array(&pass->json);
+    }
+}
+
 void pass_write_schema(struct pass *pass, const struct schema_entry *entry, const struct schema_version *version)
 {
     struct json_writer *json = &pass->json;
@@ -106,6 +127,7 @@ void pass_write_schema(struct pass *pass, const struct schema_entry *entry, cons
         json_member_string(json, "subject", version->subject);
         json_member_number(json, "version", version->version);
         json_member_number(json, "id", entry->definition.id);
+        response_write_aliases(pass, version->subject);
     }
     if (!uuid_is_zero(entry->definition.guid)) {
         json_member_text(json, "guid", schema_guid_format(entry->definition.guid, guid));

@@ -29,6 +29,7 @@ static const struct registry_route REGISTRY_ROUTES[] = {
     {"GET", "schemas", PER_SCHEMA, "ListSchemas", route_list_schemas, NULL},
     {"GET", "subjects", PER_SCHEMA, "ListSchemas", route_list_subjects, NULL},
     {"GET", "millrace/overview", PER_SCHEMA, "ListSchemas", route_get_overview, NULL},
+    {"GET", "millrace/review", PER_SCHEMA, "ListSchemas", route_get_review, NULL},
     {"POST", "subjects/$", ACL_DESCRIBE, "LookUpSchema", route_look_up, NULL},
     {"DELETE", "subjects/$", ACL_DELETE, "DeleteSubject", route_delete_subject, NULL},
     {"GET", "subjects/$/metadata", ACL_DESCRIBE, "GetSchema", route_get_by_metadata, NULL},
@@ -211,6 +212,11 @@ void registry_decide(struct registry_exchange *exchange, const struct registry_s
 
     if (route != NULL) {
         routes_run(&pass, route);
+    }
+    /* Ours, for an import, which asks for much that is absent, and verifies its result afterwards. */
+    if (exchange->response.reports_absence && string_is(exchange->request.method, "GET") &&
+        pass_flag(&pass, "unconfirmed")) {
+        exchange->response.reports_absence = false;
     }
     if (pass.error != 0) {
         ASSERT(exchange->tasks.size == 0 && exchange->batch.size == 0);

@@ -65,6 +65,26 @@ struct string settings_resolve_alias(struct pass *pass)
                                            : pass->subject;
 }
 
+const struct subject_alias *settings_list_aliases(const struct pass *pass)
+{
+    const struct subject_alias *first = NULL;
+    const struct schema_note *note;
+
+    for (size_t at = 0; (note = schema_notes_next(schema_table_notes(pass->table), &at)) != NULL;) {
+        const struct json_value *to = note->key.kind == SCHEMA_RECORD_CONFIG && note->key.subject.data != NULL
+                                          ? registry_member(pass_parse(pass, note->value), "alias")
+                                          : NULL;
+
+        if (to != NULL && to->text.size > 0 && pass_may_read(pass, note->key.subject)) {
+            struct subject_alias *alias = arena_need(pass->arena, 1, sizeof(*alias));
+
+            *alias = (struct subject_alias){first, note->key.subject, to->text};
+            first = alias;
+        }
+    }
+    return first;
+}
+
 struct string settings_level(const struct pass *pass)
 {
     const char *level = settings_word(settings_find(pass, LEVEL), LEVELS);

@@ -240,10 +240,10 @@ static void the_encoder_takes_defaults_and_other_spellings(void **state UNUSED)
 static void an_invalid_schema_is_explained(void **state UNUSED)
 {
     static const char *const cases[][2] = {
-        {"{", "not valid JSON at byte 1"},
+        {"{", "line 1, column 2: the schema is not valid JSON"},
         {"{'name':'a'}", "is not an Avro type"},
         {RECORD("n.R", FIELD("a", "'Other'")), "n.Other is not defined"},
-        {RECORD("R", FIELD("a", COLOUR) "," FIELD("b", COLOUR)), "Colour is defined twice"},
+        {RECORD("R", FIELD("a", COLOUR) "," FIELD("b", RECORD("Colour", ""))), "Colour is defined twice"},
         {RECORD("R", FIELD("a", "'int'") "," FIELD("a", "'int'")), "R has 'a' twice"},
         {RECORD("R", "{'name':'a'}"), "a field of R lacks"},
         {RECORD("R", FIELD("\xff", "'int'")), "not UTF-8"},

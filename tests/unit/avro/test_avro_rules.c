@@ -76,11 +76,69 @@ static void changed_meanings_are_warnings(void **state UNUSED)
     check_change(BACKWARD, TOTAL(DECIMAL(",'scale':2")), TOTAL("['null'," DECIMAL(",'scale':3") "]"),
                  "warning DECIMAL_SCALE_CHANGED: the field Order.total has the scale 2 in the old schema and 3");
     check_change(FORWARD, TIME("millis"), TIME("micros"), "warning TIME_UNIT_CHANGED");
-    check_change(BACKWARD, RECORD("Order", ""), TOTAL("'string','default':null"), "warning INVALID_DEFAULT");
-    check_change(BACKWARD, RECORD("Order", ""), TOTAL("'int','default':'0'"), "warning INVALID_DEFAULT");
-    check_change(BACKWARD, RECORD("Order", ""), TOTAL("['null','int'],'default':'null'"), "warning INVALID_DEFAULT");
-    check_change(BACKWARD, RECORD("Order", ""), TOTAL("['int','null'],'default':null"), NULL);
-    check_change(BACKWARD, RECORD("Order", ""), TOTAL("'double','default':'NaN'"), NULL);
+}
+
+static void only_a_usable_default_makes_a_new_field_compatible(void **state UNUSED)
+{
+#define POINT RECORD("P", FIELD("x", "'int'") "," FIELD("y", "'double','default':'1.5'"))
+    static const char *const USABLE[] = {
+        TOTAL("['int','null'],'default':null"), TOTAL("'double','default':'NaN'"), TOTAL("'long','default':3e9"),
+        TOTAL(ENUM("['A']") ",'default':'A'"),  TOTAL(POINT ",'default':{'x':1}"), TOTAL("'float','default':'2f'"),
+        TOTAL("{'type':'map','values':['null','int']},'default':{'a':1}")};
+    static const char *const UNUSABLE[] = {
+        TOTAL("'string','default':null"),      TOTAL("'int','default':'0'"),  TOTAL("['null','int'],'default':'null'"),
+        TOTAL("'int','default':3000000000"),   TOTAL("'long','default':0.5"), TOTAL(ENUM("['A']") ",'default':'B'"),
+        TOTAL(POINT ",'default':{'y':1}"),     TOTAL("'Order','default':{}"),
+        TOTAL("{'type':'array','items':'int'},'default':[1,'2']")};
+
+    for (size_t i = 0; i < ARRAY_COUNT(USABLE); i++) {
+        check_change(BACKWARD, RECORD("Order", ""), USABLE[i], NULL);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(UNUSABLE); i++) {
+        check_change(BACKWARD, RECORD("Order", ""), UNUSABLE[i], "INVALID_DEFAULT: the field Order.total");
+        check_change(FORWARD, UNUSABLE[i], RECORD("Order", ""), "first register a version with a valid default");
+        check_change(BACKWARD, UNUSABLE[i], UNUSABLE[i], NULL); /* no reader needs the default */
+    }
+}
+
+static void javas_spellings_are_stored_in_the_usual_form(void **state UNUSED)
+{
+#define TWO(first, second) RECORD("R", FIELD("a", first) "," FIELD("b", second))
+#define HOLDER(type) RECORD("H", FIELD("e", type))
+    check_form(TWO(ENUM("['A']"), "{'type':'E'}"), SCHEMA_FORM_STORED, TWO(ENUM("['A']"), "'E'"));
+    check_form(TWO(HOLDER(ENUM("['A']")), HOLDER(ENUM("['A']"))), SCHEMA_FORM_STORED,
+               TWO(HOLDER(ENUM("['A']")), "'H'"));
+    check_form(TWO(HOLDER("['null','H']"), HOLDER("['null','H']")), SCHEMA_FORM_STORED,
+               TWO(HOLDER("['null','H']"), "'H'"));
+    check_form(TOTAL("'double','default':'+Infinity'"), SCHEMA_FORM_STORED, TOTAL("'double','default':'Infinity'"));
+    check_invalid(TOTAL("'double','default':'inf'"), "must be a number", true);
+    check_invalid(TWO(HOLDER(ENUM("['A']")), HOLDER(ENUM("['B']"))), "E is defined twice, differently", false);
+    check_invalid(TWO(HOLDER("'int'"), HOLDER("'int','default':0")), "H is defined twice, differently", false);
+    check_invalid(TWO(HOLDER(TIME("millis")), HOLDER(TIME("micros"))), "H is defined twice, differently", false);
+    check_invalid(HOLDER(HOLDER("'int'")), "within itself", false);
+}
+
+static void errors_have_a_line_and_a_column(void **state UNUSED)
+{
+    static const char *const CASES[][2] = {
+        {"/* a\n b */ {\"type\": \"int\",\n \"é\" 1}", "line 3, column 6: the schema is not valid JSON"},
+        {"// a\n{\"type\": \"array\",\n  \"items\": \"Money\"}",
+         "line 3, column 12: the type Money is not defined"},
+        {"[\"int\",\n {\"type\": \"fixed\", \"name\": \"F\"}]", "line 2, column 2: the type F has no valid"},
+        {"{\"type\": \"record\", \"name\": \"R\", \"fields\": [\n{\"name\": \"a\"}]}",
+         "line 2, column 1: a field"},
+        {"{\"type\": \"record\", \"name\": \"R\", \"fields\": [{\"name\": \"a\", \"type\": \"int\"},\n"
+         "   {\"name\": \"1\", \"type\": \"int\"}]}", "line 2, column 4: in R, the field name"}};
+
+    for (size_t i = 0; i < ARRAY_COUNT(CASES); i++) {
+        const struct schema_file file = {.text = string_of(CASES[i][0])};
+        struct schema_problem problem;
+        void *parsed;
+
+        assert_int_equal(RULES->parse(&file, 1, true, &parsed, &problem), STATUS_INVALID);
+        problem.text[strlen(CASES[i][1])] = 0;
+        assert_string_equal(problem.text, CASES[i][1]);
+    }
 }
 
 /* A union of 10,000 records, each of which refers to the one that is `step` further on. */
@@ -115,6 +173,9 @@ int main(void)
         cmocka_unit_test(spellings_are_equal_and_differences_are_named),
         cmocka_unit_test(refusals_name_the_field_and_the_remedy),
         cmocka_unit_test(changed_meanings_are_warnings),
+        cmocka_unit_test(only_a_usable_default_makes_a_new_field_compatible),
+        cmocka_unit_test(javas_spellings_are_stored_in_the_usual_form),
+        cmocka_unit_test(errors_have_a_line_and_a_column),
         cmocka_unit_test(width_is_cheap_and_depth_is_limited),
     };
 

@@ -32,13 +32,13 @@ static void check_equivalent(const char *a, const char *b)
 static void only_new_schemas_are_validated_strictly(void **state UNUSED)
 {
     check_invalid(OPEN("'a':{'type':'int'}"), "at #/properties/a, type must be object,", true);
-    check_invalid("{'anyOf':[{},7]}", "at #/anyOf/1, the value must be a schema", true);
+    check_invalid("{'anyOf':[{},7]}", "line 1, column 14: at #/anyOf/1, the value must be a schema", true);
     check_invalid("{'required':true}", "an array of strings", true);
     check_invalid("{'minLength':-1}", "at least 0", true);
     check_invalid("{'multipleOf':0}", "above 0", true);
     check_invalid("{'$ref':'other.json'}", "\"other.json\" is in neither", true);
-    check_invalid("{'$ref':'#/$defs/a'}", "is in neither", true);
-    check_invalid("a={\n{}", "in the reference a: the schema is not valid JSON", false);
+    check_invalid("{'$ref':'#/$defs/a'}", "line 1, column 9: at #, the $ref", true);
+    check_invalid("a={\n{}", "in the reference a: line 1, column 2: the schema is not valid JSON", false);
 }
 
 static void forms_and_differences(void **state UNUSED)
@@ -83,6 +83,11 @@ static void content_models_decide_on_properties(void **state UNUSED)
     check_change(BACKWARD, CLOSED(""), OBJECT("'a':{'default':1}", ",'required':['a']"), "warning REQUIRED");
     check_widening("{'dependencies':{'a':['b','c']}}", "{'dependentRequired':{'a':['b']}}", "ARRAY_EXTENDED");
     check_widening("{'dependentSchemas':{'a':{'required':['b']}}}", "{}", "DEPENDENCY_SCHEMA_ADDED");
+    check_widening("{'propertyNames':{'enum':['EUR']}}", "{'propertyNames':{'enum':['EUR','NOK']}}",
+                   "ENUM_ARRAY_NARROWED: at #/propertyNames,");
+    check_widening("{'propertyNames':{'pattern':'^a'}}", "{}", "PATTERN_ADDED");
+    check_widening("{'propertyNames':{'pattern':'^a','maxLength':2}}", "{'propertyNames':{'pattern':'^a'}}", "MAX_");
+    check_equivalent("{'propertyNames':" TEXT "}", "{}");
 }
 
 static void lenient_writers_add_nothing_undeclared(void **state UNUSED)

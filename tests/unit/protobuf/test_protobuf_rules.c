@@ -143,9 +143,49 @@ static void only_new_schemas_must_be_valid(void **state UNUSED)
         expect_refused(CASES[i][0], STATUS_INVALID, CASES[i][1]);
         PROTOBUF_RULES.destroy(load("", CASES[i][0], false));
     }
-    expect_refused("import 'x';", STATUS_INVALID, "not among the schema's references");
+    expect_refused("import 'x'; message M { optional X a = 1; }", STATUS_INVALID, "not among the schema's ref");
     expect_refused("edition = '2023';", STATUS_UNSUPPORTED, "editions");
     PROTOBUF_RULES.destroy(load(M3("enum E { A = 1; }"), "import 'r';", true));
+}
+
+static void spellings_of_confluents_library_are_accepted(void **state UNUSED)
+{
+    /* A text, and a part of what is stored for it. */
+    static const char *const CASES[][2] = {
+        {PROTO3 "package my-db.2024.orders; message M { .my-db.2024.orders.M a = 1; my-db.2024.orders.M b = 2; }",
+         "package my-db.2024.orders;\n\nmessage M {\n  .my-db.2024.orders.M a = 1;\n  my-db.2024.orders.M b = 2;"},
+        {"package a-b; message M { extensions 1; } extend .a-b.M { optional .a-b.M m = 1; }", "extend .a-b.M {"},
+        {M2("optional bytes a = 1 [default = plain];"), "[default = \"plain\"]"},
+        {M2("optional bytes a = 1 [\n default = 12 \\001,\n json_name = 'b'\n];"), "default = \"12 \\001\","},
+        {M2("optional bytes a = 1 [default = ];"), "[default = \"\"]"},
+        {M2("optional bytes a = 1 [default = /* none */ 'a-b.c'];"), "[default = \"a-b.c\"]"},
+        {M2("optional double bytes = 1 [default = -1.e5, (x) = -Infinity];"), "(x) = -1e999,\n    default = -100000"},
+        {M3("enum A { NONE = 0; } enum B { NONE = 0; }"), "enum B {\n    NONE = 0;"},
+        {PROTO3 "import 'gone'; import 'r'; import 'r'; message M { bool a = 1 [(gone.rule) = 1]; }", "(gone.rule)"},
+        {"import 'google/protobuf/descriptor.proto'; option (size) = -1;"
+         "extend google.protobuf.FileOptions { optional uint32 size = 5000; }", "(size) = -1"},
+        {M3("repeated .M.Default2Entry a = 1; message Default2Entry { option map_entry = true; string key = 1;"
+            "bool value = 2; }"), "map<string, bool> a = 1;"},
+        /* No compiler has such a map, so it stays a list. */
+        {M3("repeated E a = 1; repeated E b = 2; message E { option map_entry = true; M key = 1; bool value = 2; }"),
+         "message E {\n    option map_entry = true;"},
+    };
+    struct buffer out[2] = {{0}};
+
+    for (size_t i = 0; i < COUNT(CASES); i++) {
+        const char *stored = form_of(CASES[i][0], SCHEMA_FORM_STORED, &out[0]);
+
+        assert_contains(stored, CASES[i][1]);
+        PROTOBUF_RULES.destroy(load("", CASES[i][0], true));
+        assert_string_equal(form_of(stored, SCHEMA_FORM_STORED, &out[1]), stored);
+        PROTOBUF_RULES.destroy(load("", form_of(stored, SCHEMA_FORM_SERIALIZED, &out[1]), true));
+    }
+    /* A descriptor cannot import what its reader does not get. */
+    form_of("import 'gone'; import public 'r'; message M {}", SCHEMA_FORM_SERIALIZED, &out[0]);
+    assert_string_equal(form_of((const char *)out[0].data, SCHEMA_FORM_STORED, &out[0]),
+                        "syntax = \"proto2\";\n\nimport public \"r\";\n\nmessage M {}\n");
+    buffer_deinit(&out[0]);
+    buffer_deinit(&out[1]);
 }
 
 static void nesting_and_names_are_limited(void **state UNUSED)
@@ -250,6 +290,7 @@ int main(void)
         cmocka_unit_test(texts_have_confluents_layout),
         cmocka_unit_test(each_identity_ignores_more),
         cmocka_unit_test(only_new_schemas_must_be_valid),
+        cmocka_unit_test(spellings_of_confluents_library_are_accepted),
         cmocka_unit_test(nesting_and_names_are_limited),
         cmocka_unit_test(changes_are_judged_in_both_directions),
         cmocka_unit_test(referenced_messages_are_compared_where_they_are_used),

@@ -105,10 +105,11 @@ static void the_version_of_the_library_does_not_matter(void **state UNUSED)
                            "optional string key = 1; optional int32 value = 2; } }"),
                 "0a05 0a0161 1001 1200", "{\"a\":{\"a\":1},\"map_entry\":{}}");
     expect_refused(PROTO3 "message M { int32 a = 19000; }", STATUS_INVALID, "19999 are reserved");
-    /* map<int32, int32> a = 1, but with the type of a group. */
-    expect_refused(base64_of("2240 0a014d 1211 0a0161 1801 2003 280a 3206 41456e747279 1a28 0a06 41456e747279"
-                             "120b 0a036b6579 1801 2001 2805 120d 0a0576616c7565 1802 2001 2805 3a02 3801", &text),
-                   STATUS_INVALID, "cannot be map entries");
+    /* map<int32, int32> a = 1, but with the type of a group, which makes the entry an ordinary message. */
+    expect_json(parse_text(base64_of("2240 0a014d 1211 0a0161 1801 2003 280a 3206 41456e747279 1a28 0a06 41456e747279"
+                                     "120b 0a036b6579 1801 2001 2805 120d 0a0576616c7565 1802 2001 2805 3a02 3801",
+                                     &text)),
+                "0b 0801 0c", "{\"a\":[{\"key\":1}]}");
     /* A descriptor with the syntax "x", and one in proto3 that also has an edition. */
     expect_refused(base64_of("2203 0a014d 6201 78", &text), STATUS_INVALID, "neither proto2 nor proto3");
     expect_json(parse_text(base64_of("220e 0a014d 1209 0a0161 1801 2001 2805 6206 70726f746f33 7001", &text)), "",
@@ -177,7 +178,7 @@ static void references_are_resolved_in_any_order(void **state UNUSED)
 
     assert_int_equal(PROTOBUF_FORMAT.parse(files, 3, &schema, &problem), STATUS_OK);
     expect_json(schema, "0a04 0a02 0807", "{\"b\":{\"date\":{\"own\":7}}}");
-    expect_refused_files(files + 1, 2, STATUS_INVALID, "a.proto: the import \"b.proto\" is not among");
+    expect_refused_files(files + 1, 2, STATUS_INVALID, "not defined; the import \"b.proto\" is not among");
     files[1].text = STRING(PROTO3 "import 'b.proto';");
     expect_refused_files(files, 3, STATUS_INVALID, "the import of \"b.proto\" is circular");
     files[1].text = STRING(PROTO3 "message {");
@@ -225,6 +226,16 @@ static void messages_are_found_by_name_and_by_indexes(void **state UNUSED)
     found.at[1] = 3;
     assert_null(PROTOBUF_FORMAT.name(schema, &found).data);
     assert_int_equal(PROTOBUF_FORMAT.decode(schema, &found, bytes_of("", 0), NULL, &out, &problem), STATUS_INVALID);
+    PROTOBUF_FORMAT.destroy(schema);
+
+    /* An entry that is declared as a message counts. JavaScript's serializer skips it nevertheless. */
+    schema = parse_text(PROTO3 "package my-db.1; message B { repeated mEntry m = 1; message mEntry { option map_entry ="
+                               "true; int32 key = 1; int32 value = 2; } message C {} message X { bool x = 1; } }");
+    found = (struct message_indexes){.count = 2, .at = {0, 1}};
+    assert_null(protobuf_settle_indexes(schema, bytes_of("", 0), STRING_NULL, &found).data);
+    assert_true(string_is(PROTOBUF_FORMAT.name(schema, &found), "my-db.1.B.C"));
+    assert_null(protobuf_settle_indexes(schema, bytes_of("\x08\x01", 2), STRING_NULL, &found).data);
+    assert_true(string_is(PROTOBUF_FORMAT.name(schema, &found), "my-db.1.B.X"));
     PROTOBUF_FORMAT.destroy(schema);
 
     schema = parse_text(PROTO3 "enum E { A = 0; }");

@@ -1,0 +1,215 @@
+/* Which stored schema a request gets, and what the registry accepts of other registries and their clients. */
+#include "tests/unit/schema/registry_requests.h"
+
+#include "common/base/base64.h"
+
+#define SHOP_FIRST "{'type':'object','properties':{'shop':{},'id':{}}}"
+#define ID_FIRST "{'type':'object','properties':{'id':{},'shop':{}}}"
+#define RESERVING "syntax = 'proto3';\n\nmessage Key {\n  reserved 2;\n  reserved 3;\n}\n"
+#define MONEY(cents) "{'type':'record','name':'Money','fields':[{'name':'cents','type':" cents "}]}"
+#define ORDER(total) "{'type':'record','name':'Order','fields':[{'name':'total','type':" total "}]}"
+#define TO_MONEY ",'references':[{'name':'Money','subject':'money','version':1}]"
+#define ENTRY(name) "message " name " { option map_entry = true; string key = 1; string value = 2; }"
+#define EVENT(body) "syntax = 'proto3'; message Event {" body "}"
+#define MAP_FIRST EVENT("repeated .Event.LabelsEntry labels = 1;" ENTRY("LabelsEntry") "message Created {}")
+#define FOLDED EVENT("map<string, string> labels = 1; message Created {}")
+#define NOT_FOUND (-REGISTRY_NO_SCHEMA)
+
+static int set_up(void **state)
+{
+    static struct memory_registry registry;
+
+    memory_registry_init(&registry);
+    *state = &registry;
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    memory_registry_deinit(*state);
+    return 0;
+}
+
+static const char *get(struct memory_registry *registry, const char *target)
+{
+    return memory_registry_get(registry, target).data;
+}
+
+static const char *serialized(struct memory_registry *registry, int id)
+{
+    const char *target = arena_format(&registry->arena, "/schemas/ids/%d?format=serialized", id).data;
+    const char *text = text_member(registry, request(registry, "GET", target, ""), "schema");
+
+    assert_int_equal(registry->status, 200);
+    return text;
+}
+
+/* Whether the schema's descriptor declares Created before LabelsEntry. */
+static bool has_entry_last(struct memory_registry *registry, int id)
+{
+    struct bytes bytes;
+
+    assert_int_equal(base64_read(string_of(serialized(registry, id)), &registry->arena, &bytes), STATUS_OK);
+    const uint8_t *created = memmem(bytes.data, bytes.size, "Created", strlen("Created"));
+    const uint8_t *entry = memmem(bytes.data, bytes.size, "\x0bLabelsEntry", strlen("\x0bLabelsEntry"));
+
+    assert_true(created != NULL && entry != NULL);
+    return created < entry;
+}
+
+static void the_exact_text_wins_among_equal_versions(void **state)
+{
+    store(*state, "s", 1, 1, "JSON", SHOP_FIRST);
+    store(*state, "s", 2, 2, "JSON", ID_FIRST);
+    assert_int_equal(id_for(*state, "s", "JSON", SHOP_FIRST), 1);
+    assert_int_equal(id_for(*state, "s/versions", "JSON", SHOP_FIRST), 1);
+    assert_int_equal(id_for(*state, "s/versions?normalize=true", "JSON", SHOP_FIRST), 1);
+    assert_int_equal(id_for(*state, "s/versions", "JSON", ID_FIRST), 2);
+    /* Python sends its file as it is. */
+    assert_int_equal(id_for(*state, "s/versions", "JSON", " " SHOP_FIRST "\n"), 1);
+    assert_int_equal(id_for(*state, "s", "JSON", "{'properties':{'shop':{},'id':{}},'type':'object'}"), 2);
+}
+
+static void a_stored_text_keeps_its_id_under_a_new_subject(void **state)
+{
+    const char *without_labels = "syntax = 'proto2'; message Key { string id = 1; }"; /* invalid as a new schema */
+
+    store(*state, "a", 1, 7, "PROTOBUF", RESERVING);
+    store(*state, "b", 1, 8, "PROTOBUF", without_labels);
+    assert_int_equal(id_for(*state, "c/versions", "PROTOBUF", RESERVING), 7);
+    assert_int_equal(id_for(*state, "d/versions", "PROTOBUF", without_labels), 8);
+    assert_int_equal(id_for(*state, "e/versions", "PROTOBUF", "message Key { string id = 1; }"),
+                     -REGISTRY_INVALID_SCHEMA);
+    assert_int_equal(id_for(*state, "f/versions", "PROTOBUF", "message Other {}"), 9);
+    assert_int_equal(id_for(*state, "f/versions", "PROTOBUF", RESERVING), -REGISTRY_INCOMPATIBLE);
+}
+
+static void a_descriptor_finds_the_version_without_its_custom_options(void **state)
+{
+    const char *rules = "import 'google/protobuf/descriptor.proto';"
+                        "extend google.protobuf.FieldOptions { optional bool secret = 5000; }";
+    const char *reference = ",'references':[{'name':'r','subject':'r','version':1}]";
+    const char *marked = "import 'r'; message M { optional bool a = 1 [(secret) = true]; }";
+
+    assert_int_equal(id_for(*state, "r/versions", "PROTOBUF", rules), 1);
+    post(*state, "whole/versions", "PROTOBUF", marked, reference);
+    post(*state, "s/versions", "PROTOBUF", "import 'r'; message M { optional bool a = 1; }", reference);
+    const char *descriptor = serialized(*state, 2);
+
+    assert_int_equal(schema_member_int32(post(*state, "s/versions", "PROTOBUF", descriptor, reference), "id"), 3);
+    assert_int_equal(schema_member_int32(post(*state, "s/versions", "PROTOBUF", marked, reference), "id"), 2);
+    assert_int_equal(schema_member_int32(post(*state, "s/versions", "PROTOBUF", descriptor, reference), "id"), 2);
+}
+
+static void a_generated_avro_class_finds_the_version_with_references(void **state)
+{
+    assert_int_equal(id_for(*state, "money/versions", "AVRO", MONEY("'string'")), 1);
+    post(*state, "s/versions", "AVRO", ORDER("'Money'"), TO_MONEY);
+    assert_int_equal(id_for(*state, "s", "AVRO", ORDER(MONEY("'string'"))), 2);
+    assert_int_equal(id_for(*state, "s", "AVRO", ORDER(MONEY("{'type':'string','avro.java.string':'String'}"))), 2);
+    assert_int_equal(id_for(*state, "s/versions", "AVRO", ORDER(MONEY("'string'"))), 2);
+    assert_int_equal(id_for(*state, "s", "AVRO", ORDER(MONEY("'bytes'"))), NOT_FOUND);
+    /* A producer that has its own version keeps it, even if that is the older one. */
+    assert_int_equal(id_for(*state, "t/versions", "AVRO", ORDER(MONEY("'string'"))), 3);
+    assert_int_equal(schema_member_int32(post(*state, "t/versions", "AVRO", ORDER("'Money'"), TO_MONEY), "id"), 2);
+    assert_int_equal(id_for(*state, "t", "AVRO", " " ORDER(MONEY("{'type':'string'}"))), 3);
+}
+
+static void a_version_with_other_positions_is_not_the_same(void **state)
+{
+    assert_int_equal(id_for(*state, "s/versions", "PROTOBUF", FOLDED), 1);
+    assert_mentions(text_member(*state, post(*state, "s", "PROTOBUF", MAP_FIRST, ""), "message"), "other positions");
+    assert_int_equal(id_for(*state, "s?normalize=true", "PROTOBUF", MAP_FIRST), 1);
+    assert_int_equal(id_for(*state, "s/versions", "PROTOBUF", MAP_FIRST), 2);
+    assert_mentions(get(*state, "/schemas/ids/2/schema"), "repeated .Event.LabelsEntry labels = 1;");
+    assert_mentions(get(*state, "/schemas/ids/2/schema"), "option map_entry = true;");
+    /* As in Confluent's registry, a descriptor finds the text of its .proto file only with `normalize`. */
+    assert_int_equal(id_for(*state, "t/versions", "PROTOBUF", FOLDED), 1);
+    assert_int_equal(id_for(*state, "t", "PROTOBUF", serialized(*state, 2)), NOT_FOUND);
+    assert_int_equal(id_for(*state, "t?normalize=true", "PROTOBUF", serialized(*state, 2)), 1);
+}
+
+/* The parser of Confluent's Go client refuses the option map_entry. */
+static void an_entry_that_no_message_follows_is_a_map(void **state)
+{
+    assert_int_equal(id_for(*state, "s/versions", "PROTOBUF", EVENT("map<string, string> labels = 1;")), 1);
+    assert_int_equal(id_for(*state, "t/versions", "PROTOBUF",
+                            EVENT("repeated .Event.LabelsEntry labels = 1;" ENTRY("LabelsEntry"))), 1);
+    assert_int_equal(id_for(*state, "u/versions", "PROTOBUF",
+                            EVENT("repeated labelsEntry labels = 1;" ENTRY("labelsEntry"))), 1);
+}
+
+static void the_descriptors_of_0_6_0_stay_and_are_reviewed(void **state)
+{
+    store(*state, "old", 1, 1, "PROTOBUF", FOLDED);
+    store(*state, "harmless", 1, 2, "PROTOBUF", EVENT("message Created {} map<string, string> labels = 1;"));
+    assert_true(has_entry_last(*state, 1)); /* as in the registry that it is adopted from */
+    assert_mentions(get(*state, "/millrace/review?positions=true"), "\"problems\":[]");
+    append_record(*state, "{\"keytype\":\"NOOP\", \"magic\":0}", "{\"id\":2,\"lineage\":\"first\"}");
+    assert_int_equal(id_for(*state, "new/versions", "PROTOBUF", "package p; message Event { map<string, string> "
+                                                                "labels = 1; message Created {} }"), 3);
+    memory_registry_compact(*state);
+    assert_false(has_entry_last(*state, 1));
+    assert_true(has_entry_last(*state, 3));
+    assert_string_equal(get(*state, "/millrace/review?positions=true"),
+                        with_quotes(*state, "{'total':2,'problems':[{'subject':'old','version':1,'id':1,"
+                                            "'deleted':false,'ambiguous_message':'Event.Created'}]}"));
+    assert_int_equal(id_for(*state, "old/versions", "PROTOBUF", MAP_FIRST), 4);
+    assert_mentions(get(*state, "/millrace/review?positions=true"), "\"problems\":[]");
+}
+
+static void a_review_lists_what_cannot_be_served(void **state)
+{
+    static const char *const BROKEN[][3] = {
+        {"PROTOBUF", "edition = '2023';", "editions"},
+        {"PROTOBUF", "import 'gone'; message M { optional Gone a = 1; }", "not among the schema's references"},
+        {"PROTOBUF", "message M { optional Gone a = 1; }", "not defined"},
+        {"AVRO", ORDER("'Money'"), "not defined"},
+        {"JSON", "{", "line 1, column 2"},
+        {"XML", "<a/>", "its type"}};
+
+    store(*state, "fine", 1, 1, "PROTOBUF", "import 'gone'; message M { optional bool a = 1 [(gone) = 1]; }");
+    for (int i = 0; i < (int)ARRAY_COUNT(BROKEN); i++) {
+        store(*state, "s", 1 + i, 2 + i, BROKEN[i][0], BROKEN[i][1]);
+    }
+    const struct json_value *row = json_find(request(*state, "GET", "/millrace/review", ""), "problems")->first;
+
+    for (int i = 0; i < (int)ARRAY_COUNT(BROKEN); i++, row = row->next) {
+        assert_int_equal(schema_member_int32(row, "id"), 2 + i);
+        assert_mentions(text_member(*state, row, "error"), BROKEN[i][2]);
+    }
+    assert_null(row);
+    (void)serialized(*state, 1);
+}
+
+static void only_a_copy_in_the_mode_import_is_not_judged(void **state)
+{
+    struct memory_registry *registry = *state;
+
+    assert_int_equal(id_for(registry, "s/versions?copy=true", "AVRO", "{"), -REGISTRY_INVALID_SCHEMA);
+    request(registry, "PUT", "/mode", "{\"mode\":\"IMPORT\"}");
+    post(registry, "s/versions", "AVRO", "{", ",'id':5,'version':1");
+    assert_int_equal(registry->status, 422);
+    post(registry, "s/versions?copy=true", "AVRO", "{", ",'id':5,'version':1");
+    post(registry, "s/versions?copy=true", "AVRO", ORDER("'Money'"), ",'id':6,'version':2" TO_MONEY);
+    assert_string_equal(get(registry, "/subjects/s/versions"), "[1,2]");
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(the_exact_text_wins_among_equal_versions),
+        TEST(a_stored_text_keeps_its_id_under_a_new_subject),
+        TEST(a_descriptor_finds_the_version_without_its_custom_options),
+        TEST(a_generated_avro_class_finds_the_version_with_references),
+        TEST(a_version_with_other_positions_is_not_the_same),
+        TEST(an_entry_that_no_message_follows_is_a_map),
+        TEST(the_descriptors_of_0_6_0_stay_and_are_reviewed),
+        TEST(a_review_lists_what_cannot_be_served),
+        TEST(only_a_copy_in_the_mode_import_is_not_judged),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
