@@ -9,6 +9,7 @@
 #include "cli/diagnose/policy_check.h"
 #include "cli/diagnose/production.h"
 #include "cli/diagnose/production_rules.h"
+#include "cli/diagnose/schema_positions.h"
 #include "cli/text/mirror_text.h"
 #include "cli/text/text.h"
 #include "common/base/memory.h"
@@ -590,6 +591,7 @@ int doctor_command(struct cli *cli)
         }
         check_uploads(&doctor, node);
         policy_check(node, &doctor.findings);
+        schema_positions_check(doctor.session, cli->timeout_ms, &doctor.findings);
         if (production || !controllers_given || doctor.inventory.count == node_count) {
             check_quorum(&doctor, node);
         }

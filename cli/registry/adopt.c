@@ -4,6 +4,7 @@
 #include "cli/client/groups.h"
 #include "cli/registry/schema_commands.h"
 #include "cli/registry/schema_run.h"
+#include "cli/schemas/registry_review.h"
 #include "common/config/cluster/topic_config.h"
 #include "common/schema/registry/registry.h"
 #include "common/wire/error.h"
@@ -99,8 +100,9 @@ static bool may_adopt(struct schema_run *run, const struct json_value *overview,
     const char *group = arguments_value(&run->cli->arguments, "group");
 
     /* The usual group is checked in any case, so that a mistyped name lets nothing pass. */
-    if (!old_registry_has_stopped(run->cli, "schema-registry") ||
-        (group != NULL && !old_registry_has_stopped(run->cli, group))) {
+    if (!arguments_has(&run->cli->arguments, "dry-run") &&
+        (!old_registry_has_stopped(run->cli, "schema-registry") ||
+         (group != NULL && !old_registry_has_stopped(run->cli, group)))) {
         return false;
     }
     if (level == NULL) {
@@ -112,6 +114,58 @@ static bool may_adopt(struct schema_run *run, const struct json_value *overview,
     return trial.code == REGISTRY_NOT_PERMITTED || schema_require(trial, ADOPT) != NULL;
 }
 
+/* Lists the versions that the nodes could not serve in full. They stay stored, so they do not prevent the adoption. */
+static bool review_versions(struct schema_run *run, struct registry_review *review)
+{
+    bool unusable = false;
+
+    *review = registry_review_run(&run->registry.client, false, &run->arena);
+    if (review->reply.code == REGISTRY_NO_ROUTE) {
+        cli_note("warning: the stored schemas were not checked, because the node is too old for that");
+        return true;
+    }
+    for (const struct reviewed_version *each = review->first; each != NULL; each = each->next) {
+        if (each->error.data != NULL) {
+            cli_line("warning: ",
+                     arena_format(&run->arena, "version %d of %.*s (id %d%s) cannot be served in full: %.*s",
+                                  each->version, STRING_ARGS(each->subject), each->id, each->deleted ? ", deleted" : "",
+                                  STRING_ARGS(each->error)));
+            unusable = true;
+        }
+    }
+    if (unusable) {
+        cli_hint("their texts are returned as they are, but their records may not decode, and no new version can be "
+                 "compared with them; register a corrected version in the old registry, or under the level NONE");
+    }
+    return schema_require(review->reply, "check the stored schemas") != NULL;
+}
+
+static void print_outcome(struct cli *cli, bool adopted, const struct json_value *overview,
+                          const struct registry_review *review)
+{
+    if (!cli->json) {
+        return;
+    }
+    struct json_writer *json = cli_json_begin(cli);
+
+    json_member_bool(json, "adopted", adopted);
+    json_member_number(json, "subjects", schema_member_int32(overview, "total"));
+    json_name(json, "problems");
+    json_begin_array(json);
+    for (const struct reviewed_version *each = review->first; each != NULL; each = each->next) {
+        if (each->error.data != NULL) {
+            json_begin_object(json);
+            json_member_string(json, "subject", each->subject);
+            json_member_number(json, "version", each->version);
+            json_member_number(json, "id", each->id);
+            json_member_string(json, "error", each->error);
+            json_end_object(json);
+        }
+    }
+    json_end_array(json);
+    cli_json_end(cli);
+}
+
 static int run_adopt(struct schema_run *run)
 {
     struct cli *cli = run->cli;
@@ -119,8 +173,11 @@ static int run_adopt(struct schema_run *run)
     const struct json_value *overview =
         schema_require(schema_get(run, REGISTRY_OVERVIEW, STRING_NULL, "?limit=1"), ADOPT);
     const bool needed = overview != NULL && schema_member_text(overview, "read_only").data != NULL;
+    const bool dry = arguments_has(&cli->arguments, "dry-run");
+    struct registry_review review = {0};
 
-    if (overview == NULL || (needed && (!may_adopt(run, overview, level) || !set_mark(cli, true)))) {
+    if (overview == NULL || ((needed || dry) && !review_versions(run, &review)) ||
+        (needed && (!may_adopt(run, overview, level) || (!dry && !set_mark(cli, true))))) {
         return EXIT_FAILED;
     }
     /* Setting the level would create the topic, and so stand in the way of its mirror. */
@@ -128,6 +185,11 @@ static int run_adopt(struct schema_run *run)
         cli_error("cannot " ADOPT ": this cluster has no such topic from another registry");
         cli_hint("mirror it first, or copy the schemas: millrace schema import URL");
         return EXIT_FAILED;
+    }
+    if (dry) {
+        cli_note("the stored schemas were checked; nothing was changed");
+        print_outcome(cli, false, overview, &review);
+        return EXIT_DONE;
     }
     cli_note("%s", needed ? SCHEMAS_TOPIC " adopted; only the nodes can write to it now"
                           : "nothing to adopt: " SCHEMAS_TOPIC " belongs to this registry already");
@@ -139,11 +201,7 @@ static int run_adopt(struct schema_run *run)
         cli_hint("set it before producers register schemas: millrace schema level --set %s", level);
         return EXIT_FAILED;
     }
-    if (cli->json) {
-        json_member_bool(cli_json_begin(cli), "adopted", needed);
-        json_member_number(&cli->writer, "subjects", schema_member_int32(overview, "total"));
-        cli_json_end(cli);
-    }
+    print_outcome(cli, needed, overview, &review);
     return EXIT_DONE;
 }
 

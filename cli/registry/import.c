@@ -16,7 +16,7 @@
 /* What is copied of a version besides its numbers and its type, and of a config. */
 static const char *const VERSION_MEMBERS[] = {"references", "metadata", "ruleSet", NULL};
 static const char *const CONFIG_MEMBERS[] = {"compatibilityLevel", "compatibilityPolicy", "compatibilityGroup",
-                                             "normalize", "defaultMetadata", "overrideMetadata", NULL};
+                                             "normalize", "alias", "defaultMetadata", "overrideMetadata", NULL};
 
 struct import {
     struct schema_run *run;
@@ -110,6 +110,13 @@ static bool import_check(struct import *import, struct registry_reply reply, con
 
 /* --- comparing --- */
 
+/* Confirming an absence takes a round trip to the controllers, and before the copy most versions are absent. A stale
+ * "not found" only causes a registration, which the registry decides on its current state. */
+static const char *import_absence(const struct import *import)
+{
+    return import->verifying ? "unconfirmed=false" : "unconfirmed=true";
+}
+
 static void import_differs(struct import *import, const char *name, const char *how, bool conflict)
 {
     if (conflict || import->verifying) {
@@ -143,7 +150,8 @@ static void compare_version(struct import *import, struct source_version *versio
     struct schema_run *run = import->run;
     const char *name = import_name(import, version->subject, version->number);
     const struct string guid = schema_member_text(version->json, "guid");
-    const char *rest = arena_format(&run->arena, "/versions/%d?deleted=true", version->number).data;
+    const char *rest =
+        arena_format(&run->arena, "/versions/%d?deleted=true&%s", version->number, import_absence(import)).data;
     const struct registry_reply here = schema_get(run, "/subjects", version->subject, rest);
 
     if (here.http_status == 404) {
@@ -170,7 +178,8 @@ static void compare_version(struct import *import, struct source_version *versio
 static void compare_config(struct import *import, const struct source_subject *subject)
 {
     const char *name = import_name(import, subject->name, 0);
-    const struct registry_reply here = schema_get(import->run, "/config", subject->name, "");
+    const char *rest = arena_format(&import->run->arena, "?%s", import_absence(import)).data;
+    const struct registry_reply here = schema_get(import->run, "/config", subject->name, rest);
     bool same = true;
 
     if (here.http_status != 404 && !import_check(import, here, "read the level of", subject->name, 0)) {
@@ -250,8 +259,9 @@ static void copy_versions(struct import *import)
     }
     for (const struct source_version *each = import->first; each != NULL && !import->stopped; each = each->next) {
         if (each->to_register) {
-            import->copied +=
-                import_check(import, post_version(run, each, "/versions"), "import", each->subject, each->number);
+            const struct registry_reply reply = post_version(run, each, "/versions?copy=true");
+
+            import->copied += import_check(import, reply, "import", each->subject, each->number);
             arena_rewind(&run->arena, &mark);
         }
     }
@@ -294,7 +304,7 @@ static void enter_import_mode(struct import *import)
 {
     for (size_t i = 0; i < import->contents.subject_count && !import->stopped; i++) {
         struct source_subject *subject = &import->contents.subjects[i];
-        struct registry_reply reply = schema_get(import->run, "/mode", subject->name, "");
+        struct registry_reply reply = schema_get(import->run, "/mode", subject->name, "?unconfirmed=true");
 
         if (reply.json != NULL) {
             const struct string mode = schema_member_text(reply.json, "mode");

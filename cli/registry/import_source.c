@@ -7,6 +7,9 @@
 
 #include <stdlib.h>
 
+/* Rows of one request for aliases. Each has a whole schema. */
+#define ALIAS_PAGE 100
+
 struct source_reader {
     struct schema_run *run;
     struct schema_source *source;
@@ -127,30 +130,107 @@ static void source_read_subject(struct source_reader *reader, struct string subj
     }
 }
 
+static int source_name_order(const void *a, const void *b)
+{
+    return string_compare(*(const struct string *)a, *(const struct string *)b);
+}
+
+/* One page of the latest versions with their aliases. NULL if the source cannot list them. */
+static const struct json_value *source_get_aliases(struct source_reader *reader, size_t offset, struct arena *arena)
+{
+    const struct string target = arena_format(
+        arena, "/schemas?aliases=true&latestOnly=true&deleted=true&limit=%d&offset=%zu", ALIAS_PAGE, offset);
+    struct json_value *rows = NULL;
+    struct schema_problem problem;
+    struct string body;
+    size_t error_at = 0;
+    int status = 0;
+
+    if (registry_fetch(reader->source, target, &status, &body, &problem) == STATUS_OK && status == 200 &&
+        json_read(body, arena, &rows, &error_at) == STATUS_OK && rows->kind == JSON_ARRAY) {
+        return rows;
+    }
+    if (status != 404) { /* a registry without this route has no aliases either */
+        cli_note("warning: the source does not list its aliases, so only those of subjects with versions are copied");
+    }
+    return NULL;
+}
+
+/* An alias has no versions, so the list of subjects lacks it. Appends a struct string for each. */
+static void source_read_aliases(struct source_reader *reader, size_t subject_count, struct buffer *names)
+{
+    size_t count = ALIAS_PAGE;
+    struct arena page;
+
+    arena_init(&page, SIZE_MAX / 2);
+    /* Some registries ignore the offset and the limit. */
+    for (size_t offset = 0; count == ALIAS_PAGE && offset < subject_count; offset += ALIAS_PAGE) {
+        const struct json_value *rows = source_get_aliases(reader, offset, &page);
+
+        count = 0;
+        for (const struct json_value *row = rows != NULL ? rows->first : NULL; row != NULL; row = row->next, count++) {
+            for (const struct json_value *alias = registry_first(row, "aliases"); alias != NULL; alias = alias->next) {
+                const struct string name = arena_copy_string(&reader->run->arena, alias->text);
+
+                buffer_append(names, &name, sizeof(name));
+            }
+        }
+        arena_reset(&page);
+    }
+    arena_deinit(&page);
+}
+
+/* The subjects and the aliases, sorted, each once. The caller frees them. Empty if the reader has failed. */
+static struct buffer source_read_names(struct source_reader *reader)
+{
+    const struct json_value *listed = source_get(reader, STRING("/subjects?deleted=true"), JSON_ARRAY, false);
+    struct buffer all = {0};
+    size_t kept = 0;
+
+    for (const struct json_value *name = listed != NULL ? listed->first : NULL; name != NULL; name = name->next) {
+        buffer_append(&all, &name->text, sizeof(name->text));
+    }
+    source_read_aliases(reader, all.size / sizeof(struct string), &all);
+    struct string *names = (void *)all.data;
+    const size_t count = all.size / sizeof(*names);
+
+    if (count > 0) {
+        qsort(names, count, sizeof(*names), source_name_order);
+    }
+    for (size_t i = 0; i < count && !reader->failed; i++) {
+        if (names[i].size == 0 || schema_subject_has_context(names[i])) {
+            cli_error("cannot import the subject \"%.*s\": it is in a context, or has no name", STRING_ARGS(names[i]));
+            reader->failed = true;
+        } else if (kept == 0 || !string_equal(names[kept - 1], names[i])) {
+            names[kept++] = names[i];
+        }
+    }
+    all.size = reader->failed ? 0 : kept * sizeof(*names);
+    return all;
+}
+
 bool source_contents_read(struct schema_run *run, struct schema_source *source, const bool *stopped,
                           struct source_contents *contents)
 {
     struct source_reader reader = {.run = run, .source = source};
-    const struct json_value *names = source_get(&reader, STRING("/subjects?deleted=true"), JSON_ARRAY, false);
-    const struct json_value *first = names != NULL ? names->first : NULL;
-    size_t count = 1;
+    struct buffer all = source_read_names(&reader);
+    const struct string *names = (void *)all.data;
+    const size_t count = all.size / sizeof(*names);
 
-    for (const struct json_value *name = first; name != NULL; name = name->next, count++) {
-        if (name->text.size == 0 || schema_subject_has_context(name->text)) {
-            cli_error("cannot import the subject %.*s: it is in a context, or has no name", STRING_ARGS(name->source));
-            return false;
-        }
-    }
-    *contents = (struct source_contents){.subjects = arena_need(&run->arena, count, sizeof(*contents->subjects))};
+    *contents = (struct source_contents){.subjects = arena_need(&run->arena, count + 1, sizeof(*contents->subjects))};
     contents->subjects[contents->subject_count++].config = source_get(&reader, STRING("/config"), JSON_OBJECT, false);
-    for (const struct json_value *name = first; name != NULL && !reader.failed && !*stopped; name = name->next) {
+    for (size_t i = 0; i < count && !reader.failed && !*stopped; i++) {
         const struct json_value *config =
-            source_get(&reader, registry_target(&run->arena, "/config", name->text, ""), JSON_OBJECT, true);
+            source_get(&reader, registry_target(&run->arena, "/config", names[i], ""), JSON_OBJECT, true);
 
-        source_read_subject(&reader, name->text, config != NULL);
-        contents->subjects[contents->subject_count++] = (struct source_subject){.name = name->text, .config = config};
+        /* The routes of an alias lead to its target's versions. */
+        if (config == NULL || schema_member_text(config, "alias").size == 0) {
+            source_read_subject(&reader, names[i], config != NULL);
+        }
+        contents->subjects[contents->subject_count++] = (struct source_subject){.name = names[i], .config = config};
         session_sleep(run->cli->session, 0); /* the loop delivers signals */
     }
+    buffer_deinit(&all);
     contents->version_count = reader.versions.size / sizeof(*contents->versions);
     contents->versions = arena_need(&run->arena, contents->version_count + 1, sizeof(*contents->versions));
     memcpy(contents->versions, buffer_bytes(&reader.versions).data, reader.versions.size);

@@ -74,7 +74,8 @@ static bool parse_reference(const char *text, struct schema_reference *reference
     return version == SCHEMA_VERSION_LATEST || (version > 0 && version <= INT32_MAX);
 }
 
-/* An import that no option names is the subject of its path, as serializers register it. */
+/* An import that no option names is the subject of its path, as serializers register it. Without such a subject it has
+ * no reference, which is enough if the schema uses only its options. */
 static bool read_references(struct schema_run *run, struct schema_definition *definition)
 {
     const struct arguments *arguments = &run->cli->arguments;
@@ -99,7 +100,7 @@ static bool read_references(struct schema_run *run, struct schema_definition *de
         for (size_t k = 0; k < given; k++) {
             named |= string_equal(all[k].name, imports[i]);
         }
-        if (!named) {
+        if (!named && schema_get(run, "/subjects", imports[i], "/versions").code != REGISTRY_NO_SUBJECT) {
             all[definition->reference_count++] =
                 (struct schema_reference){imports[i], imports[i], SCHEMA_VERSION_LATEST};
         }

@@ -49,6 +49,7 @@ const struct option schema_mode_options[] = {
 const struct option schema_adopt_options[] = {
     {"level", 0, "LEVEL", "the global level of compatibility; required if the topic stores none"},
     {"group", 0, "GROUP", "the group of the old registry, if it is not schema-registry"},
+    {"dry-run", 0, NULL, "only check the stored schemas, while the old registry may still run"},
     NO_OPTION,
 };
 const struct example schema_import_examples[] = {

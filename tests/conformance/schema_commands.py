@@ -41,6 +41,9 @@ def old_registry(versions, configs=None, on_listing=None):
         shown = [each for each in versions if deleted or not each.get('deleted')]
         if path[0] == 'config':
             return (configs or {}).get(path[1]) if path[1:] else {'compatibilityLevel': 'FORWARD'}
+        if path == ['schemas']:
+            return [{**each, 'aliases': [name for name, config in (configs or {}).items()
+                                         if config.get('alias') == each['subject']]} for each in shown]
         if path == ['subjects']:
             if on_listing:
                 on_listing()
@@ -149,6 +152,17 @@ class Plain(Local):
         wait_until('the warning', HANG_SECONDS,
                    lambda: 'ambiguous' in self.says(0, 'cents', 'consume', 'eu', '--decode', '--exit').stderr)
 
+    def doctor_names_a_subject_whose_positions_an_earlier_release_has_changed(self):
+        folded = version('events-value', 1, 5, None, schemaType='PROTOBUF') | {
+            'schema': 'syntax = "proto3"; message Event { map<string, string> labels = 1; message Created {} }'}
+        self.store(folded)
+        expect('the findings of an adopted schema', False, 'events-value' in self.run('doctor'))
+        counter = {'key': '{"keytype":"NOOP", "magic":0}', 'value': '{"id":7}'}
+        self.run('produce', '_schemas', '--json', input=json.dumps(counter))
+        self.says(0, 'subject events-value, the message Event.Created follows a map', 'doctor')
+        self.store(folded, tombstone=True)
+        self.run('produce', '_schemas', '--json', input=json.dumps(counter | {'value': None}))
+
     def adopt_waits_until_it_is_safe(self):
         self.says(1, 'contexts', 'schema', 'adopt', '--level=FULL')
         self.store(version(':.eu:old-value', 1, 7, 'string'), tombstone=True)
@@ -157,6 +171,10 @@ class Plain(Local):
         with self.running('consume', 'eu', '--group=schema-registry', '--from=beginning') as member:
             member.stdout.readline()
             self.says(1, 'still runs', 'schema', 'adopt', '--level=FULL', '--group=mistyped')
+            self.store(version('broken', 3, 6, order(total='Gone')))
+            trial = self.says(0, 'version 3 of broken (id 6) cannot be served in full', 'schema', 'adopt',
+                              '--level=FULL', '--dry-run', '--output=json')
+            expect('the problems', [6], [each['id'] for each in json.loads(trial.stdout)['problems']])
         self.says(1, 'read-only', 'schema', 'add', 'orders-value', 'order.avsc')
         expect('adopted', True, self.json('schema', 'adopt', '--level=FULL')['adopted'])
         expect('the level', 'FULL\n', self.run('schema', 'level'))
@@ -177,14 +195,14 @@ class Plain(Local):
         self.says(2, 'body of an HTTP request', *add, self.file('a.json', {'schema': '"int"'}))
         nullable = order(at=TIME, note='string')
         nullable['fields'][1]['default'] = None
-        self.says(0, 'a union with null', *check, self.file('a.avsc', nullable))
+        self.says(REFUSED, 'a union with null', *check, self.file('a.avsc', nullable))
         self.file('wider.avsc', order(at='string', city='string'))
         for command in (check, add):
             done = self.says(REFUSED, 'version 1 of orders-value, whose level is BACKWARD', *command, 'wider.avsc',
                              '--output=json')
             reasons = json.loads(done.stdout)['reasons']
             expect(f'{reasons}', (2, True, False), (len(reasons), 'city' in reasons[1], 'errorType' in done.stderr))
-        self.says(REFUSED, 'Invalid schema', *check, self.file('bad.avsc', '{'))
+        self.says(REFUSED, 'line 2, column 3', *check, self.file('bad.avsc', '{\n  type'))
         self.says(REFUSED, 'Empty schema', *check, self.file('bad.avsc', ''))
         self.says(REFUSED, '1 MiB', *check, self.file('bad.avsc', ' ' * (2 << 20)))
         self.says(1, 'No such file', *check, 'missing.avsc')
@@ -199,7 +217,8 @@ class Plain(Local):
 
     def references_are_given_or_follow_from_imports(self):
         bill = self.file('bill.proto', 'syntax = "proto3"; import "shop/money.proto"; message Bill { Money m = 1; }')
-        self.says(REFUSED, 'Register it first', 'schema', 'add', 'bills-value', bill)
+        self.says(REFUSED, '"shop/money.proto" is not among', 'schema', 'add', 'bills-value', bill)
+        self.run('schema', 'check', 'a-value', self.file('a.proto', 'import "rules.proto"; option (rules.level) = 1;'))
         self.run('schema', 'add', 'shop/money.proto', self.file('m.proto', 'syntax = "proto3"; message Money {}'))
         added = self.json('schema', 'add', 'bills-value', bill)
         self.says(0, 'shop/money.proto=shop/money.proto:1', 'schema', 'show', f'--id={added["id"]}')
@@ -228,20 +247,27 @@ class Plain(Local):
         rules = {'domainRules': [{'name': 'r', 'kind': 'CONDITION', 'mode': 'WRITE', 'type': 'CEL', 'expr': 'true'}]}
         versions = [version('a-value', 2, 501, order(total='Money'), deleted=True, **uses),
                     version('a-value', 5, 502, 'int', metadata={'properties': {'b': '1', 'a': '2'}}, ruleSet=rules),
-                    version('z/money', 4, 503, MONEY, deleted=True), version('taken', 1, 7, 'long')]
+                    version('z/money', 4, 503, MONEY, deleted=True),
+                    version('dangling', 1, 505, order(total='Gone'), deleted=True,
+                            references=[{'name': 'Gone', 'subject': 'gone', 'version': 1}]),
+                    version('unparsed', 1, 506, 'edition', schemaType='PROTOBUF'), version('taken', 1, 7, 'long')]
         self.run('schema', 'mode', 'a-value', '--set=READONLY')
-        with old_registry(versions, {'a-value': {'compatibilityLevel': 'NONE', 'alias': 'b'}}) as url:
+        configs = {'a-value': {'compatibilityLevel': 'NONE', 'validateFields': True}, 'b-value': {'alias': 'a-value'}}
+        with old_registry(versions, configs) as url:
             self.says(1, 'cannot import version 1 of taken', 'schema', 'import', url)
             expect('the modes', 'READWRITE\nREADONLY\n',
                    self.run('schema', 'mode') + self.run('schema', 'mode', 'a-value'))
             versions[-1]['id'] = 504
             expect('copied', [1, 0], [self.json('schema', 'import', url)['copied'] for _ in range(2)])
-            self.says(0, 'the setting alias of a-value', 'schema', 'import', url)
+            self.says(0, 'the setting validateFields of a-value', 'schema', 'import', url)
             self.says(1, 'check the URL', 'schema', 'import', f'{url}/wrong')
         for each in versions:
             path = f'/subjects/{urllib.parse.quote(each["subject"], safe="")}/versions/{each["version"]}?deleted=true'
             here = get(self.started['registry'], path)
-            expect('the copy', each, {name: here[name] for name in here if name not in ('guid', 'schemaType')})
+            expect('the copy', {'schemaType': 'AVRO'} | each, {name: here[name] for name in here if name != 'guid'})
+        expect('the alias', 502, get(self.started['registry'], '/subjects/b-value/versions/latest')['id'])
+        expect('the aliases, for another import', [['b-value']], [
+            row['aliases'] for row in get(self.started['registry'], '/schemas?aliases=true') if 'aliases' in row])
         expect('ids are skipped', True, self.json('schema', 'add', 'next', self.file('a.avsc', '"float"'))['id'] > 1e5)
         expect('the levels', 'FORWARD\nNONE\n', self.run('schema', 'level') + self.run('schema', 'level', 'a-value'))
 
