@@ -6,6 +6,7 @@
 lookups   look-ups of random ids per second, by wrk (package wrk), beside a Karapace that reads the same _schemas
 crowd     500 clients connect at once with HTTPS and passwords; each registers a schema and reads it, without retries
 growth    the cost of a registration, and the memory of the node with its parsers, at 1,000 and 10,000 schemas
+costs     the CPU time of registrations and look-ups in each format, beside the programs in --baseline
 off       a node's memory with the registry off, beside the programs in --baseline
 
 Exits with 1 if a result misses the target that is printed with it."""
@@ -13,6 +14,8 @@ import argparse
 import collections
 import concurrent.futures
 import contextlib
+import itertools
+import json
 import os
 import pathlib
 import re
@@ -136,6 +139,49 @@ def growth(_arguments):
     return max(wall, cpu) <= 1.5 and memory <= 3
 
 
+def spellings(kind, number):
+    """A schema, and a spelling of it that is not stored."""
+    names = [f'field_{field}' for field in range(20)]
+    if kind == 'AVRO':
+        text = schema(number)['schema']
+    elif kind == 'JSON':
+        text = json.dumps({'title': f'Event{number}', 'properties': {name: {'type': 'string'} for name in names}})
+    else:
+        fields = ''.join(f'  string {name} = {tag};\n' for tag, name in enumerate(names, 2))
+        text = f'syntax = "proto3";\nmessage Event{number} {{\n  map<string, int32> counts = 1;\n{fields}}}\n'
+    return [{'schemaType': kind, 'schema': text + end} for end in ('', ' ')]
+
+
+def costs_of(program):
+    """Milliseconds of CPU for each request, of the node and its parsers."""
+    spent = {}
+    with RegistryCluster() as cluster:
+        cluster.launch(1, program=program)
+        api = cluster.client()
+        api.register('first', schema(0))
+        for kind, (action, path, spelling) in itertools.product(
+                ('AVRO', 'PROTOBUF', 'JSON'), (('registration', '/versions', 0), ('look-up', '', 1))):
+            pids = [cluster.pid(), *cluster.children()]
+            before = cpu_ms(pids)
+            for number in range(FEW):
+                response, body = api.exchange(f'POST /subjects/{kind}{number}{path}', spellings(kind, number)[spelling])
+                if response.status != 200:
+                    sys.exit(f'a {action} has failed: {body}')
+            spent[kind, action] = (cpu_ms(pids) - before) / FEW
+    return spent
+
+
+def costs(arguments):
+    programs = [MILLRACE, *([os.path.abspath(f'{arguments.baseline}/millrace')] if arguments.baseline else [])]
+    rounds = [[costs_of(program) for program in programs] for _ in range(arguments.rounds)]
+    ratios = []
+    for key in rounds[0][0]:
+        ratios.append(statistics.median(each[0][key] / each[-1][key] for each in rounds))
+        print(f'{" ".join(key)}: {statistics.median(each[0][key] for each in rounds):.2f} ms of CPU'
+              + (f', {ratios[-1]:.2f} of the baseline (target: at most 1.1)' if arguments.baseline else ''))
+    return max(ratios) <= 1.1
+
+
 def idle_megabytes(program):
     with RegistryCluster() as cluster:
         cluster.up(program, '--controllers', '1', '--nodes', '1')
@@ -155,10 +201,10 @@ def off(arguments):
 
 
 def main():
-    parts = {part.__name__: part for part in (lookups, crowd, growth, off)}
+    parts = {part.__name__: part for part in (lookups, crowd, growth, costs, off)}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('--karapace', metavar='COMMAND', help='starts Karapace, such as "python -m karapace"')
-    parser.add_argument('--baseline', metavar='DIR', help='the programs of a release without the registry')
+    parser.add_argument('--baseline', metavar='DIR', help='the programs of an earlier release')
     parser.add_argument('--seconds', type=int, default=5, help='of each round of look-ups')
     parser.add_argument('--rounds', type=int, default=3)
     parser.add_argument('parts', nargs='*', metavar='PART', default=list(parts))

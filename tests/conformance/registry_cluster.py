@@ -9,7 +9,7 @@ import re
 import ssl
 import urllib.request
 
-from cluster import NO_PERIODIC_ELECTION, await_equal, wait_until
+from cluster import MILLRACE, NO_PERIODIC_ELECTION, await_equal, wait_until
 from ports import MEMBER_OFFSETS, cluster_port
 from suite import HANG_SECONDS, Failure, expect
 from upgrade import LoadedCluster
@@ -107,12 +107,12 @@ class RegistryCluster(LoadedCluster):
     def __exit__(self, *_):
         self.stop()
 
-    def launch(self, nodes, *options):
+    def launch(self, nodes, *options, program=MILLRACE):
         secure = '--secure' in options
         self.is_up, self.nodes = True, range(1, nodes + 1)
         self.run('dev', 'up', '--controllers', '1', '--nodes', str(nodes), '--port', str(cluster_port()), *options,
                  '--set-controller', NO_PERIODIC_ELECTION,
-                 f'--set=schema.registry.listener={"https" if secure else "http"}://127.0.0.1:0')
+                 f'--set=schema.registry.listener={"https" if secure else "http"}://127.0.0.1:0', program=program)
         self.context = ssl.create_default_context(cafile=self.local / 'tls/authority.pem') if secure else None
 
     def log(self, node):
