@@ -237,8 +237,7 @@ std::string Reader::prepare(string text)
 
 void Reader::read_text(string text, pb::FileDescriptorProto *file)
 {
-    const std::string respelled = respell({text.data, text.size});
-    const std::string prepared = prepare({respelled.data(), respelled.size()});
+    const std::string prepared = prepare(text);
     Input input({prepared.data(), prepared.size()}, status);
     pb::io::Tokenizer tokens(&input, this);
     pb::compiler::Parser parser;
@@ -246,7 +245,20 @@ void Reader::read_text(string text, pb::FileDescriptorProto *file)
     parser.RecordErrorsTo(this);
     if (!parser.Parse(&tokens, file) && !(lacked_labels && status == STATUS_OK)) {
         fail(STATUS_INVALID, "the schema does not parse");
-    } else if (respelled.size() != text.size) {
+    }
+}
+
+// The parser refuses each of Java's spellings, so other texts need not pay for the search.
+void Reader::read_respelled(string text, pb::FileDescriptorProto *file)
+{
+    const std::string respelled = respell({text.data, text.size});
+
+    if (respelled != std::string_view(text.data, text.size)) {
+        status = STATUS_OK;
+        file->Clear();
+        read_text({respelled.data(), respelled.size()}, file);
+    }
+    if (status == STATUS_OK) {
         change_names(*file, unescape_name);
     }
 }
@@ -287,6 +299,9 @@ enum status Reader::read(string text, pb::FileDescriptorProto *file)
         read_descriptor(bytes, file);
     } else {
         read_text(text, file);
+    }
+    if (status == STATUS_INVALID && !was_descriptor) {
+        read_respelled(text, file);
     }
     if (status == STATUS_OK) {
         implicit_entries = mark_map_entries(*file, was_descriptor);

@@ -95,6 +95,7 @@ private:
     void refuse_editions();
     std::string prepare(string text);
     void read_text(string text, pb::FileDescriptorProto *file);
+    void read_respelled(string text, pb::FileDescriptorProto *file);
     void read_descriptor(struct bytes bytes, pb::FileDescriptorProto *file);
 };
 

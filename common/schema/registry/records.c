@@ -154,9 +154,12 @@ void records_remove(struct pass *pass, struct schema_record_key key)
 
 struct uuid records_guid(const struct pass *pass, const struct schema_entry *entry)
 {
+    /* Only these are read from the JSON, and printing and parsing the text would cost more than hashing it. */
+    const struct schema_entry annotations = {
+        .definition.text = STRING(""), .metadata = entry->metadata, .rules = entry->rules};
     struct buffer value = {0};
 
-    records_write_version(&(struct schema_version){.entry = entry}, &value);
+    records_write_version(&(struct schema_version){.entry = &annotations}, &value);
     const struct json_value *parsed = pass_parse(pass, (struct string){(const char *)value.data, value.size});
     const struct uuid guid = parsed != NULL ? schema_guid_derive(&entry->definition, parsed, pass->arena) : UUID_ZERO;
 
