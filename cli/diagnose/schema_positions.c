@@ -17,12 +17,16 @@ void schema_positions_check(struct session *session, uint32_t timeout_ms, struct
 
     findings->subject = "schemas";
     for (const struct reviewed_version *each = review.first; each != NULL; each = each->next) {
-        if (each->ambiguous_message.data != NULL) {
+        if (each->ambiguous_message.data != NULL && each->is_record) {
             findings_add(findings, SEVERITY_WARNING, "schema_positions",
-                         "restart its producers, and let them register their schema once; see upgrades.md",
+                         "its producers get a new id when they restart, which moves keys; first read upgrades.md",
                          "in version %d of the subject %.*s, the message %.*s follows a map, so clients may read "
                          "records of that type as another message",
                          each->version, STRING_ARGS(each->subject), STRING_ARGS(each->ambiguous_message));
+        } else if (each->ambiguous_message.data != NULL) {
+            findings_add(findings, SEVERITY_OK, "schema_positions", NULL,
+                         "the subject %.*s keeps its ids, which is right unless %.*s is itself sent as a record",
+                         STRING_ARGS(each->subject), STRING_ARGS(each->ambiguous_message));
         }
     }
     arena_deinit(&arena);

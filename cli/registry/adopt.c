@@ -81,8 +81,10 @@ static bool old_registry_has_stopped(struct cli *cli, const char *name)
 static bool may_adopt(struct schema_run *run, const struct json_value *overview, const char *level)
 {
     const struct string read_only = schema_member_text(overview, "read_only");
+    /* A trial comes before the old registry is stopped, and before a mirror is promoted. */
+    const bool dry = arguments_has(&run->cli->arguments, "dry-run");
 
-    if (!registry_flag(overview, "adoptable")) {
+    if (!dry && !registry_flag(overview, "adoptable")) {
         cli_error("cannot " ADOPT ": %.*s", STRING_ARGS(read_only));
         return false;
     }
@@ -92,6 +94,9 @@ static bool may_adopt(struct schema_run *run, const struct json_value *overview,
         cli_hint("delete them permanently in the old registry, or keep using that");
         return false;
     }
+    if (dry) {
+        return true;
+    }
     if (level == NULL && !registry_flag(overview, "compatibility_is_stored")) {
         cli_error("cannot " ADOPT ": it stores no global level of compatibility");
         cli_hint("give the one in the old registry's settings, by default: millrace schema adopt --level BACKWARD");
@@ -100,9 +105,8 @@ static bool may_adopt(struct schema_run *run, const struct json_value *overview,
     const char *group = arguments_value(&run->cli->arguments, "group");
 
     /* The usual group is checked in any case, so that a mistyped name lets nothing pass. */
-    if (!arguments_has(&run->cli->arguments, "dry-run") &&
-        (!old_registry_has_stopped(run->cli, "schema-registry") ||
-         (group != NULL && !old_registry_has_stopped(run->cli, group)))) {
+    if (!old_registry_has_stopped(run->cli, "schema-registry") ||
+        (group != NULL && !old_registry_has_stopped(run->cli, group))) {
         return false;
     }
     if (level == NULL) {

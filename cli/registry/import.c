@@ -139,7 +139,7 @@ static bool is_same_schema(struct import *import, const struct source_version *v
         return same;
     }
     /* The texts may differ only in their layout. */
-    const struct registry_reply found = post_version(import->run, version, "?deleted=true");
+    const struct registry_reply found = post_version(import->run, version, "?deleted=true&direct=true");
 
     return found.http_status != 404 && import_check(import, found, "compare", version->subject, version->number) &&
            schema_member_int32(found.json, "id") == version->id;
@@ -151,7 +151,8 @@ static void compare_version(struct import *import, struct source_version *versio
     const char *name = import_name(import, version->subject, version->number);
     const struct string guid = schema_member_text(version->json, "guid");
     const char *rest =
-        arena_format(&run->arena, "/versions/%d?deleted=true&%s", version->number, import_absence(import)).data;
+        arena_format(&run->arena, "/versions/%d?deleted=true&direct=true&%s", version->number, import_absence(import))
+            .data;
     const struct registry_reply here = schema_get(run, "/subjects", version->subject, rest);
 
     if (here.http_status == 404) {
@@ -259,7 +260,7 @@ static void copy_versions(struct import *import)
     }
     for (const struct source_version *each = import->first; each != NULL && !import->stopped; each = each->next) {
         if (each->to_register) {
-            const struct registry_reply reply = post_version(run, each, "/versions?copy=true");
+            const struct registry_reply reply = post_version(run, each, "/versions?copy=true&direct=true");
 
             import->copied += import_check(import, reply, "import", each->subject, each->number);
             arena_rewind(&run->arena, &mark);
@@ -268,7 +269,7 @@ static void copy_versions(struct import *import)
     /* Backwards, because a version cannot be deleted before those that refer to it. */
     for (const struct source_version *each = import->last; each != NULL && !import->stopped; each = each->previous) {
         if (each->to_delete) {
-            const char *rest = arena_format(&run->arena, "/versions/%d", each->number).data;
+            const char *rest = arena_format(&run->arena, "/versions/%d?direct=true", each->number).data;
             const struct registry_reply reply =
                 schema_ask(run, "DELETE", "/subjects", each->subject, rest, STRING_NULL);
 

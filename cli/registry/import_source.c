@@ -15,6 +15,7 @@ struct source_reader {
     struct schema_source *source;
     struct buffer versions; /* of struct source_version */
     bool failed;
+    bool repeats; /* the source has been read before */
 };
 
 /* NULL if the reader has failed, now or before, or if something `optional` is absent. */
@@ -75,23 +76,61 @@ static int32_t source_number(const struct json_value *value)
     return json_integer(value, &number) == STATUS_OK && number > 0 && number <= INT32_MAX ? (int32_t)number : 0;
 }
 
+/* `target` is where the version's JSON came from. */
+static void source_add_version(struct source_reader *reader, struct source_version version, struct string target)
+{
+    version.id = schema_member_int32(version.json, "id");
+    if (version.number <= 0 || version.id <= 0 || schema_member_text(version.json, "schema").data == NULL) {
+        cli_error("cannot read %s from the source: the response lacks a schema or its id", target.data);
+        reader->failed = true;
+    }
+    buffer_append(&reader->versions, &version, sizeof(version));
+}
+
 static void source_read_version(struct source_reader *reader, struct string subject, int32_t number)
 {
     struct arena *arena = &reader->run->arena;
     const struct string target =
         registry_target(arena, "/subjects", subject, arena_format(arena, "/versions/%d?deleted=true", number).data);
-    struct source_version version = {
+    const struct source_version version = {
         .subject = subject, .number = number, .json = source_get(reader, target, JSON_OBJECT, false), .deleted = true};
 
-    if (version.json == NULL) {
-        return;
+    if (version.json != NULL) {
+        source_add_version(reader, version, target);
     }
-    version.id = schema_member_int32(version.json, "id");
-    if (number == 0 || version.id <= 0 || schema_member_text(version.json, "schema").data == NULL) {
-        cli_error("cannot read %s from the source: the response lacks a schema or its id", target.data);
-        reader->failed = true;
+}
+
+static bool source_row_is(const struct json_value *row, struct string subject, int32_t number)
+{
+    return string_equal(schema_member_text(row, "subject"), subject) && schema_member_int32(row, "version") == number;
+}
+
+/* The routes of an alias lead to its target. Records may still have the ids of its own, earlier versions. */
+static void source_read_hidden_versions(struct source_reader *reader, struct string subject)
+{
+    struct buffer query = {0};
+
+    buffer_append_format(&query, "/schemas?subjectPrefix=");
+    registry_escape(subject, &query);
+    const struct string of_live = schema_take_text(reader->run, &query);
+    const struct string of_all = arena_format(&reader->run->arena, "%s&deleted=true", of_live.data);
+    const struct json_value *all = source_get(reader, of_all, JSON_ARRAY, false);
+    const struct json_value *live = source_get(reader, of_live, JSON_ARRAY, false);
+
+    for (const struct json_value *row = live != NULL ? all->first : NULL; row != NULL; row = row->next) {
+        const int32_t number = schema_member_int32(row, "version");
+        const struct json_value *twin = live->first;
+
+        if (source_row_is(row, subject, number)) {
+            while (twin != NULL && !source_row_is(twin, subject, number)) {
+                twin = twin->next;
+            }
+            source_add_version(
+                reader,
+                (struct source_version){.subject = subject, .number = number, .json = row, .deleted = twin == NULL},
+                of_all);
+        }
     }
-    buffer_append(&reader->versions, &version, sizeof(version));
 }
 
 /* Not every registry marks a deleted version, so those count as deleted that the plain list lacks. */
@@ -150,7 +189,7 @@ static const struct json_value *source_get_aliases(struct source_reader *reader,
         json_read(body, arena, &rows, &error_at) == STATUS_OK && rows->kind == JSON_ARRAY) {
         return rows;
     }
-    if (status != 404) { /* a registry without this route has no aliases either */
+    if (status != 404 && !reader->repeats) { /* a registry without this route has no aliases either */
         cli_note("warning: the source does not list its aliases, so only those of subjects with versions are copied");
     }
     return NULL;
@@ -212,7 +251,7 @@ static struct buffer source_read_names(struct source_reader *reader)
 bool source_contents_read(struct schema_run *run, struct schema_source *source, const bool *stopped,
                           struct source_contents *contents)
 {
-    struct source_reader reader = {.run = run, .source = source};
+    struct source_reader reader = {.run = run, .source = source, .repeats = contents->subjects != NULL};
     struct buffer all = source_read_names(&reader);
     const struct string *names = (void *)all.data;
     const size_t count = all.size / sizeof(*names);
@@ -223,8 +262,9 @@ bool source_contents_read(struct schema_run *run, struct schema_source *source, 
         const struct json_value *config =
             source_get(&reader, registry_target(&run->arena, "/config", names[i], ""), JSON_OBJECT, true);
 
-        /* The routes of an alias lead to its target's versions. */
-        if (config == NULL || schema_member_text(config, "alias").size == 0) {
+        if (config != NULL && schema_member_text(config, "alias").size > 0) {
+            source_read_hidden_versions(&reader, names[i]);
+        } else {
             source_read_subject(&reader, names[i], config != NULL);
         }
         contents->subjects[contents->subject_count++] = (struct source_subject){.name = names[i], .config = config};

@@ -31,8 +31,8 @@ struct source_contents {
     size_t version_count;
 };
 
-/* `source` is from registry_open. The contents live in the run's arena. False after an error line, or as soon as the
- * session's loop has set *stopped. */
+/* `source` is from registry_open. The contents are zero or those of an earlier reading, and live in the run's arena.
+ * False after an error line, or as soon as the session's loop has set *stopped. */
 bool source_contents_read(struct schema_run *run, struct schema_source *source, const bool *stopped,
                           struct source_contents *contents);
 /* NULL if there is no such version. */

@@ -25,7 +25,8 @@ struct registry_review registry_review_run(struct registry_client *client, bool 
                                                .ambiguous_message = schema_member_text(row, "ambiguous_message"),
                                                .version = schema_member_int32(row, "version"),
                                                .id = schema_member_int32(row, "id"),
-                                               .deleted = registry_flag(row, "deleted")};
+                                               .deleted = registry_flag(row, "deleted"),
+                                               .is_record = registry_flag(row, "is_record")};
             link = &(*link)->next;
             review.count++;
         }

@@ -14,6 +14,7 @@ struct reviewed_version {
     int32_t version;
     int32_t id;
     bool deleted;
+    bool is_record; /* that message is no field's type */
 };
 
 struct registry_review {

@@ -26,9 +26,15 @@ enum schema_form {
     SCHEMA_FORM_POSITIONS,
     /* Likewise, of the text that SCHEMA_FORM_NORMALIZED gives. */
     SCHEMA_FORM_NORMALIZED_POSITIONS,
+    /* SCHEMA_FORM_POSITIONS of the messages that are no field's type, and so can only be meant as records. */
+    SCHEMA_FORM_RECORD_POSITIONS,
     /* Protobuf: the name of the first message that follows a `map<>` field, for which clients count differently.
      * Otherwise empty. */
     SCHEMA_FORM_AMBIGUITY,
+    /* Likewise, among the messages that are no field's type. */
+    SCHEMA_FORM_RECORD_AMBIGUITY,
+    /* SCHEMA_FORM_STORED as in version 0.6.0, with `map<>` for every entry. */
+    SCHEMA_FORM_FOLDED,
     /* Protobuf: a FileDescriptorProto in base64, in which messages have the positions that the text gives them: the
      * entries of `map<>` fields come last. Other formats: SCHEMA_FORM_STORED. */
     SCHEMA_FORM_SERIALIZED,
@@ -46,7 +52,7 @@ static inline bool schema_form_is_identity(enum schema_form form)
 
 static inline bool schema_form_is_positions(enum schema_form form)
 {
-    return form >= SCHEMA_FORM_POSITIONS && form <= SCHEMA_FORM_AMBIGUITY;
+    return form >= SCHEMA_FORM_POSITIONS && form <= SCHEMA_FORM_RECORD_AMBIGUITY;
 }
 
 /* Whether the form is empty in the other formats. */

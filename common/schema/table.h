@@ -7,7 +7,7 @@
 #include "common/schema/notes.h"
 
 /* The forms of rules.h by which schemas are compared. */
-#define SCHEMA_IDENTITIES 6
+#define SCHEMA_IDENTITIES 7
 
 struct schema_table;
 struct schema_entry;

@@ -172,8 +172,8 @@ class Plain(Local):
             member.stdout.readline()
             self.says(1, 'still runs', 'schema', 'adopt', '--level=FULL', '--group=mistyped')
             self.store(version('broken', 3, 6, order(total='Gone')))
-            trial = self.says(0, 'version 3 of broken (id 6) cannot be served in full', 'schema', 'adopt',
-                              '--level=FULL', '--dry-run', '--output=json')
+            trial = self.says(0, 'version 3 of broken (id 6) cannot be served in full', 'schema', 'adopt', '--dry-run',
+                              '--output=json')
             expect('the problems', [6], [each['id'] for each in json.loads(trial.stdout)['problems']])
         self.says(1, 'read-only', 'schema', 'add', 'orders-value', 'order.avsc')
         expect('adopted', True, self.json('schema', 'adopt', '--level=FULL')['adopted'])
@@ -250,9 +250,11 @@ class Plain(Local):
                     version('z/money', 4, 503, MONEY, deleted=True),
                     version('dangling', 1, 505, order(total='Gone'), deleted=True,
                             references=[{'name': 'Gone', 'subject': 'gone', 'version': 1}]),
-                    version('unparsed', 1, 506, 'edition', schemaType='PROTOBUF'), version('taken', 1, 7, 'long')]
+                    version('b-value', 1, 507, 'bytes'), version('unparsed', 1, 506, 'edition', schemaType='PROTOBUF'),
+                    version('taken', 1, 7, 'long')]
         self.run('schema', 'mode', 'a-value', '--set=READONLY')
-        configs = {'a-value': {'compatibilityLevel': 'NONE', 'validateFields': True}, 'b-value': {'alias': 'a-value'}}
+        configs = {'a-value': {'compatibilityLevel': 'NONE', 'validateFields': True}, 'b-value': {'alias': 'a-value'},
+                   'c-value': {'alias': 'taken'}}
         with old_registry(versions, configs) as url:
             self.says(1, 'cannot import version 1 of taken', 'schema', 'import', url)
             expect('the modes', 'READWRITE\nREADONLY\n',
@@ -263,10 +265,10 @@ class Plain(Local):
             self.says(1, 'check the URL', 'schema', 'import', f'{url}/wrong')
         for each in versions:
             path = f'/subjects/{urllib.parse.quote(each["subject"], safe="")}/versions/{each["version"]}?deleted=true'
-            here = get(self.started['registry'], path)
+            here = get(self.started['registry'], f'{path}&direct=true')
             expect('the copy', {'schemaType': 'AVRO'} | each, {name: here[name] for name in here if name != 'guid'})
         expect('the alias', 502, get(self.started['registry'], '/subjects/b-value/versions/latest')['id'])
-        expect('the aliases, for another import', [['b-value']], [
+        expect('the aliases, for another import', [['b-value'], ['c-value']], [
             row['aliases'] for row in get(self.started['registry'], '/schemas?aliases=true') if 'aliases' in row])
         expect('ids are skipped', True, self.json('schema', 'add', 'next', self.file('a.avsc', '"float"'))['id'] > 1e5)
         expect('the levels', 'FORWARD\nNONE\n', self.run('schema', 'level') + self.run('schema', 'level', 'a-value'))
@@ -302,6 +304,7 @@ class Plain(Local):
             copy.run('mirror', 'add', 'old', '_schemas', '--replicas=1')
             await_equal('the mirrored subjects', self.subjects(), copy.subjects)
             copy.says(1, 'is a mirror', 'schema', 'adopt')
+            copy.says(0, 'version 3 of broken', 'schema', 'adopt', '--dry-run')
             copy.run('mirror', 'promote', 'old', '--yes')
             copy.run('schema', 'adopt')
             expect('what differs', 0, copy.json('schema', 'import', self.started['registry'])['copied'])

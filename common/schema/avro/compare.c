@@ -114,8 +114,8 @@ static bool field_resolves(struct resolution *state, const struct avro_member *f
         return resolves(state, field->type, source->type);
     }
     if (field->default_value != NULL && !avro_default_is_usable(field, &state->steps)) {
-        const char *mend =
-            field->default_value->kind == JSON_NULL ? "use a union with null" : "give it a value of that type";
+        const char *mend = field->default_value->kind == JSON_NULL ? "use a value of it, or a union with null"
+                                                                   : "give it a value of that type";
 
         return conclude(state, false, "INVALID_DEFAULT",
                         "has the default %.*s in the %s schema, which its type does not allow, and is missing in the "

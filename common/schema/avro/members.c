@@ -26,7 +26,8 @@ static enum status print_member_name(struct avro_member *member, struct arena *a
     return STATUS_OK;
 }
 
-enum status avro_index_members(struct avro_type *type, struct arena *arena, struct schema_problem *problem)
+enum status avro_index_members(struct avro_type *type, struct arena *arena, size_t *repeated,
+                               struct schema_problem *problem)
 {
     struct buffer text;
 
@@ -46,6 +47,7 @@ enum status avro_index_members(struct avro_type *type, struct arena *arena, stru
     qsort(type->sorted, type->member_count, sizeof(void *), compare_members);
     for (uint32_t i = 1; i < type->member_count; i++) {
         if (string_equal(type->sorted[i - 1]->name, type->sorted[i]->name)) {
+            *repeated = (size_t)(type->sorted[type->sorted[i - 1] > type->sorted[i] ? i - 1 : i] - type->members);
             return schema_fail(problem, STATUS_INVALID, "%s%.*s has \"%.*s\" twice",
                                type->kind == AVRO_UNION ? "a " : "", STRING_ARGS(type->name),
                                STRING_ARGS(type->sorted[i]->name));

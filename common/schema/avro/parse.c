@@ -271,7 +271,14 @@ static struct avro_type *parse_members(struct avro_parser *parser, struct avro_t
             return NULL;
         }
     }
-    parser->status = avro_index_members(type, parser->arena, parser->problem);
+    size_t repeated = 0;
+
+    parser->status = avro_index_members(type, parser->arena, &repeated, parser->problem);
+    if (parser->status != STATUS_OK) {
+        for (parser->faulty = list->first; repeated > 0; repeated--) {
+            parser->faulty = parser->faulty->next;
+        }
+    }
     return parser->status == STATUS_OK ? type : NULL;
 }
 

@@ -168,8 +168,10 @@ MUST_USE enum status avro_compare(void *reader, void *writer, struct schema_comp
 
 /* members.c */
 
-/* Fills in `sorted` and the members' `json`. STATUS_INVALID if a name is repeated or not UTF-8; STATUS_TOO_LARGE. */
-MUST_USE enum status avro_index_members(struct avro_type *type, struct arena *arena, struct schema_problem *problem);
+/* Fills in `sorted` and the members' `json`. STATUS_INVALID if a name is repeated or not UTF-8; STATUS_TOO_LARGE.
+ * For a repeated name, *repeated is set to the index of a later member that has it. */
+MUST_USE enum status avro_index_members(struct avro_type *type, struct arena *arena, size_t *repeated,
+                                        struct schema_problem *problem);
 /* NULL if there is none. */
 const struct avro_member *avro_find_member(const struct avro_type *type, struct string name);
 /* The kind of JSON value that shows `type`, which is no union. A float or double that is not finite is an exception. */

@@ -240,8 +240,8 @@ static bool decode_by_schema(struct codec_part *part, const struct parsed_schema
     }
     if (rival.data != NULL) {
         schema_fail(&part->problem, STATUS_INVALID,
-                    "it is %.*s if Java's serializer wrote it, but %.*s if Python's did; to choose, give the schema "
-                    "as a file and name the message", STRING_ARGS(name), STRING_ARGS(rival));
+                    "it is %.*s by the registered text, but %.*s if its serializer counts maps differently; to choose, "
+                    "give the schema as a file and name the message", STRING_ARGS(name), STRING_ARGS(rival));
         decoded->doubt = string_of(part->problem.text);
     } else if (schema->rule[0] != '\0') {
         decoded->doubt = STRING("a rule of its schema may have encrypted or transformed its fields");

@@ -122,10 +122,10 @@ struct Body {
 class Printer {
 public:
     Printer(const Tree &tree, enum schema_form form, Statements *statements)
-        : tree_(tree), form_(form), loose_(form == SCHEMA_FORM_LOOSE_IDENTITY),
+        : form_(form), loose_(form == SCHEMA_FORM_LOOSE_IDENTITY),
           identity_(schema_form_is_identity(form)),
           sorted_(form == SCHEMA_FORM_NORMALIZED || (identity_ && form != SCHEMA_FORM_IDENTITY)),
-          canonical_(identity_ || sorted_), statements_(statements)
+          canonical_(identity_ || sorted_), folded_(identity_ || folds_all_entries(tree, form)), statements_(statements)
     {
     }
 
@@ -150,9 +150,8 @@ private:
     // An empty line separates the sections of a block.
     enum Section { NONE, HEAD, IMPORTS, RESERVED, OPTIONS, FIELDS, ONEOFS, RANGES, TYPES, EXTENDS, SERVICES };
 
-    const Tree &tree_;
     const enum schema_form form_;
-    const bool loose_, identity_, sorted_, canonical_;
+    const bool loose_, identity_, sorted_, canonical_, folded_;
     Statements *statements_;
     std::string out_;
     size_t indent_ = 0;
@@ -283,7 +282,7 @@ private:
     Body body_of(const Element &parent) const
     {
         Body body{parent.all(Kind::MESSAGE), loose_ ? Elements() : parent.all(Kind::EXTENSION), {}};
-        const auto declared = identity_ ? std::set<const Element *>() : entries_to_declare(tree_, parent, form_);
+        const auto declared = folded_ ? std::set<const Element *>() : entries_to_declare(parent);
 
         for (const Element *child : parent.children) {
             const Element *type = child->type.element;

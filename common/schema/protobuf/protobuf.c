@@ -161,10 +161,9 @@ struct string protobuf_settle_indexes(void *parsed, struct bytes payload, struct
     }
     const struct protobuf_message *declared = message_at(parsed, indexes);
     const struct protobuf_message *rival = counted_at(parsed, indexes, COUNTS_ALL);
-    const bool is_ambiguous = rival != NULL && rival != declared;
     struct schema_problem ignored;
 
-    rival = is_ambiguous ? rival : counted_at(parsed, indexes, COUNTS_NONE);
+    rival = rival != NULL && rival != declared ? rival : counted_at(parsed, indexes, COUNTS_NONE);
     if (rival == NULL || rival == declared) {
         return STRING_NULL;
     }
@@ -172,7 +171,7 @@ struct string protobuf_settle_indexes(void *parsed, struct bytes payload, struct
 
     if (declared != NULL && rival_wins == has_written(parsed, declared, payload)) {
         rival_wins = string_equal(rival->name, preferred);
-        if (!rival_wins && is_ambiguous && !string_equal(declared->name, preferred)) {
+        if (!rival_wins && !string_equal(declared->name, preferred)) {
             return rival->name;
         }
     }

@@ -22,7 +22,7 @@ extern const struct schema_format PROTOBUF_FORMAT;
 /* The format counts the nested messages that a schema declares, as Confluent's Java library does. Python's and Go's
  * serializers also count the entries of `map<>` fields, and JavaScript's counts no entry. If a record's *indexes thus
  * name two messages, sets them to the one that alone fits the payload, or else has the full name `preferred`. If
- * neither decides, they stay. Returns the name of the message that Python would then mean instead, or null. */
+ * neither decides, they stay. The other message's name is then returned; else null. */
 struct string protobuf_settle_indexes(void *parsed, struct bytes payload, struct string preferred,
                                       struct message_indexes *indexes);
 

@@ -132,9 +132,11 @@ const Option *find_option(const Options &options, const char *name);
 void validate(const Tree &tree);
 
 // positions.cc. A record names its message by its position among those that the text declares.
-// The entries of the message's maps that the text of this form declares as messages, and not by `map<>`.
-std::set<const Element *> entries_to_declare(const Tree &tree, const Element &message, enum schema_form form);
-// The forms POSITIONS, NORMALIZED_POSITIONS and AMBIGUITY.
+// Whether the text of this form declares every entry of a map by `map<>`.
+bool folds_all_entries(const Tree &tree, enum schema_form form);
+// The entries of the message's maps that any other text declares as messages.
+std::set<const Element *> entries_to_declare(const Element &message);
+// The forms for which schema_form_is_positions holds.
 std::string describe_positions(const Tree &tree, enum schema_form form);
 // The forms SERIALIZED and SERIALIZED_IN_PLACE, without base64.
 std::string serialize(const Tree &tree, enum schema_form form);

@@ -99,8 +99,14 @@ static enum status work_review(struct analysis_work *work)
         status = PROTOBUF_FORMAT.parse(work->files[0], work->file_counts[0], &model, &work->problem);
         PROTOBUF_FORMAT.destroy(model);
     }
-    return status == STATUS_OK ? work->rules->print(work->parsed[0], SCHEMA_FORM_AMBIGUITY, &work->text, &work->problem)
-                               : status;
+    if (status == STATUS_OK) {
+        status = work->rules->print(work->parsed[0], SCHEMA_FORM_RECORD_AMBIGUITY, &work->text, &work->problem);
+    }
+    work->count = work->text.size > 0;
+    if (status == STATUS_OK && work->count == 0) {
+        status = work->rules->print(work->parsed[0], SCHEMA_FORM_AMBIGUITY, &work->text, &work->problem);
+    }
+    return status;
 }
 
 static enum status work_compare(struct analysis_work *work)

@@ -6,7 +6,8 @@
 #include "common/schema/table.h"
 #include "common/wire/writer.h"
 
-/* A review succeeds if clients can get the schema in every format, and its text is SCHEMA_FORM_AMBIGUITY. */
+/* A review succeeds if clients can get the schema in every format. Its text is SCHEMA_FORM_RECORD_AMBIGUITY with the
+ * count 1, or if that is empty SCHEMA_FORM_AMBIGUITY. */
 enum analysis_kind { ANALYSIS_IDENTIFY, ANALYSIS_PRINT, ANALYSIS_REVIEW, ANALYSIS_COMPARE, ANALYSIS_DIFFERENCES };
 
 /* The identity of an empty form. */

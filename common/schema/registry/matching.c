@@ -14,7 +14,6 @@ struct match_search {
     const struct candidate *candidate;
     enum schema_form form; /* an identity */
     bool deleted;          /* deleted versions count too */
-    bool uncounted;        /* wants a version whose positions count no entry of a map, whatever the candidate's do */
 };
 
 /* Serializers differ in whether they register the files that every Protobuf compiler has. */
@@ -65,6 +64,15 @@ bool match_has_positions(struct pass *pass, const struct candidate *candidate, c
            pass_identity(pass, &candidate->entry, own) == pass_identity(pass, entry, SCHEMA_FORM_POSITIONS);
 }
 
+/* Version 0.6.0 ignored positions. Its producers keep their ids if only the types of fields are displaced, which is
+ * common, whereas sending such a type as a record is rare. */
+static bool match_keeps_old_id(struct pass *pass, const struct candidate *candidate, const struct schema_entry *entry)
+{
+    return records_keep_entries_in_place(pass, entry) &&
+           pass_identity(pass, &candidate->entry, SCHEMA_FORM_RECORD_POSITIONS) ==
+               pass_identity(pass, entry, SCHEMA_FORM_RECORD_POSITIONS);
+}
+
 static enum likeness match_likeness(struct pass *pass, const struct match_search *search, uint64_t identity,
                                     const struct schema_version *version)
 {
@@ -90,10 +98,10 @@ static enum likeness match_likeness(struct pass *pass, const struct match_search
                                                    pass_identity(pass, entry, SCHEMA_FORM_NORMALIZED_IDENTITY)) {
         likeness = match_fits(pass, candidate, entry) ? LIKE_WITHOUT_OPTIONS : UNLIKE;
     }
-    if (likeness != UNLIKE && search->uncounted) {
-        return pass_identity(pass, entry, SCHEMA_FORM_POSITIONS) == IDENTITY_OF_NOTHING ? likeness : UNLIKE;
+    if (likeness == UNLIKE || match_has_positions(pass, candidate, entry)) {
+        return likeness;
     }
-    return likeness != UNLIKE && match_has_positions(pass, candidate, entry) ? likeness : UNLIKE;
+    return !version->deleted && match_keeps_old_id(pass, candidate, entry) ? likeness : UNLIKE;
 }
 
 static bool match_may_take(const struct match_search *search, const struct schema_version *version)
@@ -160,23 +168,16 @@ static enum schema_form match_form(const struct candidate *candidate)
 
 const struct schema_version *match_find(struct pass *pass, const struct candidate *candidate, bool deleted)
 {
-    return match_search(pass, &(struct match_search){candidate, match_form(candidate), deleted, false});
+    return match_search(pass, &(struct match_search){candidate, match_form(candidate), deleted});
 }
 
 const struct schema_version *match_find_loosely(struct pass *pass, const struct candidate *candidate, bool deleted)
 {
-    struct match_search search = {candidate, SCHEMA_FORM_LOOSE_IDENTITY, deleted, false};
     const struct schema_version *found = match_find(pass, candidate, deleted);
 
-    if (found == NULL && !pass_is_stopped(pass)) {
-        found = match_search(pass, &search);
-    }
-    /* As in Confluent's registry, `normalize` lets every generated class find the text of its .proto file. */
-    if (found == NULL && !pass_is_stopped(pass) && candidate->normalize) {
-        search.uncounted = true;
-        found = match_search(pass, &search);
-    }
-    return found;
+    return found != NULL || pass_is_stopped(pass)
+               ? found
+               : match_search(pass, &(struct match_search){candidate, SCHEMA_FORM_LOOSE_IDENTITY, deleted});
 }
 
 bool match_equals(struct pass *pass, const struct candidate *candidate, const struct schema_entry *entry)
@@ -201,4 +202,25 @@ const struct schema_entry *match_anywhere(const struct pass *pass, const struct 
                    string_equal(equal->definition.text, entry->definition.text) && match_owns_id(pass, equal)
                ? equal
                : NULL;
+}
+
+const struct schema_entry *match_old_text(struct pass *pass, const struct candidate *candidate)
+{
+    const struct analysis_question question = {.kind = ANALYSIS_PRINT, .form = SCHEMA_FORM_FOLDED};
+    struct schema_entry folded = candidate->entry;
+
+    /* The lowest id tells whether 0.6.0 has served any. */
+    if (folded.definition.type != SCHEMA_PROTOBUF || candidate->normalize ||
+        !records_keep_entries_in_place(pass, &(struct schema_entry){.definition.id = 1})) {
+        return NULL;
+    }
+    const struct analysis *printed = pass_analyze(pass, question, &candidate->entry, NULL);
+
+    if (printed == NULL || printed->status != STATUS_OK) {
+        return NULL;
+    }
+    folded.definition.text = printed->text;
+    const struct schema_entry *old = match_anywhere(pass, &folded, records_guid(pass, &folded));
+
+    return old != NULL && match_keeps_old_id(pass, candidate, old) ? old : NULL;
 }

@@ -87,7 +87,7 @@ bool pass_authorize_registration(struct pass *pass, bool adds);
  * `second` is a stored schema, or NULL. A pass may ask for many. */
 const struct analysis *pass_analyze(struct pass *pass, struct analysis_question question,
                                     const struct schema_entry *first, const struct schema_entry *second);
-/* The hash of one of the forms from SCHEMA_FORM_IDENTITY to SCHEMA_FORM_NORMALIZED_POSITIONS. 0 if the schema is
+/* The hash of one of the forms from SCHEMA_FORM_IDENTITY to SCHEMA_FORM_RECORD_POSITIONS. 0 if the schema is
  * invalid, or the pass has stopped. */
 uint64_t pass_identity(struct pass *pass, const struct schema_entry *entry, enum schema_form form);
 
@@ -120,6 +120,8 @@ bool match_has_positions(struct pass *pass, const struct candidate *candidate, c
 bool match_owns_id(const struct pass *pass, const struct schema_entry *entry);
 /* The schema of any subject that has the entry's text and this GUID, or NULL. */
 const struct schema_entry *match_anywhere(const struct pass *pass, const struct schema_entry *entry, struct uuid guid);
+/* The schema of any subject whose id version 0.6.0 gave to the candidate, if it may keep that id. Else NULL. */
+const struct schema_entry *match_old_text(struct pass *pass, const struct candidate *candidate);
 
 /* --- review.c --- */
 

@@ -79,6 +79,11 @@ static const struct schema_entry *registration_create(struct pass *pass, struct 
     if (!prints) {
         return same;
     }
+    /* Only for a new subject: deleting the old version is how an operator gets one with the right positions. */
+    if (same == NULL && schema_table_newest(pass->table, pass->subject) == NULL &&
+        memmem(text.data, text.size, "map_entry", strlen("map_entry")) != NULL) {
+        same = match_old_text(pass, candidate);
+    }
     entry->definition.text = text;
     entry->definition.guid = records_guid(pass, entry);
     const struct schema_entry *printed = match_anywhere(pass, entry, entry->definition.guid);

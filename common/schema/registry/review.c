@@ -26,5 +26,6 @@ void review_write_row(struct pass *pass, const struct schema_version *version)
     json_member_number(&pass->json, "id", version->entry->definition.id);
     json_member_bool(&pass->json, "deleted", version->deleted);
     json_member_string(&pass->json, review->status == STATUS_OK ? "ambiguous_message" : "error", review->text);
+    json_member_bool(&pass->json, "is_record", review->count > 0);
     json_end_object(&pass->json);
 }

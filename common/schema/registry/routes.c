@@ -175,7 +175,8 @@ static void routes_run(struct pass *pass, const struct registry_route *route)
     if (pass->subject.data != NULL) {
         pass->subject = pass_check_subject(pass, pass->subject);
     }
-    if (strstr(route->pattern, "subjects/$") != NULL) {
+    /* `direct` is ours: an import also copies the versions that an alias hides. */
+    if (strstr(route->pattern, "subjects/$") != NULL && !pass_flag(pass, "direct")) {
         pass->subject = settings_resolve_alias(pass); /* first, so that the target's ACLs apply */
     }
     response->api = route->api;

@@ -124,6 +124,7 @@ static void errors_have_a_line_and_a_column(void **state UNUSED)
         {"/* a\n b */ {\"type\": \"int\",\n \"é\" 1}", "line 3, column 6: the schema is not valid JSON"},
         {"// a\n{\"type\": \"array\",\n  \"items\": \"Money\"}",
          "line 3, column 12: the type Money is not defined"},
+        {"[\"int\", \"long\",\n \"int\"]", "line 2, column 2: a union has \"int\" twice"},
         {"[\"int\",\n {\"type\": \"fixed\", \"name\": \"F\"}]", "line 2, column 2: the type F has no valid"},
         {"{\"type\": \"record\", \"name\": \"R\", \"fields\": [\n{\"name\": \"a\"}]}",
          "line 2, column 1: a field"},

@@ -232,7 +232,7 @@ static void messages_are_found_by_name_and_by_indexes(void **state UNUSED)
     schema = parse_text(PROTO3 "package my-db.1; message B { repeated mEntry m = 1; message mEntry { option map_entry ="
                                "true; int32 key = 1; int32 value = 2; } message C {} message X { bool x = 1; } }");
     found = (struct message_indexes){.count = 2, .at = {0, 1}};
-    assert_null(protobuf_settle_indexes(schema, bytes_of("", 0), STRING_NULL, &found).data);
+    assert_true(string_is(protobuf_settle_indexes(schema, bytes_of("", 0), STRING_NULL, &found), "my-db.1.B.X"));
     assert_true(string_is(PROTOBUF_FORMAT.name(schema, &found), "my-db.1.B.C"));
     assert_null(protobuf_settle_indexes(schema, bytes_of("\x08\x01", 2), STRING_NULL, &found).data);
     assert_true(string_is(PROTOBUF_FORMAT.name(schema, &found), "my-db.1.B.X"));

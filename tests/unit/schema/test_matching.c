@@ -13,6 +13,11 @@
 #define EVENT(body) "syntax = 'proto3'; message Event {" body "}"
 #define MAP_FIRST EVENT("repeated .Event.LabelsEntry labels = 1;" ENTRY("LabelsEntry") "message Created {}")
 #define FOLDED EVENT("map<string, string> labels = 1; message Created {}")
+/* Here the displaced message is the type of a field. */
+#define PART "Created created = 2; message Created {}"
+#define PART_AFTER_ENTRY EVENT("repeated .Event.LabelsEntry labels = 1;" ENTRY("LabelsEntry") PART)
+#define PART_AFTER_MAP EVENT("map<string, string> labels = 1;" PART)
+#define COUNTER_KEY "{\"keytype\":\"NOOP\", \"magic\":0}"
 #define NOT_FOUND (-REGISTRY_NO_SCHEMA)
 
 static int set_up(void **state)
@@ -41,6 +46,16 @@ static const char *serialized(struct memory_registry *registry, int id)
     const char *text = text_member(registry, request(registry, "GET", target, ""), "schema");
 
     assert_int_equal(registry->status, 200);
+    return text;
+}
+
+/* The schema's descriptor under another name than "default", which is Java's. */
+static const char *as_python_sends(struct memory_registry *registry, int id)
+{
+    char *text = with_quotes(registry, serialized(registry, id));
+
+    assert_memory_equal(text, "CgdkZWZhdWx0", strlen("CgdkZWZhdWx0"));
+    text[strlen("Cgd")] = 'x';
     return text;
 }
 
@@ -123,10 +138,27 @@ static void a_version_with_other_positions_is_not_the_same(void **state)
     assert_int_equal(id_for(*state, "s/versions", "PROTOBUF", MAP_FIRST), 2);
     assert_mentions(get(*state, "/schemas/ids/2/schema"), "repeated .Event.LabelsEntry labels = 1;");
     assert_mentions(get(*state, "/schemas/ids/2/schema"), "option map_entry = true;");
-    /* As in Confluent's registry, a descriptor finds the text of its .proto file only with `normalize`. */
+    /* Python counts the entry even with `normalize`, which matters only for a message that is no field's type. */
     assert_int_equal(id_for(*state, "t/versions", "PROTOBUF", FOLDED), 1);
-    assert_int_equal(id_for(*state, "t", "PROTOBUF", serialized(*state, 2)), NOT_FOUND);
+    assert_int_equal(id_for(*state, "t?normalize=true", "PROTOBUF", as_python_sends(*state, 2)), NOT_FOUND);
     assert_int_equal(id_for(*state, "t?normalize=true", "PROTOBUF", serialized(*state, 2)), 1);
+    assert_int_equal(id_for(*state, "u/versions", "PROTOBUF", PART_AFTER_MAP), 3);
+    assert_int_equal(id_for(*state, "u/versions", "PROTOBUF", PART_AFTER_ENTRY), 4);
+    assert_int_equal(id_for(*state, "u/versions?normalize=true", "PROTOBUF", as_python_sends(*state, 4)), 3);
+}
+
+static void the_producers_of_0_6_0_keep_their_ids_if_only_parts_are_displaced(void **state)
+{
+    assert_int_equal(id_for(*state, "s/versions", "PROTOBUF", PART_AFTER_MAP), 1);
+    assert_int_equal(id_for(*state, "s/versions", "PROTOBUF", PART_AFTER_MAP "message Added {}"), 2);
+    append_record(*state, COUNTER_KEY, "{\"id\":2,\"lineage\":\"first\"}");
+    assert_int_equal(id_for(*state, "s", "PROTOBUF", PART_AFTER_ENTRY), 1);
+    assert_int_equal(id_for(*state, "s/versions", "PROTOBUF", PART_AFTER_ENTRY), 1);
+    assert_mentions(get(*state, "/millrace/review"), "\"ambiguous_message\":\"Event.Created\",\"is_record\":false");
+    assert_int_equal(id_for(*state, "key/versions", "PROTOBUF", PART_AFTER_ENTRY), 1);
+    /* The remedy for a team that does send the part. */
+    request(*state, "DELETE", "/subjects/key/versions/1", "");
+    assert_int_equal(id_for(*state, "key/versions", "PROTOBUF", PART_AFTER_ENTRY), 3);
 }
 
 /* The parser of Confluent's Go client refuses the option map_entry. */
@@ -145,7 +177,7 @@ static void the_descriptors_of_0_6_0_stay_and_are_reviewed(void **state)
     store(*state, "harmless", 1, 2, "PROTOBUF", EVENT("message Created {} map<string, string> labels = 1;"));
     assert_true(has_entry_last(*state, 1)); /* as in the registry that it is adopted from */
     assert_mentions(get(*state, "/millrace/review?positions=true"), "\"problems\":[]");
-    append_record(*state, "{\"keytype\":\"NOOP\", \"magic\":0}", "{\"id\":2,\"lineage\":\"first\"}");
+    append_record(*state, COUNTER_KEY, "{\"id\":2,\"lineage\":\"first\"}");
     assert_int_equal(id_for(*state, "new/versions", "PROTOBUF", "package p; message Event { map<string, string> "
                                                                 "labels = 1; message Created {} }"), 3);
     memory_registry_compact(*state);
@@ -153,7 +185,7 @@ static void the_descriptors_of_0_6_0_stay_and_are_reviewed(void **state)
     assert_true(has_entry_last(*state, 3));
     assert_string_equal(get(*state, "/millrace/review?positions=true"),
                         with_quotes(*state, "{'total':2,'problems':[{'subject':'old','version':1,'id':1,"
-                                            "'deleted':false,'ambiguous_message':'Event.Created'}]}"));
+                                            "'deleted':false,'ambiguous_message':'Event.Created','is_record':true}]}"));
     assert_int_equal(id_for(*state, "old/versions", "PROTOBUF", MAP_FIRST), 4);
     assert_mentions(get(*state, "/millrace/review?positions=true"), "\"problems\":[]");
 }
@@ -205,6 +237,7 @@ int main(void)
         TEST(a_descriptor_finds_the_version_without_its_custom_options),
         TEST(a_generated_avro_class_finds_the_version_with_references),
         TEST(a_version_with_other_positions_is_not_the_same),
+        TEST(the_producers_of_0_6_0_keep_their_ids_if_only_parts_are_displaced),
         TEST(an_entry_that_no_message_follows_is_a_map),
         TEST(the_descriptors_of_0_6_0_stay_and_are_reviewed),
         TEST(a_review_lists_what_cannot_be_served),
