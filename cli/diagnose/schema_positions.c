@@ -4,6 +4,30 @@
 #include "cli/schemas/cluster_registry.h"
 #include "cli/schemas/registry_review.h"
 
+/* Reports the first of a subject's versions that is most affected, and returns the next subject's first. */
+static const struct reviewed_version *report_subject(const struct reviewed_version *first, struct findings *findings)
+{
+    const struct reviewed_version *worst = first;
+    const struct reviewed_version *next = first;
+
+    for (; next != NULL && string_equal(next->subject, first->subject); next = next->next) {
+        worst = worst->ambiguous_message.data == NULL || (next->is_record && !worst->is_record) ? next : worst;
+    }
+    if (worst->is_record) {
+        findings_add(findings, SEVERITY_WARNING, "schema_positions",
+                     "its producers, and those of schemas that import it, get new ids when they restart, which moves "
+                     "keys; first read upgrades.md",
+                     "in version %d of the subject %.*s, the message %.*s follows a map, so clients may read records "
+                     "of that type as another message",
+                     worst->version, STRING_ARGS(worst->subject), STRING_ARGS(worst->ambiguous_message));
+    } else if (worst->ambiguous_message.data != NULL) {
+        findings_add(findings, SEVERITY_OK, "schema_positions", NULL,
+                     "the subject %.*s keeps its ids, which is right unless %.*s is itself sent as a record",
+                     STRING_ARGS(worst->subject), STRING_ARGS(worst->ambiguous_message));
+    }
+    return next;
+}
+
 void schema_positions_check(struct session *session, uint32_t timeout_ms, struct findings *findings)
 {
     struct cluster_registry registry;
@@ -12,22 +36,18 @@ void schema_positions_check(struct session *session, uint32_t timeout_ms, struct
     arena_init(&arena, SIZE_MAX / 2);
     cluster_registry_init(&registry, session, timeout_ms);
     cluster_registry_find_nodes(&registry);
-    registry.deadline_ns = env_now_ns(session->env) + (timeout_ms * NS_PER_MS); /* other checks report outages */
+    /* In an outage, each node would take its whole timeout. */
+    registry.deadline_ns = env_now_ns(session->env) + (2 * (uint64_t)timeout_ms * NS_PER_MS);
     const struct registry_review review = registry_review_run(&registry.client, true, &arena);
 
     findings->subject = "schemas";
-    for (const struct reviewed_version *each = review.first; each != NULL; each = each->next) {
-        if (each->ambiguous_message.data != NULL && each->is_record) {
-            findings_add(findings, SEVERITY_WARNING, "schema_positions",
-                         "its producers get a new id when they restart, which moves keys; first read upgrades.md",
-                         "in version %d of the subject %.*s, the message %.*s follows a map, so clients may read "
-                         "records of that type as another message",
-                         each->version, STRING_ARGS(each->subject), STRING_ARGS(each->ambiguous_message));
-        } else if (each->ambiguous_message.data != NULL) {
-            findings_add(findings, SEVERITY_OK, "schema_positions", NULL,
-                         "the subject %.*s keeps its ids, which is right unless %.*s is itself sent as a record",
-                         STRING_ARGS(each->subject), STRING_ARGS(each->ambiguous_message));
-        }
+    for (const struct reviewed_version *each = review.first; each != NULL;) {
+        each = report_subject(each, findings);
+    }
+    if (review.reply.json == NULL && review.reply.status != STATUS_UNSUPPORTED) {
+        findings_add(findings, SEVERITY_UNCHECKED, "schema_positions",
+                     "try again once the cluster is healthy and upgraded, or raise --timeout",
+                     "the registry has not checked all its Protobuf schemas: %.*s", STRING_ARGS(review.reply.message));
     }
     arena_deinit(&arena);
 }

@@ -5,8 +5,7 @@
 #include "cli/client/session.h"
 #include "cli/diagnose/findings.h"
 
-/* Adds a finding for each affected subject that the user may read. Adds nothing if the registry is off, or is too old
- * to tell. */
+/* Adds a finding for each affected subject that the user may read. Adds nothing if the registry is off. */
 void schema_positions_check(struct session *session, uint32_t timeout_ms, struct findings *findings);
 
 #endif

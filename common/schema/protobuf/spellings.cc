@@ -73,8 +73,9 @@ struct Statement {
     void add(std::string_view token)
     {
         const bool ends = token == ";" || token == "{" || token == "}";
+        const bool is_type = length == 0 || (length == 1 && (previous == "optional" || previous == "required"));
 
-        declares_bytes = !ends && (declares_bytes || (token == "bytes" && length <= 1));
+        declares_bytes = !ends && (declares_bytes || (token == "bytes" && is_type));
         length = ends ? 0 : length + 1;
         before_previous = previous;
         previous = token;

@@ -42,19 +42,6 @@ void check_reservations(const Element &parent, Kind members, int64_t lowest)
     }
 }
 
-void check_enum(const Element &values)
-{
-    check_reservations(values, Kind::VALUE, INT32_MIN);
-    if (values.proto3() && !values.children.empty() && values.children[0]->number != 0) {
-        values.refuse("must begin with a value of the number 0 in proto3");
-    }
-    for (const Element *value : values.children) {
-        if (values.find(value->number) != value && !values.as<pb::EnumDescriptorProto>().options().allow_alias()) {
-            value->refuse("repeats a number; choose another, or set the option allow_alias");
-        }
-    }
-}
-
 void check_field(const Element &element)
 {
     const Field &field = element.field();
@@ -107,7 +94,8 @@ struct Validator {
         if (element.kind == Kind::MESSAGE) {
             check_reservations(element, Kind::FIELD, 1);
         } else if (element.kind == Kind::ENUM) {
-            check_enum(element);
+            // Kafka Connect writes proto3 enums that do not begin with 0, and drops the option allow_alias.
+            check_reservations(element, Kind::VALUE, INT32_MIN);
         } else if (element.kind == Kind::FIELD) {
             check_field(element);
         } else if (element.kind == Kind::EXTENSION) {

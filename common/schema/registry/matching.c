@@ -14,6 +14,7 @@ struct match_search {
     const struct candidate *candidate;
     enum schema_form form; /* an identity */
     bool deleted;          /* deleted versions count too */
+    bool of_old_release;   /* so do the versions of 0.6.0 with any positions */
 };
 
 /* Serializers differ in whether they register the files that every Protobuf compiler has. */
@@ -101,6 +102,9 @@ static enum likeness match_likeness(struct pass *pass, const struct match_search
     if (likeness == UNLIKE || match_has_positions(pass, candidate, entry)) {
         return likeness;
     }
+    if (search->of_old_release) {
+        return records_keep_entries_in_place(pass, entry) ? likeness : UNLIKE;
+    }
     return !version->deleted && match_keeps_old_id(pass, candidate, entry) ? likeness : UNLIKE;
 }
 
@@ -168,7 +172,7 @@ static enum schema_form match_form(const struct candidate *candidate)
 
 const struct schema_version *match_find(struct pass *pass, const struct candidate *candidate, bool deleted)
 {
-    return match_search(pass, &(struct match_search){candidate, match_form(candidate), deleted});
+    return match_search(pass, &(struct match_search){candidate, match_form(candidate), deleted, false});
 }
 
 const struct schema_version *match_find_loosely(struct pass *pass, const struct candidate *candidate, bool deleted)
@@ -177,7 +181,13 @@ const struct schema_version *match_find_loosely(struct pass *pass, const struct 
 
     return found != NULL || pass_is_stopped(pass)
                ? found
-               : match_search(pass, &(struct match_search){candidate, SCHEMA_FORM_LOOSE_IDENTITY, deleted});
+               : match_search(pass, &(struct match_search){candidate, SCHEMA_FORM_LOOSE_IDENTITY, deleted, false});
+}
+
+bool match_corrects_positions(struct pass *pass, const struct candidate *candidate)
+{
+    return candidate->entry.definition.type == SCHEMA_PROTOBUF &&
+           match_search(pass, &(struct match_search){candidate, match_form(candidate), false, true}) != NULL;
 }
 
 bool match_equals(struct pass *pass, const struct candidate *candidate, const struct schema_entry *entry)

@@ -113,6 +113,8 @@ struct string candidate_validate(struct pass *pass, const struct candidate *cand
 const struct schema_version *match_find(struct pass *pass, const struct candidate *candidate, bool deleted);
 /* Likewise, but it then also ignores what generators add and other registries drop. For requests that add nothing. */
 const struct schema_version *match_find_loosely(struct pass *pass, const struct candidate *candidate, bool deleted);
+/* Whether version 0.6.0 took the candidate for one of the subject's versions, whatever their positions. */
+bool match_corrects_positions(struct pass *pass, const struct candidate *candidate);
 bool match_equals(struct pass *pass, const struct candidate *candidate, const struct schema_entry *entry);
 /* Whether the positions that the candidate's sender writes name the same messages in the stored schema. */
 bool match_has_positions(struct pass *pass, const struct candidate *candidate, const struct schema_entry *entry);
@@ -125,7 +127,7 @@ const struct schema_entry *match_old_text(struct pass *pass, const struct candid
 
 /* --- review.c --- */
 
-/* Whether the version is its subject's latest, and may have ambiguous positions. Parses nothing. */
+/* Whether the version may have ambiguous positions, and its subject has had no new id since. Parses nothing. */
 bool review_suspects_positions(const struct pass *pass, const struct schema_version *version);
 /* Writes a row if the registry cannot serve the version in full, or if its positions are ambiguous. */
 void review_write_row(struct pass *pass, const struct schema_version *version);

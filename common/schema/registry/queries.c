@@ -124,7 +124,7 @@ static void version_list_respond(struct version_list *list, struct pass *pass, i
     pass->query = STRING(""); /* rows have no formats */
     limit = limit > 0 ? limit : INT64_MAX;
     json_begin_array(&pass->json);
-    for (size_t i = 0; i < count && limit > 0 && !pass_is_stopped(pass); i++) {
+    for (size_t i = 0; i < count && limit > 0 && pass->error == 0; i++) { /* one pass asks for all analyses */
         if ((i == 0 || order(&rows[i - 1], &rows[i]) != 0) && offset-- <= 0) {
             write(pass, &rows[i]);
             limit--;

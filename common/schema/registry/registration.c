@@ -62,7 +62,8 @@ static const struct schema_entry *registration_create(struct pass *pass, struct 
     const bool prints = same == NULL || candidate->normalize;
     const struct string text = prints ? candidate_validate(pass, candidate, same == NULL) : entry->definition.text;
 
-    if (text.data == NULL || !compatibility_require(pass, candidate)) {
+    /* A producer that is behind the latest version must still get an id. */
+    if (text.data == NULL || (!match_corrects_positions(pass, candidate) && !compatibility_require(pass, candidate))) {
         return NULL;
     }
     *entry = stored;

@@ -6,9 +6,9 @@ bool review_suspects_positions(const struct pass *pass, const struct schema_vers
     const struct schema_definition *definition = &version->entry->definition;
     const struct schema_version *latest = schema_table_version(pass->table, version->subject, SCHEMA_VERSION_LATEST);
 
-    return definition->type == SCHEMA_PROTOBUF && latest != NULL && latest->version == version->version &&
+    return definition->type == SCHEMA_PROTOBUF && !version->deleted &&
            memmem(definition->text.data, definition->text.size, "map", strlen("map")) != NULL &&
-           records_keep_entries_in_place(pass, version->entry);
+           records_keep_entries_in_place(pass, version->entry) && records_keep_entries_in_place(pass, latest->entry);
 }
 
 void review_write_row(struct pass *pass, const struct schema_version *version)

@@ -132,8 +132,7 @@ static void only_new_schemas_must_be_valid(void **state UNUSED)
         {M3("string a = 1 [packed = true];"), "is packed"},
         {M3("string a = 1 [deprecated = 7];"), "not a valid bool"},
         {M3("string a = 1 [(x) = '\\d'];"), "Invalid escape"},
-        {M3("enum E { A = 1; }"), "number 0"},
-        {M3("enum E { A = 0; B = 0; }"), "allow_alias"},
+        {M3("enum E { A = 0; reserved 0; }"), "which is reserved"},
         {M2("extensions 5;") "extend M { optional bool a = 4; }", "no extension range"},
         {M2("extensions 5;") "extend M { optional bool a = 5; optional bool b = 5; }", "number of the extension a"},
         {"service S { rpc F (A) returns (A); }", "the method S.F"},
@@ -145,7 +144,7 @@ static void only_new_schemas_must_be_valid(void **state UNUSED)
     }
     expect_refused("import 'x'; message M { optional X a = 1; }", STATUS_INVALID, "not among the schema's ref");
     expect_refused("edition = '2023';", STATUS_UNSUPPORTED, "editions");
-    PROTOBUF_RULES.destroy(load(M3("enum E { A = 1; }"), "import 'r';", true));
+    PROTOBUF_RULES.destroy(load(M3("enum E { A = 0; reserved 0; }"), "import 'r';", true));
 }
 
 static void spellings_of_confluents_library_are_accepted(void **state UNUSED)
@@ -160,6 +159,8 @@ static void spellings_of_confluents_library_are_accepted(void **state UNUSED)
         {M2("optional bytes a = 1 [default = ];"), "[default = \"\"]"},
         {M2("optional bytes a = 1 [default = /* none */ 'a-b.c'];"), "[default = \"a-b.c\"]"},
         {M2("optional double bytes = 1 [default = -1.e5, (x) = -Infinity];"), "(x) = -1e999,\n    default = -100000"},
+        {"package a-b; message M { oneof o { int64 bytes = 1 [default = 5]; } }", "[default = 5]"},
+        {M3("enum E { A = 1; B = 1; }"), "A = 1;\n    B = 1;"},
         {M3("enum A { NONE = 0; } enum B { NONE = 0; }"), "enum B {\n    NONE = 0;"},
         {PROTO3 "import 'gone'; import 'r'; import 'r'; message M { bool a = 1 [(gone.rule) = 1]; }", "(gone.rule)"},
         {"import 'google/protobuf/descriptor.proto'; option (size) = -1;"

@@ -186,6 +186,8 @@ static void the_descriptors_of_0_6_0_stay_and_are_reviewed(void **state)
     assert_string_equal(get(*state, "/millrace/review?positions=true"),
                         with_quotes(*state, "{'total':2,'problems':[{'subject':'old','version':1,'id':1,"
                                             "'deleted':false,'ambiguous_message':'Event.Created','is_record':true}]}"));
+    /* The producer of version 1 is not refused, although it lacks a message of version 2. */
+    store(*state, "old", 2, 2, "PROTOBUF", FOLDED "message Added {}");
     assert_int_equal(id_for(*state, "old/versions", "PROTOBUF", MAP_FIRST), 4);
     assert_mentions(get(*state, "/millrace/review?positions=true"), "\"problems\":[]");
 }
