@@ -84,6 +84,7 @@ static bool overdue_take_ids(void *context, struct server *node, int32_t node_id
     struct overdue *overdue = context;
     const struct list_transactions_response *body = response;
 
+    overdue->ids_omitted |= body->ids_omitted;
     for (int32_t i = 0; i < body->transaction_states_count; i++) {
         struct overdue_producer *producer = overdue_of_producer(overdue, body->transaction_states[i].producer_id);
 
@@ -97,7 +98,7 @@ static bool overdue_take_ids(void *context, struct server *node, int32_t node_id
 
 bool overdue_find_ids(struct overdue *overdue, struct cli *cli)
 {
-    struct list_transactions_request request = {.duration_filter = -1};
+    struct list_transactions_request request = {.duration_filter = -1, .include_overdue = true};
 
     if (overdue->count == 0) {
         return true;

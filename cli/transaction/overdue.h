@@ -25,7 +25,8 @@ struct overdue {
     struct arena arena; /* holds the lists and their strings */
     struct overdue_producer *producers;
     int32_t count;
-    bool truncated; /* a node has more */
+    bool truncated;   /* a node has more */
+    bool ids_omitted; /* set by overdue_find_ids: a producer without `id` may have one */
 };
 
 void overdue_init(struct overdue *overdue);

@@ -263,7 +263,7 @@ static bool abort_if_open(struct session *session, struct string id, const struc
         open = string_is(state, "Ongoing") || string_is(state, "PrepareAbort");
         if (!open && !string_is(state, "PrepareCommit")) {
             open_partitions_find(session, producer_id, &hanging); /* it may hang without being overdue yet */
-        } else if (late != NULL) {
+        } else if (open && late != NULL) {
             open_partitions_of_overdue(late, &hanging); /* an earlier transaction of a producer that has gone on */
         }
         open = open || hanging.count > 0;
@@ -295,6 +295,12 @@ static bool abort_producer(struct cli *cli, int64_t producer_id, struct overdue 
     }
     if (producer->id.data != NULL) {
         return abort_if_open(cli->session, producer->id, overdue);
+    }
+    if (overdue->ids_omitted) {
+        /* Its coordinator may have committed the transaction in other partitions. */
+        cli_error("cannot tell whether producer %lld has a transactional id", (long long)producer_id);
+        cli_hint("this needs Describe on that id, and a coordinator for every id: millrace status");
+        return false;
     }
     open_partitions_of_overdue(producer, &hanging);
     const bool done = open_partitions_abort(&hanging);

@@ -15,6 +15,8 @@ SECONDS = 120
 TIMEOUT_MS = 1000
 TRANSACTIONAL = 16  # in the attributes of a batch
 FUTURE_EPOCH = 1 << 30
+OPEN_ACLS = ('authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+             'allow.everyone.if.no.acl.found=true')
 
 
 class Site:
@@ -66,6 +68,15 @@ class Site:
         expect_in('status', 'a transaction hangs in clicks-', self.run('status', code=1).stdout)
         expect('records before the abort', '', self.run('consume', 'clicks', '--exit').stdout)
 
+    def expect_refusal_while_hidden(self):
+        """A user who cannot see the id cannot know whether the transaction is being committed."""
+        self.run('acl', 'add', 'owner', 'Write', 'txn:import')
+        await_equal('the hidden id', [(None, 'Hanging', self.producer_id, 'clicks/0,1')], self.listed)
+        expect_in('the refusal', 'needs Describe on that id',
+                  self.run('txn', 'abort', '--producer', str(self.producer_id), '--yes', code=1).stderr)
+        self.run('acl', 'add', 'ANONYMOUS', 'Write', 'txn:import')
+        await_equal('the visible id', [('import', 'Hanging', self.producer_id, 'clicks/0,1')], self.listed)
+
     def expect_recovered(self):
         self.run('status')
         expect('transactions', [], self.listed())
@@ -74,13 +85,14 @@ class Site:
 
 def hanging_transactions_are_reported_listed_and_aborted():
     with contextlib.ExitStack() as stack:
-        known, forgotten = Site(stack), Site(stack, 'transactional.id.expiration.ms=5000')
+        known, forgotten = Site(stack, *OPEN_ACLS), Site(stack, 'transactional.id.expiration.ms=5000')
 
         known.await_problem()
         await_equal('the transactions', [('import', 'Hanging', known.producer_id, 'clicks/0,1')], known.listed)
         expect_in('another producer', 'has no hanging transaction',
                   known.run('txn', 'abort', '--producer', str(known.producer_id + 1), '--yes', code=1).stderr)
         known.run('txn', 'abort', '--yes', code=2)
+        known.expect_refusal_while_hidden()
         known.run('txn', 'abort', 'import', '--yes')
         known.expect_recovered()
 

@@ -39,6 +39,8 @@ static void list_finish(struct coordinator_listing *listing, struct rpc_request 
          row = row->next) {
         if (rpc_is_allowed(request, ACL_DESCRIBE, ACL_TRANSACTIONAL_ID, row->transaction.transactional_id)) {
             response->transaction_states[response->transaction_states_count++] = row->transaction;
+        } else {
+            response->ids_omitted = body->include_overdue;
         }
     }
     response->unknown_state_filters =
@@ -75,8 +77,24 @@ static void list_add_overdue(void *context, const struct overdue_transaction *tr
     }
 }
 
+static bool lacks_coordinator(const struct image *image)
+{
+    const struct topic_image *topic = image_topic_by_name(image, coordinator_topic(COORDINATOR_KEY_TRANSACTION));
+    struct partition_image partition;
+
+    for (int32_t i = 0; topic != NULL && topic_image_partition(topic, i, &partition); i++) {
+        if (partition.leader < 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void list_visit_overdue(struct shard *shard, struct scatter *scatter)
 {
+    struct list_transactions_response *response = scatter->request->response;
+
+    response->ids_omitted = response->ids_omitted || lacks_coordinator(shard->image);
     overdue_transactions_each(shard, OVERDUE_MAX + 1, list_add_overdue, scatter->request);
     scatter_next(scatter);
 }
