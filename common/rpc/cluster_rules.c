@@ -70,10 +70,7 @@ void partition_counts_add_topic(struct partition_counts *counts, const struct im
 
     for (int32_t i = 0; topic_image_partition(topic, i, &partition); i++) {
         if (min_isr == 0 && partition.isr_count < partition.replica_count) {
-            struct topic_config settings;
-
-            topic_config_effective(&sources, &settings);
-            min_isr = settings.min_insync_replicas;
+            min_isr = (int32_t)topic_config_integer(&sources, "min.insync.replicas");
         }
         const enum partition_health health = partition_health_of(&partition, min_isr);
 
