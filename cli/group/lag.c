@@ -33,6 +33,7 @@ static void position_row(struct cli *cli, struct table *table, const char *group
         json_member_string(json, "topic", row->topic);
         json_member_number(json, "partition", row->partition);
         json_member_known(json, "committed", row->facts.committed);
+        json_member_known(json, "start_offset", row->facts.end >= 0 ? row->facts.start : KAFKA_UNKNOWN);
         json_member_known(json, "end_offset", row->facts.end);
         json_member_known(json, "lag", row->lag.records);
         json_member_known(json, "lag_ms", row->lag.ms);
@@ -49,6 +50,15 @@ static void position_row(struct cli *cli, struct table *table, const char *group
     lag_details_cells(details, index, table);
 }
 
+/* The lag counts only the records that are left, so the row alone does not show the loss. */
+static void note_deleted(const char *group, const struct lag_position *row)
+{
+    if (row->lag.basis == LAG_BELOW_START) {
+        cli_note("group %s: offsets %" PRId64 " to %" PRId64 " of %.*s-%d were deleted before it committed them", group,
+                 row->facts.committed, row->facts.start - 1, STRING_ARGS(row->topic), row->partition);
+    }
+}
+
 static void position_rows(struct cli *cli, struct table *table, const char *group,
                           const struct group_positions *positions, struct group_history *history)
 {
@@ -59,6 +69,7 @@ static void position_rows(struct cli *cli, struct table *table, const char *grou
     for (size_t i = 0; i < positions->count; i++) {
         position_row(cli, table, group, &positions->rows[i], &details, i);
         blocked += details.transactions[i].blocks ? 1 : 0;
+        note_deleted(group, &positions->rows[i]);
     }
     if (blocked > 0) {
         cli_note("group %s: with read_committed, it waits at an open transaction in %zu partition%s", group, blocked,

@@ -134,6 +134,8 @@ def dead_consumer(team):
     site.run('topic', 'trim', 'quiet', '--before', 'end', '--yes')
     with firing(team, site, 'GroupRecordsDeleted'):
         expect('the deleted records', 2, team.prometheus.value('millrace_group_deleted_records{group="dead"}'))
+        (row,) = site.json('group', 'lag', 'dead')['groups']
+        expect('the commit and the log start', (4, 6), (row['committed'], row['start_offset']))
         site.run('group', 'delete', 'dead', '--yes')
 
 
