@@ -43,9 +43,15 @@ static const struct rule recordings[] = {
 #define PER_LINK(function, series) PER_CLUSTER_AND("link", function, series)
 #define MIRROR_LOST PER_LINK("sum", "millrace_mirror_lost_records")
 #define QUEUE_DELETED PER_QUEUE("sum", "millrace_queue_deleted_jobs")
-/* Teams record this series for groups that run only now and then. */
+/* Teams record this series for groups that run only now and then, in one cluster or in all. */
+#define ALLOWED_LAG "millrace:group:allowed_lag_seconds"
 #define UNLESS_ALLOWED(age)                                                                                            \
-    " unless (" age " <= on (group) group_left () max by (group) (millrace:group:allowed_lag_seconds))"
+    " unless on (job, instance, group) ("                                                                              \
+    age " <= on (group) group_left () max by (group) (" ALLOWED_LAG "{millrace_cluster=\"\"}) or "                     \
+    WITH_CLUSTER(age) " <= on (group, millrace_cluster) group_left () "                                                \
+    "max by (group, millrace_cluster) (" ALLOWED_LAG "))"
+/* A group's series move with its coordinator and are missing meanwhile, which must not restart an alert. */
+#define PER_GROUP(series) "max_over_time(" PER_CLUSTER_AND("group", "max", series) "[2m:])"
 #define QUEUE_REMEDY "check its workers: millrace queue describe {{ $labels.queue }}"
 #define MIRROR_REMEDY "see the cause and what to do: millrace mirror status {{ $labels.link }}"
 #define STORE_REMEDY "see the cause: millrace doctor"
@@ -75,7 +81,8 @@ static const struct rule alerts[] = {
     ALERT("MillraceActiveController",
           PER_CLUSTER("sum", "kafka_controller_kafkacontroller_activecontrollercount") " != 1", "30s", "critical",
           "{{ $value }} controllers are active; expected 1",
-          "a majority of the controllers must be running; check with: millrace quorum"),
+          "a majority of the controllers must be running, and no two clusters may have the same cluster.id; check "
+          "with: millrace quorum"),
     SERVER_ALERT("MillraceHealingBlocked", "millrace_balancer_blocked > 0", "5m", "warning",
                  "the replicas of dead nodes cannot be replaced", "see the reason: millrace balance status"),
     SERVER_ALERT("MillraceCertificateEnds", "millrace_certificate_expiry_timestamp_seconds - time() < 14 * 86400", "1h",
@@ -101,18 +108,18 @@ static const struct rule alerts[] = {
                  "find the partitions: millrace group lag {{ $labels.group }}; for a topic that it no longer reads: "
                  "millrace group delete-offsets {{ $labels.group }} TOPIC"),
     /* A group that works through old records is far behind too, but its offset moves. */
-    SERVER_ALERT("MillraceGroupStalled",
-                 "kafka_consumergroup_group_max_lag_seconds > 300 and "
-                 "changes(millrace_group_oldest_unread_offset[5m]) == 0"
-                 UNLESS_ALLOWED("kafka_consumergroup_group_max_lag_seconds"),
-                 "10m", "warning",
-                 "group {{ $labels.group }} has stopped at a record that is {{ $value | humanizeDuration }} old",
-                 "check its consumers: millrace group describe {{ $labels.group }}; if it is no longer used: "
-                 "millrace group delete {{ $labels.group }}"),
+    ALERT("MillraceGroupStalled",
+          PER_GROUP("kafka_consumergroup_group_max_lag_seconds > 300 and "
+                    "changes(millrace_group_oldest_unread_offset[5m]) == 0"
+                    UNLESS_ALLOWED("kafka_consumergroup_group_max_lag_seconds")),
+          "10m", "warning",
+          "group {{ $labels.group }} has stopped at a record that is {{ $value | humanizeDuration }} old",
+          "check its consumers: millrace group describe {{ $labels.group }}; if it is no longer used: "
+          "millrace group delete {{ $labels.group }}"),
     SERVER_ALERT("MillraceGroupRecordsDeleted", "millrace_group_deleted_records > 0", "1m", "warning",
                  "up to {{ $value }} records were deleted before group {{ $labels.group }} read them",
-                 "find the partitions: millrace group lag {{ $labels.group }}; raise their retention, and start its "
-                 "consumers or reset its offsets"),
+                 "find the partitions: millrace group lag {{ $labels.group }}; raise their retention; the alert ends "
+                 "when the group commits there, or with: millrace group seek"),
     SERVER_ALERT("MillraceLagUnknown", "millrace_omitted_groups{reason=\"unknown\"} > 0", "15m", "warning",
                  "the lag of {{ $value }} groups on {{ $labels.instance }} is unknown, so no alert tells if it grows",
                  "find the groups and the reason: millrace group lag"),

@@ -21,10 +21,11 @@ static const struct alert_override overrides[PROBLEM_COUNT] = {
                                    .also = OF_OLD_SERVERS("kafka_controller_kafkacontroller_offlinepartitionscount > 0 "
                                                           "and kafka_controller_kafkacontroller_activecontrollercount "
                                                           "== 1")},
+    /* The nodes' own counts serve a Prometheus that does not scrape the controllers. */
     [PROBLEM_UNDER_MIN_ISR] = {"MillraceUnderMinIsr", "10s",
-                               .also = OF_OLD_SERVERS("kafka_server_replicamanager_underminisrpartitioncount > 0")},
+                               .also = "kafka_server_replicamanager_underminisrpartitioncount > 0"},
     [PROBLEM_UNDER_REPLICATED] = {"MillraceUnderReplicated",
-                                  .also = OF_OLD_SERVERS("kafka_server_replicamanager_underreplicatedpartitions > 0")},
+                                  .also = "kafka_server_replicamanager_underreplicatedpartitions > 0"},
     [PROBLEM_LOG_DIRECTORY_OFFLINE] = {"MillraceDirectoryOffline", "10s",
                                        .also = OF_OLD_SERVERS("kafka_log_logmanager_offlinelogdirectorycount > 0")},
     /* Records that are lost for good are only a notice, because nothing is left to repair, but somebody must learn of

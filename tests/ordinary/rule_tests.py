@@ -180,6 +180,16 @@ def old_servers_keep_their_alerts():
     scenario.run()
 
 
+def nodes_alone_report_missing_replicas():
+    scenario = Scenario(last=6)
+    for instance in ('node-1', 'node-2'):
+        server = Server(scenario, instance, 'id', 'prod')
+        server.exports('kafka_server_replicamanager_underminisrpartitioncount', 1)
+        server.exports('kafka_server_replicamanager_underreplicatedpartitions', 1)
+    scenario.firing(6, ('UnderMinIsr', 'prod'), ('UnderReplicated', 'prod'))
+    scenario.run()
+
+
 def stalled_groups_are_found():
     """The nightly job is exempted by the manual's example."""
     manual = pathlib.Path(ROOT, 'docs/monitoring.md').read_text()
@@ -204,6 +214,21 @@ def stalled_groups_are_found():
     scenario.run(re.search(r'```yaml\n(groups:\n[^`]*allowed_lag_seconds[^`]*)```', manual)[1])
 
 
+def a_stall_outlasts_its_coordinator():
+    """The group is allowed to stall in one of two clusters."""
+    scenario = Scenario(last=30)
+    for instance, name, minutes in (('a', 'prod', range(20)), ('b', 'prod', range(21, 31)), ('c', 'test', range(31))):
+        server = Server(scenario, instance, f'id-{name}', name)
+        for metric in ('kafka_consumergroup_group_max_lag_seconds', 'millrace_group_oldest_unread_offset'):
+            server.exports(metric, lambda minute, minutes=minutes: 600 if minute in minutes else None, group='dead')
+    scenario.add(selector('millrace:group:allowed_lag_seconds', {'group': 'dead', 'millrace_cluster': 'test'}),
+                 [3600] * 31)
+    for minute in (19, 20, 22, 30):
+        scenario.firing(minute, ('GroupStalled', 'prod'))
+    scenario.run()
+
+
 ALL = [clusters_are_told_apart, servers_are_missed_under_any_job, a_rolling_upgrade_raises_nothing,
-       each_problem_raises_its_alert, old_servers_keep_their_alerts, stalled_groups_are_found]
+       each_problem_raises_its_alert, old_servers_keep_their_alerts, nodes_alone_report_missing_replicas,
+       stalled_groups_are_found, a_stall_outlasts_its_coordinator]
 BY_NAME = {test.__name__: test for test in ALL}
