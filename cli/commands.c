@@ -266,7 +266,7 @@ static const struct option txn_abort_options[] = {
     YES_OPTION,
     NO_OPTION};
 static const struct option status_options[] = {
-    {"wait", 'w', NULL, "wait until the cluster is healthy, for at most --timeout"},
+    {"wait", 'w', NULL, "wait until the cluster is healthy and no replica is being added, for at most --timeout"},
     {"watch", 'W', NULL, "refresh every second until interrupted"},
     NO_OPTION,
 };

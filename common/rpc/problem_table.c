@@ -218,7 +218,7 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
     [PROBLEM_LOG_DIRECTORY_FULL] = {
         "log_directory_full", PROBLEM_UNHEALTHY, PROBLEM_OF_CLUSTER, PROBLEM_NAMES_SUBJECT,
         "A log directory is full, and its replicas refuse writes.",
-        "grow the disk, reduce retention, or move partitions: millrace move plan",
+        "grow the disk, delete a topic, reduce retention, or move replicas: millrace move plan TOPIC --from NODE",
         "log-directories.md#disk-failures"},
     [PROBLEM_LOG_DIRECTORY_HUNG] = {
         "log_directory_hung", PROBLEM_UNHEALTHY, PROBLEM_OF_CLUSTER, PROBLEM_NAMES_SUBJECT,
@@ -238,7 +238,7 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
     [PROBLEM_DISK_NEARLY_FULL] = {
         "disk_nearly_full", PROBLEM_NOTICE, PROBLEM_OF_SERVER, 0,
         "Less than 5 % of the disk of a log directory is free. The command doctor warns from 15 % on.",
-        "grow the disk, reduce retention, or move partitions: millrace move plan",
+        "grow the disk, delete a topic, reduce retention, or move replicas: millrace move plan TOPIC --from NODE",
         "log-directories.md#disk-failures"},
     [PROBLEM_DISK_SATURATED] = {
         "disk_saturated", PROBLEM_NOTICE, PROBLEM_OF_CLIENT, 0,
@@ -411,8 +411,8 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
     [PROBLEM_MEMBERS_NOT_VERIFIED] = {
         "members_not_verified", PROBLEM_NOTICE, PROBLEM_OF_SERVER, 0,
         "A listener cannot tell the servers of the cluster from its clients.",
-        "authenticate the members as the message says",
-        "acls.md"},
+        "use SASL or client certificates on the listener, and name the servers in cluster.members",
+        "security.md#who-is-a-cluster-member"},
     [PROBLEM_TWO_MEMBER_PASSWORDS] = {
         "two_member_passwords", PROBLEM_NOTICE, PROBLEM_OF_SERVER, 0,
         "The user of the members has a second password.",
