@@ -274,7 +274,8 @@ def idle_applications(team):
     with site.consumer('scratch', '--group', 'idle', '--from', 'end'):
         wait_until('the consumer', HANG_SECONDS, lambda: team.prometheus.query('millrace_group_lag{group="idle"}'))
         await_equal('the scheduled jobs', 5, lambda: team.prometheus.value('sum(millrace_queue_scheduled_jobs)'))
-        team.prometheus.await_quiet_now()
+        # After a failover the primary has a sealed link, which rightly warns of topics that appear at its source.
+        team.prometheus.await_quiet_now(site)
     site.run('queue', 'delete', 'reminders', '--yes')
     site.run('topic', 'delete', 'scratch', '--yes')
 

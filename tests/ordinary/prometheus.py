@@ -135,12 +135,12 @@ class Prometheus:
         series = f'ALERTS{{alertname=~"{PAGE}.*", alertstate="firing"}}[{int(time.time() - start)}s]'
         expect('critical alerts', [], [row['metric'] for row in self.query(series)])
 
-    def await_quiet(self, since):
-        """No condition holds in any site for what the servers have reported after the time `since`."""
+    def await_quiet(self, since, *sites):
+        """No condition holds in the sites, by default in all, for what the servers have reported after `since`."""
         self.await_evaluation(since)
-        for site in self.sites:
+        for site in sites or self.sites:
             known = set() if site.programs == BIN else FALSE_IN_PREVIOUS_RELEASE
             await_equal(f'the alerts of {site.name}', set(), lambda site=site, known=known: self.firing(site) - known)
 
-    def await_quiet_now(self):
-        self.await_quiet(time.time())
+    def await_quiet_now(self, *sites):
+        self.await_quiet(time.time(), *sites)
