@@ -1,12 +1,13 @@
 """schemathesis sends generated requests to every operation, and compares the responses with the OpenAPI document."""
 import os
 import re
+import subprocess
 import sys
 
 import clients
 from cluster import UP_SECONDS
 from http_api import World
-from suite import BUILD, command
+from suite import BUILD, Failure, command
 
 SCHEMATHESIS = 'schemathesis==4.32.5'
 
@@ -25,12 +26,17 @@ def schemathesis_finds_nothing(world, full):
     with open(os.path.join(world.directory, 'schemathesis.toml'), 'w', encoding='utf-8') as file:
         file.write('[[operations]]\nexclude-method = "DELETE"\n'
                    'parameters = { "path.topic" = "fuzzed", "path.node" = 1, "query.id" = "fuzzed" }\n')
-    output = command([os.path.join(folder, 'bin', 'schemathesis'), 'run',
-                      f'http://127.0.0.1:{world.api.port}/api/v1/openapi.json', '--checks',
-                      'not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance',
-                      '--phases', 'coverage,fuzzing' if full else 'fuzzing', '--max-examples', '100' if full else '20',
-                      '--seed', os.environ.get('CONFORMANCE_SEED', '1'), '--suppress-health-check', 'all'],
-                     10 * UP_SECONDS, cwd=world.directory)
+    done = subprocess.run(
+        [os.path.join(folder, 'bin', 'schemathesis'), 'run', f'http://127.0.0.1:{world.api.port}/api/v1/openapi.json',
+         '--checks', 'not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance',
+         '--phases', 'coverage,fuzzing' if full else 'fuzzing', '--max-examples', '100' if full else '20',
+         '--seed', os.environ.get('CONFORMANCE_SEED', '1'), '--suppress-health-check', 'all'],
+        capture_output=True, text=True, timeout=10 * UP_SECONDS, cwd=world.directory, check=False)
+    output = done.stdout + done.stderr
+    if done.returncode != 0:
+        # The output ends with pages of warnings, which would hide the requests that failed.
+        found = re.search(r'(?s)= (?:ERRORS|FAILURES) =.*?(?== WARNINGS =|\Z)', output)
+        raise Failure(f'schemathesis ended with {done.returncode}\n{found[0] if found else output}')
     print('    ' + re.search(r'\d+ generated.*', output)[0])
 
 

@@ -105,9 +105,8 @@ void list_nodes(struct request *request)
     respond_list(request, table, STRING_NULL);
 }
 
-void list_disks(struct request *request)
+struct table *disks_of(struct request *request)
 {
-    const int64_t node = query_integer(request, "node", (struct bounds){0, INT32_MAX, UNKNOWN});
     const struct table *surveyed = request_catalog(request)->survey->disks;
     struct table *disks = table_create(request->scratch, &disk_rows);
 
@@ -118,7 +117,15 @@ void list_disks(struct request *request)
         disk.state = disk.online ? disk_state_of(request, (int32_t)disk.node, disk.path) : STRING("offline");
         table_add(disks, &disk);
     }
-    respond_list(request, disks, node != UNKNOWN ? arena_format(request->arena, "%" PRId64, node) : STRING_NULL);
+    return disks;
+}
+
+void list_disks(struct request *request)
+{
+    const int64_t node = query_integer(request, "node", (struct bounds){0, INT32_MAX, UNKNOWN});
+
+    respond_list(request, disks_of(request),
+                 node != UNKNOWN ? arena_format(request->arena, "%" PRId64, node) : STRING_NULL);
 }
 
 void list_clients(struct request *request)

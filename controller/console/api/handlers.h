@@ -14,6 +14,8 @@ void list_events(struct request *request);
 /* cluster.c */
 void list_nodes(struct request *request);
 void list_disks(struct request *request);
+/* The surveyed log directories with their states. The table lasts as long as the request. */
+struct table *disks_of(struct request *request);
 void list_clients(struct request *request);
 void list_transactions(struct request *request);
 void list_reassignments(struct request *request);

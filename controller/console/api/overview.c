@@ -296,7 +296,7 @@ static void write_lists(const struct overview *overview)
         {"work", overview->work, NULL, overview->work->count, SIGHT_CLUSTER},
         {"hot_partitions", overview->catalog->busy_partitions, "messages_per_second", HOT_SPOTS, SIGHT_USER},
         {"lagging_groups", survey->groups, "known_lag_seconds", HOT_SPOTS, SIGHT_USER},
-        {"fullest_disks", survey->disks, "used_percent", HOT_SPOTS, SIGHT_CLUSTER},
+        {"fullest_disks", disks_of(request), "used_percent", HOT_SPOTS, SIGHT_CLUSTER},
         {"busiest_clients", survey->clients, "bytes_per_second", HOT_SPOTS, SIGHT_CLUSTER},
         {"events", events_of(request), NULL, EVENTS_SHOWN, SIGHT_CLUSTER},
     };
