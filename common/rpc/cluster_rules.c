@@ -2,6 +2,7 @@
 #include "common/rpc/cluster_rules.h"
 
 #include "common/base/ids.h"
+#include "common/config/addresses.h"
 #include "common/config/cluster/topic_config.h"
 #include "common/metadata/image.h"
 #include "common/rpc/directory_problems.h"
@@ -10,6 +11,8 @@
 #include "wire/describe_quorum.h"
 
 #include <inttypes.h>
+
+#define MIN_ISR "min.insync.replicas"
 
 enum partition_health partition_health_of(const struct partition_image *partition, int32_t min_isr)
 {
@@ -60,17 +63,32 @@ void partition_counts_add(struct partition_counts *counts, enum partition_health
     counts->under_min_isr += health == PARTITION_HEALTH_UNDER_MIN_ISR;
 }
 
+/* Resolving a config costs far more than counting a partition, so the default is resolved once for all topics. */
+static int32_t min_isr_of(struct partition_counts *counts, const struct image *image, const struct config *config,
+                          struct string topic)
+{
+    const struct topic_config_sources sources = {.image = image, .config = config, .broker_id = -1, .topic = topic};
+    const struct string own = image_config(image, CONFIG_TOPIC, topic, STRING(MIN_ISR));
+    int64_t value;
+
+    if (own.data != NULL) {
+        return (int32_t)(config_read_number(own, INT32_MAX, &value) ? value : topic_config_integer(&sources, MIN_ISR));
+    }
+    if (counts->default_min_isr == 0) {
+        counts->default_min_isr = (int32_t)topic_config_integer(&sources, MIN_ISR);
+    }
+    return counts->default_min_isr;
+}
+
 void partition_counts_add_topic(struct partition_counts *counts, const struct image *image, const struct config *config,
                                 const struct topic_image *topic)
 {
-    const struct topic_config_sources sources = {
-        .image = image, .config = config, .broker_id = -1, .topic = topic_image_name(topic)};
     struct partition_image partition;
-    int32_t min_isr = 0; /* looked up only if a replica is missing, because that costs more than the count */
+    int32_t min_isr = 0; /* needed only if a replica is missing */
 
     for (int32_t i = 0; topic_image_partition(topic, i, &partition); i++) {
         if (min_isr == 0 && partition.isr_count < partition.replica_count) {
-            min_isr = (int32_t)topic_config_integer(&sources, "min.insync.replicas");
+            min_isr = min_isr_of(counts, image, config, topic_image_name(topic));
         }
         const enum partition_health health = partition_health_of(&partition, min_isr);
 

@@ -28,6 +28,7 @@ struct partition_counts {
     int64_t under_replicated; /* of those with a leader */
     int64_t under_min_isr;    /* of the under-replicated ones */
     int64_t adding;           /* healthy, but a replica that a reassignment adds is not in sync yet */
+    int32_t default_min_isr;  /* private to partition_counts_add_topic; 0: not resolved yet */
 };
 
 /* By the replicas alone, so never PARTITION_HEALTH_UNWRITABLE. Replicas that a reassignment is still adding are not
@@ -38,7 +39,8 @@ enum partition_health partition_health_of(const struct partition_image *partitio
 bool partition_is_unwritable(const struct image *image, const struct partition_image *partition,
                              const struct problem_list *reported);
 void partition_counts_add(struct partition_counts *counts, enum partition_health health);
-/* Adds all partitions of a topic. `config` is the server's file, for the default of min.insync.replicas. */
+/* Adds all partitions of a topic. `config` is the server's file, for the default of min.insync.replicas. All calls
+ * for one `counts` must pass the same image and file. */
 void partition_counts_add_topic(struct partition_counts *counts, const struct image *image, const struct config *config,
                                 const struct topic_image *topic);
 
