@@ -262,7 +262,7 @@ static const struct example txn_ls_examples[] = {
     {"txn ls", "show open transactions with their age and partitions"},
     NO_EXAMPLE};
 static const struct option txn_abort_options[] = {
-    {"producer", 0, "NUMBER", "abort the hanging transaction of this producer, for which txn ls shows no id"},
+    {"producer", 0, NULL, "the ids are those of producers, for hanging transactions that txn ls shows without an id"},
     YES_OPTION,
     NO_OPTION};
 static const struct option status_options[] = {
@@ -701,7 +701,7 @@ const struct command command_table[] = {
      "A read_committed consumer cannot read past the oldest open transaction of a partition.\n"
      "A transaction is Hanging if it is still open in a partition well after transaction.max.timeout.ms.",
      NULL, txn_ls_examples, txn_ls_command},
-    {"txn abort", "[ID...]", 0, ARGUMENTS_ANY, "Abort transactions and fence their producers", NULL, txn_abort_options,
+    {"txn abort", "ID...", 1, ARGUMENTS_ANY, "Abort transactions and fence their producers", NULL, txn_abort_options,
      NULL, txn_abort_command},
     {"produce", "TOPIC [FILE...]", 1, ARGUMENTS_ANY, "Write records to a topic",
      "Reads standard input or the given files in order (- is standard input), one record per line. Blank\n"

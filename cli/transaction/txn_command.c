@@ -6,6 +6,7 @@
 #include "cli/transaction/overdue.h"
 #include "cli/transaction/transaction_commands.h"
 #include "common/base/integers.h"
+#include "common/config/addresses.h"
 #include "common/wire/error.h"
 #include "wire/describe_transactions.h"
 #include "wire/init_producer_id.h"
@@ -327,19 +328,26 @@ static void print_abort(struct cli *cli, struct string id, int64_t producer_id, 
     }
 }
 
+/* -1 if the argument is no producer id. */
+static int64_t producer_id_of(const char *argument)
+{
+    int64_t id;
+
+    return config_read_number(string_of(argument), INT64_MAX, &id) ? id : -1;
+}
+
 int txn_abort_command(struct cli *cli)
 {
-    int64_t producer_id;
+    const bool by_producer = arguments_has(&cli->arguments, "producer");
+    const int count = cli->arguments.value_count;
     struct overdue overdue;
 
-    if (!cli_option_integer(cli, "producer", 0, INT64_MAX, -1, &producer_id)) {
-        return EXIT_USAGE;
-    }
-    const int count = cli->arguments.value_count + (producer_id >= 0);
-
-    if (count == 0) {
-        cli_error("txn abort needs a transactional id or --producer");
-        return EXIT_USAGE;
+    for (int i = 0; by_producer && i < count; i++) {
+        if (producer_id_of(cli->arguments.values[i]) < 0) {
+            cli_error("%s is not a producer id; --producer takes the numbers that txn ls shows",
+                      cli->arguments.values[i]);
+            return EXIT_USAGE;
+        }
     }
     struct session *session = cli_session(cli);
 
@@ -353,17 +361,13 @@ int txn_abort_command(struct cli *cli)
     bool done = true;
 
     cli_list_begin(cli, "transactions");
-    for (int i = 0; i < cli->arguments.value_count; i++) {
-        const struct string id = string_of(cli->arguments.values[i]);
-        const bool aborted = abort_if_open(session, id, &overdue);
+    for (int i = 0; i < count; i++) {
+        const struct string id = by_producer ? STRING_NULL : string_of(cli->arguments.values[i]);
+        const int64_t producer_id = by_producer ? producer_id_of(cli->arguments.values[i]) : -1;
+        const bool aborted = by_producer ? searched && abort_producer(cli, producer_id, &overdue)
+                                         : abort_if_open(session, id, &overdue);
 
-        print_abort(cli, id, -1, aborted);
-        done = done && aborted;
-    }
-    if (producer_id >= 0) {
-        const bool aborted = searched && abort_producer(cli, producer_id, &overdue);
-
-        print_abort(cli, STRING_NULL, producer_id, aborted);
+        print_abort(cli, id, producer_id, aborted);
         done = done && aborted;
     }
     cli_list_end(cli);

@@ -23,13 +23,12 @@ bool config_read_number(struct string text, int64_t max, int64_t *number)
 {
     *number = 0;
     for (size_t i = 0; i < text.size; i++) {
-        if (text.data[i] < '0' || text.data[i] > '9') {
+        const int digit = text.data[i] - '0';
+
+        if (digit < 0 || digit > 9 || *number > max / 10 || *number * 10 > max - digit) {
             return false;
         }
-        *number = *number * 10 + (text.data[i] - '0');
-        if (*number > max) {
-            return false;
-        }
+        *number = *number * 10 + digit;
     }
     return text.size > 0;
 }

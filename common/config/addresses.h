@@ -33,7 +33,7 @@ struct config_voter {
     struct config_address address;
 };
 
-/* A port or a node id: decimal digits only, at most `max`; false otherwise. */
+/* A port or an id: decimal digits only, at most `max`; false otherwise. */
 bool config_read_number(struct string text, int64_t max, int64_t *number);
 /* "host:port" or "[v6]:port"; the host must not be empty and the port not 0. */
 MUST_USE enum status config_address_parse(struct string text, struct arena *arena, struct config_address *address,

@@ -91,7 +91,8 @@ def hanging_transactions_are_reported_listed_and_aborted():
         await_equal('the transactions', [('import', 'Hanging', known.producer_id, 'clicks/0,1')], known.listed)
         expect_in('another producer', 'has no hanging transaction',
                   known.run('txn', 'abort', '--producer', str(known.producer_id + 1), '--yes', code=1).stderr)
-        known.run('txn', 'abort', '--yes', code=2)
+        for wrong in ('import', str((1 << 64) + known.producer_id)):
+            known.run('txn', 'abort', '--producer', wrong, '--yes', code=2)
         known.expect_refusal_while_hidden()
         known.run('txn', 'abort', 'import', '--yes')
         known.expect_recovered()
