@@ -118,9 +118,9 @@ def avro_agrees(count):
         # From within a namespace, Java does not find an enclosing record that has none. We accept that schema.
         excused = theirs.startswith('undecided') or 'Undefined schema: a.' in theirs
         # Java's check passes a default with which its reader then fails. We refuse that schema.
-        if theirs.startswith('compatible\tunusable default') and 'which its type does not allow' in ours:
-            theirs = 'in' + theirs
-        if theirs.split('\t')[::2] != ours.split('\t')[::2] and not excused:
+        refused = theirs.startswith('compatible\tunusable default') and 'which its type does not allow' in ours
+        expected = 'in' + theirs if refused else theirs
+        if expected.split('\t')[::2] != ours.split('\t')[::2] and not excused:
             raise Failure(f'the reader and the writer\n{pair}Java: {theirs}\nours: {ours}')
     print(f'    {dict(verdicts)}')
     expect('both verdicts are common', True, min(verdicts['compatible'], verdicts['incompatible']) > count / 10)

@@ -275,7 +275,7 @@ static struct avro_type *parse_members(struct avro_parser *parser, struct avro_t
 
     parser->status = avro_index_members(type, parser->arena, &repeated, parser->problem);
     if (parser->status != STATUS_OK) {
-        for (parser->faulty = list->first; repeated > 0; repeated--) {
+        for (parser->faulty = list->first; parser->faulty != NULL && repeated > 0; repeated--) {
             parser->faulty = parser->faulty->next;
         }
     }

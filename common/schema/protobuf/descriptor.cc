@@ -16,7 +16,7 @@ extern "C" {
 namespace proto {
 namespace {
 
-const std::string VALUE_SEPARATOR = "_vAlUe_";
+constexpr char VALUE_SEPARATOR[] = "_vAlUe_";
 
 // The value of a boolean option that the parser has left uninterpreted, else `otherwise`.
 template <typename Options> bool option_of(const Options &options, const char *name, bool otherwise)
@@ -261,7 +261,7 @@ private:
             values->by_number = allocate<protobuf_name>(descriptor->value_count());
             for (int i = 0; i < descriptor->value_count(); i++) {
                 const pb::EnumValueDescriptor *value = descriptor->value(i);
-                const size_t prefix = descriptor->name().size() + VALUE_SEPARATOR.size();
+                const size_t prefix = descriptor->name().size() + sizeof(VALUE_SEPARATOR) - 1;
 
                 values->by_number[values->count++] = {copy(value->name().substr(prefix)), value->number(), i};
             }
