@@ -28,7 +28,6 @@ struct registry_review registry_review_run(struct registry_client *client, bool 
                                                .deleted = registry_flag(row, "deleted"),
                                                .is_record = registry_flag(row, "is_record")};
             link = &(*link)->next;
-            review.count++;
         }
     }
     return review;

@@ -19,7 +19,6 @@ struct reviewed_version {
 
 struct registry_review {
     struct reviewed_version *first; /* by subject and version */
-    size_t count;
     struct registry_reply reply; /* the last; the review is incomplete if its `json` is NULL */
 };
 

@@ -32,7 +32,6 @@ struct log_dir_row {
 struct log_dirs {
     struct log_dir_row *rows;
     size_t count;
-    bool with_stalls;
 };
 
 static void log_dirs_add(struct scatter *scatter, const struct topic_image *topic, int32_t index)
@@ -55,7 +54,6 @@ static void log_dirs_add_all(struct rpc_request *request, const struct image *im
     struct log_dirs *found = scatter->context;
     const int32_t id = scatter->home->node_id;
 
-    found->with_stalls = ((const struct describe_log_dirs_request *)request->body)->include_stalls;
     found->rows = arena_need(&request->arena, (size_t)image_holdings(image, id)->replicas, sizeof(*found->rows));
     for (size_t i = 0; i < image_held_topic_count(image, id); i++) {
         const struct topic_image *topic = image_held_topic_at(image, id, i);
@@ -71,7 +69,6 @@ static void log_dirs_add_named(struct rpc_request *request, const struct image *
     const struct describe_log_dirs_request *body = request->body;
     struct log_dirs *found = scatter->context;
 
-    found->with_stalls = body->include_stalls;
     found->rows = arena_need(&request->arena, request->named, sizeof(*found->rows));
     for (int32_t i = 0; i < body->topics_count; i++) {
         const struct topic_image *topic = image_topic_by_name(image, body->topics[i].topic);
@@ -84,7 +81,7 @@ static void log_dirs_add_named(struct rpc_request *request, const struct image *
 
 static void log_dirs_visit(struct shard *shard, struct scatter *scatter, struct scatter_item *item)
 {
-    const struct log_dirs *found = scatter->context;
+    const struct describe_log_dirs_request *body = scatter->request->body;
     struct log_dir_row *row = item->answer;
     struct partition *partition = replica_set_find(&shard->replicas, item->topic_id, row->partition);
 
@@ -92,7 +89,7 @@ static void log_dirs_visit(struct shard *shard, struct scatter *scatter, struct 
     if (partition != NULL && partition->state == PARTITION_ONLINE && !shard->replicas.stopping) {
         row->directory = partition->directory;
         row->size = (int64_t)partition_log_size(partition->log);
-        row->blocks_writes = found->with_stalls && replica_stalls_block_writes(partition);
+        row->blocks_writes = body->include_stalls && replica_stalls_block_writes(partition);
         row->moves = replica_move_progress(partition, &row->progress);
     }
 }
