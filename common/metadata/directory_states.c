@@ -89,7 +89,7 @@ bool image_replica_states(const struct image *image, const struct partition_imag
 
     for (int16_t i = 0; i < partition->replica_count; i++) {
         states[i] = image_directory_state(image, partition->replicas[i],
-                                          partition->directories != NULL ? partition->directories[i] : UUID_ZERO);
+                                          partition_image_directory(partition, i));
         impaired |= states[i] != DIRECTORY_HEALTHY;
     }
     return impaired;

@@ -84,6 +84,12 @@ struct partition_image {
     const struct uuid *directories; /* replica_count entries, or NULL if unassigned */
 };
 
+/* The log directory of replica number `at`; zero if it is unassigned. */
+static inline struct uuid partition_image_directory(const struct partition_image *partition, int at)
+{
+    return partition->directories != NULL ? partition->directories[at] : UUID_ZERO;
+}
+
 struct topic_image; /* opaque; ask below */
 
 struct config_image {

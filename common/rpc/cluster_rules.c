@@ -45,7 +45,7 @@ bool partition_is_unwritable(const struct image *image, const struct partition_i
 {
     for (int16_t i = 0; i < partition->replica_count; i++) {
         const int32_t node = partition->replicas[i];
-        const struct uuid directory = partition->directories != NULL ? partition->directories[i] : UUID_ZERO;
+        const struct uuid directory = partition_image_directory(partition, i);
 
         if (ids_have(partition->isr, partition->isr_count, node) &&
             (image_directory_state(image, node, directory) >= DIRECTORY_FULL ||

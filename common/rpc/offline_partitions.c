@@ -35,7 +35,7 @@ struct offline_group {
 static enum obstacle replica_obstacle(const struct image *image, const struct partition_image *row, int16_t at)
 {
     const struct broker_image *node = image_broker(image, row->replicas[at]);
-    const struct uuid directory = row->directories != NULL ? row->directories[at] : UUID_ZERO;
+    const struct uuid directory = partition_image_directory(row, at);
 
     if (node == NULL || node->fenced || node->in_controlled_shutdown) {
         return OBSTACLE_NODE_DOWN;

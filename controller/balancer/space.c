@@ -95,7 +95,7 @@ static void partition_changed(void *context, const struct topic_image *topic, in
         }
         const struct copy wanted = {{topic_image_id(topic), index},
                                     partition.replicas[i],
-                                    partition.directories != NULL ? partition.directories[i] : UUID_ZERO,
+                                    partition_image_directory(&partition, i),
                                     -1};
         struct copy *copy = map_find(&ledger->copies, copy_hash(&wanted), is_same_copy, &wanted);
 

@@ -131,7 +131,7 @@ static void count_catching_up(struct catalog *catalog, const struct partition_im
 {
     for (int16_t i = 0; i < partition->replica_count; i++) {
         const struct broker_image *node = image_broker(catalog->dataset.image, partition->replicas[i]);
-        const struct uuid directory = partition->directories != NULL ? partition->directories[i] : UUID_ZERO;
+        const struct uuid directory = partition_image_directory(partition, i);
 
         /* A replica in an impaired directory is kept out of the ISR, so it is not catching up. */
         if (node != NULL && !node->fenced && !node->in_controlled_shutdown &&

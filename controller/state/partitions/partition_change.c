@@ -26,7 +26,7 @@ void partition_next_init(struct partition_next *next, const struct partition_ima
     next->adding_count = copy_ids(next->adding, partition->adding, partition->adding_count);
     next->removing_count = copy_ids(next->removing, partition->removing, partition->removing_count);
     for (int16_t i = 0; i < partition->replica_count; i++) {
-        next->directories[i] = partition->directories != NULL ? partition->directories[i] : UUID_ZERO;
+        next->directories[i] = partition_image_directory(partition, i);
     }
 }
 
@@ -317,7 +317,7 @@ static void set_replicas(const struct decision *decision, const struct partition
     /* Replay refuses new replicas without their directories, even if that list is the same as before. */
     same = same && (record->replicas == NULL || partition->directories == NULL);
     for (size_t i = 0; i < count && same; i++) {
-        same = uuid_equal(next->directories[i], partition->directories != NULL ? partition->directories[i] : UUID_ZERO);
+        same = uuid_equal(next->directories[i], partition_image_directory(partition, (int)i));
     }
     if (!same) {
         record->directories_count = next->replica_count;
