@@ -67,9 +67,10 @@ class Millrace(OnDisks, replicas.Fleet):
         return ['env', *self.variables, os.path.join(self.programs, program), '--config', properties]
 
 
-def counters(fleet):
-    """After a sync: seconds, the servers' CPU seconds, idle CPU seconds, and requests and bytes of writes."""
-    cloud_disk.call('sync', '--file-system', *fleet.bench.disks)
+def counters(fleet, sync=True):
+    """Seconds, the servers' CPU seconds, idle CPU seconds, and requests and bytes of writes."""
+    if sync:
+        cloud_disk.call('sync', '--file-system', *fleet.bench.disks)
     rows = [pathlib.Path(f'/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat').read_text().split()
             for device in {os.stat(disk).st_dev for disk in fleet.bench.disks}]
     idle = sum(map(int, pathlib.Path('/proc/stat').read_text().split()[4:6])) / os.sysconf('SC_CLK_TCK')
@@ -143,6 +144,7 @@ def parse():
     add('workloads', nargs='+', choices=WORKLOADS)
     add('-s', '--side', action='append', required=True)
     add('--cloud', choices=cloud_disk.FORMAT, help='an emulated cloud disk with this file system for each node')
+    add('--disk-scale', type=float, default=1, help='times its bandwidth and IOPS; lower it if no core is idle')
     add('--nodes', type=int, default=1, choices=(1, 2, 3), help='and replicas')
     add('--rounds', type=int, default=5)
     add('--seconds', type=float, default=10)
@@ -155,6 +157,8 @@ def parse():
 def main():
     options = parse()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit('terminated'))  # so that the servers are stopped
+    cloud_disk.BYTES_PER_S *= options.disk_scale
+    cloud_disk.IOPS *= options.disk_scale
     bench = run.Bench(options)
     bench.python = run.python_with_clients()
     with contextlib.ExitStack() as stack:
