@@ -62,6 +62,45 @@ enum status file_read_cached(struct file *file, uint64_t offset, void *into, siz
 }
 
 /* Not only where file_is_cached finds a page missing: that is a guess, and who asks may have met what it overlooks. */
+enum status file_write_sliced(struct file *file, uint64_t offset, const struct bytes *parts, size_t count,
+                              uint32_t slice)
+{
+    uint64_t total = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        total += parts[i].size;
+    }
+    if (slice == 0 || total <= slice) {
+        return file_write(file, offset, parts, count);
+    }
+    struct bytes *pieces = memory_alloc(count * sizeof(*pieces));
+    enum status status = STATUS_OK;
+    size_t used = 0; /* of the first part */
+
+    while (count > 0 && status == STATUS_OK) {
+        const size_t room = slice - (size_t)(offset % slice);
+        size_t size = 0;
+        size_t taken = 0;
+
+        while (count > 0 && size < room) {
+            const size_t step = parts->size - used < room - size ? parts->size - used : room - size;
+
+            pieces[taken++] = bytes_of(parts->data + used, step);
+            size += step;
+            used += step;
+            if (used == parts->size) {
+                parts++;
+                count--;
+                used = 0;
+            }
+        }
+        status = file_write(file, offset, pieces, taken);
+        offset += size;
+    }
+    memory_free(pieces);
+    return status;
+}
+
 void file_warm(struct file *file, uint64_t offset, uint64_t size)
 {
     uint8_t *scratch = memory_alloc(WARM_STEP);

@@ -85,7 +85,7 @@ struct file_ops {
     enum status (*write)(struct file *file, uint64_t offset, const struct bytes *parts, size_t count);
     enum status (*read)(struct file *file, uint64_t offset, void *into, size_t size, size_t *got);
     enum status (*sync)(struct file *file);
-    void (*write_back)(struct file *file, uint64_t end); /* NULL: it does nothing */
+    enum status (*write_back)(struct file *file, uint64_t offset, uint64_t size, bool waits); /* NULL: no effect */
     enum status (*truncate)(struct file *file, uint64_t size);
     enum status (*allocate)(struct file *file, uint64_t offset, uint64_t size);
     enum status (*size)(struct file *file, uint64_t *size);
@@ -257,6 +257,11 @@ MUST_USE static inline enum status file_write(struct file *file, uint64_t offset
     return file->ops->write(file, offset, parts, count);
 }
 
+/* The same, in calls that each end at a multiple of `slice` in the file; 0: in one. The page cache may keep the bytes
+ * of one call in one large folio, and writes a folio back only as a whole. */
+MUST_USE enum status file_write_sliced(struct file *file, uint64_t offset, const struct bytes *parts, size_t count,
+                                       uint32_t slice);
+
 /* Whether reading this range, or sending it, would find it in memory: a good guess, made without waiting for the disk.
  * A loop leaves what is not there to a worker (ENV_LANE_READ). */
 bool file_is_cached(struct file *file, uint64_t offset, uint64_t size);
@@ -307,8 +312,15 @@ MUST_USE static inline enum status file_sync(struct file *file)
 static inline void file_start_writeback(struct file *file, uint64_t end)
 {
     if (file->ops->write_back != NULL && end > 0) {
-        file->ops->write_back(file, end);
+        (void)file->ops->write_back(file, 0, end, false);
     }
+}
+
+/* On a worker: writes the range's dirty pages to the device, and waits for it. It makes nothing durable. A failure is
+ * final, like that of file_sync. */
+MUST_USE static inline enum status file_write_back(struct file *file, uint64_t offset, uint64_t size)
+{
+    return file->ops->write_back != NULL && size > 0 ? file->ops->write_back(file, offset, size, true) : STATUS_OK;
 }
 
 /* Makes everything durable that was written below a directory, and all names in it: one call for thousands of files.

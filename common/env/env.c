@@ -2,6 +2,7 @@
 #include "common/env/env.h"
 
 #include "common/base/assert.h"
+#include "common/env/disk_queue.h"
 
 /* Steps rest as long as they work: the other half of the time is for the threads of others. */
 #define STEP_REST_NS_MAX NS_PER_MS
@@ -81,6 +82,20 @@ void env_init(struct env *env, const struct env_ops *ops, struct disk *disk, str
 void env_deinit(struct env *env)
 {
     heap_deinit(&env->timers);
+    for (size_t i = 0; i < ARRAY_COUNT(env->disk_queues); i++) {
+        if (env->disk_queues[i] != NULL) {
+            disk_queue_destroy(env->disk_queues[i]);
+            env->disk_queues[i] = NULL;
+        }
+    }
+}
+
+void env_add_disk_queue(struct env *env, uint16_t drive, const struct env *peer)
+{
+    ASSERT(drive > 0 && drive <= ENV_DRIVES_MAX);
+    if (env->disk_queues[drive] == NULL) {
+        env->disk_queues[drive] = disk_queue_create(peer->disk_queues[drive]);
+    }
 }
 
 void env_fire_timers(struct env *env, uint64_t now_ns)

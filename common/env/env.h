@@ -28,6 +28,7 @@
 
 struct env;
 struct disk;
+struct disk_queue;
 struct net;
 
 /* A one-shot timer, embedded in its owner. It must be stopped before the owner goes away. */
@@ -134,6 +135,7 @@ struct env {
     struct env_message step_message;
     struct env_timer step_timer;
     uint64_t stepped_ns; /* the turn in which the last one ran, or something began that goes on in steps */
+    struct disk_queue *disk_queues[ENV_DRIVES_MAX + 1]; /* owned; by drive */
 };
 
 /* For implementations: sets up what both share. `deinit` expects no timers or hooks of interest. */
@@ -234,6 +236,16 @@ static inline void env_submit_to(struct env *env, enum env_lane lane, uint16_t d
 static inline void env_submit(struct env *env, enum env_lane lane, struct env_job *job)
 {
     env_submit_to(env, lane, 0, job);
+}
+
+/* Gives the loop its part of a drive's scheduler (env/disk_queue.h). `peer` is the loop that gets its part first.
+ * One thread calls it for all loops, before they run. */
+void env_add_disk_queue(struct env *env, uint16_t drive, const struct env *peer);
+
+/* NULL if the drive has none. */
+static inline struct disk_queue *env_disk_queue(const struct env *env, uint16_t drive)
+{
+    return env->disk_queues[drive];
 }
 
 /* From within a job that nobody waits for, every few hundred microseconds: whoever wants the processor has it first.

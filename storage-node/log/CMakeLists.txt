@@ -1,7 +1,7 @@
 # One partition's log on disk. Its rooms use each other downwards only: segment < due, producers, wal
 # < directory < the log itself < compaction, recovery.
 millrace_library(partition_log
-    SOURCES log_append.c log_copy.c log_make.c log_purge.c log_read.c log_read_records.c log_shutdown.c log_snapshot.c
+    SOURCES log_append.c log_copy.c log_make.c log_purge.c log_read.c log_shutdown.c log_snapshot.c
         log_sync.c log_truncate.c log_wal.c log_writer.c partition_log.c recycle.c retention.c transactions.c
         compaction/compact_batch.c compaction/compaction.c compaction/compaction_work.c compaction/key_map.c
         compaction/transaction_outcomes.c directory/checkpoint.c directory/compaction_file.c directory/epoch_cache.c
@@ -19,7 +19,7 @@ millrace_library(partition_log
         log_lost_markers.c segment/segment_damage.c segment/segment_sizes.c segment/segment_verify.c
         log_lost_files.c segment/first_mark.c
         earlier_producers.c log_due.c due/due_census.c due/due_run.c due/due_scan.c
-        slice_verify.c segment/verified_bytes.c
+        log_writeback.c slice_verify.c segment/verified_bytes.c
     LINK metadata env batch base)
 # What `millrace log` does to a partition directory without a node.
 millrace_library(log_offline SOURCES offline/log_inspection.c offline/log_salvage.c LINK partition_log env batch base)

@@ -280,7 +280,8 @@ static enum status copy_verify(const struct log_copy *copy, struct copied *segme
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* Copies up to `bytes_max` more of the valid part of the .log, and syncs a sealed segment once it is complete. */
+/* Copies up to `bytes_max` more of the valid part of the .log. Syncs them, so that the device never gets
+ * a whole segment at once. */
 static enum status copy_segment(const struct log_copy *copy, struct copied *segment, uint64_t bytes_max)
 {
     const uint64_t left = segment->size - segment->copied;
@@ -302,7 +303,7 @@ static enum status copy_segment(const struct log_copy *copy, struct copied *segm
     if (status == STATUS_OK && position < end) {
         status = STATUS_TRUNCATED;
     }
-    if (status == STATUS_OK && segment->sealed && position == segment->size) {
+    if (status == STATUS_OK) {
         status = file_sync(file.to);
         /* A failed sync may have dropped the pages, and the next sync would not report that, so copy them again. */
         segment->copied = status == STATUS_OK ? segment->copied : 0;

@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/env/bulk_job.h"
 #include "storage-node/log/log_state.h"
 #include "storage-node/log/segment/cold_read.h"
 #include "storage-node/log/segment/first_mark.h"
@@ -337,7 +338,13 @@ static void check_start(struct partition_log *log, struct segment *segment, stru
                                           .starts_epoch = check->epoch > epoch_before,
                                           .epoch = check->epoch};
     list_append(&log->integrity.checks, &job->link);
-    env_submit_to(log->env, check->lane, log->files.drive, &job->job);
+    if (suspect) {
+        env_submit_to(log->env, check->lane, log->files.drive, &job->job); /* readers wait for the result */
+    } else {
+        bulk_job_submit(log->env,
+                        (struct bulk_work){.lane = check->lane, .drive = log->files.drive, .class = DISK_CLASS_SCRUB},
+                        &job->job);
+    }
 }
 
 static bool log_can_check(const struct partition_log *log)

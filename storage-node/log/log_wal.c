@@ -81,7 +81,7 @@ static void log_create_permit(struct partition_log *log)
 static bool log_may_share(struct partition_log *log, uint32_t size)
 {
     if (log->wal.shared == NULL || log->config.durability != DURABILITY_FSYNC ||
-        write_window_is_busy(&log->wal.window) || log->sync.settled_end < log_active(log)->base_offset ||
+        log->wal.window.busy || log->sync.settled_end < log_active(log)->base_offset ||
         !shared_wal_accepts(log->wal.shared, &log->wal.client, log_active(log)->pinned, size)) {
         return false;
     }
@@ -95,12 +95,11 @@ static bool log_may_share(struct partition_log *log, uint32_t size)
 
 static void log_note_dirty(struct partition_log *log, const struct wal_entry *entry)
 {
-    struct log_wal *wal = &log->wal;
+    struct segment *active = log_active(log);
 
-    wal->dirty_bytes += entry->size;
-    if (wal->dirty_bytes >= WRITEBACK_BYTES &&
-        shared_wal_write_back(wal->shared, log_active(log)->pinned, (uint64_t)entry->position + entry->size)) {
-        wal->dirty_bytes = 0;
+    if (active->dirty >= WRITEBACK_BYTES &&
+        shared_wal_write_back(log->wal.shared, active->pinned, (uint64_t)entry->position + entry->size)) {
+        active->dirty = 0;
     }
 }
 
@@ -109,12 +108,18 @@ void log_wal_note_write(struct partition_log *log, const struct bytes *parts, si
     struct wal_entry entry = {.position = log_active(log)->size};
     const bool idle = log->sync.durable_end >= log->written_end;
     const uint64_t now_ns = log->env != NULL ? env_now_ns(log->env) : 0;
+    struct disk_queue *queue = log_disk_queue(log);
     const char *slash;
 
     for (size_t i = 0; i < count; i++) {
         entry.size += (uint32_t)parts[i].size;
     }
-    write_window_note_write(&log->wal.window, entry.size, idle, now_ns);
+    log_active(log)->dirty = segment_dirty_bytes(log_active(log)) + entry.size;
+    write_window_note_write(&log->wal.window, entry.size, idle, queue != NULL ? disk_queue_round_ns(queue, now_ns) : 0,
+                            now_ns);
+    if (queue != NULL && log->wal.window.light && log->config.durability == DURABILITY_FSYNC) {
+        disk_queue_note_light_write(queue, now_ns);
+    }
     if (log->offload.pace != NULL && log->env != NULL) {
         /* Writers that do not wait for a sync can make it last for minutes. */
         disk_load_note_wait(&log->offload.pace->load, log->sync.job != NULL ? now_ns - log->wal.window.since_ns : 0,
@@ -123,7 +128,6 @@ void log_wal_note_write(struct partition_log *log, const struct bytes *parts, si
     }
     if (!log_may_share(log, entry.size)) {
         log->wal.direct_end = end;
-        log->wal.dirty_bytes = 0;
         return;
     }
     slash = strrchr(log->files.directory, '/');
@@ -133,19 +137,32 @@ void log_wal_note_write(struct partition_log *log, const struct bytes *parts, si
     shared_wal_add(log->wal.shared, &log->wal.client, log_active(log)->pinned, end, &entry, parts, count,
                    log_writes_aside(log));
     if (idle) {
-        write_window_note_start(&log->wal.window, now_ns);
+        write_window_note_start(&log->wal.window);
     }
     log->wal.unsynced = true;
     log_note_dirty(log, &entry);
 }
 
+/* A checkpoint that synced the segment would also flush the later bytes, which wait for their turn at the device. */
+void log_wal_note_own_sync(struct partition_log *log, int64_t end)
+{
+    if (log->wal.unsynced && end > log->wal.permit.segment && end >= log->wal.logged_end &&
+        !wal_client_waits(&log->wal.client)) {
+        log_set_permit(log, log->wal.permit);
+    }
+}
+
 void log_wal_note_sync(struct partition_log *log)
 {
     const uint64_t now_ns = env_now_ns(log->env);
+    const uint64_t waited_ns = write_window_note_durable(&log->wal.window, now_ns);
+    struct disk_queue *queue = log_disk_queue(log);
 
-    write_window_note_durable(&log->wal.window, now_ns);
+    if (queue != NULL && log->config.durability == DURABILITY_FSYNC && !log->sync.behind) {
+        disk_queue_note_durable(queue, waited_ns, now_ns);
+    }
     if (partition_log_is_logged(log)) {
-        write_window_note_start(&log->wal.window, now_ns);
+        write_window_note_start(&log->wal.window);
     }
 }
 

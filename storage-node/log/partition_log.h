@@ -123,6 +123,8 @@ MUST_USE enum append_verdict partition_log_append_own(struct partition_log *log,
                                                       int32_t leader_epoch, struct append_result *result);
 /* The log's jobs, and those that read its slices, are for the workers of this drive from now on: env_submit_to. */
 void partition_log_set_drive(struct partition_log *log, uint16_t drive);
+/* `behind`: this is a follower's log that is catching up, so no acknowledgement waits for its syncs. */
+void partition_log_set_behind(struct partition_log *log, bool behind);
 /* Whether the disk of a log directory takes writes at once, as the loop that owns this has seen it. */
 struct disk_pace {
     uint64_t busy_until_ns;    /* monotonic: until then workers write */

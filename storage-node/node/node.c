@@ -344,6 +344,7 @@ void shard_create_replicas(struct shard *shard)
 
     replica_set_init(&shard->replicas, &options);
     for (size_t i = 0; i < directories_count(node->service.directories); i++) {
+        env_add_disk_queue(shard->env, replica_drive((uint16_t)i), node->service.shards[0].env);
         sync_method_add_wal(shard, i);
         replica_set_keep_reserve(&shard->replicas, (uint16_t)i, directories_path(node->service.directories, i));
     }

@@ -2,6 +2,7 @@
 #include "storage-node/replica/partition_read.h"
 
 #include "common/base/memory.h"
+#include "common/env/bulk_job.h"
 #include "common/batch/record_batch.h"
 #include "common/env/disk.h"
 #include "common/store/manifest.h"
@@ -170,7 +171,11 @@ void partition_read_wait(struct env *env, struct cold_reads *cold, void (*done)(
     struct read_wait *wait = memory_alloc(sizeof(*wait));
 
     *wait = (struct read_wait){{.work = wait_work, .done = wait_done}, cold, done, context};
-    env_submit_to(env, ENV_LANE_READ, cold->file->drive, &wait->job);
+    if (cold_reads_await_task(cold)) {
+        bulk_job_read(env, cold->file->drive, &wait->job);
+    } else {
+        env_submit_to(env, ENV_LANE_READ, cold->file->drive, &wait->job); /* a few pages */
+    }
 }
 
 void partition_note_position(const struct partition *partition, struct read_owner owner, int64_t offset)

@@ -61,7 +61,7 @@ static bool needs_fast_fetches(const char *name)
         "metadata.fetch_bytes", "metadata.block_bytes", "metadata.snapshot_piece_bytes", "reports.isr",
         "log.read_headers",     "fetch.idle_results_ms",         "index.bytes",
         "fetcher.unsynced_responses", "mirror.response_bytes", "share.node_runs", "tier.cache_files",
-        "scrub.step_bytes"};
+        "scrub.step_bytes", "disk_queue.slice_bytes"};
 
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
         if (strcmp(names[i], name) == 0) {

@@ -71,6 +71,19 @@ static enum status fault_sync(struct file *file)
     return status == STATUS_OK ? file_sync(own->inner) : status;
 }
 
+static enum status fault_write_back(struct file *file, uint64_t offset, uint64_t size, bool waits)
+{
+    struct fault_disk *disk = fault_file_of(file)->disk;
+
+    (void)offset;
+    if (!waits) {
+        return STATUS_OK;
+    }
+    disk->written_back += size;
+    disk->clock_ns += disk->write_ns;
+    return fault_check(disk);
+}
+
 static enum status fault_truncate(struct file *file, uint64_t size)
 {
     struct fault_file *own = fault_file_of(file);
@@ -122,6 +135,7 @@ static const struct file_ops fault_file_ops = {
     .read = fault_read,
     .cached = fault_cached,
     .sync = fault_sync,
+    .write_back = fault_write_back,
     .truncate = fault_truncate,
     .allocate = fault_allocate,
     .size = fault_size,

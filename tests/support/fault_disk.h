@@ -12,6 +12,7 @@ struct fault_disk {
     uint64_t reads;        /* file_read only */
     uint64_t writes;       /* file_write only */
     uint64_t syncs;        /* file_sync only */
+    uint64_t written_back; /* bytes of file_write_back, each call of which takes `write_ns` */
     size_t open_files;
     uint64_t opened_to_write; /* so many, up to now */
     uint64_t fail_at;      /* this call fails, 0: none; counted as `calls` */

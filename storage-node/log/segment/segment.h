@@ -35,9 +35,10 @@ struct segment {
     uint32_t first_crc;           /* in the name of its first mark (first_mark.h); 0: it has none */
     struct file_slot slot;        /* of the .log */
     struct file *pinned;          /* keeps the descriptor through which unsynced bytes were written; may be NULL */
-    bool sent;                       /* somebody may have a slice: sockets hold pages of it for as long as they like */
+    uint32_t dirty;                  /* the last bytes, whose writeback the log has not begun: segment_dirty_bytes */
     uint32_t lent;                   /* slices that are not taken back yet */
     uint32_t sent_end;               /* position after the last byte handed to a consumer since the log was opened */
+    bool sent;                       /* somebody may have a slice: sockets hold pages of it for as long as they like */
     bool retired;                    /* truncated under a response in flight: the next batch starts a new segment */
     bool reindexed;                  /* a look-up found the indexes wrong, and they were made anew if that could help */
     struct offset_index offsets;
@@ -47,6 +48,12 @@ struct segment {
     struct verified_bytes verified;
     uint64_t check_id; /* identifies these contents to a verification in steps (log_damage.c); 0: none has begun */
 };
+
+/* A truncation leaves `dirty` as it is. */
+static inline uint32_t segment_dirty_bytes(const struct segment *segment)
+{
+    return segment->dirty < segment->size ? segment->dirty : segment->size;
+}
 
 /* Where a batch lies and what the segment must know of it. */
 struct batch_place {

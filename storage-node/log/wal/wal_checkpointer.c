@@ -5,21 +5,24 @@
  * The segments are collected in the pins of the first loop. */
 #include "storage-node/log/wal/wal_state.h"
 
+#include "common/env/bulk_job.h"
+
 /* Bounds the time for which a quiet partition's segment stays open. */
 #define CHECKPOINT_INTERVAL_NS (THRESHOLD("wal.checkpoint_ms", UINT64_C(30000), 20, 3000) * NS_PER_MS)
 /* A sync of the file system puts the writes of all segments and indexes before the next frame in the disk's queue. So a
- * checkpoint syncs one segment at a time and rests in between, unless it has more segments than this. */
+ * checkpoint syncs one segment at a time, unless it has more segments than this. */
 #define SINGLE_SYNCS_MAX THRESHOLD("wal.single_syncs", (size_t)2048, 0, 3)
-#define REST_MAX_NS (50 * NS_PER_MS)
+/* An urgent checkpoint does so for this part of the interval. */
+#define URGENT_PARTS 16
+/* A checkpoint costs the device a tenth of this for each segment. It comes early only after so many bytes for each,
+ * and for a few more, and after this part of the interval. */
+#define EARLY_SEGMENT_BYTES THRESHOLD("wal.early_segment_bytes", (uint64_t)192 << 10, 1, 1000)
+#define EARLY_SEGMENTS_MIN 8
+#define EARLY_PARTS 8
 
 static struct env *first_env(const struct wal_group *group)
 {
     return group->loops[0]->options.env;
-}
-
-static void submit(const struct wal_group *group, struct env_job *job)
-{
-    env_submit_to(first_env(group), ENV_LANE_BACKGROUND, group->loops[0]->options.drive, job);
 }
 
 static void start_interval(struct wal_group *group)
@@ -169,38 +172,45 @@ static void checkpoint_continue(void *context)
     const bool late = env_now_ns(first_env(group)) >= checkpointer->deadline_ns;
 
     ASSERT(checkpointer->state == CHECKPOINT_SYNCING && checkpointer->visit.loop == group->count);
-    submit(group, left > 0 && left <= SINGLE_SYNCS_MAX && !late ? &checkpointer->step : &checkpointer->job);
+    bulk_job_submit(first_env(group),
+                    (struct bulk_work){.lane = ENV_LANE_BACKGROUND,
+                                       .drive = group->loops[0]->options.drive,
+                                       .class = DISK_CLASS_CHECKPOINT},
+                    left > 0 && left <= SINGLE_SYNCS_MAX && !late ? &checkpointer->step : &checkpointer->job);
 }
 
 static void checkpoint_step_done(struct env_job *job)
 {
     struct wal_group *group = CONTAINER_OF(job, struct wal_group, checkpointer.step);
-    struct wal_checkpointer *checkpointer = &group->checkpointer;
-    const uint64_t now_ns = env_now_ns(first_env(group));
-    const size_t left = wal_pins_left(&group->loops[0]->pins);
-    /* The other half of the time is for the syncs. */
-    const uint64_t rest_ns =
-        left > 0 && now_ns < checkpointer->deadline_ns ? (checkpointer->deadline_ns - now_ns) / 2 / left : 0;
 
-    if (checkpointer->status != STATUS_OK) {
-        checkpoint_done(&checkpointer->job);
+    if (group->checkpointer.status != STATUS_OK) {
+        checkpoint_done(&group->checkpointer.job);
     } else if (group->loops[0]->stopping) {
         checkpoint_abandon(group);
-    } else if (rest_ns < NS_PER_MS) {
-        checkpoint_continue(group);
     } else {
-        env_timer_start(first_env(group), &checkpointer->rest, rest_ns < REST_MAX_NS ? rest_ns : REST_MAX_NS);
+        checkpoint_continue(group);
     }
 }
 
-/* The checkpoint in flight syncs all that is left at once. */
-static void checkpoint_hurry(struct wal_group *group)
+/* For how long a checkpoint may still sync one segment at a time. */
+static uint64_t checkpoint_allowance_ns(const struct wal_group *group, bool urgent)
 {
-    group->checkpointer.deadline_ns = 0;
-    if (env_timer_active(&group->checkpointer.rest)) {
-        env_timer_stop(first_env(group), &group->checkpointer.rest);
-        checkpoint_continue(group);
+    const bool next_is_full = group->checkpointer.state == CHECKPOINT_SYNCING &&
+                              atomic_load(&group->file_end) >= wal_file_limit(group->loops[0]);
+
+    if (next_is_full || atomic_load(&group->pause) != STATUS_OK) {
+        return 0;
     }
+    return urgent ? CHECKPOINT_INTERVAL_NS / URGENT_PARTS : CHECKPOINT_INTERVAL_NS / 2;
+}
+
+/* Zeros double the bytes of a file that grows. A checkpoint frees the other file, which has its zeros already. */
+static bool checkpoint_saves_zeros(struct wal_group *group)
+{
+    const uint64_t segments = (group->loops[0]->pins.count * group->count) + EARLY_SEGMENTS_MIN;
+
+    return atomic_exchange(&group->growing, false) && atomic_load(&group->file_end) >= segments * EARLY_SEGMENT_BYTES &&
+           env_now_ns(first_env(group)) - group->checkpointer.began_ns >= CHECKPOINT_INTERVAL_NS / EARLY_PARTS;
 }
 
 /* The file gets no more frames. */
@@ -227,15 +237,13 @@ static void checkpoint_start(struct wal_group *group)
 {
     struct wal_checkpointer *checkpointer = &group->checkpointer;
     const uint64_t now_ns = env_now_ns(first_env(group));
-    const uint64_t since_ns = now_ns - checkpointer->began_ns;
-    /* The other file probably takes as long to fill as this one did. */
-    const uint64_t allowed_ns = (since_ns < CHECKPOINT_INTERVAL_NS ? since_ns : CHECKPOINT_INTERVAL_NS) / 2;
+    const bool urgent = atomic_exchange(&group->urgent, false);
 
     wal_activity_begin(group);
     checkpointer->state = CHECKPOINT_SWITCHING;
     checkpointer->due = false;
     checkpointer->began_ns = now_ns;
-    checkpointer->deadline_ns = atomic_exchange(&group->urgent, false) ? 0 : now_ns + allowed_ns;
+    checkpointer->deadline_ns = now_ns + checkpoint_allowance_ns(group, urgent);
     if (checkpointer->file.file != NULL) {
         start_interval(group);
     }
@@ -260,15 +268,19 @@ void wal_checkpointer_run(struct wal_group *group)
     if (!checkpointer->syncing_witness && atomic_exchange(&group->witness_sync_due, false)) {
         checkpointer->syncing_witness = true;
         wal_activity_begin(group);
-        submit(group, &checkpointer->witness_sync);
+        env_submit_to(first_env(group), ENV_LANE_BACKGROUND, group->loops[0]->options.drive,
+                      &checkpointer->witness_sync);
     }
     if (checkpointer->state == CHECKPOINT_NONE && atomic_load(&group->failure) != STATUS_OK) {
         wal_activity_begin(group);
         checkpoint_fail(group);
-    } else if (checkpointer->state == CHECKPOINT_NONE && (checkpointer->due || pressing)) {
+    } else if (checkpointer->state == CHECKPOINT_NONE &&
+               (checkpointer->due || pressing || checkpoint_saves_zeros(group))) {
         checkpoint_start(group);
     } else if (checkpointer->state == CHECKPOINT_SYNCING && pressing) {
-        checkpoint_hurry(group);
+        const uint64_t deadline_ns = env_now_ns(first_env(group)) + checkpoint_allowance_ns(group, true);
+
+        checkpointer->deadline_ns = deadline_ns < checkpointer->deadline_ns ? deadline_ns : checkpointer->deadline_ns;
     }
 }
 
@@ -303,15 +315,10 @@ void wal_checkpointer_init(struct wal_group *group)
         .witness_sync = {.work = witness_sync_work, .done = witness_sync_done},
         .began_ns = env_now_ns(first_env(group)),
     };
-    env_timer_init(&group->checkpointer.rest, checkpoint_continue, group);
     env_timer_init(&group->checkpointer.interval, on_interval, group);
 }
 
 void wal_checkpointer_stop(struct wal_group *group)
 {
     env_timer_stop(first_env(group), &group->checkpointer.interval);
-    if (env_timer_active(&group->checkpointer.rest)) {
-        env_timer_stop(first_env(group), &group->checkpointer.rest);
-        checkpoint_abandon(group);
-    }
 }

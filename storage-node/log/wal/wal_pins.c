@@ -6,7 +6,7 @@
 
 struct wal_pin {
     struct list link;
-    struct file_cache *cache;
+    struct wal_pins *pins;
     struct file *segment;        /* one reference */
     struct wal_pin_owner *owner; /* NULL: it has left */
     bool covered;                /* the checkpoint in flight began after its last entry */
@@ -18,7 +18,8 @@ static void pin_free(struct wal_pin *pin)
         pin->owner->pin = NULL;
     }
     list_remove(&pin->link);
-    file_cache_unreserve(pin->cache);
+    pin->pins->count--;
+    file_cache_unreserve(pin->pins->cache);
     file_unref(pin->segment);
     memory_free(pin);
 }
@@ -26,6 +27,7 @@ static void pin_free(struct wal_pin *pin)
 void wal_pins_init(struct wal_pins *pins, struct file_cache *cache)
 {
     pins->cache = cache;
+    pins->count = 0;
     pins->error_consumed = false;
     list_init(&pins->all);
     buffer_init(&pins->covered);
@@ -82,8 +84,9 @@ void wal_pins_add(struct wal_pins *pins, struct wal_pin_owner *owner, struct fil
     if (!is_pinned(owner, segment)) {
         wal_pin_disown(owner);
         owner->pin = memory_alloc(sizeof(*owner->pin));
-        *owner->pin = (struct wal_pin){.cache = pins->cache, .segment = file_ref(segment), .owner = owner};
+        *owner->pin = (struct wal_pin){.pins = pins, .segment = file_ref(segment), .owner = owner};
         list_append(&pins->all, &owner->pin->link);
+        pins->count++;
         file_cache_reserve(pins->cache);
     }
     owner->pin->covered = false;

@@ -25,6 +25,7 @@ struct wal_pin_owner {
 struct wal_pins {
     struct file_cache *cache; /* borrowed; each pin takes one of its descriptors */
     struct list all;          /* of struct wal_pin */
+    size_t count;             /* in `all` */
     struct buffer covered;    /* struct file *, one reference each; belongs to the checkpoint in flight */
     /* The previous checkpoint's sync of the directory failed. That error is reported only once, and may be that of a
      * segment which was pinned after the checkpoint began. Belongs to the checkpoint in flight. */

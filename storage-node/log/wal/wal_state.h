@@ -75,7 +75,6 @@ struct wal_checkpointer {
     } visit;
     struct env_job step;
     struct env_job job;
-    struct env_timer rest;
     struct env_timer interval;
     struct env_job witness_sync; /* no client waits for it */
     bool syncing_witness;
@@ -101,6 +100,7 @@ struct wal_group {
     atomic_bool switch_due;
     atomic_bool witnesses;
     atomic_bool witness_sync_due;
+    atomic_bool growing; /* zeros were written since the checkpointer last looked */
     atomic_bool urgent; /* a checkpoint is due that gives disk space back, so it and the one before it must not rest */
     _Atomic uint64_t file_end;   /* of the writer's file */
     _Atomic enum status pause;   /* NO_SPACE or NO_DESCRIPTORS: no frame is written until `interval` fires */

@@ -124,6 +124,10 @@ static void append_done(struct env_job *job)
     if (writer->status == STATUS_OK && writer->wal->options.load != NULL) {
         writer->wal->options.load->total.written += writer->file.zeros;
     }
+    if (writer->status == STATUS_OK && writer->file.zeros > 0) {
+        atomic_store(&writer->wal->group->growing, true);
+        wal_wake_checkpointer(writer->wal);
+    }
     if (writer->witness_changed) {
         atomic_store(&writer->wal->group->witness_sync_due, true);
         wal_wake_checkpointer(writer->wal);

@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
+#include "common/env/bulk_job.h"
 #include "common/env/disk.h"
 #include "common/trace/trace.h"
 #include "storage-node/log/log_copy.h"
@@ -13,7 +14,7 @@
 #include <stdio.h>
 
 /* Bytes that one job copies; a cancellation takes effect between jobs. */
-#define MOVE_PART THRESHOLD("move.part_bytes", 16U << 20, 500, 8000)
+#define MOVE_PART THRESHOLD("move.part_bytes", 1U << 20, 500, 8000)
 /* The log is detached once at most this many bytes remain to be copied. */
 #define MOVE_LAST THRESHOLD("move.last_bytes", 2U << 20, 2000, 8000)
 #define MOVE_RETRY_NS NS_PER_SECOND
@@ -152,7 +153,12 @@ static void move_copy(struct replica_move *move)
     move->job.work = move_work;
     move->job.done = move_worked;
     move->set->moving++;
-    env_submit(move->set->env, ENV_LANE_BACKGROUND, &move->job);
+    bulk_job_submit(move->set->env,
+                    (struct bulk_work){.lane = ENV_LANE_BACKGROUND,
+                                       .drive = replica_drive(move->directory),
+                                       .any_worker = true,
+                                       .class = DISK_CLASS_MOVE},
+                    &move->job);
 }
 
 /* Hands the log to a worker for the last part of the copy, once none of its writes or syncs is in flight. */

@@ -1,5 +1,6 @@
 /* What the loop that owns partitions does of a fetch: it reads them, and watches them while there is not enough. Both
  * go on in later turns where there are many. */
+#include "common/env/bulk_job.h"
 #include "common/env/disk.h"
 #include "common/wire/error.h"
 #include "storage-node/server/fetch/fetch.h"
@@ -160,7 +161,7 @@ static void fetch_part_end_read(struct fetch_part *part)
         return;
     }
     part->prefetch = (struct env_job){.work = fetch_part_prefetch, .done = fetch_part_prefetched};
-    env_submit_to(part->base.call.shard->env, ENV_LANE_READ, part->drive, &part->prefetch);
+    bulk_job_read(part->base.call.shard->env, part->drive, &part->prefetch);
 }
 
 /* Repeats the look-ups that could not go on. */

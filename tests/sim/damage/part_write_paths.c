@@ -1,9 +1,10 @@
 /* Part `write_paths`: cuts a node's power while one of its partitions is on either path to the disk, the write-ahead
- * log or a sync of its own segment, or changes between them. The ledger's promises hold. */
+ * log or a sync of its own segment with its slices, or changes between them. The ledger's promises hold. */
 #include "storage-node/log/log_state.h"
 #include "storage-node/node/node_private.h"
 #include "tests/sim/scene.h"
 #include "tests/sim/situations.h"
+#include "tests/sim/thresholds.h"
 
 #define CUT_GAP_MOST_NS (6 * NS_PER_SECOND)
 #define LOOK_NS NS_PER_MS
@@ -12,11 +13,12 @@
 
 #define PATH_SITUATIONS                                                                                                \
     "power cut in the write-ahead log", "power cut on leaving the write-ahead log", "power cut while a sync gathers",  \
-        "power cut in a busy partition's sync", "power cut on entering the write-ahead log"
+        "power cut in a busy partition's sync", "power cut on entering the write-ahead log",                           \
+        "power cut while a sync's slices take turns"
 
 SITUATIONS(PATH_SITUATIONS);
 
-enum path { PATH_LOGGED, PATH_LEAVING, PATH_GATHERING, PATH_DIRECT, PATH_ENTERING, PATH_NONE };
+enum path { PATH_LOGGED, PATH_LEAVING, PATH_GATHERING, PATH_DIRECT, PATH_ENTERING, PATH_SLICES, PATH_NONE };
 
 struct write_paths {
     struct scene *scene;
@@ -28,8 +30,11 @@ struct write_paths {
 
 static enum path path_of(const struct partition_log *log)
 {
-    const bool busy = write_window_is_busy(&log->wal.window);
+    const bool busy = log->wal.window.busy;
 
+    if (log_writeback_is_active(log)) {
+        return PATH_SLICES;
+    }
     if (!wal_client_waits(&log->wal.client)) {
         return env_timer_active(&log->sync.gather) ? PATH_GATHERING
                : busy && log->sync.job != NULL     ? PATH_DIRECT
@@ -81,6 +86,15 @@ static void write_paths_look(void *context)
     sim_at(scene->world, found ? prng_below(prng, CUT_GAP_MOST_NS) : LOOK_NS, write_paths_look, part);
 }
 
+/* With the usual sizes, the simulator's small records would hardly ever leave the write-ahead log. */
+static void write_paths_shape(struct scene *scene, void *state)
+{
+    (void)scene;
+    (void)state;
+    thresholds_shrink("wal.busy_bytes");
+    thresholds_shrink("disk_queue.slice_bytes");
+}
+
 static void write_paths_storm(struct scene *scene, void *state, struct nemesis_options *faults)
 {
     struct write_paths *part = state;
@@ -104,5 +118,6 @@ static void write_paths_rest(struct scene *scene, void *state)
 const struct scene_part part_write_paths = {.name = "write_paths",
                                             .percent = 25,
                                             .size = sizeof(struct write_paths),
+                                            .shape = write_paths_shape,
                                             .storm = write_paths_storm,
                                             .rest = write_paths_rest};

@@ -362,14 +362,12 @@ static enum free_memory handle_free_memory(struct file *file)
     return (enum free_memory)(handle_from(file)->inode->cached.size % (FREE_MEMORY_AMPLE + 1));
 }
 
-static enum status handle_sync(struct file *file)
+/* Waits for the device, and learns of failed writes as Linux tells of them. */
+static enum status handle_await_device(struct sim_handle *handle, uint64_t cost_ns)
 {
-    struct sim_handle *handle = handle_from(file);
     struct sim_world *world = handle->disk->process->world;
-    enum status status = disk_gate(handle->disk, CALL_SYNC, layout_sync_ns(handle->disk->process));
+    const enum status status = disk_below(handle->disk, handle->top, disk_gate(handle->disk, CALL_SYNC, cost_ns));
 
-    status = disk_below(handle->disk, handle->top, status);
-    world->counters.disk_syncs++;
     if (status != STATUS_OK || handle->inode->error_unreported || handle->errors != handle->inode->errors) {
         handle->inode->errors++;
         inode_fail_sync(handle->inode, &world->prng);
@@ -377,8 +375,30 @@ static enum status handle_sync(struct file *file)
         disk_note_loss(handle->disk, handle->top);
         return STATUS_IO;
     }
-    sim_charge(world, inode_sync(handle->inode) * 1000 / PLATTER_BYTES_PER_US);
     return STATUS_OK;
+}
+
+static enum status handle_sync(struct file *file)
+{
+    struct sim_handle *handle = handle_from(file);
+    struct sim_world *world = handle->disk->process->world;
+    const enum status status = handle_await_device(handle, layout_sync_ns(handle->disk->process));
+
+    world->counters.disk_syncs++;
+    if (status == STATUS_OK) {
+        sim_charge(world, inode_sync(handle->inode) * 1000 / PLATTER_BYTES_PER_US);
+    }
+    return status;
+}
+
+/* A power cut may keep any part of the unsynced writes already, so only the time and the failures are modelled. */
+static enum status handle_write_back(struct file *file, uint64_t offset, uint64_t size, bool waits)
+{
+    struct sim_handle *handle = handle_from(file);
+    const uint64_t cost_ns = (layout_sync_ns(handle->disk->process) / 3) + (size * 1000 / PLATTER_BYTES_PER_US);
+
+    (void)offset;
+    return waits ? handle_await_device(handle, cost_ns) : STATUS_OK;
 }
 
 static enum status handle_truncate(struct file *file, uint64_t size)
@@ -443,6 +463,7 @@ static const struct file_ops handle_ops = {
     .evict = handle_evict,
     .free_memory = handle_free_memory,
     .sync = handle_sync,
+    .write_back = handle_write_back,
     .truncate = handle_truncate,
     .allocate = handle_allocate,
     .size = handle_size,
@@ -462,13 +483,6 @@ static struct sim_handle *disk_open_inode(struct sim_disk *disk, struct sim_inod
     return handle;
 }
 
-static bool name_ends(const char *name, const char *end)
-{
-    const size_t size = strlen(name);
-
-    return size >= strlen(end) && strcmp(name + size - strlen(end), end) == 0;
-}
-
 /* A new inode under a new name. */
 static struct sim_inode *disk_make(struct sim_disk *disk, struct sim_inode *directory, const char *name,
                                    enum disk_kind kind)
@@ -477,7 +491,7 @@ static struct sim_inode *disk_make(struct sim_disk *disk, struct sim_inode *dire
     const struct name_setting setting = {.directory = directory, .inode = inode, .text = name};
 
     disk_note(disk, UINT64_C(0xc4ea7e), name, strlen(name));
-    disk->process->world->counters.segments_made += name_ends(name, ".log") ? 1 : 0;
+    disk->process->world->counters.segments_made += names_ends_with(name, ".log") ? 1 : 0;
     names_change(&disk->pending, &setting, 1);
     inode_unref(inode);
     return inode;
@@ -524,20 +538,6 @@ static enum status disk_open_path(struct disk *base, const char *path, unsigned 
     return STATUS_OK;
 }
 
-static bool directory_is_empty(const struct sim_inode *inode)
-{
-    return list_empty(&inode->cached_names);
-}
-
-/* What rename(2) says about replacing `there` (may be NULL) by `moved`. */
-static enum status disk_may_replace(const struct sim_inode *there, const struct sim_inode *moved)
-{
-    if (there == NULL || there->kind == moved->kind) {
-        return there != NULL && !directory_is_empty(there) ? STATUS_EXISTS : STATUS_OK;
-    }
-    return there->kind == DISK_DIRECTORY ? STATUS_IO : STATUS_NOT_FOUND;
-}
-
 static enum status disk_rename_path(struct disk *base, const char *from, const char *to)
 {
     struct sim_disk *disk = disk_from(base);
@@ -561,14 +561,14 @@ static enum status disk_rename_path(struct disk *base, const char *from, const c
     if (names_find(&settings[0].directory->cached_names, to_name) == inode) {
         return STATUS_OK;
     }
-    status = disk_may_replace(names_find(&settings[0].directory->cached_names, to_name), inode);
+    status = names_may_replace(names_find(&settings[0].directory->cached_names, to_name), inode);
     if (status == STATUS_OK) {
         disk_note(disk, UINT64_C(0x4e4a3e), to_name, strlen(to_name));
-        disk->process->world->counters.segments_retired += name_ends(to_name, ".log.deleted") ? 1 : 0;
-        if (name_ends(from_name, ".log.deleted") && name_ends(to_name, ".log")) {
+        disk->process->world->counters.segments_retired += names_ends_with(to_name, ".log.deleted") ? 1 : 0;
+        if (names_ends_with(from_name, ".log.deleted") && names_ends_with(to_name, ".log")) {
             sim_reached(disk->process->world, "expired segment reused");
         }
-        if (disk->process->world->segment_renamed != NULL && name_ends(from_name, ".log")) {
+        if (disk->process->world->segment_renamed != NULL && names_ends_with(from_name, ".log")) {
             disk->process->world->segment_renamed(disk->process->world->segment_context, from);
         }
         settings[0].inode = inode;
@@ -596,7 +596,7 @@ static enum status disk_remove_kind(struct disk *base, const char *path, enum di
     if (inode->kind != kind) {
         return kind == DISK_DIRECTORY ? STATUS_NOT_FOUND : STATUS_IO;
     }
-    if (!directory_is_empty(inode)) {
+    if (!list_empty(&inode->cached_names)) {
         return STATUS_EXISTS;
     }
     if (strstr(name, ".millrace_wal.") == name) {

@@ -283,3 +283,18 @@ struct sim_inode *names_copy_tree(struct list *inodes, const struct sim_inode *f
     }
     return copy;
 }
+
+enum status names_may_replace(const struct sim_inode *there, const struct sim_inode *moved)
+{
+    if (there == NULL || there->kind == moved->kind) {
+        return there != NULL && !list_empty(&there->cached_names) ? STATUS_EXISTS : STATUS_OK;
+    }
+    return there->kind == DISK_DIRECTORY ? STATUS_IO : STATUS_NOT_FOUND;
+}
+
+bool names_ends_with(const char *name, const char *end)
+{
+    const size_t size = strlen(name);
+
+    return size >= strlen(end) && strcmp(name + size - strlen(end), end) == 0;
+}

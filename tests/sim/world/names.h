@@ -23,6 +23,10 @@ void names_list(const struct list *names, void (*entry)(void *context, const cha
 /* A durable copy of what the cache holds of a file or directory, with one reference. Its inodes join `inodes`. */
 struct sim_inode *names_copy_tree(struct list *inodes, const struct sim_inode *from);
 
+/* What rename(2) says about replacing `there` (may be NULL) by `moved`. */
+enum status names_may_replace(const struct sim_inode *there, const struct sim_inode *moved);
+bool names_ends_with(const char *name, const char *end);
+
 /* `text` in `directory` shall show `inode`, or nothing if it is NULL. */
 struct name_setting {
     struct sim_inode *directory;

@@ -1,104 +1,9 @@
 /* The write-ahead log: what it saves, when logs do without it, the life of its files, and replay of damaged ones.
  * Every wal_world_start checks that all acknowledged records are there. test_wal_sweeps.c has the crashes. */
-#include "tests/unit/log/wal_world.h"
+#include "tests/unit/log/wal/wal_steps.h"
 
 #include "common/env/durable_write.h"
 #include "storage-node/log/wal/wal_state.h"
-
-#define DATA "/data"
-#define PARTITION DATA "/events-0"
-#define SEGMENT PARTITION "/00000000000000000000.log"
-#define SMALL 100
-#define CHECKPOINT_MS 30001
-#define REST_MS 50
-
-/* Appends a record to each partition in one turn, and waits for all of them to be acknowledged. */
-static void append_to_all(struct wal_world *node, size_t value_size)
-{
-    for (size_t i = 0; i < node->count; i++) {
-        wal_append(node, &node->partitions[i], value_size);
-    }
-    wal_world_work(node);
-    for (size_t i = 0; i < node->count; i++) {
-        assert_int_equal(node->partitions[i].acked, node->partitions[i].end);
-    }
-}
-
-static void append_rounds(struct wal_world *node, int rounds)
-{
-    for (int i = 0; i < rounds; i++) {
-        append_to_all(node, SMALL);
-    }
-}
-
-/* Each partition has synced one record itself, and with it its permit. */
-static struct wal_world *start(size_t count, uint32_t segment_bytes, uint64_t file_bytes)
-{
-    struct wal_world *node = wal_world_create(count, segment_bytes);
-
-    node->file_bytes = file_bytes;
-    assert_true(wal_world_start(node));
-    append_rounds(node, 1);
-    assert_int_equal(node->counts.entries, 0);
-    return node;
-}
-
-static struct wal_world *start_one(void)
-{
-    return start(1, 1 << 20, 1 << 20);
-}
-
-static void cut_power(struct wal_world *node)
-{
-    wal_world_crash(node, MEMORY_CRASH_LOSES);
-    node->world->faults.fail_at = 0;
-    assert_true(wal_world_start(node));
-}
-
-static void finish(struct wal_world *node)
-{
-    cut_power(node);
-    assert_false(node->replayed.damaged);
-    wal_world_destroy(node);
-}
-
-static void pass_time(struct wal_world *node, int64_t ms)
-{
-    wal_world_wait(node, ms);
-    wal_world_work(node);
-}
-
-static void wait_for_checkpoint(struct wal_world *node)
-{
-    pass_time(node, CHECKPOINT_MS);
-    for (size_t i = 1; i < node->count; i++) {
-        pass_time(node, REST_MS);
-    }
-}
-
-static size_t wal_files(struct wal_world *node)
-{
-    return wal_world_files(node, DATA, WAL_FILE_PREFIX, NULL);
-}
-
-static size_t permits(struct wal_world *node)
-{
-    return wal_world_files(node, PARTITION, WAL_PERMIT_PREFIX, NULL);
-}
-
-static struct buffer *only_wal_file(struct wal_world *node)
-{
-    char path[DISK_PATH_MAX];
-
-    assert_int_equal(wal_world_files(node, DATA, WAL_FILE_PREFIX, path), 1);
-    return memory_disk_contents(&node->world->memory, path);
-}
-
-static void fail_call(struct wal_world *node, uint64_t from_now, enum status status)
-{
-    node->world->faults.fail_at = node->world->faults.calls + from_now;
-    node->world->faults.fail_with = status;
-}
 
 /* --- sharing --- */
 
@@ -234,92 +139,6 @@ static void a_slow_checkpoint_bounds_the_files(void **state)
 }
 
 /* --- checkpoints --- */
-
-/* Five partitions have entries, and a checkpoint has synced the last of their segments. */
-static struct wal_world *start_with_resting_checkpoint(void)
-{
-    struct wal_world *node = start(5, 1 << 20, 1 << 20);
-
-    append_rounds(node, 2);
-    node->world->faults.syncs = 0;
-    pass_time(node, CHECKPOINT_MS);
-    assert_int_equal(node->counts.checkpoints, 1);
-    assert_int_equal(node->world->faults.syncs, 1);
-    return node;
-}
-
-static void a_checkpoint_syncs_one_segment_at_a_time(void **state)
-{
-    struct wal_world *node = start_with_resting_checkpoint();
-
-    (void)state;
-    node->world->memory.losses++; /* a sync of the file system would report this */
-    for (uint64_t synced = 2; synced <= 4; synced++) {
-        pass_time(node, REST_MS);
-        assert_int_equal(node->world->faults.syncs, synced);
-    }
-    pass_time(node, REST_MS);
-    assert_int_equal(node->foreign_errors, 0);
-    cut_power(node);
-    assert_int_equal(node->replayed.bytes, 0);
-    finish(node);
-}
-
-static void an_unfinished_checkpoint_keeps_the_frames(void **state)
-{
-    struct wal_world *node = start_with_resting_checkpoint();
-
-    (void)state;
-    append_rounds(node, 3);
-    finish(node);
-}
-
-static void a_late_checkpoint_syncs_the_file_system(void **state)
-{
-    struct wal_world *node = start_with_resting_checkpoint();
-
-    (void)state;
-    pass_time(node, CHECKPOINT_MS / 2);
-    assert_int_equal(node->world->faults.syncs, 2); /* the second is of the log's new header */
-    cut_power(node);
-    assert_int_equal(node->replayed.bytes, 0);
-    finish(node);
-}
-
-static void a_deletion_does_not_wait_for_a_resting_checkpoint(void **state)
-{
-    struct wal_world *node = start_with_resting_checkpoint();
-
-    (void)state;
-    append_rounds(node, 1);
-    wal_recreate(node, &node->partitions[0]);
-    wal_world_work(node);
-    assert_int_equal(node->counts.checkpoints, 2);
-    finish(node);
-}
-
-static void a_full_file_does_not_wait_for_a_resting_checkpoint(void **state)
-{
-    struct wal_world *node = start_with_resting_checkpoint();
-
-    (void)state;
-    for (int i = 0; i < 8; i++) {
-        append_to_all(node, 30000);
-    }
-    assert_int_equal(node->counts.checkpoints, 2);
-    finish(node);
-}
-
-static void a_shutdown_completes_a_resting_checkpoint(void **state)
-{
-    struct wal_world *node = start_with_resting_checkpoint();
-
-    (void)state;
-    wal_world_stop(node);
-    assert_true(node->clean);
-    assert_int_equal(wal_files(node), 0);
-    finish(node);
-}
 
 static void writebacks_are_spaced_by_the_bytes_logged(void **state)
 {
@@ -617,8 +436,9 @@ static void the_error_of_another_file_is_no_failure(void **state)
     (void)state;
     append_rounds(node, 2);
     node->world->memory.losses++;
-    wal_recreate(node, &node->partitions[1]);
-    wait_for_checkpoint(node);
+    wal_world_wait(node, CHECKPOINT_MS);
+    env_run_hooks(&node->world->env);
+    pass_time(node, CHECKPOINT_MS / 2); /* the checkpoint is late, and syncs the file system */
     assert_int_equal(node->foreign_errors, 1);
     assert_int_equal(node->failures, 0);
     append_rounds(node, 2);
@@ -637,11 +457,11 @@ static void the_error_of_a_segment_pinned_during_a_checkpoint_is_a_failure(void 
     wal_append(node, &node->partitions[2], SMALL);
     wal_world_work(node);
     wal_world_wait(node, CHECKPOINT_MS);
-    wal_recreate(node, &node->partitions[2]); /* so the checkpoint syncs the file system */
-    env_run_hooks(&node->world->env);         /* the checkpoint begins, and does not cover partition 0 */
+    env_run_hooks(&node->world->env); /* the checkpoint begins, and does not cover partition 0 */
+    wal_world_step(node, 0);          /* it syncs one segment */
     wal_append(node, &node->partitions[0], SMALL);
     memory_disk_fail_writeback(&node->world->memory, SEGMENT);
-    wal_world_work(node);
+    pass_time(node, CHECKPOINT_MS / 2); /* it is late, and syncs the file system */
     assert_int_equal(node->foreign_errors, 1);
     wait_for_checkpoint(node);
     assert_int_equal(node->failures, 1);
@@ -953,12 +773,6 @@ int main(void)
         cmocka_unit_test(other_durability_classes_do_not_use_it),
         cmocka_unit_test(without_space_for_a_frame_logs_sync_themselves_for_a_while),
         cmocka_unit_test(a_slow_checkpoint_bounds_the_files),
-        cmocka_unit_test(a_checkpoint_syncs_one_segment_at_a_time),
-        cmocka_unit_test(an_unfinished_checkpoint_keeps_the_frames),
-        cmocka_unit_test(a_late_checkpoint_syncs_the_file_system),
-        cmocka_unit_test(a_deletion_does_not_wait_for_a_resting_checkpoint),
-        cmocka_unit_test(a_full_file_does_not_wait_for_a_resting_checkpoint),
-        cmocka_unit_test(a_shutdown_completes_a_resting_checkpoint),
         cmocka_unit_test(writebacks_are_spaced_by_the_bytes_logged),
         cmocka_unit_test(only_small_frames_are_followed_by_zeros),
         cmocka_unit_test(workers_write_the_frames_after_a_slow_one),

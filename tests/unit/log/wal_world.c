@@ -257,6 +257,7 @@ static void attach(struct wal_world *node, struct wal_partition *partition)
     const size_t loop = (size_t)partition->index % node->loops;
 
     partition_log_attach(partition->log, &node->world->env, node->world->cache, NULL, NULL);
+    partition_log_set_drive(partition->log, WAL_LOG_DRIVE);
     partition_log_share_wal(partition->log, node->wals[loop * WAL_DIRECTORIES + partition->directory]);
     if (node->world->pace != NULL) {
         partition_log_write_aside(partition->log, node->world->pace, on_written);

@@ -11,6 +11,8 @@
 #define WAL_LOOPS_MAX 4
 #define WAL_PARTITIONS_MAX 50
 #define WAL_OFFSETS_MAX 256
+/* Of all partitions. It has a scheduler only if the test adds one. */
+#define WAL_LOG_DRIVE (WAL_DIRECTORIES + 1)
 #define WAL_FILE_PREFIX ".millrace_wal."
 #define WAL_PERMIT_PREFIX ".millrace_replay."
 

@@ -36,6 +36,7 @@ static unsigned synced; /* directories */
 static bool wrote_directly; /* the last write's descriptor had O_DIRECT */
 static bool direct_refused; /* as by a device whose blocks are larger than FILE_DIRECT_ALIGNMENT */
 static off_t written_back;  /* the size of the last range that sync_file_range was given */
+static int write_back_error;
 
 ssize_t __real_pread(int descriptor, void *into, size_t size, off_t offset);
 ssize_t __wrap_pread(int descriptor, void *into, size_t size, off_t offset);
@@ -54,8 +55,11 @@ int __wrap_sync_file_range(int descriptor, off_t offset, off_t size, unsigned fl
 
 int __wrap_sync_file_range(int descriptor, off_t offset, off_t size, unsigned flags)
 {
-    assert_int_equal(flags, SYNC_FILE_RANGE_WRITE); /* a flag that waits would consume the file's write errors */
     written_back = size;
+    if (flags != SYNC_FILE_RANGE_WRITE && write_back_error != 0) { /* only a call that waits learns of errors */
+        errno = write_back_error;
+        return -1;
+    }
     return __real_sync_file_range(descriptor, offset, size, flags);
 }
 
@@ -740,9 +744,26 @@ static void writeback_starts_for_the_given_range_only(void **state)
     written_back = -1;
     file_start_writeback(file, 0); /* to the system, a size of 0 means the whole file */
     assert_int_equal(written_back, -1);
+    write_back_error = EIO;
     file_start_writeback(file, 8192);
+    write_back_error = 0;
     assert_int_equal(written_back, 8192);
     assert_int_equal(file_sync(file), STATUS_OK);
+    file_unref(file);
+}
+
+/* The kernel reports the error only once. */
+static void a_failed_writeback_fails_all_later_syncs(void **state)
+{
+    struct file *file = place_create_file(*state, "lost");
+
+    write_back_error = ENOSYS;
+    assert_int_equal(file_write_back(file, 0, 4096), STATUS_OK);
+    assert_int_equal(file_sync(file), STATUS_OK);
+    write_back_error = EIO;
+    assert_int_equal(file_write_back(file, 0, 4096), STATUS_IO);
+    write_back_error = 0;
+    assert_int_equal(file_sync(file), STATUS_IO);
     file_unref(file);
 }
 
@@ -777,6 +798,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(the_name_of_a_directory_that_was_there_is_synced_when_it_is_taken, place_open,
                                         place_close),
         cmocka_unit_test_setup_teardown(a_file_is_replaced_as_a_whole, place_open, place_close),
+        cmocka_unit_test_setup_teardown(a_failed_writeback_fails_all_later_syncs, place_open, place_close),
         cmocka_unit_test_setup_teardown(a_lock_excludes_others_until_it_is_released, place_open, place_close),
         cmocka_unit_test_setup_teardown(a_disk_lives_until_it_is_mounted_again, place_open, place_close),
         cmocka_unit_test_setup_teardown(a_replaced_file_has_another_identity, place_open, place_close),
