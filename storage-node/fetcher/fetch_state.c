@@ -28,8 +28,6 @@
 #define PIPELINE_SYNC_MIN_NS (2 * NS_PER_MS)
 #define SYNC_AVERAGE_WEIGHT 16
 
-static void fetch_state_continue(struct fetch_state *follow);
-
 /* --- back-off --- */
 
 static void fetch_state_truncate_now(struct fetch_state *follow);
@@ -62,6 +60,19 @@ static void fetch_state_warn(const struct fetch_state *follow, const char *why)
                T_TEXT("why", why));
 }
 
+static bool fetch_state_is_in_sync(const struct fetch_state *follow)
+{
+    const struct partition_role *role = &follow->partition->role;
+
+    return ids_have(role->isr, role->isr_count, follow->fetchers->options.node_id);
+}
+
+/* Whether no commit waits for this replica. */
+static bool fetch_state_is_behind(const struct fetch_state *follow)
+{
+    return !follow->caught_up && !fetch_state_is_in_sync(follow);
+}
+
 /* --- throttles (KIP-73) --- */
 
 /* The throttle that applies to the replica, or NULL. A member of the ISR is never throttled. An operator's throttle
@@ -74,7 +85,7 @@ static struct throttle *fetch_state_throttle(const struct fetch_state *follow)
     const struct topic_image *topic;
     struct partition_image row;
 
-    if (fetchers->image == NULL || ids_have(partition->role.isr, partition->role.isr_count, node_id)) {
+    if (fetchers->image == NULL || fetch_state_is_in_sync(follow)) {
         return NULL;
     }
     if (throttle_is_set(fetchers->options.throttle) &&
@@ -694,6 +705,7 @@ void fetch_state_on_response(struct fetch_state *follow, const struct fetch_resp
     if (partition->state == PARTITION_ONLINE) {
         follow->caught_up = !follow->cannot_write &&
                             (result->joining || partition_log_end_offset(partition->log) >= result->high_watermark);
+        partition_log_set_behind(partition->log, fetch_state_is_behind(follow));
         partition_follow(partition, result->high_watermark);
         if (follow->state == FETCH_STATE_REQUESTED) {
             fetch_state_move_start(follow);
@@ -743,12 +755,12 @@ static void fetch_state_loaded(struct partition_wait *watch, enum status status)
     fetch_state_continue(CONTAINER_OF(watch, struct fetch_state, load));
 }
 
-/* Chooses the partition's next state once no part of a response is left to process. */
-static void fetch_state_continue(struct fetch_state *follow)
+void fetch_state_continue(struct fetch_state *follow)
 {
     struct partition *partition = follow->partition;
 
     follow->state = FETCH_STATE_IDLE;
+    list_remove(&follow->held_link);
     if (follow->fetchers->stopping || follow->fetcher == NULL) {
         return;
     }
@@ -762,7 +774,8 @@ static void fetch_state_continue(struct fetch_state *follow)
          * fetch at the durable end would have the leader check for divergence only up to there, and its high watermark
          * would then commit the unchecked tail here. Make the whole log durable before fetching. */
         fetch_state_persist(follow, 0);
-    } else if (partition->state == PARTITION_ONLINE && !fetch_state_wait_for_throttle(follow)) {
+    } else if (partition->state == PARTITION_ONLINE && !fetch_state_wait_for_throttle(follow) &&
+               !(follow->fetched >= PIPELINE_BYTES_MIN && fetchers_hold(follow, fetch_state_is_behind(follow)))) {
         fetcher_add_due(follow);
     }
 }
@@ -797,6 +810,10 @@ void fetch_state_update(struct fetch_state *follow)
     follow->pause_ms = 0;
     follow->rejections = 0;
     follow->cannot_write = follow->caught_up = false;
+    follow->backfilling = !fetch_state_is_in_sync(follow); /* until a response shows how far behind it is */
+    if (partition->log != NULL) {
+        partition_log_set_behind(partition->log, false);
+    }
     if (moved) {
         fetcher_leave(follow);
         follow->leader_start = -1;
@@ -848,6 +865,7 @@ struct fetch_state *fetch_state_create(struct replica_fetchers *fetchers, struct
     follow->durable = (struct partition_wait){.event = WAIT_DURABLE, .done = fetch_state_on_durable};
     list_init(&follow->durable.link);
     list_init(&follow->report_link);
+    list_init(&follow->held_link);
     list_init(&follow->load.link);
     env_timer_init(&follow->timer, fetch_state_on_timer, follow);
     list_append(&fetchers->idle, &follow->link);

@@ -32,7 +32,9 @@
 #define FETCHER_LISTING_NS (10 * NS_PER_MS)
 /* Fetching for a log directory pauses while more than this many responses of maximum size are not yet durable. */
 #define FETCHERS_UNPERSISTED_MAX THRESHOLD("fetcher.unsynced_responses", 4, 0, 1)
-/* Other partitions' syncs wait at the disk for what a replica has just copied, so one that is far behind fetches only
+/* Partitions with large responses pause from this part of that limit on. */
+#define FETCHERS_HOLD_DIVISOR 2
+/* Other partitions' responses wait in the connection behind those of a replica that is far behind, so it fetches only
  * this fraction of replica.fetch.max.bytes at a time, unless the round trip is what limits it. */
 #define FETCHER_BACKFILL_DIVISOR 4
 /* A partition may ask for as much as it copies in this many round trips. More would use the link better, but the other
@@ -512,11 +514,50 @@ static bool fetchers_are_full(const struct replica_fetchers *fetchers, uint16_t 
     return fetchers->unpersisted[directory] > FETCHERS_UNPERSISTED_MAX * (int64_t)fetchers->options.response_bytes_max;
 }
 
+/* How many more bytes the partitions with large responses may add to the backlog; negative: it has too many. */
+static int64_t fetchers_room(const struct replica_fetchers *fetchers, uint16_t directory)
+{
+    return (FETCHERS_UNPERSISTED_MAX * (int64_t)fetchers->options.response_bytes_max / FETCHERS_HOLD_DIVISOR) -
+           fetchers->unpersisted[directory];
+}
+
+bool fetchers_hold(struct fetch_state *follow, bool behind)
+{
+    const uint16_t directory = follow->fetcher->directory;
+
+    if (fetchers_room(follow->fetchers, directory) >= 0) {
+        return false;
+    }
+    follow->state = FETCH_STATE_PAUSED;
+    list_append(&follow->fetchers->held[directory][behind], &follow->held_link);
+    return true;
+}
+
+/* The two lists take turns, so that neither waits for the length of the other. A resumed partition may bring no
+ * records, so all resume when no sync is left that would resume the others. */
+static void fetchers_resume_held(struct replica_fetchers *fetchers, uint16_t directory)
+{
+    const struct list *held = fetchers->held[directory];
+    int64_t room = fetchers_room(fetchers, directory);
+
+    while ((room >= 0 || fetchers->unpersisted[directory] == 0) && !(list_empty(&held[0]) && list_empty(&held[1]))) {
+        for (size_t i = 0; i < 2; i++) {
+            if (!list_empty(&held[i])) {
+                room -= fetchers->options.partition_bytes_max;
+                fetch_state_continue(LIST_ENTRY(held[i].next, struct fetch_state, held_link));
+            }
+        }
+    }
+}
+
 void fetchers_add_unpersisted(struct replica_fetchers *fetchers, uint16_t directory, int64_t bytes)
 {
     const bool full = fetchers_are_full(fetchers, directory);
 
     fetchers->unpersisted[directory] += bytes;
+    if (bytes < 0) {
+        fetchers_resume_held(fetchers, directory);
+    }
     if (full && !fetchers_are_full(fetchers, directory)) {
         LIST_EACH(link, &fetchers->fetchers)
         {
@@ -642,6 +683,7 @@ void fetcher_leave(struct fetch_state *follow)
 {
     struct replica_fetcher *fetcher = follow->fetcher;
 
+    list_remove(&follow->held_link);
     if (fetcher == NULL) {
         return;
     }
@@ -666,6 +708,7 @@ void fetcher_leave(struct fetch_state *follow)
 void fetcher_add_due(struct fetch_state *follow)
 {
     follow->state = FETCH_STATE_DUE;
+    ASSERT(list_empty(&follow->held_link));
     list_remove(&follow->report_link);
     list_remove(&follow->link);
     list_append(&follow->fetcher->due, &follow->link);
@@ -689,6 +732,10 @@ struct replica_fetchers *replica_fetchers_create(const struct replica_fetchers_o
     fetchers->own_epoch = -1;
     list_init(&fetchers->fetchers);
     list_init(&fetchers->idle);
+    for (size_t i = 0; i < REPLICA_DIRECTORIES_MAX; i++) {
+        list_init(&fetchers->held[i][0]);
+        list_init(&fetchers->held[i][1]);
+    }
     return fetchers;
 }
 

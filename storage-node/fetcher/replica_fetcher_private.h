@@ -22,7 +22,7 @@ enum fetch_state_phase {
     FETCH_STATE_REQUESTED,  /* listed in a fetch; the leader's response is pending */
     FETCH_STATE_PERSISTING, /* the fetched batches are being written, and synced unless the fetcher is pipelined */
     FETCH_STATE_TRUNCATING, /* the log is truncated as soon as none of its writes or syncs is in flight */
-    FETCH_STATE_PAUSED
+    FETCH_STATE_PAUSED      /* until its timer fires, or the backlog of its log directory has room for it */
 };
 
 struct fetch_state {
@@ -32,6 +32,7 @@ struct fetch_state {
     struct list link;         /* in fetcher->due, fetcher->others or fetchers->idle */
     struct partition_wait reader;
     struct list report_link;  /* in fetcher->reports, or in no list */
+    struct list held_link;    /* in fetchers->held, or in no list */
     struct partition_wait wait;  /* ends FETCH_STATE_PERSISTING */
     struct partition_wait durable; /* waits for the durable end to advance */
     struct partition_wait load;
@@ -106,6 +107,8 @@ struct replica_fetchers {
     struct list idle; /* of struct fetch_state: the partitions without a fetcher */
     uint32_t count;   /* of fetchers */
     int64_t unpersisted[REPLICA_DIRECTORIES_MAX]; /* per log directory: fetched bytes that are not durable yet */
+    /* Of struct fetch_state that wait for that to shrink; the second list has those that are behind. */
+    struct list held[REPLICA_DIRECTORIES_MAX][2];
     bool stopping;
 };
 
@@ -114,6 +117,9 @@ void fetcher_join(struct replica_fetchers *fetchers, int32_t node_id, struct fet
 void fetcher_leave(struct fetch_state *follow);
 /* Adds `bytes`, which may be negative, to a log directory's backlog. Its fetchers pause while that is too large. */
 void fetchers_add_unpersisted(struct replica_fetchers *fetchers, uint16_t directory, int64_t bytes);
+/* Pauses a partition with large responses while its log directory has a backlog. Otherwise it would soon pause the
+ * fetchers, and with them the light partitions. `behind`: no commit waits for it. False: no pause is needed. */
+bool fetchers_hold(struct fetch_state *follow, bool behind);
 /* Queues the partition for its fetcher's next request. */
 void fetcher_add_due(struct fetch_state *follow);
 /* Queues the new durable end of a partition that is requested already. */
@@ -125,6 +131,8 @@ struct fetch_state *fetch_state_find(const struct partition *partition);
 void fetch_state_free(struct fetch_state *follow);
 /* Applies the partition's current role: switches fetchers if the leader has changed, and resets the back-off. */
 void fetch_state_update(struct fetch_state *follow);
+/* Chooses the partition's next state once no part of a response is left to process. */
+void fetch_state_continue(struct fetch_state *follow);
 /* The connection was lost: a partition that was waiting for a response must be requested again. */
 void fetch_state_on_disconnect(struct fetch_state *follow);
 /* The leader on a new connection accepts fetches that overlap a sync: a partition need not wait for its sync. */

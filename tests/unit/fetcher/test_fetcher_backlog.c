@@ -1,0 +1,69 @@
+/* Which partitions pause while their log directory has a backlog of unsynced records. */
+#include "tests/unit/fetcher/scripted_leader.h"
+
+#include "common/base/threshold.h"
+#include "storage-node/fetcher/replica_fetcher_private.h"
+
+/* Of other partitions. With the fixture's limits, the fetchers themselves would pause at 40,000 bytes. */
+#define BACKLOG 30000
+#define LARGE_RESPONSE_BYTES 1000
+
+static int64_t small_responses_are_large(const char *name, int64_t usual, int64_t least UNUSED, int64_t most UNUSED)
+{
+    return strcmp(name, "fetcher.pipeline_bytes") == 0 ? LARGE_RESPONSE_BYTES : usual;
+}
+
+static void send_records(int64_t base_offset, int32_t count)
+{
+    struct buffer records = {0};
+
+    add_batch(&records, base_offset, EPOCH, count);
+    tell(&(struct told){.records = buffer_bytes(&records)});
+    buffer_deinit(&records);
+}
+
+static void only_a_partition_with_large_responses_pauses(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct fetch_state *follow = fetch_state_find(follower());
+
+    fetchers_add_unpersisted(leader.fetchers, 0, BACKLOG);
+    send_records(0, 1);
+    assert_int_equal(follow->state, FETCH_STATE_REQUESTED);
+    while (take()) {
+    }
+    send_records(1, 100);
+    assert_int_equal(partition_kept_end(follower()), 101);
+    assert_int_equal(follow->state, FETCH_STATE_PAUSED);
+    fetchers_add_unpersisted(leader.fetchers, 0, -BACKLOG / 2);
+    world_run(&fixture->world);
+    assert_int_equal(follow->state, FETCH_STATE_REQUESTED);
+    assert_int_equal(follow->sent_offset, 101);
+    fetchers_add_unpersisted(leader.fetchers, 0, -BACKLOG / 2);
+}
+
+static void a_new_leader_ends_the_pause(void **state)
+{
+    const struct fetch_state *follow = fetch_state_find(follower());
+
+    (void)state;
+    fetchers_add_unpersisted(leader.fetchers, 0, BACKLOG);
+    send_records(0, 100);
+    assert_int_equal(follow->state, FETCH_STATE_PAUSED);
+    follow_under(OWN_ID, EPOCH + 1);
+    assert_true(list_empty(&follow->held_link));
+    fetchers_add_unpersisted(leader.fetchers, 0, -BACKLOG);
+    assert_int_equal(follow->state, FETCH_STATE_IDLE);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(only_a_partition_with_large_responses_pauses, setup_follower,
+                                        teardown_follower),
+        cmocka_unit_test_setup_teardown(a_new_leader_ends_the_pause, setup_follower, teardown_follower),
+    };
+
+    threshold_source = small_responses_are_large;
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
