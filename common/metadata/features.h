@@ -32,6 +32,8 @@
 #define FEATURE_STORE "millrace.store.version"
 /* The cluster's default for remote.backup.enable, and the records of common/tier/backup_state.h. */
 #define STORE_VERSION_WITH_BACKUP_STATE 2
+/* Backups before deletions, the leaders' lists of whole copies, and restores of earlier copies. */
+#define STORE_VERSION_WITH_EARLIER_COPIES 3
 
 /* Level 1: topic policies, OAuth groups in ACLs, console sessions in the metadata, record locks of more than a minute
  * by default, and runs of resolved dead letters. Release 0.5.0 would ignore each of them. */

@@ -1,10 +1,13 @@
 /* What the metadata records about backups to the store. Through it, nodes notice that the controllers' backups have
- * stopped, and `millrace store backup` reaches every server. */
+ * stopped, and `millrace store backup` reaches every server. The deletion of a topic likewise reaches its leaders:
+ *
+ *     DeleteTopics --> request --> each leader backs up and answers --> the topic is deleted */
 #ifndef TIER_BACKUP_STATE_H
 #define TIER_BACKUP_STATE_H
 
 #include "common/metadata/features.h"
 #include "common/metadata/image.h"
+#include "common/metadata/topic_partition.h"
 
 /* The least time that a server gets to catch up, for example after a start or an election. */
 #define TIER_OVERDUE_MARGIN_MS 60000
@@ -24,6 +27,37 @@ static inline bool tier_has_backup_state(const struct image *image)
 {
     return image_feature(image, STRING(FEATURE_STORE)) >= STORE_VERSION_WITH_BACKUP_STATE;
 }
+
+/* Whether every server follows the requests below, and what common/tier/earlier_copies.h describes. */
+static inline bool tier_has_earlier_copies(const struct image *image)
+{
+    return image_feature(image, STRING(FEATURE_STORE)) >= STORE_VERSION_WITH_EARLIER_COPIES;
+}
+
+/* How long a deletion of topics or records waits for their backup, unless its sender has chosen otherwise. A node
+ * repeats a forwarded request for longer than this. */
+#define BACKUP_WAIT_MS 10000
+
+/* A request for a backup of one topic. It ends with the topic. */
+struct backup_request {
+    int64_t offset;       /* in the metadata log; 0: there is no request */
+    int64_t requested_ms; /* by the controller's wall clock */
+};
+
+struct backup_request tier_backup_request_of(const struct image *image, struct uuid topic_id);
+/* The topics that have a request; zero if `index` is past the last one. */
+struct uuid tier_backup_requested_at(const struct image *image, size_t index);
+
+/* A leader's answer. The values are stored and sent. */
+enum backup_outcome {
+    BACKUP_PENDING,
+    BACKUP_STORED,    /* the store has all that was committed when the leader learnt of the request */
+    BACKUP_HELD_BACK, /* except for tiered records that may not be uploaded yet */
+    BACKUP_FAILED,
+};
+
+/* The answer to the request at this offset, or to a later one. */
+enum backup_outcome tier_backup_outcome(const struct image *image, struct topic_partition partition, int64_t request);
 
 /* The age beyond which an upload or a backup with this interval is overdue. */
 static inline int64_t tier_overdue_ms(int64_t interval_ms)

@@ -39,6 +39,10 @@ enum status whole_copy_next(struct whole_copy_search *search, struct store *stor
         }
         const enum status status = manifest_load(store, call, name, manifest);
 
+        if (status == STATUS_OK && search->before_ms > 0 && manifest->written_ms >= search->before_ms) {
+            manifest_deinit(manifest);
+            continue;
+        }
         if (status == STATUS_OK && copy_is_complete(search->inventory, manifest)) {
             return STATUS_OK;
         }
@@ -67,7 +71,7 @@ bool whole_copy_location(const struct image *image, const struct store_location 
 }
 
 enum status whole_copy_find(struct store *store, struct store_call *call, const struct image *image,
-                            const struct store_location *own, bool strict, struct whole_copy *copy)
+                            const struct store_location *own, bool strict, int64_t before_ms, struct whole_copy *copy)
 {
     struct store_inventory inventory = {0};
     struct store_location location;
@@ -77,7 +81,8 @@ enum status whole_copy_find(struct store *store, struct store_call *call, const 
     *copy = (struct whole_copy){0};
     for (size_t i = 0; status == STATUS_OK && whole_copy_location(image, own, i, &location); i++) {
         status = store_inventory_load(&inventory, store, call, store_folder_of_partition(&location).text);
-        struct whole_copy_search search = {.inventory = &inventory, .position = inventory.count, .strict = strict};
+        struct whole_copy_search search = {
+            .inventory = &inventory, .position = inventory.count, .strict = strict, .before_ms = before_ms};
         struct manifest manifest = {0};
         struct store_key key;
 

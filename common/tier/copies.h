@@ -16,6 +16,7 @@ struct whole_copy_search {
     size_t position;                   /* its count at first; then the index of the manifest that was found */
     uint32_t skipped;                  /* the copies so far that are damaged, incomplete or of a later format */
     bool strict;                       /* a manifest that cannot be read fails the search, and is not skipped */
+    int64_t before_ms;                 /* if positive, only copies that were written before this time count */
 };
 
 /* Loads the next complete copy into `manifest`, which must be empty. Blocks. END: there is none. */
@@ -33,9 +34,11 @@ struct whole_copy {
     uint32_t skipped;         /* as in struct whole_copy_search */
 };
 
-/* Finds the partition's newest complete copy in those folders. Blocks. `strict` is as in struct whole_copy_search. */
+/* Finds the partition's newest complete copy in those folders. Blocks. `strict` and `before_ms` are as in struct
+ * whole_copy_search. */
 MUST_USE enum status whole_copy_find(struct store *store, struct store_call *call, const struct image *image,
-                                     const struct store_location *own, bool strict, struct whole_copy *copy);
+                                     const struct store_location *own, bool strict, int64_t before_ms,
+                                     struct whole_copy *copy);
 
 /* Whether the inventory has the data object, with its full size. */
 bool inventory_has_object(const struct store_inventory *inventory, const struct object_entry *entry);

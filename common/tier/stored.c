@@ -25,6 +25,10 @@
 #define KEY_UNDELETE_COPY STRING("undelete.copy")
 #define KEY_COPIES_EXPIRY STRING("copies.expiry")
 #define KEY_LOG_START STRING("log.start")
+#define KEY_BACKUP_ANSWER STRING("backup.answer")
+#define KEY_COPIES STRING("copies")
+#define KEY_FORMER_COPIES STRING("copies.former")
+#define KEY_RESTORE_SOURCE STRING("restore.source")
 #define PREFIX_FORMER "former:"
 #define PREFIX_CONFIG "config:"
 
@@ -37,6 +41,11 @@ struct resource {
 static struct resource cluster_resource(void)
 {
     return (struct resource){.type = CONFIG_TIER_CLUSTER, .text = "cluster"};
+}
+
+static struct resource requests_resource(void)
+{
+    return (struct resource){.type = CONFIG_TIER_CLUSTER, .text = "backup.requests"};
 }
 
 static struct resource undeleting_resource(void)
@@ -149,6 +158,87 @@ struct tier_backup_state tier_backup_state_of(const struct image *image)
     state.taken_ms = take_number(&value);
     state.interval_ms = take_number(&value);
     return state;
+}
+
+struct backup_request tier_backup_request_of(const struct image *image, struct uuid topic_id)
+{
+    char id[UUID_TEXT_SIZE + 1];
+    struct string value = get(image, requests_resource(), string_of(uuid_format(topic_id, id)));
+    struct backup_request request = {0};
+
+    if (value.data != NULL) {
+        request.offset = take_number(&value);
+        request.requested_ms = take_number(&value);
+    }
+    return request;
+}
+
+struct uuid tier_backup_requested_at(const struct image *image, size_t index)
+{
+    const struct resource resource = requests_resource();
+    const struct string name = string_of(resource.text);
+
+    return index < image_config_count(image, resource.type, name)
+               ? id_of(image_config_at(image, resource.type, name, index).name)
+               : UUID_ZERO;
+}
+
+enum backup_outcome tier_backup_outcome(const struct image *image, struct topic_partition partition, int64_t request)
+{
+    struct string value = get(image, partition_resource(partition), KEY_BACKUP_ANSWER);
+
+    return take_number(&value) >= request ? (enum backup_outcome)take_number(&value) : BACKUP_PENDING;
+}
+
+/* Adds the copies of a stored list, which are older than those in `list`. */
+static void take_copies(struct string value, struct copy_list *list)
+{
+    if (value.data == NULL) {
+        return;
+    }
+    const int64_t current_ms = take_number(&value);
+    const int64_t oldest_ms = take_number(&value);
+
+    while (value.size > 0) {
+        struct tier_copy copy = {.written_ms = take_number(&value)};
+
+        copy.records = take_number(&value);
+        copy_list_add(list, copy);
+    }
+    list->current_ms = list->current_ms > 0 ? list->current_ms : current_ms;
+    list->oldest_ms = oldest_ms;
+}
+
+struct copy_list tier_copy_list(const struct image *image, struct topic_partition partition)
+{
+    struct copy_list list = {0};
+
+    take_copies(get(image, partition_resource(partition), KEY_COPIES), &list);
+    if (tier_kept_copies_expiry(image, partition.topic_id) >= 0) {
+        take_copies(get(image, partition_resource(partition), KEY_FORMER_COPIES), &list);
+    }
+    return list;
+}
+
+int64_t tier_reported_copy_ms(const struct image *image, struct topic_partition partition)
+{
+    struct string value = get(image, partition_resource(partition), KEY_COPIES);
+
+    return take_number(&value);
+}
+
+struct restore_source tier_restore_source(const struct image *image, struct uuid topic_id)
+{
+    struct string value = get(image, topic_resource(CONFIG_TIER_TOPIC, topic_id), KEY_RESTORE_SOURCE);
+    struct restore_source source = {.topic_id = id_of(take_word(&value))};
+
+    source.before_ms = take_number(&value);
+    if (!uuid_is_zero(source.topic_id) && !tier_was_used(image, source.topic_id)) {
+        const struct uuid successor = tier_successor(image, source.topic_id);
+
+        source.topic_id = uuid_is_zero(successor) ? source.topic_id : successor;
+    }
+    return source;
 }
 
 int32_t tier_history(const struct image *image)
@@ -274,6 +364,15 @@ int64_t tier_undeleted_copy_end(const struct image *image, struct topic_partitio
     return tier_undeleted_has_copy(image, partition) ? tier_undelete_offset(image, partition) : 0;
 }
 
+int64_t tier_undeleted_copy_ms(const struct image *image, struct topic_partition partition)
+{
+    struct string value = get(image, partition_resource(partition), KEY_UNDELETE_COPY);
+
+    (void)take_word(&value); /* the name */
+    (void)take_word(&value); /* the first offset */
+    return take_number(&value);
+}
+
 struct restored_partition tier_download(const struct image *image, struct topic_partition partition)
 {
     struct restored_partition download = image_restored_partition(image, partition);
@@ -396,6 +495,47 @@ void tier_backup_state_store(struct record_list *records, const struct image *im
                      state->stored_offset, state->taken_ms, state->interval_ms));
 }
 
+void tier_backup_request_store(struct record_list *records, const struct image *image, struct uuid topic_id,
+                               struct backup_request request)
+{
+    char id[UUID_TEXT_SIZE + 1];
+
+    put(records, image, requests_resource(), string_of(uuid_format(topic_id, id)),
+        request.offset > 0 ? arena_format(records->arena, "%" PRId64 " %" PRId64, request.offset, request.requested_ms)
+                           : STRING_NULL);
+}
+
+void tier_backup_outcome_store(struct record_list *records, const struct image *image,
+                               struct topic_partition partition, int64_t request, enum backup_outcome outcome)
+{
+    put(records, image, partition_resource(partition), KEY_BACKUP_ANSWER,
+        arena_format(records->arena, "%" PRId64 " %d", request, (int)outcome));
+}
+
+void tier_copy_list_store(struct record_list *records, const struct image *image, struct topic_partition partition,
+                          const struct copy_list *list, bool former)
+{
+    struct buffer value = {0};
+
+    ASSERT(list->count <= COPY_LIST_MAX);
+    buffer_append_format(&value, "%" PRId64 " %" PRId64, list->current_ms, list->oldest_ms);
+    for (int32_t i = 0; i < list->count; i++) {
+        buffer_append_format(&value, " %" PRId64 " %" PRId64, list->copies[i].written_ms, list->copies[i].records);
+    }
+    put(records, image, partition_resource(partition), former ? KEY_FORMER_COPIES : KEY_COPIES,
+        (struct string){(const char *)value.data, value.size});
+    buffer_deinit(&value);
+}
+
+void tier_restore_source_store(struct record_list *records, const struct image *image, struct uuid topic_id,
+                               struct restore_source source)
+{
+    char id[UUID_TEXT_SIZE + 1];
+
+    put(records, image, topic_resource(CONFIG_TIER_TOPIC, topic_id), KEY_RESTORE_SOURCE,
+        arena_format(records->arena, "%s %" PRId64, uuid_format(source.topic_id, id), source.before_ms));
+}
+
 void tier_used_store(struct record_list *records, const struct image *image, struct uuid topic_id)
 {
     put(records, image, topic_resource(CONFIG_TIER_TOPIC, topic_id), KEY_USED, STRING("1"));
@@ -435,13 +575,14 @@ void tier_undelete_offset_store(struct record_list *records, const struct image 
 }
 
 void tier_download_store(struct record_list *records, const struct image *image, struct topic_partition partition,
-                         const struct restored_partition *download)
+                         const struct restored_partition *download, int64_t written_ms)
 {
     ASSERT(tier_undelete_offset(image, partition) < 0); /* replicas must not download different copies */
     tier_undelete_offset_store(records, image, partition, download->end_offset);
     if (download->copy.size > 0) {
         put(records, image, partition_resource(partition), KEY_UNDELETE_COPY,
-            arena_format(records->arena, "%.*s %" PRId64, STRING_ARGS(download->copy), download->first_offset));
+            arena_format(records->arena, "%.*s %" PRId64 " %" PRId64, STRING_ARGS(download->copy),
+                         download->first_offset, written_ms));
     }
 }
 
@@ -494,6 +635,7 @@ void tier_topic_forget(struct record_list *records, const struct image *image, s
 void tier_forget_all(struct record_list *records, const struct image *image)
 {
     for (size_t i = 0; i < image_config_resource_count(image, CONFIG_TIER_TOPIC); i++) {
+        tier_backup_request_store(records, image, tier_used_at(image, i), (struct backup_request){0});
         tier_topic_forget(records, image, tier_used_at(image, i));
     }
     tier_store_id_store(records, image, UUID_ZERO);

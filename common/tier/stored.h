@@ -7,6 +7,7 @@
 #include "common/metadata/log_starts.h"
 #include "common/metadata/records.h"
 #include "common/tier/backup_state.h"
+#include "common/tier/earlier_copies.h"
 #include "common/tier/ownership.h"
 #include "common/tier/tier.h"
 
@@ -20,15 +21,26 @@ void tier_owner_addresses_store(struct record_list *records, const struct image 
 void tier_backup_state_store(struct record_list *records, const struct image *image,
                              const struct tier_backup_state *state);
 
+/* These four need tier_has_earlier_copies. A request with the offset 0 removes the topic's. */
+void tier_backup_request_store(struct record_list *records, const struct image *image, struct uuid topic_id,
+                               struct backup_request request);
+void tier_backup_outcome_store(struct record_list *records, const struct image *image,
+                               struct topic_partition partition, int64_t request, enum backup_outcome outcome);
+/* `former`: the copies are those from before an undelete. */
+void tier_copy_list_store(struct record_list *records, const struct image *image, struct topic_partition partition,
+                          const struct copy_list *list, bool former);
+void tier_restore_source_store(struct record_list *records, const struct image *image, struct uuid topic_id,
+                               struct restore_source source);
+
 /* For tier_was_used. A topic needs this before anything else is stored under its id. */
 void tier_used_store(struct record_list *records, const struct image *image, struct uuid topic_id);
 void tier_former_id_store(struct record_list *records, const struct image *image, struct uuid topic_id,
                           struct uuid former_id);
 void tier_undelete_offset_store(struct record_list *records, const struct image *image,
                                 struct topic_partition partition, int64_t offset);
-/* For tier_download and tier_undelete_offset. */
+/* For tier_download, tier_undelete_offset and tier_undeleted_copy_ms. */
 void tier_download_store(struct record_list *records, const struct image *image, struct topic_partition partition,
-                         const struct restored_partition *download);
+                         const struct restored_partition *download, int64_t written_ms);
 /* It must end no later than the topic. */
 void tier_undeleting_store(struct record_list *records, const struct image *image, struct uuid topic_id,
                            bool undeleting);

@@ -193,9 +193,15 @@ int32_t tier_tombstones_list(const struct image *image, const struct acl_view *r
 const char *tier_operation_name(int8_t operation)
 {
     static const char *const names[TIER_OPERATION_COUNT] = {
-        "unknown", "undelete", "purge", "erase", "erased", "claim", "force_claim", "repair", "force_repair", "backup"};
+        "unknown",     "undelete", "purge",        "erase",  "erased", "claim",
+        "force_claim", "repair",   "force_repair", "backup", "restore"};
 
     return names[operation > 0 && operation < TIER_OPERATION_COUNT ? operation : 0];
+}
+
+const char *tier_operation_resource(int8_t operation)
+{
+    return operation == TIER_RESTORE ? "Topic" : operation < TIER_CLAIM ? "DeletedTopic" : "Store";
 }
 
 struct tier_change tier_change_of(enum tier_operation operation, struct uuid topic_id)

@@ -76,7 +76,7 @@ int64_t tier_kept_copies_expiry(const struct image *image, struct uuid topic_id)
 bool tier_has_copies(const struct image *image, const struct topic_image *topic);
 /* The ids for which tier_was_used holds; zero if `index` is past the last one. */
 struct uuid tier_used_at(const struct image *image, size_t index);
-/* Whether the topic was undeleted from whole copies, and one of its partitions has yet to get its first leader. */
+/* Whether the topic was undeleted or restored from whole copies, and a partition has yet to get its first leader. */
 bool tier_is_undeleting(const struct image *image, struct uuid topic_id);
 /* Those topics; NULL if `index` is past the last one. */
 const struct topic_image *tier_undeleting_at(const struct image *image, size_t index);
@@ -158,11 +158,18 @@ enum tier_operation {
     TIER_REPAIR,
     TIER_FORCE_REPAIR, /* gives up what is lost, and accepts an empty store */
     TIER_BACKUP,       /* all backups and uploads become due (backup_state.h) */
+
+    /* topic_id, of a topic that exists; new_name; before_ms; replication_factor unless -1. Creates a topic from the
+     * whole copies that were the newest at that time (earlier_copies.h). Needs Read on the topic and Create on the new
+     * name. POLICY_VIOLATION: it has no such copy. Else CreateTopics' errors. */
+    TIER_RESTORE,
     TIER_OPERATION_COUNT
 };
 
 /* A lower-case name; "unknown" for other values. */
 const char *tier_operation_name(int8_t operation);
+/* The kind of resource that the operation changes, for the audit log. */
+const char *tier_operation_resource(int8_t operation);
 struct tier_change tier_change_of(enum tier_operation operation, struct uuid topic_id);
 /* Initializes a request, which borrows the change. Send it in TIER_REQUEST_VERSION to any node or controller. */
 void tier_change_request(struct incremental_alter_configs_request *request, struct tier_change *change);

@@ -30,6 +30,7 @@
 #include "wire/alter_partition_reassignments.h"
 #include "wire/create_partitions.h"
 #include "wire/create_topics.h"
+#include "wire/delete_topics.h"
 #include "wire/elect_leaders.h"
 #include "wire/incremental_alter_configs.h"
 #include "wire/unregister_broker.h"
@@ -156,6 +157,11 @@ static void delete_topics(const struct decision *decision, struct rpc_request *r
     topic_table_delete(decision, request->version, request->body, request->response);
 }
 
+static int32_t delete_topics_timeout_ms(const struct rpc_request *request)
+{
+    return ((const struct delete_topics_request *)request->body)->timeout_ms;
+}
+
 static size_t create_partitions_size(const struct rpc_request *request)
 {
     const struct create_partitions_request *body = request->body;
@@ -236,7 +242,8 @@ static const struct rpc_route routes[] = {
     {RPC_SHARED_API(API_API_VERSIONS), api_api_versions},
     {RPC_SHARED_API(API_CREATE_TOPICS), api_write_handle,
      WRITE(create_topics, .prepare = prepare_placement, .size = create_topics_size)},
-    {RPC_SHARED_API(API_DELETE_TOPICS), api_write_handle, WRITE(delete_topics, .size = request_size)},
+    {RPC_SHARED_API(API_DELETE_TOPICS), api_write_handle,
+     WRITE(delete_topics, .size = request_size, .timeout_ms = delete_topics_timeout_ms)},
     {RPC_SHARED_API(API_DESCRIBE_ACLS), rpc_handle_describe_acls},
     {RPC_SHARED_API(API_CREATE_ACLS), api_write_handle,
      WRITE(create_acls, .size = request_size, .error_message = "The controllers could not commit the new ACLs.")},

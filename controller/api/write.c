@@ -1,20 +1,27 @@
 /* The way of every write: decide, propose, answer when applied; or pass on.
  *
  * What takes long to decide is decided on a worker, one at a time, while the loop goes on with other writes. If one of
- * them changed what the decision was made on, it is made anew. */
+ * them changed what the decision was made on, it is made anew.
+ *
+ * A deletion that waits for a backup is decided again until that has ended. */
 #include "controller/api/api.h"
 
 #include "common/base/assert.h"
+#include "common/base/integers.h"
 #include "common/base/threshold.h"
 #include "common/rpc/server/audit/audit.h"
 #include "common/rpc/server/auth/authorizer.h"
 #include "common/rpc/server/error_response.h"
 #include "common/rpc/server/image_request.h"
 #include "common/rpc/server/quota/throttling.h"
+#include "common/tier/backup_state.h"
 #include "common/wire/error.h"
 
 /* Decisions that are made anew on a worker so often; then the loop makes them, which nothing can come between. */
 #define DELIBERATIONS_MAX THRESHOLD("controller.deliberations", 3, 1, 2)
+#define BACKUP_POLL_NS (20 * NS_PER_MS)
+/* Of a client's own connection; well below the time after which that counts as idle. */
+#define BACKUP_WAIT_MAX_MS 300000
 
 /* A write on its way; lives in the request's arena. */
 struct api_pending {
@@ -24,6 +31,9 @@ struct api_pending {
     struct record_list records;
     struct decision decision;
     struct mutation_budget mutations;
+    struct backup_wait backup_wait;
+    struct env_timer retry; /* while that waits */
+    bool slow;
     /* For one that takes long to decide. */
     struct list link; /* in machine->deliberated */
     struct arena_mark before;
@@ -86,13 +96,41 @@ void api_pass_on(struct rpc_request *request)
     forwarder_pass(&api_machine(request)->forwarder, request, not_passed_on);
 }
 
+static void stop_waiting(struct rpc_request *request)
+{
+    struct api_pending *pending = request->handler_state;
+
+    env_timer_stop(request->env, &pending->retry);
+    api_fail(request, ERROR_NOT_CONTROLLER);
+}
+
+/* A node's connection also carries the reports that the deletion waits for, and is answered in order. So its request is
+ * not held: the node repeats it after NOT_CONTROLLER, which says that nothing was deleted. */
+static void await_backup(struct api_pending *pending)
+{
+    struct rpc_request *request = pending->request;
+
+    if (!pending->backup_wait.held || rpc_request_is_deserted(request)) {
+        request->audited = false;
+        api_fail(request, ERROR_NOT_CONTROLLER);
+        return;
+    }
+    request->handler_state = pending;
+    request->cancel = stop_waiting;
+    env_timer_start(request->env, &pending->retry, BACKUP_POLL_NS);
+}
+
 static void committed(struct machine_write *write, enum status status)
 {
-    const struct api_pending *pending = CONTAINER_OF(write, struct api_pending, write);
+    struct api_pending *pending = CONTAINER_OF(write, struct api_pending, write);
     struct rpc_request *request = pending->request;
 
     if (status != STATUS_OK) {
         api_fail(request, error_of(status));
+        return;
+    }
+    if (pending->backup_wait.waiting) {
+        await_backup(pending);
         return;
     }
     if (write->offset >= 0 && pending->kind->applied != NULL) {
@@ -115,7 +153,11 @@ static void carry_out(struct api_pending *pending)
 {
     struct machine *machine = api_machine(pending->request);
 
-    if (pending->mutations.taken > 0 || pending->mutations.refused) {
+    if (pending->backup_wait.waiting && pending->records.count == 0) {
+        await_backup(pending);
+        return;
+    }
+    if (!pending->backup_wait.waiting && (pending->mutations.taken > 0 || pending->mutations.refused)) {
         rpc_mutations_charge(pending->request, pending->mutations.taken,
                              pending->mutations.refused || !pending->mutations.strict);
     }
@@ -153,6 +195,11 @@ static void begin(struct api_pending *pending)
             (struct mutation_budget){.left = rpc_mutations_left(request), .strict = request->version >= errors_since};
         pending->decision.mutations = &pending->mutations;
     }
+    if (pending->kind->timeout_ms != NULL) {
+        pending->backup_wait.waiting = false;
+        pending->backup_wait.waited_ms = (int64_t)((env_now_ns(machine->env) - request->received_ns) / NS_PER_MS);
+        pending->decision.backup_wait = &pending->backup_wait;
+    }
     if (pending->kind->prepare != NULL) {
         pending->kind->prepare(&pending->decision, request);
     }
@@ -163,7 +210,7 @@ static void decide(struct api_pending *pending)
     pending->kind->decide(&pending->decision, pending->request);
 }
 
-static void begin_anew(struct api_pending *pending)
+static void forget_decision(struct api_pending *pending)
 {
     struct rpc_request *request = pending->request;
 
@@ -172,7 +219,6 @@ static void begin_anew(struct api_pending *pending)
     request->release = NULL;
     arena_rewind(&request->arena, &pending->before);
     request->api->response.init(request->response);
-    begin(pending);
 }
 
 static void deliberated(struct rpc_request *request);
@@ -244,7 +290,8 @@ static void deliberated(struct rpc_request *request)
 
     request->cancel = NULL;
     if (active && is_stale(pending, machine)) {
-        begin_anew(pending);
+        forget_decision(pending);
+        begin(pending);
         if (pending->tries < DELIBERATIONS_MAX) {
             deliberate(pending);
             return;
@@ -272,12 +319,50 @@ static void line_up(struct api_pending *pending)
 {
     struct machine *machine = api_machine(pending->request);
 
-    pending->before = arena_mark(&pending->request->arena);
     list_init(&pending->link);
     list_append(&machine->deliberated, &pending->link);
     if (machine->deliberated.next == &pending->link) {
         deliberate_next(machine);
     }
+}
+
+static void attempt(struct api_pending *pending)
+{
+    pending->write = (struct machine_write){.done = committed};
+    pending->tries = 0;
+    if (pending->slow) {
+        line_up(pending);
+        return;
+    }
+    begin(pending);
+    pending->decision.log_ends = &api_machine(pending->request)->log_ends; /* not for workers */
+    decide(pending);
+    carry_out(pending);
+}
+
+static void attempt_again(void *context)
+{
+    struct api_pending *pending = context;
+
+    pending->request->cancel = NULL;
+    if (!machine_is_active(api_machine(pending->request))) {
+        api_fail(pending->request, ERROR_NOT_CONTROLLER);
+        return;
+    }
+    forget_decision(pending);
+    attempt(pending);
+}
+
+/* The wait takes half of the request's timeout at most, so that the deletion is still answered in time. */
+static struct backup_wait backup_wait_of(const struct rpc_request *request, int32_t timeout_ms)
+{
+    const bool shared = api_is_shared(request);
+
+    return (struct backup_wait){
+        .limit_ms = timeout_ms > 0 ? int64_min(timeout_ms / 2, shared ? BACKUP_WAIT_MS : BACKUP_WAIT_MAX_MS)
+                                   : BACKUP_WAIT_MS,
+        .held = !shared || forwarder_has_passed(request),
+        .since_offset = image_offset(machine_newest(api_machine(request)))};
 }
 
 static void write_here(struct rpc_request *request, const struct api_write *kind, bool slow)
@@ -286,15 +371,13 @@ static void write_here(struct rpc_request *request, const struct api_write *kind
 
     pending->request = request;
     pending->kind = kind;
-    pending->write.done = committed;
-    if (slow) {
-        line_up(pending);
-        return;
+    pending->slow = slow;
+    pending->before = arena_mark(&request->arena);
+    if (kind->timeout_ms != NULL) {
+        pending->backup_wait = backup_wait_of(request, kind->timeout_ms(request));
+        env_timer_init(&pending->retry, attempt_again, pending);
     }
-    begin(pending);
-    pending->decision.log_ends = &api_machine(request)->log_ends; /* not for workers */
-    decide(pending);
-    carry_out(pending);
+    attempt(pending);
 }
 
 void api_write_handle(struct rpc_request *request)

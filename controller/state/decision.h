@@ -18,6 +18,18 @@
 struct capacity;
 struct log_ends;
 
+/* Lets a deletion of topics wait for their backups (tier/final_backup.h). The decision is made again until it is no
+ * longer `waiting`. */
+struct backup_wait {
+    int64_t limit_ms;
+    /* The controller holds the request, and has for `waited_ms`, since the metadata was at `since_offset`. Otherwise a
+     * node repeats it, and only the time of the request for the backup tells how long it has waited. */
+    bool held;
+    int64_t waited_ms;
+    int64_t since_offset;
+    bool waiting; /* the result: nothing is deleted yet, and the response is not to be sent */
+};
+
 struct decision {
     const struct image *image;   /* borrowed, as the next three */
     const struct config *config; /* of the controller: defaults for topics */
@@ -30,6 +42,7 @@ struct decision {
     bool dynamic_quorum;         /* the members of the controllers' quorum have changed */
     size_t arena_before;         /* the arena's total when the decision began */
     struct mutation_budget *mutations; /* charged by decisions about topics; NULL: no limit */
+    struct backup_wait *backup_wait;   /* NULL: deletions do not wait */
     /* The rights of the request's sender; NULL: unrestricted. `deny` logs a denial and returns the error message. */
     const struct acl_view *rights;
     struct string (*deny)(void *request, enum acl_operation operation, enum acl_resource_type type, struct string name);

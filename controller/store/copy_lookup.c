@@ -62,6 +62,25 @@ static enum status lookup_fence(const struct copy_lookup *lookup, const struct s
     return store_status_is_transient(status) ? status : STATUS_OK;
 }
 
+/* The leaders of a restored topic's original go on making copies, so they are not fenced. A restore passes over damaged
+ * copies, because it replaces nothing, and reports the times of those that it takes. */
+static enum status lookup_partition(const struct copy_lookup *lookup, struct store *store, struct store_call *call,
+                                    struct found_copy *found)
+{
+    const struct restore_source source = tier_restore_source(lookup->image, found->partition.topic_id);
+    const bool restores = !uuid_is_zero(source.topic_id);
+    const struct store_location location = {.cluster = lookup->cluster_id,
+                                            .topic = restores ? source.topic_id : found->partition.topic_id,
+                                            .partition = found->partition.index,
+                                            .copy = true};
+    const enum status status = restores ? STATUS_OK : lookup_fence(lookup, &location, store, call);
+
+    found->copy = (struct whole_copy){0};
+    return status == STATUS_OK
+               ? whole_copy_find(store, call, lookup->image, &location, !restores, source.before_ms, &found->copy)
+               : status;
+}
+
 enum status copy_lookup_run(struct copy_lookup *lookup, struct store *store, struct store_call *call)
 {
     struct lookup_position at = {0};
@@ -70,16 +89,8 @@ enum status copy_lookup_run(struct copy_lookup *lookup, struct store *store, str
 
     while ((failure == STATUS_OK || store_status_is_damage(failure)) &&
            lookup->found.size / sizeof(found) < LOOKUPS_AT_ONCE && lookup_next(lookup->image, &at, &found.partition)) {
-        const struct store_location location = {.cluster = lookup->cluster_id,
-                                                .topic = found.partition.topic_id,
-                                                .partition = found.partition.index,
-                                                .copy = true};
-        enum status status = lookup_fence(lookup, &location, store, call);
+        const enum status status = lookup_partition(lookup, store, call, &found);
 
-        if (status != STATUS_OK) {
-            return status;
-        }
-        status = whole_copy_find(store, call, lookup->image, &location, true, &found.copy);
         if (status == STATUS_OK) {
             buffer_append(&lookup->found, &found, sizeof(found));
         } else {
@@ -102,10 +113,18 @@ static void lookup_record(const struct decision *decision, const struct found_co
 
     /* New records reuse the offsets of deleted ones that the copy does not reach. */
     start.offset = int64_min(deleted.offset, manifest->end_offset);
+    /* DeleteRecords had cut the copy's first batch, and a restored topic inherits no log start that says so. */
+    if (download.first_offset < manifest->start_offset && start.offset < manifest->start_offset) {
+        struct partition_image row = {0};
+
+        (void)topic_image_partition(image_topic_by_id(decision->image, found->partition.topic_id),
+                                    found->partition.index, &row);
+        start = (struct log_start){.offset = manifest->start_offset, .leader_epoch = row.leader_epoch};
+    }
     if (start.offset != deleted.offset) {
         record_list_add_log_start(decision->records, decision->arena, found->partition, start);
     }
-    tier_download_store(decision->records, decision->image, found->partition, &download);
+    tier_download_store(decision->records, decision->image, found->partition, &download, manifest->written_ms);
     trace_info("copy_chosen", T_UUID("topic_id", found->partition.topic_id), T_INT("partition", found->partition.index),
                T_INT("end", manifest->end_offset), T_INT("copied_ms", manifest->written_ms),
                T_UINT("incomplete", found->copy.skipped));

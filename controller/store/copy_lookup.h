@@ -1,5 +1,5 @@
-/* Chooses the whole copy of each partition of an undeleted topic. The controller does that once for all replicas, which
- * must download the same bytes. */
+/* Chooses the whole copy of each partition of an undeleted or restored topic. The controller does that once for all
+ * replicas, which must download the same bytes. */
 #ifndef CONTROLLER_STORE_COPY_LOOKUP_H
 #define CONTROLLER_STORE_COPY_LOOKUP_H
 

@@ -54,8 +54,7 @@ bool backups_have_stopped(const struct backups *backups)
            backups_status(backups).overdue;
 }
 
-/* Why the shard can store nothing at all; NULL: it knows of no reason. */
-static const char *store_obstacle(const struct shard *shard)
+const char *backups_obstacle(const struct shard *shard)
 {
     if (shard->service->store == NULL) {
         return "remote.storage.url is not set";
@@ -67,7 +66,7 @@ void backups_find_problems(const struct backups *backups, struct problems *probl
 {
     const struct shard *shard = backups->shard;
     const struct backups_status status = backups_status(backups);
-    const char *why = store_obstacle(shard);
+    const char *why = backups_obstacle(shard);
     const char *what = NULL;
 
     if (status.awaits_recopy && !problems_have(problems, PROBLEM_BACKUP_AWAITS_MIRROR)) {
@@ -101,6 +100,7 @@ struct backup_progress backups_progress(const struct backups *backups, const str
             ? tier_report_backup(partition, request)
             : copy_schedule_progress(&backups->schedules[internal ? 0 : 1], partition, request);
 
-    progress.error = progress.error != NULL ? progress.error : store_obstacle(backups->shard);
+    progress.failed |= backups_obstacle(backups->shard) != NULL;
+    progress.error = progress.error != NULL ? progress.error : backups_obstacle(backups->shard);
     return progress;
 }

@@ -1,6 +1,7 @@
 /* See backups.h. */
 #include "common/base/memory.h"
 #include "storage-node/backup/backups_private.h"
+#include "storage-node/server/shard/service.h"
 
 void backups_create(struct shard *shard, void (*report_end)(struct shard *shard, const struct partition *partition))
 {
@@ -11,6 +12,7 @@ void backups_create(struct shard *shard, void (*report_end)(struct shard *shard,
     copy_schedule_init(&backups->schedules[0], backups, true);
     copy_schedule_init(&backups->schedules[1], backups, false);
     copy_downloads_init(backups);
+    env_timer_init(&backups->request_timer, backups_serve_requests, backups);
     shard->backups = backups;
 }
 
@@ -19,6 +21,7 @@ void backups_stop(struct shard *shard)
     struct backups *backups = shard->backups;
 
     backups->stopping = true;
+    env_timer_stop(shard->env, &backups->request_timer);
     copy_schedule_stop(&backups->schedules[0]);
     copy_schedule_stop(&backups->schedules[1]);
     copy_downloads_stop(backups);
@@ -28,7 +31,7 @@ bool backups_idle(const struct shard *shard)
 {
     const struct backups *backups = shard->backups;
 
-    return !backups->schedules[0].upload.running && !backups->schedules[1].upload.running &&
+    return copy_schedule_is_idle(&backups->schedules[0]) && copy_schedule_is_idle(&backups->schedules[1]) &&
            backups->downloads.all.count == 0;
 }
 
@@ -63,6 +66,10 @@ void backups_on_image(struct shard *shard)
     backups_watch_metadata(backups);
     copy_schedule_begin(&backups->schedules[0]);
     copy_schedule_begin(&backups->schedules[1]);
+    if (shard->service->store != NULL && !backups->stopping && !env_timer_active(&backups->request_timer) &&
+        !uuid_is_zero(tier_backup_requested_at(shard->image, 0))) {
+        env_timer_start(shard->env, &backups->request_timer, 0);
+    }
 }
 
 bool backups_withhold_end(struct backups *backups, const struct partition *partition)

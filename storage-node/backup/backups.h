@@ -6,6 +6,7 @@
 #ifndef BACKUP_BACKUPS_H
 #define BACKUP_BACKUPS_H
 
+#include "common/tier/backup_state.h"
 #include "storage-node/server/shard/shard.h"
 #include "storage-node/tier/report.h"
 
@@ -20,6 +21,19 @@ void backups_on_image(struct shard *shard);
 /* For an online partition without a leader. True: its log may have to be downloaded first, and `report_end` is called
  * again when that is settled. The election waits for every replica's report. */
 bool backups_withhold_end(struct backups *backups, const struct partition *partition);
+
+/* The backup that precedes one partition's DeleteRecords. The caller zeroes it, and sets the first two fields. */
+struct trim_backup {
+    int64_t end;       /* the copy must have the records below this offset, which is at most the high watermark */
+    bool manual;       /* otherwise it gets no copy if the partition is trimmed routinely, as by Kafka Streams */
+    uint64_t since_ns; /* of the first call */
+    int64_t copied_ms; /* with BACKUP_STORED: when that copy was written */
+};
+
+/* For an online partition with remote.backup.enable that the shard leads. Starts the copy if one is needed. Repeat the
+ * call while it returns BACKUP_PENDING, or give up. */
+enum backup_outcome backups_before_trim(struct backups *backups, const struct partition *partition,
+                                        struct trim_backup *trim);
 
 struct backups_status {
     /* The longest time since a partition that the shard leads was last known to be fully copied, or since the shard has

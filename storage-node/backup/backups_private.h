@@ -1,5 +1,6 @@
 /* What the files of this folder share: backups.c is the component, copy_schedule.c decides when a partition is copied,
- * copy_upload.c makes one copy, copy_download.c restores partitions, and backup_report.c reports what is late. */
+ * copy_upload.c makes one copy, copy_download.c restores partitions, backup_requests.c serves the deletions that wait
+ * for a backup, and backup_report.c reports what is late. */
 #ifndef BACKUP_BACKUPS_PRIVATE_H
 #define BACKUP_BACKUPS_PRIVATE_H
 
@@ -9,6 +10,7 @@
 #include "common/store/task.h"
 #include "common/tier/backup_state.h"
 #include "common/tier/copies.h"
+#include "common/tier/earlier_copies.h"
 #include "storage-node/backup/backups.h"
 #include "storage-node/replica/partition_read.h"
 
@@ -20,6 +22,7 @@ struct copy_upload {
     int32_t leader_epoch;
     bool erase; /* remove the partition's copies instead */
     bool accepts_loss; /* go on despite `lacks_records` */
+    int64_t retention_ms; /* the topic's remote.backup.retention.ms */
     /* Called once, never inside copy_upload_start. CLOSED: the shard stops, has lost the leadership, or has truncated
      * the log. Otherwise `task.call.problem` explains a failure. */
     void (*done)(struct copy_upload *upload, enum status status);
@@ -32,6 +35,7 @@ struct copy_upload {
     struct store_task task;
     bool lacks_records;  /* the newest copy has records that the log has lost */
     bool cleanup_failed; /* the copy is stored, but older ones are not deleted; `task.call.problem` says why */
+    struct copy_list kept; /* after a success, without `current_ms` */
 
     /* Private. */
     struct buffer inherited; /* of struct store_name: the folders of former ids and clusters that may be erased */
@@ -47,6 +51,8 @@ struct copy_upload {
     bool last;                 /* the slice reaches the high watermark */
     bool before_cut;           /* the log had records that a reversal discards, when `next` was begun */
     bool in_grace;             /* of a takeover: see struct tier_ownership */
+    bool pinned;               /* a restore is reading the topic's copies */
+    int64_t expired_ms;        /* copies that were replaced before this time go, except for the newest ones */
     struct store_name name;    /* of `next` */
 };
 
@@ -57,8 +63,17 @@ bool copy_awaits_recopy(const struct partition *partition);
 /* The shard must have a verified store. */
 void copy_upload_start(struct copy_upload *upload);
 
-/* Copies the partitions of one kind of topic, one at a time. There is one for the internal topics and one for the
- * others, so that a large topic does not delay the group offsets. */
+/* The first job of a schedule makes its periodic copies. The others make those that a deletion waits for. */
+#define COPY_JOBS 4
+
+struct copy_job {
+    struct copy_schedule *schedule;
+    struct copy_target *target; /* while `upload` runs */
+    struct copy_upload upload;
+};
+
+/* Copies the partitions of one kind of topic periodically, one at a time. There is one for the internal topics and one
+ * for the others, so that a large topic does not delay the group offsets. */
 struct copy_schedule {
     struct backups *backups;
     bool internal;
@@ -72,8 +87,8 @@ struct copy_schedule {
     uint64_t pass;
     int64_t request; /* the offset of the last request for a backup that `image` has or had */
     uint64_t gained_ns; /* when a leader's first copy of a partition last advanced; 0: never */
-    struct copy_target *current; /* of `upload` */
-    struct copy_upload upload;
+    struct copy_job jobs[COPY_JOBS];
+    struct list urgent; /* of the targets that wait for one of the further jobs */
     _Atomic uint32_t failing; /* targets */
     _Atomic uint32_t stored;  /* this and the next are for backups_stored */
     _Atomic uint64_t stored_ns;
@@ -85,6 +100,13 @@ void copy_schedule_init(struct copy_schedule *schedule, struct backups *backups,
 void copy_schedule_begin(struct copy_schedule *schedule);
 void copy_schedule_stop(struct copy_schedule *schedule);
 void copy_schedule_deinit(struct copy_schedule *schedule);
+bool copy_schedule_is_idle(const struct copy_schedule *schedule);
+/* Has a backed-up partition that the shard leads copied as soon as possible, unless a copy of it is in progress, or an
+ * attempt for the request at this offset has ended. Repeat the call until copy_schedule_progress has a result. */
+void copy_schedule_expedite(struct copy_schedule *schedule, const struct partition *partition, int64_t request);
+/* For backups_before_trim. */
+enum backup_outcome copy_schedule_before_trim(struct copy_schedule *schedule, const struct partition *partition,
+                                              struct trim_backup *trim);
 /* Includes the schedule's partitions in `copy_age_ms`, `unconfirmed` and `overdue`. */
 void copy_schedule_measure(const struct copy_schedule *schedule, struct backups_status *status);
 struct backup_progress copy_schedule_progress(const struct copy_schedule *schedule, const struct partition *partition,
@@ -109,6 +131,7 @@ struct backups {
     struct buffer deferred; /* of struct topic_partition: reports that wait for the next image */
     struct copy_schedule schedules[2];
     struct copy_downloads downloads;
+    struct env_timer request_timer; /* runs while the shard owes an answer to a topic's request for a backup */
     uint64_t failures;
     bool stopping;
 
@@ -122,5 +145,9 @@ struct backups {
 
 /* Call for each image. */
 void backups_watch_metadata(struct backups *backups);
+/* The callback of `request_timer`; `context` is the struct backups. */
+void backups_serve_requests(void *context);
+/* Why the shard can store nothing at all; NULL: it knows of no reason. */
+const char *backups_obstacle(const struct shard *shard);
 
 #endif

@@ -1,5 +1,6 @@
 /* Decides when the partitions that a shard leads are copied; see backups_private.h. */
 #include "common/base/backoff.h"
+#include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/config/cluster/topic_config.h"
 #include "common/tier/copies.h"
@@ -14,6 +15,8 @@
 #define RETRY_MAX_NS (300 * NS_PER_SECOND)
 /* An unchanged log is copied again after so many intervals, which replaces objects that the store has lost. */
 #define COPY_SKIPS_MAX 5
+/* The copies that DeleteRecords of other clients than ours may cause between two periodic ones. */
+#define TRIM_COPIES_MAX 3
 
 /* What tells whether a log has changed. */
 struct copy_extent {
@@ -30,12 +33,15 @@ struct copy_target {
     bool erase;    /* its topic is no longer copied */
     bool finished; /* its last copy, or the erasing, has succeeded */
     bool stored;   /* any of its copies has */
+    bool running;  /* a job has it */
+    struct list urgent_link;
     bool failing;
     bool cleanup_failing;
     bool awaits_recopy; /* see copy_awaits_recopy; as of the last pass */
     bool loss_accepted; /* by a repair after `loss_ns`: an earlier one was meant for another loss */
     uint64_t loss_ns;   /* when its log was found to lack records of its newest copy; 0: it was not */
     uint32_t skips;
+    uint32_t trim_copies;
     uint64_t pass;    /* the last one that saw it */
     uint64_t due_ns;
     uint64_t backoff_ns;
@@ -44,6 +50,10 @@ struct copy_target {
     struct copy_extent extent; /* at the last attempt */
     int64_t request;           /* the schedule's, at the last attempt */
     int64_t stored_request;    /* likewise at `whole_ns` */
+    int64_t stored_end;        /* the high watermark at `whole_ns` */
+    int64_t whole_ms;          /* `whole_ns` by the wall clock */
+    int64_t oldest_ms;         /* this and the next are those of a struct copy_list */
+    struct buffer copies;
 };
 
 static bool target_has_key(const void *value, const void *key)
@@ -65,38 +75,88 @@ static void target_set_failing(struct copy_schedule *schedule, struct copy_targe
     target->failing = failing;
 }
 
+static struct copy_target *target_find(const struct copy_schedule *schedule, const struct partition *partition)
+{
+    const struct topic_partition key = {partition->topic->id, partition->index};
+
+    return map_find(&schedule->targets, topic_partition_hash(key.topic_id, key.index), target_has_key, &key);
+}
+
+static void target_release(struct copy_schedule *schedule, struct copy_target *target)
+{
+    ASSERT(!target->running);
+    target_set_failing(schedule, target, false);
+    list_remove(&target->urgent_link);
+    buffer_deinit(&target->copies);
+}
+
+/* A target that is running may still be that of an earlier leader epoch. */
 static struct copy_target *target_of(struct copy_schedule *schedule, const struct partition *partition, bool erase)
 {
     const struct topic_partition key = {partition->topic->id, partition->index};
-    const uint64_t hash = topic_partition_hash(key.topic_id, key.index);
-    const struct tier_ownership ownership = tier_ownership_of(schedule->image);
-    struct copy_target *target = map_find(&schedule->targets, hash, target_has_key, &key);
+    const struct tier_ownership ownership = tier_ownership_of(schedule->backups->shard->image);
+    struct copy_target *target = target_find(schedule, partition);
 
     if (target == NULL) {
         target = memory_alloc(sizeof(*target));
         *target = (struct copy_target){.key = key, .leader_epoch = -1};
-        map_insert(&schedule->targets, hash, target);
+        list_init(&target->urgent_link);
+        map_insert(&schedule->targets, topic_partition_hash(key.topic_id, key.index), target);
     }
-    if (target->leader_epoch != partition->role.leader_epoch || target->erase != erase ||
-        target->generation != ownership.generation) {
+    if (!target->running && (target->leader_epoch != partition->role.leader_epoch || target->erase != erase ||
+                             target->generation != ownership.generation)) {
         const bool accepted =
             target->loss_ns > 0 && target->generation != ownership.generation && ownership.accepts_loss;
 
-        target_set_failing(schedule, target, false);
+        target_release(schedule, target);
         *target = (struct copy_target){.key = key,
                                        .leader_epoch = partition->role.leader_epoch,
                                        .generation = ownership.generation,
                                        .loss_accepted = accepted,
                                        .erase = erase,
                                        .whole_ns = env_now_ns(schedule->backups->shard->env)};
+        list_init(&target->urgent_link);
     }
     target->pass = schedule->pass;
     return target;
 }
 
+/* Sends the list of the target's copies, unless the metadata has it. Each pass repeats that. */
+static void target_report(const struct copy_schedule *schedule, const struct copy_target *target)
+{
+    const struct shard *shard = schedule->backups->shard;
+
+    if (target->stored && !schedule->internal && tier_has_earlier_copies(shard->image) &&
+        tier_reported_copy_ms(shard->image, target->key) != target->whole_ms) {
+        tier_send_backup_report(
+            shard, &(struct tier_backup_report){
+                       .topic_id = target->key.topic_id,
+                       .partition_index = target->key.index,
+                       .leader_epoch = target->leader_epoch,
+                       .current_ms = target->whole_ms,
+                       .oldest_ms = target->oldest_ms,
+                       .copies = (void *)target->copies.data,
+                       .copies_count = (int32_t)(target->copies.size / sizeof(struct tier_copy))});
+    }
+}
+
+/* The store has all that the last attempt has found, which was at `since_ns`. */
+static void target_note_whole(const struct copy_schedule *schedule, struct copy_target *target, uint64_t since_ns)
+{
+    struct env *env = schedule->backups->shard->env;
+
+    target->whole_ns = since_ns;
+    target->whole_ms = env_wall_ms(env) - (int64_t)((env_now_ns(env) - since_ns) / NS_PER_MS);
+    target->stored_request = target->request;
+    target->stored_end = target->extent.end;
+    target->due_ns = since_ns + schedule->interval_ns;
+    target_report(schedule, target);
+}
+
 static void schedule_note_failure(struct copy_upload *upload)
 {
-    struct copy_schedule *schedule = CONTAINER_OF(upload, struct copy_schedule, upload);
+    const struct copy_job *job = CONTAINER_OF(upload, struct copy_job, upload);
+    struct copy_schedule *schedule = job->schedule;
 
     /* Erasing is retried, and endangers no backup. It also runs for tiered topics that never had copies, because the
      * metadata does not record which of the two settings a topic has had. */
@@ -105,22 +165,22 @@ static void schedule_note_failure(struct copy_upload *upload)
     }
     memcpy(schedule->error, upload->task.call.problem, sizeof(schedule->error));
     schedule->backups->failures++;
-    if (!schedule->current->failing) {
+    if (!job->target->failing) {
         trace_error("copy_upload_failed", T_UUID("topic_id", upload->partition.topic_id),
                     T_INT("partition", upload->partition.index), T_TEXT("why", schedule->error));
     }
-    target_set_failing(schedule, schedule->current, true);
+    target_set_failing(schedule, job->target, true);
 }
 
 /* A leader's first copy covers the whole log, which may take many intervals, and the other partitions wait for it.
  * Records that have arrived meanwhile do not count, or a copy that is slower than the producers would never be late. */
 static void schedule_note_advance(struct copy_upload *upload, int64_t offset)
 {
-    struct copy_schedule *schedule = CONTAINER_OF(upload, struct copy_schedule, upload);
-    const struct copy_target *target = schedule->current;
+    const struct copy_job *job = CONTAINER_OF(upload, struct copy_job, upload);
+    const struct copy_target *target = job->target;
 
     if (!target->stored && target->backoff_ns == 0 && offset < target->extent.end) {
-        schedule->gained_ns = env_now_ns(upload->shard->env);
+        job->schedule->gained_ns = env_now_ns(upload->shard->env);
     }
 }
 
@@ -129,12 +189,16 @@ static uint64_t schedule_pause_ns(const struct copy_schedule *schedule)
     return schedule->interval_ns / 4 < PASS_PAUSE_MAX_NS ? schedule->interval_ns / 4 : PASS_PAUSE_MAX_NS;
 }
 
+static void schedule_dispatch(struct copy_schedule *schedule);
+
 static void schedule_copied(struct copy_upload *upload, enum status status)
 {
-    struct copy_schedule *schedule = CONTAINER_OF(upload, struct copy_schedule, upload);
-    struct copy_target *target = schedule->current;
+    const struct copy_job *job = CONTAINER_OF(upload, struct copy_job, upload);
+    struct copy_schedule *schedule = job->schedule;
+    struct copy_target *target = job->target;
     struct env *env = upload->shard->env;
 
+    target->running = false;
     target->finished = status == STATUS_OK;
     if (upload->lacks_records && target->loss_ns == 0) {
         target->loss_ns = env_now_ns(env);
@@ -152,42 +216,74 @@ static void schedule_copied(struct copy_upload *upload, enum status status)
         target->stored = !target->erase;
         target->skips = 0;
         target->backoff_ns = 0;
-        target->whole_ns = target->begun_ns;
-        target->stored_request = target->request;
-        target->due_ns = target->begun_ns + schedule->interval_ns;
+        target->oldest_ms = upload->kept.oldest_ms;
+        buffer_clear(&target->copies);
+        buffer_append(&target->copies, upload->kept.copies, (size_t)upload->kept.count * sizeof(struct tier_copy));
+        target_note_whole(schedule, target, target->begun_ns);
     } else if (status != STATUS_CLOSED) {
         schedule_note_failure(upload);
         target->backoff_ns = backoff_next(target->backoff_ns, schedule_pause_ns(schedule),
                                           schedule->interval_ns < RETRY_MAX_NS ? schedule->interval_ns : RETRY_MAX_NS);
         target->due_ns = env_now_ns(env) + target->backoff_ns;
     }
-    if (!schedule->backups->stopping) {
+    if (job != &schedule->jobs[0]) {
+        schedule_dispatch(schedule);
+    } else if (!schedule->backups->stopping) {
         env_step_later(env, &schedule->step);
     }
 }
 
 /* Lost records stay in the store for as long as deleted ones. */
-static bool target_accepts_loss(const struct copy_target *target, const struct shard *shard, const char *topic)
+static bool target_accepts_loss(const struct copy_target *target, const struct shard *shard,
+                                const struct topic_config_sources *sources)
 {
+    const int64_t waited_ms = (int64_t)((env_now_ns(shard->env) - target->loss_ns) / NS_PER_MS);
+
+    return target->loss_accepted || (target->loss_ns > 0 && waited_ms >= topic_config_undelete_ms(sources));
+}
+
+static void job_start(struct copy_job *job, struct copy_target *target, const char *topic)
+{
+    struct shard *shard = job->schedule->backups->shard;
     const struct topic_config_sources sources = {.image = shard->image,
                                                  .config = shard->service->config,
                                                  .broker_id = shard->node_id,
                                                  .topic = string_of(topic)};
-    const int64_t waited_ms = (int64_t)((env_now_ns(shard->env) - target->loss_ns) / NS_PER_MS);
 
-    return target->loss_accepted || (target->loss_ns > 0 && waited_ms >= topic_config_undelete_ms(&sources));
+    ASSERT(!job->upload.running && !target->running); /* two copies would prune each other's objects */
+    target->running = true;
+    list_remove(&target->urgent_link);
+    job->target = target;
+    job->upload = (struct copy_upload){
+        .shard = shard,
+        .partition = target->key,
+        .leader_epoch = target->leader_epoch,
+        .erase = target->erase,
+        .accepts_loss = target_accepts_loss(target, shard, &sources),
+        .retention_ms = job->schedule->internal ? 0 : topic_config_integer(&sources, "remote.backup.retention.ms"),
+        .done = schedule_copied,
+        .delayed = schedule_note_failure,
+        .advanced = schedule_note_advance};
+    copy_upload_start(&job->upload);
 }
 
 /* Returns whether it has started a copy. */
-static bool schedule_visit(struct copy_schedule *schedule, const struct partition *partition, bool erase)
+static bool schedule_visit(struct copy_job *job, const struct partition *partition, bool erase)
 {
+    struct copy_schedule *schedule = job->schedule;
     struct shard *shard = schedule->backups->shard;
     struct copy_target *target = target_of(schedule, partition, erase);
     const uint64_t now_ns = env_now_ns(shard->env);
+    const int64_t request =
+        int64_max(schedule->request, tier_backup_request_of(shard->image, target->key.topic_id).offset);
+    const bool periodic = job == &schedule->jobs[0];
 
-    ASSERT(!schedule->upload.running && partition->role.leader);
+    ASSERT(partition->role.leader);
+    if (target->running) {
+        return false;
+    }
     target->awaits_recopy = copy_awaits_recopy(partition);
-    if (schedule->request > target->request) {
+    if (request > target->request || !periodic) {
         target->due_ns = target->backoff_ns = 0;
     }
     /* Records that are in the store cannot be decoded without their schemas, so a new schema does not wait. */
@@ -199,33 +295,93 @@ static bool schedule_visit(struct copy_schedule *schedule, const struct partitio
         shard->replicas.unregistered || tier_store(shard) == NULL ||
         (!erase && (!tier_may_upload(shard) || target->awaits_recopy)) ||
         (erase && (target->finished || !copies_may_be_erased(shard->image, target->key.topic_id)))) {
+        target_report(schedule, target);
         return false;
     }
     const struct copy_extent extent = {partition_log_start_offset(partition->log), partition->high_watermark,
                                        partition_log_size(partition->log)};
 
-    target->request = schedule->request;
+    target->request = int64_max(target->request, request);
+    target->trim_copies = periodic ? 0 : target->trim_copies;
     if (target->finished && target->skips < COPY_SKIPS_MAX && extent.start == target->extent.start &&
         extent.end == target->extent.end && extent.bytes == target->extent.bytes) {
         target->skips++;
-        target->whole_ns = now_ns;
-        target->stored_request = target->request;
-        target->due_ns = now_ns + schedule->interval_ns;
+        target_note_whole(schedule, target, now_ns);
         return false;
     }
     target->extent = extent;
     target->begun_ns = now_ns;
-    schedule->current = target;
-    schedule->upload = (struct copy_upload){.shard = shard,
-                                            .partition = target->key,
-                                            .leader_epoch = target->leader_epoch,
-                                            .erase = erase,
-                                            .accepts_loss = target_accepts_loss(target, shard, partition->topic->name),
-                                            .done = schedule_copied,
-                                            .delayed = schedule_note_failure,
-                                            .advanced = schedule_note_advance};
-    copy_upload_start(&schedule->upload);
+    job_start(job, target, partition->topic->name);
     return true;
+}
+
+/* Gives the urgent targets to the jobs that are free. Whoever waits for one that cannot begin queues it again. */
+static void schedule_dispatch(struct copy_schedule *schedule)
+{
+    struct shard *shard = schedule->backups->shard;
+
+    for (size_t i = 1; i < COPY_JOBS && !schedule->backups->stopping; i++) {
+        while (!schedule->jobs[i].upload.running && !list_empty(&schedule->urgent)) {
+            struct copy_target *target = LIST_ENTRY(schedule->urgent.next, struct copy_target, urgent_link);
+            const struct partition *partition =
+                replica_set_find(&shard->replicas, target->key.topic_id, target->key.index);
+
+            list_remove(&target->urgent_link);
+            if (partition != NULL && partition->role.leader &&
+                tier_backup_is_enabled(shard->image, string_of(partition->topic->name))) {
+                (void)schedule_visit(&schedule->jobs[i], partition, false);
+            }
+        }
+    }
+}
+
+static void schedule_queue(struct copy_schedule *schedule, struct copy_target *target)
+{
+    if (!target->running && list_empty(&target->urgent_link)) {
+        list_append(&schedule->urgent, &target->urgent_link);
+        schedule_dispatch(schedule);
+    }
+}
+
+static bool target_has_failed(const struct copy_target *target)
+{
+    return !target->running && target->backoff_ns > 0;
+}
+
+void copy_schedule_expedite(struct copy_schedule *schedule, const struct partition *partition, int64_t request)
+{
+    struct copy_target *target = target_of(schedule, partition, false);
+
+    if (target->request < request || (!target->finished && !target_has_failed(target))) {
+        schedule_queue(schedule, target);
+    }
+}
+
+enum backup_outcome copy_schedule_before_trim(struct copy_schedule *schedule, const struct partition *partition,
+                                              struct trim_backup *trim)
+{
+    struct copy_target *target = target_of(schedule, partition, false);
+    const uint64_t now_ns = env_now_ns(schedule->backups->shard->env);
+    const bool first = trim->since_ns == 0;
+
+    trim->since_ns = first ? now_ns : trim->since_ns;
+    if (target->stored && target->stored_end >= trim->end && target->copies.size > 0 &&
+        target->leader_epoch == partition->role.leader_epoch) {
+        trim->copied_ms = ((const struct tier_copy *)(const void *)target->copies.data)->written_ms;
+        /* One time restores all partitions only if none is copied without its records before the others are copied. */
+        if (trim->manual && target->finished && target->due_ns < now_ns + schedule->interval_ns / 4) {
+            target->due_ns = target->whole_ns + schedule->interval_ns + (schedule->interval_ns / 4);
+        }
+        return BACKUP_STORED;
+    }
+    if (target_has_failed(target) && target->begun_ns >= trim->since_ns) {
+        return BACKUP_FAILED;
+    }
+    if (first && !trim->manual && target->trim_copies++ >= TRIM_COPIES_MAX) {
+        return BACKUP_HELD_BACK;
+    }
+    schedule_queue(schedule, target);
+    return BACKUP_PENDING;
 }
 
 /* Forgets the targets that the pass has not seen, and publishes the totals of the others. */
@@ -239,12 +395,12 @@ static void schedule_end_pass(struct copy_schedule *schedule)
 
     map_init(&kept);
     while ((target = map_next(&schedule->targets, &at)) != NULL) {
-        if (target->pass == schedule->pass) {
+        if (target->pass == schedule->pass || target->running) {
             map_insert(&kept, topic_partition_hash(target->key.topic_id, target->key.index), target);
             stored += target->stored;
             oldest_ns = target->stored && target->whole_ns < oldest_ns ? target->whole_ns : oldest_ns;
         } else {
-            target_set_failing(schedule, target, false);
+            target_release(schedule, target);
             memory_free(target);
         }
     }
@@ -287,7 +443,7 @@ static void schedule_continue(struct env_step *step)
                 replica_set_find(&shard->replicas, topic_image_id(topic), schedule->partition_at++);
 
             if (partition != NULL && partition->role.leader &&
-                schedule_visit(schedule, partition, schedule_erases(schedule, topic))) {
+                schedule_visit(&schedule->jobs[0], partition, schedule_erases(schedule, topic))) {
                 return;
             }
         }
@@ -319,6 +475,10 @@ void copy_schedule_init(struct copy_schedule *schedule, struct backups *backups,
     schedule->internal = internal;
     schedule->interval_ns = (uint64_t)config_int32(backups->shard->service->config, key) * NS_PER_MS;
     map_init(&schedule->targets);
+    list_init(&schedule->urgent);
+    for (size_t i = 0; i < COPY_JOBS; i++) {
+        schedule->jobs[i].schedule = schedule;
+    }
     env_timer_init(&schedule->timer, schedule_begin_pass, schedule);
     schedule->step.run = schedule_continue;
     list_init(&schedule->step.link);
@@ -342,7 +502,19 @@ void copy_schedule_stop(struct copy_schedule *schedule)
 {
     env_timer_stop(schedule->backups->shard->env, &schedule->timer);
     env_step_cancel(&schedule->step);
-    store_task_cancel(&schedule->upload.task);
+    for (size_t i = 0; i < COPY_JOBS; i++) {
+        store_task_cancel(&schedule->jobs[i].upload.task);
+    }
+}
+
+bool copy_schedule_is_idle(const struct copy_schedule *schedule)
+{
+    for (size_t i = 0; i < COPY_JOBS; i++) {
+        if (schedule->jobs[i].upload.running) {
+            return false;
+        }
+    }
+    return true;
 }
 
 void copy_schedule_deinit(struct copy_schedule *schedule)
@@ -375,13 +547,17 @@ void copy_schedule_measure(const struct copy_schedule *schedule, struct backups_
 struct backup_progress copy_schedule_progress(const struct copy_schedule *schedule, const struct partition *partition,
                                               int64_t request)
 {
-    const struct topic_partition key = {partition->topic->id, partition->index};
-    const struct copy_target *target =
-        map_find(&schedule->targets, topic_partition_hash(key.topic_id, key.index), target_has_key, &key);
+    const struct copy_target *target = target_find(schedule, partition);
+    bool working = false;
 
+    for (size_t i = 0; i < COPY_JOBS; i++) {
+        working |= schedule->jobs[i].upload.running && !schedule->jobs[i].target->failing;
+    }
     return (struct backup_progress){
         .stored = target != NULL && target->stored && target->stored_request >= request,
-        .working = schedule->upload.running && !schedule->current->failing,
+        .working = working,
+        .failed = copy_awaits_recopy(partition) ||
+                  (target != NULL && target->request >= request && target_has_failed(target)),
         .error = copy_awaits_recopy(partition)         ? "it is a reversed mirror that is still being copied again"
                  : target != NULL && target->failing ? schedule->error
                                                      : NULL};

@@ -4,6 +4,7 @@
  *
  * The copy ends at the high watermark of its last read, not of its first. Compaction may remove a record that is not
  * copied yet, and the record that replaces it must then be in the copy. */
+#include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/env/disk.h"
 #include "common/metadata/restore.h"
@@ -14,7 +15,12 @@
 #include "storage-node/tier/tier.h"
 
 #define COPY_OBJECT_BYTES THRESHOLD("backup.object_bytes", (size_t)16 << 20, 1000, 20000)
+/* Whatever remote.backup.retention.ms is. */
 #define COPIES_KEPT 2
+/* So many objects of the previous copy that fit into one are merged. Each periodic copy of a slow partition adds a
+ * small object, and every manifest lists them all. */
+#define COPY_MERGE_OBJECTS THRESHOLD("backup.merge_objects", 200U, 2, 8)
+#define COPY_CLOCK_SKEW_MS 60000
 
 /* --- on a worker --- */
 
@@ -46,22 +52,31 @@ static enum status upload_check_epochs(struct copy_upload *upload, const struct 
     return STATUS_OK;
 }
 
-/* Marks the objects of the newest complete copies, and makes the newest one `previous`. */
-static enum status upload_find_copies(struct copy_upload *upload, struct whole_copy_search *search, bool *kept)
+/* Lists the complete copies that stay, marks their objects, and makes the newest one `previous`. Sets *doubtful if one
+ * that would stay for its retention cannot be read now. That ends when the copy after it has expired. */
+static enum status upload_find_copies(struct copy_upload *upload, struct whole_copy_search *search, bool *kept,
+                                      bool *doubtful)
 {
     const struct store_inventory *inventory = search->inventory;
     enum status status = STATUS_OK;
+    bool retained = false; /* the next copy was replaced within the retention */
 
     manifest_deinit(&upload->previous);
     upload->previous_epoch = -1;
-    for (int i = 0; i < COPIES_KEPT && status == STATUS_OK; i++) {
+    upload->kept = (struct copy_list){0};
+    for (int i = 0; i < COPIES_KEPT || retained; i++) {
+        const uint32_t skipped = search->skipped;
         struct manifest manifest = {0};
         struct store_key key;
 
         status = whole_copy_next(search, upload->task.store, &upload->task.call, &manifest);
+        *doubtful |= retained && search->skipped > skipped;
         if (status != STATUS_OK) {
             break;
         }
+        retained = manifest.written_ms >= upload->expired_ms;
+        copy_list_add(&upload->kept,
+                      (struct tier_copy){manifest.written_ms, manifest.end_offset - manifest.start_offset});
         kept[search->position] = true;
         for (uint32_t j = 0; j < manifest.objects.count; j++) {
             keep_name(inventory, kept, manifest.objects.entries[j].name.text);
@@ -96,7 +111,7 @@ static enum status upload_erase_inherited(struct copy_upload *upload)
     return status;
 }
 
-/* Removes everything but the newest complete copies, which also collects what failed attempts have left. A manifest may
+/* Removes everything but the copies that stay, which also collects what failed attempts have left. A manifest may
  * have been damaged only on its way here, so nothing is removed after such a read unless the copy that was just
  * written is intact. A failed removal fails only an erasure: copies go on in a store that denies deletions. */
 static enum status upload_prune(struct copy_upload *upload, int64_t *sequence)
@@ -107,21 +122,22 @@ static enum status upload_prune(struct copy_upload *upload, int64_t *sequence)
         store_inventory_load(&inventory, task->store, &task->call, store_folder_of_partition(&upload->location).text);
     struct whole_copy_search search = {.inventory = &inventory, .position = inventory.count};
     bool *kept = memory_alloc_zero(inventory.count, sizeof(*kept));
+    bool doubtful = false;
 
     status = status == STATUS_OK ? upload_check_epochs(upload, &inventory, sequence) : status;
     if (status == STATUS_OK && !upload->erase) {
-        status = upload_find_copies(upload, &search, kept);
+        status = upload_find_copies(upload, &search, kept, &doubtful);
     }
     if (upload->in_grace) {
         keep_earlier_epochs(&inventory, kept, upload->leader_epoch);
     }
     const struct inventory_item *own = store_inventory_find(&inventory, upload->name.text);
     const bool stored = own != NULL && kept[own - inventory.items];
-    const bool safe = search.skipped == 0 || stored;
+    const bool safe = (search.skipped == 0 || stored) && !doubtful && !upload->pinned;
     enum status removal =
         status == STATUS_OK && safe ? store_inventory_erase(&inventory, task->store, &task->call, kept) : status;
 
-    if (removal == STATUS_OK && (stored || upload->erase)) {
+    if (removal == STATUS_OK && !upload->pinned && (stored || upload->erase)) {
         removal = upload_erase_inherited(upload);
     }
     upload->cleanup_failed = removal != STATUS_OK && removal != STATUS_CLOSED;
@@ -278,6 +294,25 @@ static void upload_object_done(struct store_task *task, enum status status)
     upload_continue(upload);
 }
 
+/* Where the piece that begins at `offset` is to end, so that it is an object of the previous copy; 0: anywhere. Were
+ * the last object stored again with the new records, every retained copy would have its own. */
+static int64_t upload_piece_end(const struct copy_upload *upload, int64_t offset)
+{
+    const struct object_list *objects = &upload->previous.objects;
+    const uint32_t first = object_list_find(objects, offset);
+    uint64_t bytes = 0;
+
+    if (upload->retention_ms == 0 || first == objects->count) {
+        return 0;
+    }
+    for (uint32_t i = first; i < objects->count && (bytes += objects->entries[i].bytes) <= COPY_OBJECT_BYTES; i++) {
+        if (i - first + 1 == COPY_MERGE_OBJECTS) {
+            return objects->entries[i].end_offset;
+        }
+    }
+    return objects->entries[first].end_offset;
+}
+
 /* Finds the next piece of the log, and describes it in `entry`. END: there is none. */
 static enum status upload_read(struct copy_upload *upload, const struct partition *partition)
 {
@@ -289,8 +324,10 @@ static enum status upload_read(struct copy_upload *upload, const struct partitio
         upload_rewind(upload, partition);
     }
     const int64_t offset = upload->next.end_offset;
-    const struct partition_read read = {
-        .offset = offset, .end = partition->high_watermark, .bytes_max = COPY_OBJECT_BYTES};
+    const struct partition_read read = {.offset = offset,
+                                        .end = partition->high_watermark,
+                                        .offset_stop = upload_piece_end(upload, offset),
+                                        .bytes_max = COPY_OBJECT_BYTES};
     const enum status status =
         offset < read.end ? partition_read(partition, &read, &upload->cold, &upload->slice) : STATUS_END;
 
@@ -351,6 +388,16 @@ static bool copy_is_of_former_owner(const struct copy_upload *upload, const stru
            epoch <= manifest_epoch_of(copy, copy->end_offset - 1);
 }
 
+/* A restore chooses by time, so a copy must not seem older than the previous one, whose leader's clock may have been a
+ * little ahead. A clock that was far ahead is not followed. */
+static int64_t upload_time(const struct copy_upload *upload)
+{
+    const int64_t now_ms = env_wall_ms(upload->shard->env);
+    const int64_t previous_ms = upload->previous.written_ms;
+
+    return previous_ms >= now_ms && previous_ms - now_ms < COPY_CLOCK_SKEW_MS ? previous_ms + 1 : now_ms;
+}
+
 static void upload_continue(void *context)
 {
     struct copy_upload *upload = context;
@@ -372,7 +419,8 @@ static void upload_continue(void *context)
     } else if (status == STATUS_END) {
         ASSERT(!upload->erase && upload->next.pages.count == 0 && upload->next.garbage_count == 0);
         upload_note_last_epoch(&upload->next, partition->log);
-        upload->next.written_ms = env_wall_ms(upload->shard->env);
+        upload->next.written_ms = upload_time(upload);
+        upload->pinned = tier_is_being_restored(upload->shard->image, upload->partition.topic_id);
         upload->name = upload_name(upload, STORE_KIND_MANIFEST, upload->next.sequence);
         upload_run(upload, upload_finish_work, upload_end);
     } else {
@@ -415,7 +463,8 @@ bool copies_may_be_erased(const struct image *image, struct uuid topic_id)
 {
     /* Those of a deleted topic belong to its tombstone. */
     return image_topic_by_id(image, topic_id) != NULL && tier_kept_copies_expiry(image, topic_id) < 0 &&
-           !image_deletion_is_paused(image) && tier_ownership_of(image).grace_ms == 0;
+           !image_deletion_is_paused(image) && tier_ownership_of(image).grace_ms == 0 &&
+           !tier_is_being_restored(image, topic_id);
 }
 
 static void upload_find_inherited(struct copy_upload *upload)
@@ -434,6 +483,16 @@ static void upload_find_inherited(struct copy_upload *upload)
     }
 }
 
+/* The controller's clock, as of its last backup of the metadata, must have passed the retention too. So one clock that
+ * jumps removes no copy early. */
+static int64_t upload_expired_ms(const struct copy_upload *upload)
+{
+    const int64_t now_ms =
+        int64_min(env_wall_ms(upload->shard->env), tier_backup_state_of(upload->shard->image).taken_ms);
+
+    return upload->retention_ms > 0 ? int64_max(now_ms, 0) - upload->retention_ms : INT64_MAX;
+}
+
 void copy_upload_start(struct copy_upload *upload)
 {
     ASSERT(!upload->running && tier_store(upload->shard) != NULL);
@@ -443,6 +502,8 @@ void copy_upload_start(struct copy_upload *upload)
                                                .partition = upload->partition.index,
                                                .copy = true};
     upload->in_grace = tier_ownership_of(upload->shard->image).grace_ms != 0;
+    upload->pinned = tier_is_being_restored(upload->shard->image, upload->partition.topic_id);
+    upload->expired_ms = upload_expired_ms(upload);
     upload_find_inherited(upload);
     upload_run(upload, upload_begin_work, upload_begun);
 }

@@ -207,6 +207,15 @@ void tier_propose_start(const struct partition *partition, int64_t offset)
     }
 }
 
+void tier_upload_now(const struct partition *partition)
+{
+    struct tier_leader *leader = tier_leader_find(partition);
+
+    if (leader != NULL) {
+        tier_leader_visit(leader);
+    }
+}
+
 void tier_truncate(const struct partition *partition, int64_t offset)
 {
     struct tier_leader *leader = tier_leader_find(partition);

@@ -1,5 +1,6 @@
 /* What a leader's work needs of the local log, and local retention. */
 #include "common/base/assert.h"
+#include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/batch/control_record.h"
 #include "common/batch/record_batch.h"
@@ -106,11 +107,15 @@ void tier_leader_observe(struct tier_leader *leader)
     const struct topic_config *config = &partition->topic->config;
     const int64_t from = tier_leader_pending_from(leader);
     const int64_t stable = partition_stable_end(partition);
-    const int64_t request = tier_backup_state_of(leader->tier->shard->image).request_offset;
+    const int64_t final_request = tier_backup_request_of(leader->tier->shard->image, partition->topic->id).offset;
+    const int64_t request = int64_max(tier_backup_state_of(leader->tier->shard->image).request_offset, final_request);
     int64_t end = stable;
 
     if (leader->inherited_end < 0) {
         leader->inherited_end = partition_log_end_offset(partition->log);
+    }
+    if (final_request > leader->backup_request && partition_end_is_known(partition)) {
+        leader->final_end = stable;
     }
     if (config->remote_copy_disable || partition_has_doomed_tail(partition)) {
         end = 0;
@@ -118,6 +123,7 @@ void tier_leader_observe(struct tier_leader *leader)
         const struct retention_limits lag = {.ms = config->remote_copy_lag_ms, .bytes = config->remote_copy_lag_bytes};
 
         end = partition_log_expired_end(partition->log, lag, env_wall_ms(leader->tier->env), stable);
+        end = int64_max(end, leader->final_end);
     }
     end = end > from ? end : from; /* local retention needs the arrival of the uploaded records too */
     leader->eligible_end = end < stable ? end : stable;

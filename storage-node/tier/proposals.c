@@ -1,5 +1,6 @@
-/* Sends a shard's proposed pointers and log starts to the active controller, one AlterPartition request at a time. The
- * first shard makes the call, on the connection for forwarded requests, so that no ISR change ever waits for it. */
+/* Sends a shard's proposed pointers, log starts and backup reports to the active controller, one AlterPartition request
+ * at a time. The first shard makes the call, on the connection for forwarded requests, so that no ISR change ever waits
+ * for it. */
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
@@ -10,6 +11,13 @@
 /* The controller decides a request on its loop. */
 #define PROPOSALS_AT_ONCE THRESHOLD("tier.proposals_at_once", 200, 1, 3)
 #define PROPOSALS_VERSION 3
+#define QUEUED_LISTS_MAX 2000
+
+struct queued_report {
+    struct list link;
+    struct tier_backup_report report;
+    struct tier_copy copies[];
+};
 
 struct proposal_call {
     struct shard_call call;
@@ -20,11 +28,14 @@ struct proposal_call {
     int32_t count;
     struct alter_partition_request_log_starts *starts;
     int32_t start_count;
+    struct tier_backup_report *reports;
+    int32_t report_count;
 };
 
 static bool proposals_are_queued(const struct tier *tier)
 {
-    return !list_empty(&tier->proposals.queue) || !list_empty(&tier->proposals.starts);
+    return !list_empty(&tier->proposals.queue) || !list_empty(&tier->proposals.starts) ||
+           !list_empty(&tier->proposals.reports);
 }
 
 static void proposal_call_answered(struct rpc_call *rpc)
@@ -58,6 +69,8 @@ static void proposal_call_run(struct shard_call *base)
     request.tier_proposals_count = call->count;
     request.log_starts = call->starts;
     request.log_starts_count = call->start_count;
+    request.backup_reports = call->reports;
+    request.backup_reports_count = call->report_count;
     rpc_call_init(&call->rpc, proposal_call_answered, call);
     rpc_client_call(client, &call->rpc, API_ALTER_PARTITION, PROPOSALS_VERSION, &request, TIER_CALL_TIMEOUT_MS);
 }
@@ -79,11 +92,27 @@ static void proposal_call_done(struct shard_call *base)
             tier_work_answered(leader, call->errors[i]);
         }
     }
+    tier->proposals.report_count -= (size_t)call->report_count;
     arena_deinit(&call->arena);
     memory_free(call);
     tier->proposals.call = NULL;
     if (proposals_are_queued(tier)) {
         env_at_turn_end(tier->env, &tier->proposals.hook);
+    }
+}
+
+static void proposals_take_reports(struct tier *tier, struct proposal_call *call)
+{
+    call->reports = arena_need(&call->arena, (size_t)PROPOSALS_AT_ONCE, sizeof(*call->reports));
+    while (call->report_count < PROPOSALS_AT_ONCE && !list_empty(&tier->proposals.reports)) {
+        struct queued_report *queued =
+            LIST_ENTRY(list_take_first(&tier->proposals.reports), struct queued_report, link);
+        struct tier_backup_report *report = &call->reports[call->report_count++];
+
+        *report = queued->report;
+        report->copies = arena_need(&call->arena, (size_t)report->copies_count + 1, sizeof(*report->copies));
+        memcpy(report->copies, queued->copies, (size_t)report->copies_count * sizeof(*report->copies));
+        memory_free(queued);
     }
 }
 
@@ -123,6 +152,7 @@ static void proposals_send(void *context)
                                                         .leader_epoch = leader->epoch,
                                                         .offset = leader->proposed_start};
     }
+    proposals_take_reports(tier, call);
     call->call = (struct shard_call){
         .home = tier->shard, .shard = shard_at(tier->shard, 0), .run = proposal_call_run, .done = proposal_call_done};
     tier->proposals.call = call;
@@ -150,8 +180,44 @@ void tier_proposals_add_start(struct tier_leader *leader)
     }
 }
 
+void tier_send_backup_report(const struct shard *shard, const struct tier_backup_report *report)
+{
+    struct tier *tier = shard->tier;
+
+    if (tier == NULL || tier->stopping || (report->request == 0 && tier->proposals.report_count >= QUEUED_LISTS_MAX)) {
+        return;
+    }
+    struct queued_report *queued =
+        memory_alloc(sizeof(*queued) + ((size_t)report->copies_count * sizeof(*report->copies)));
+
+    queued->report = *report;
+    for (int32_t i = 0; i < report->copies_count; i++) {
+        queued->copies[i] = report->copies[i];
+    }
+    list_append(&tier->proposals.reports, &queued->link);
+    tier->proposals.report_count++;
+    env_at_turn_end(tier->env, &tier->proposals.hook);
+}
+
+bool tier_is_reporting(const struct shard *shard)
+{
+    return shard->tier != NULL && shard->tier->proposals.report_count > 0;
+}
+
+void tier_proposals_stop(struct tier *tier)
+{
+    struct list *link;
+
+    env_hook_cancel(&tier->proposals.hook);
+    while ((link = list_take_first(&tier->proposals.reports)) != NULL) {
+        memory_free(LIST_ENTRY(link, struct queued_report, link));
+        tier->proposals.report_count--;
+    }
+}
+
 void tier_proposals_init(struct tier *tier)
 {
+    list_init(&tier->proposals.reports);
     list_init(&tier->proposals.queue);
     list_init(&tier->proposals.starts);
     env_hook_init(&tier->proposals.hook, proposals_send, tier);

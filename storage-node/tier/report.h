@@ -26,6 +26,7 @@ struct backup_progress {
     bool stored;
     bool held_back; /* `stored` leaves out committed records that may not be uploaded yet */
     bool working;
+    bool failed;       /* an attempt since the request has ended without success, or none can begin */
     const char *error; /* borrowed for the turn; NULL: none */
 };
 

@@ -410,7 +410,7 @@ void tier_stop(struct shard *shard)
         tier_leader_retire(LIST_ENTRY(list_take_first(&tier->leaders), struct tier_leader, link));
     }
     env_hook_cancel(&tier->waiting_hook);
-    env_hook_cancel(&tier->proposals.hook);
+    tier_proposals_stop(tier);
     store_task_cancel(&tier->marker.task);
     tier_manifests_stop(tier);
     if (tier->eraser != NULL) {

@@ -10,6 +10,8 @@
 #include "storage-node/replica/remote_log.h"
 #include "storage-node/server/shard/shard.h"
 
+struct tier_backup_report;
+
 /* The hooks of node/components.h. */
 void tier_create(struct shard *shard);
 void tier_stop(struct shard *shard);
@@ -24,6 +26,12 @@ void tier_propose_start(const struct partition *partition, int64_t offset);
 /* Leading a reversed mirror: has the uploaded records from `offset`, its cut, on discarded. The request holds for the
  * present pointer, so repeat it until the pointer ends there. */
 void tier_truncate(const struct partition *partition, int64_t offset);
+/* Leading: begins now the upload that a request for a backup has made due. */
+void tier_upload_now(const struct partition *partition);
+/* Sends a copy of the report to the active controller, once. A list of copies is dropped if many reports wait. */
+void tier_send_backup_report(const struct shard *shard, const struct tier_backup_report *report);
+/* Whether reports have yet to be sent or answered. */
+bool tier_is_reporting(const struct shard *shard);
 
 /* --- the store --- */
 

@@ -85,6 +85,8 @@ struct tier {
     struct tier_proposals {
         struct list queue;  /* of leaders with a pointer to propose */
         struct list starts; /* of leaders with a log start to propose */
+        struct list reports; /* of struct queued_report */
+        size_t report_count; /* those, and the ones in flight */
         struct env_hook hook;
         struct proposal_call *call; /* NULL: none is in flight */
     } proposals;
@@ -128,6 +130,7 @@ struct tier_leader {
     int64_t backup_request;   /* the offset of the last request for a backup that it has seen, ... */
     int64_t backup_end;       /* ... and `eligible_end` at that time */
     bool backup_held;         /* committed records lay beyond that */
+    int64_t final_end;        /* the topic's deletion has asked for the records below, whatever remote.copy.lag.* is */
     bool backlog_inherited;   /* records below `inherited_end` are pending */
     int64_t least_backlog;    /* the fewest pending bytes since its uploads have been late */
     int64_t measured_from;    /* the offset from which `measured_bytes` were written; -1: not measured */
@@ -225,6 +228,8 @@ void tier_work_answered(struct tier_leader *leader, int16_t error);
 
 /* proposals.c */
 void tier_proposals_init(struct tier *tier);
+/* Drops what is queued. */
+void tier_proposals_stop(struct tier *tier);
 void tier_proposals_add(struct tier_leader *leader);
 /* Sends `proposed_start` once. Only the metadata shows the result. */
 void tier_proposals_add_start(struct tier_leader *leader);

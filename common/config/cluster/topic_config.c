@@ -169,6 +169,10 @@ static const struct topic_config_definition definitions[] = {
                     "Copy this topic, which is not tiered, to the store periodically, so that a restore from the "
                     "store brings its records back. The default is log.remote.backup.enable."),
      {{0}}},
+    {CONFIG_INT64("remote.backup.retention.ms", CONFIG_UNIT_MS, DYNAMIC | CONFIG_FLAG_OWN, "0", 0, INT64_MAX,
+                  "Time for which a whole copy can still be restored after a newer one has replaced it. The newest two "
+                  "always stay."),
+     SYNONYM("remote.backup.retention.ms")},
     {CONFIG_INT64("remote.copy.lag.bytes", CONFIG_UNIT_BYTES, DYNAMIC, "-1", -1, INT64_MAX,
                   "Bytes that must follow records for them to be uploaded before remote.copy.lag.ms; -1 means the "
                   "local retention size."),

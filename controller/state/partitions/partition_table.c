@@ -6,6 +6,7 @@
 #include "controller/state/nodes/broker_table.h"
 #include "controller/state/partitions/election.h"
 #include "controller/state/repeats.h"
+#include "controller/state/tier/final_backup.h"
 #include "controller/state/tier/tier_table.h"
 
 #include "wire/alter_partition.h"
@@ -227,4 +228,5 @@ void partition_table_alter(const struct decision *decision, const struct alter_p
         response->log_start_errors[i] = alter_log_start(&alteration, &request->log_starts[i]);
     }
     tier_table_propose(decision, request, response);
+    final_backup_note_reports(decision, request);
 }

@@ -1,4 +1,5 @@
-/* The life of a tombstone: deletion, undeletion, purge and erasure; see tier_table.h. */
+/* The life of a tombstone: deletion, undeletion, purge and erasure; see tier_table.h. The restore of an earlier copy
+ * is an undeletion whose original still exists. */
 #include "controller/state/tier/tier_table.h"
 
 #include "common/base/assert.h"
@@ -11,6 +12,9 @@
 
 #include "wire/create_topics.h"
 #include "wire/incremental_alter_configs.h"
+
+/* The listed copies of all partitions that an undeletion carries over, so that it fits into one metadata batch. */
+#define INHERITED_COPIES_MAX 16000
 
 /* --- deletion --- */
 
@@ -71,29 +75,40 @@ static void bury_partition(const struct decision *decision, struct topic_partiti
     }
 }
 
-int64_t tier_table_topic_deleted(const struct decision *decision, const struct topic_image *topic, bool purge)
+/* The shape of the topic, from which another one can be created. */
+static struct tier_tombstone tombstone_of(const struct topic_image *topic)
 {
-    const struct image *image = decision->image;
-    const bool copied = tier_has_copies(image, topic);
     struct tier_tombstone tombstone = {.topic_id = topic_image_id(topic),
                                        .name = topic_image_name(topic),
                                        .partition_count = topic_image_partition_count(topic),
-                                       .deleted_ms = decision->now_ms,
                                        .max_timestamp = -1};
     struct partition_image row;
 
-    if (!tier_was_used(image, tombstone.topic_id)) {
-        return 0;
-    }
-    const int64_t undelete_ms = purge ? 0 : undelete_ms_of(decision, topic);
-
-    tombstone.erasing = undelete_ms == 0;
-    tombstone.expires_ms = expiry_after(decision, undelete_ms);
-    tier_undeleting_store(decision->records, image, tombstone.topic_id, false);
     for (int32_t i = 0; topic_image_partition(topic, i, &row); i++) {
         tombstone.replication_factor =
             (int16_t)int64_max(tombstone.replication_factor, row.replica_count - row.removing_count);
         tombstone.leader_epoch = (int32_t)int64_max(tombstone.leader_epoch, row.leader_epoch);
+    }
+    return tombstone;
+}
+
+int64_t tier_table_topic_deleted(const struct decision *decision, const struct topic_image *topic, bool purge)
+{
+    const struct image *image = decision->image;
+    const bool copied = tier_has_copies(image, topic);
+
+    if (!tier_was_used(image, topic_image_id(topic))) {
+        return 0;
+    }
+    const int64_t undelete_ms = purge ? 0 : undelete_ms_of(decision, topic);
+    struct tier_tombstone tombstone = tombstone_of(topic);
+
+    tombstone.deleted_ms = decision->now_ms;
+    tombstone.erasing = undelete_ms == 0;
+    tombstone.expires_ms = expiry_after(decision, undelete_ms);
+    tier_undeleting_store(decision->records, image, tombstone.topic_id, false);
+    tier_backup_request_store(decision->records, image, tombstone.topic_id, (struct backup_request){0});
+    for (int32_t i = 0; i < tombstone.partition_count; i++) {
         bury_partition(decision, (struct topic_partition){tombstone.topic_id, i}, copied, &tombstone);
     }
     tier_tombstone_store(decision->records, image, &tombstone);
@@ -145,27 +160,81 @@ static bool may_take_name(const struct tier_step *step, struct string name)
     return violation.data == NULL || refuse_step(step, ERROR_POLICY_VIOLATION, violation);
 }
 
-/* Configs that this release does not know are left out. */
-static struct create_topics_request_topics topic_to_undelete(const struct tier_step *step, struct string name)
+/* Without configs, but with room for all. */
+static struct create_topics_request_topics topic_to_create(const struct tier_step *step, struct string name)
 {
-    const struct decision *decision = step->decision;
     struct create_topics_request_topics topic = {
         .name = name,
         .num_partitions = step->tombstone.partition_count,
         .replication_factor = step->tombstone.replication_factor,
-        .configs = arena_need(decision->arena, topic_config_count(), sizeof(*topic.configs))};
-    struct config_image config;
+        .configs = arena_need(step->decision->arena, topic_config_count(), sizeof(*topic.configs))};
 
     if (step->change->replication_factor != -1) {
         topic.replication_factor = step->change->replication_factor;
     }
-    for (size_t i = 0; tier_tombstone_config_at(decision->image, step->tombstone.topic_id, i, &config); i++) {
-        if (topic_config_find(config.name) != NULL) {
-            topic.configs[topic.configs_count].name = arena_copy_string(decision->arena, config.name);
-            topic.configs[topic.configs_count++].value = arena_copy_string(decision->arena, config.value);
-        }
+    return topic;
+}
+
+/* Sets or replaces a config. Those that this release does not know are left out. */
+static void set_config(struct create_topics_request_topics *topic, struct config_image config, struct arena *arena)
+{
+    int32_t at = 0;
+
+    if (topic_config_find(config.name) == NULL) {
+        return;
+    }
+    while (at < topic->configs_count && !string_equal(topic->configs[at].name, config.name)) {
+        at++;
+    }
+    topic->configs_count += at == topic->configs_count;
+    topic->configs[at].name = arena_copy_string(arena, config.name);
+    topic->configs[at].value = arena_copy_string(arena, config.value);
+}
+
+static struct create_topics_request_topics topic_to_undelete(const struct tier_step *step, struct string name)
+{
+    struct create_topics_request_topics topic = topic_to_create(step, name);
+    struct config_image config;
+
+    for (size_t i = 0; tier_tombstone_config_at(step->decision->image, step->tombstone.topic_id, i, &config); i++) {
+        set_config(&topic, config, step->decision->arena);
     }
     return topic;
+}
+
+/* Creates the topic above the tombstone's leader epochs, and sets the result's topic id. `decision` is the step's, or
+ * differs from it in `undeleting`. */
+static bool create_successor(const struct tier_step *step, const struct decision *decision,
+                             struct create_topics_request_topics *topic, bool tiered)
+{
+    const size_t first = decision->records->count;
+    struct create_topics_response response;
+
+    if (step->tombstone.leader_epoch > INT32_MAX - 2 * TIER_UNDELETE_EPOCH_JUMP) {
+        return refuse_step(step, ERROR_POLICY_VIOLATION, STRING("The topic's leader epochs are used up."));
+    }
+    topic_table_create(decision, &(struct create_topics_request){.topics_count = 1, .topics = topic}, &response);
+    if (response.topics[0].error_code != ERROR_NONE) {
+        record_list_truncate(decision->records, first);
+        return refuse_step(step, response.topics[0].error_code, response.topics[0].error_message);
+    }
+    for (size_t i = first; i < decision->records->count; i++) {
+        if (decision->records->records[i].type == METADATA_PARTITION_RECORD) {
+            struct partition_record *partition = decision->records->records[i].message;
+
+            partition->leader_epoch = step->tombstone.leader_epoch + TIER_UNDELETE_EPOCH_JUMP;
+            if (!tiered) {
+                partition->leader = -1; /* until its replicas have downloaded the copy: restore_elect_undeleted */
+                partition->isr_count = 0;
+            }
+        }
+    }
+    step->result->topic_id = response.topics[0].topic_id;
+    if (!tiered) {
+        tier_used_store(decision->records, decision->image, step->result->topic_id);
+        tier_undeleting_store(decision->records, decision->image, step->result->topic_id, true);
+    }
+    return true;
 }
 
 static bool returns_tiered(const struct create_topics_request_topics *topic)
@@ -189,8 +258,6 @@ static void inherit(const struct tier_step *step, struct uuid id, bool tiered)
 
     ASSERT(!step->tombstone.erasing && !tier_was_used(image, id));
     if (!tiered) {
-        tier_used_store(records, image, id);
-        tier_undeleting_store(records, image, id, true);
         /* The backups of the metadata still name the old id, so its copies outlast the first new one. */
         tier_kept_copies_store(records, image, id, expiry_after(step->decision, undelete_ms));
     }
@@ -201,8 +268,13 @@ static void inherit(const struct tier_step *step, struct uuid id, bool tiered)
         const struct topic_partition from = {old_id, i};
         const struct topic_partition to = {id, i};
         const struct log_start start = tier_log_start(image, from);
+        struct copy_list copies = tier_copy_list(image, from);
         struct tier_pointer pointer;
 
+        if (!tiered && copies.oldest_ms > 0) {
+            copies.count = (int32_t)int64_min(copies.count, INHERITED_COPIES_MAX / step->tombstone.partition_count);
+            tier_copy_list_store(records, image, to, &copies, true);
+        }
         if (tiered && tier_pointer_find(image, from, &pointer)) {
             tier_pointer_store(records, image, to, &pointer);
             tier_undelete_offset_store(records, image, to, pointer.end_offset);
@@ -220,10 +292,8 @@ static bool undelete(const struct tier_step *step)
     const struct string old_name = step->tombstone.name;
     const struct string name =
         arena_copy_string(decision->arena, step->change->new_name.size > 0 ? step->change->new_name : old_name);
-    const size_t first = decision->records->count;
     struct create_topics_request_topics topic = topic_to_undelete(step, name);
     const bool tiered = returns_tiered(&topic);
-    struct create_topics_response response;
 
     /* Under another name the records get other readers. */
     if (!may_delete(step) || (!string_equal(name, old_name) && !may_on_name(step, ACL_READ))) {
@@ -232,34 +302,126 @@ static bool undelete(const struct tier_step *step)
     if (step->tombstone.erasing) {
         return refuse_step(step, ERROR_POLICY_VIOLATION, STRING("The topic's records are being erased."));
     }
-    if (step->tombstone.leader_epoch > INT32_MAX - 2 * TIER_UNDELETE_EPOCH_JUMP) {
-        return refuse_step(step, ERROR_POLICY_VIOLATION, STRING("The topic's leader epochs are used up."));
-    }
     if (!string_equal(name, old_name) && !may_take_name(step, name)) {
         return false;
     }
     struct decision undeletion = *decision;
 
     undeletion.undeleting = true;
-    topic_table_create(&undeletion, &(struct create_topics_request){.topics_count = 1, .topics = &topic}, &response);
-    if (response.topics[0].error_code != ERROR_NONE) {
-        return refuse_step(step, response.topics[0].error_code, response.topics[0].error_message);
+    if (!create_successor(step, &undeletion, &topic, tiered)) {
+        return false;
     }
-    for (size_t i = first; i < decision->records->count; i++) {
-        if (decision->records->records[i].type == METADATA_PARTITION_RECORD) {
-            struct partition_record *partition = decision->records->records[i].message;
+    inherit(step, step->result->topic_id, tiered);
+    dead_letter_config_undelete(decision, step->tombstone.topic_id, step->result->topic_id);
+    step->result->name = name;
+    return true;
+}
 
-            partition->leader_epoch = step->tombstone.leader_epoch + TIER_UNDELETE_EPOCH_JUMP;
-            if (!tiered) {
-                partition->leader = -1; /* until its replicas have downloaded the copy: restore_elect_undeleted */
-                partition->isr_count = 0;
-            }
+/* Why the topic has no copy from before the time; NULL: it may have one. */
+static const char *restore_refusal(const struct image *image, const struct topic_image *topic, int64_t before_ms)
+{
+    if (!tier_has_earlier_copies(image)) {
+        return "This needs " FEATURE_STORE " 3. Upgrade all servers, then run `millrace upgrade`.";
+    }
+    if (tier_is_enabled(image, topic_image_name(topic))) {
+        return "A tiered topic has no earlier copies.";
+    }
+    if (!tier_has_copies(image, topic)) {
+        return "The topic has no copies, because remote.backup.enable is off.";
+    }
+    for (int32_t i = 0; i < topic_image_partition_count(topic); i++) {
+        /* A partition that has no list yet may have copies. */
+        if (tier_copy_list(image, (struct topic_partition){topic_image_id(topic), i}).oldest_ms < before_ms) {
+            return NULL;
         }
     }
-    inherit(step, response.topics[0].topic_id, tiered);
-    dead_letter_config_undelete(decision, step->tombstone.topic_id, response.topics[0].topic_id);
-    step->result->name = name;
-    step->result->topic_id = response.topics[0].topic_id;
+    return "The topic has no copy from before that time.";
+}
+
+/* With the original's retention, the restored records might expire at once: it may be the very mistake. Only a policy
+ * that forbids unlimited retention makes the new topic keep it. */
+static bool create_restored(const struct tier_step *step)
+{
+    const struct decision *decision = step->decision;
+    const struct string original = step->tombstone.name;
+
+    for (int attempt = 0; attempt < 2; attempt++) {
+        struct create_topics_request_topics topic =
+            topic_to_create(step, arena_copy_string(decision->arena, step->change->new_name));
+
+        for (size_t i = 0; i < image_config_count(decision->image, CONFIG_TOPIC, original); i++) {
+            const struct config_image config = image_config_at(decision->image, CONFIG_TOPIC, original, i);
+
+            if (!string_is(config.name, "schema.registry.managed")) {
+                set_config(&topic, config, decision->arena);
+            }
+        }
+        step->result->error_code = ERROR_NONE;
+        step->result->error_message = STRING_NULL;
+        step->result->may_expire = attempt > 0;
+        if (!step->result->may_expire) {
+            set_config(&topic, (struct config_image){STRING("retention.ms"), STRING("-1")}, decision->arena);
+            set_config(&topic, (struct config_image){STRING("retention.bytes"), STRING("-1")}, decision->arena);
+        }
+        if (create_successor(step, decision, &topic, false) || step->result->error_code != ERROR_POLICY_VIOLATION) {
+            break;
+        }
+    }
+    return step->result->error_code == ERROR_NONE;
+}
+
+/* Whether the change repeats a restore that has succeeded. */
+static bool is_restored(const struct tier_step *step)
+{
+    const struct image *image = step->decision->image;
+    const struct string name = step->change->new_name;
+    const struct topic_image *topic = image_topic_by_name(image, name);
+
+    if (topic == NULL || !acl_view_allows(step->decision->rights, ACL_DESCRIBE, ACL_TOPIC, name)) {
+        return false;
+    }
+    const struct restore_source source = tier_restore_source(image, topic_image_id(topic));
+
+    if (!uuid_equal(source.topic_id, step->change->topic_id) || source.before_ms != step->change->before_ms) {
+        return false;
+    }
+    step->result->topic_id = topic_image_id(topic);
+    step->result->may_expire = !string_is(image_config(image, CONFIG_TOPIC, name, STRING("retention.ms")), "-1");
+    return true;
+}
+
+/* The new topic downloads the original's objects, but does not own them. */
+static bool restore(struct tier_step *step)
+{
+    const struct decision *decision = step->decision;
+    const struct restore_source source = {step->change->topic_id, step->change->before_ms};
+    const struct topic_image *original = image_topic_by_id(decision->image, source.topic_id);
+
+    if (original == NULL) {
+        return refuse_step(step, ERROR_UNKNOWN_TOPIC_ID, STRING("The topic does not exist."));
+    }
+    step->tombstone = tombstone_of(original);
+    if (tier_tombstone_is_visible(decision->rights, step->tombstone.name)) {
+        step->result->name = arena_copy_string(decision->arena, step->tombstone.name);
+    }
+    if (!may_on_name(step, ACL_READ)) {
+        return false;
+    }
+    if (source.before_ms <= 0 || step->change->new_name.size == 0) {
+        return refuse_step(step, ERROR_INVALID_REQUEST, STRING("A restore needs a time after 1970 and a new name."));
+    }
+    if (!is_restored(step)) {
+        const char *refusal = restore_refusal(decision->image, original, source.before_ms);
+
+        if (refusal != NULL) {
+            return refuse_step(step, ERROR_POLICY_VIOLATION, string_of(refusal));
+        }
+        if (!create_restored(step)) {
+            return false;
+        }
+        tier_restore_source_store(decision->records, decision->image, step->result->topic_id, source);
+    }
+    step->result->name = arena_copy_string(decision->arena, step->change->new_name);
     return true;
 }
 
@@ -342,6 +504,9 @@ static bool decide_step(struct tier_step *step)
     if (operation < TIER_UNDELETE || operation >= TIER_OPERATION_COUNT) {
         return refuse_step(step, ERROR_INVALID_REQUEST, STRING("Unknown operation on a deleted topic."));
     }
+    if (operation == TIER_RESTORE) {
+        return restore(step);
+    }
     if (operation >= TIER_CLAIM) {
         return tier_table_request(decision, (enum tier_operation)operation, step->result);
     }
@@ -396,9 +561,12 @@ void tier_table_alter(const struct decision *decision, const struct incremental_
 
 size_t tier_table_size(const struct image *image, const struct incremental_alter_configs_request *request)
 {
+    const struct uuid id = request->tier_change_count > 0 ? request->tier_change->topic_id : UUID_ZERO;
+    const struct topic_image *topic = image_topic_by_id(image, id);
     struct tier_tombstone tombstone;
 
-    return request->tier_change_count > 0 && tier_tombstone_find(image, request->tier_change->topic_id, &tombstone)
-               ? (size_t)tombstone.partition_count
-               : 0;
+    if (topic != NULL && request->tier_change->operation == TIER_RESTORE) {
+        return (size_t)topic_image_partition_count(topic);
+    }
+    return tier_tombstone_find(image, id, &tombstone) ? (size_t)tombstone.partition_count : 0;
 }

@@ -3,6 +3,7 @@
 
 #include "controller/state/mirror/mirror_table.h"
 #include "controller/state/repeats.h"
+#include "controller/state/tier/final_backup.h"
 #include "controller/state/tier/tier_table.h"
 
 #include "wire/delete_topics.h"
@@ -139,10 +140,39 @@ static const enum repeat *find_repeats(const struct deletion *deletion)
     return repeats_find(keys, deletion->count, arena);
 }
 
+/* Notes in the rows what the store has of the topics that can be undeleted. While one of their backups is pending, it
+ * replaces the decision's records from `first` on, so that the request deletes all its topics in one later decision. */
+static void await_backups(const struct deletion *deletion, size_t first, struct delete_topics_response_responses *rows)
+{
+    const struct decision *decision = deletion->decision;
+    bool pending = false;
+
+    for (int32_t i = 0; i < deletion->count && !pending; i++) {
+        if (rows[i].undelete_ms > 0) {
+            const struct final_backup backup = final_backup_of(decision, deletion->targets[i].topic);
+
+            pending = backup.pending;
+            rows[i].backed_up = backup.complete;
+            rows[i].backup_gap = backup.gap;
+        }
+    }
+    if (!pending) {
+        return;
+    }
+    decision->backup_wait->waiting = true;
+    record_list_truncate(decision->records, first);
+    for (int32_t i = 0; i < deletion->count; i++) {
+        if (rows[i].undelete_ms > 0) {
+            final_backup_request(decision, deletion->targets[i].topic);
+        }
+    }
+}
+
 void topic_table_delete(const struct decision *decision, int16_t version, const struct delete_topics_request *request,
                         struct delete_topics_response *response)
 {
     struct deletion deletion = {.decision = decision, .version = version, .purge = request->purge};
+    const size_t first = decision->records->count;
     const enum repeat *repeats;
 
     deletion.policy = decision_policy(decision);
@@ -154,5 +184,6 @@ void topic_table_delete(const struct decision *decision, int16_t version, const 
     for (int32_t i = 0; i < deletion.count; i++) {
         delete_one(&deletion, &deletion.targets[i], repeats[i] != REPEAT_NONE, &response->responses[i]);
     }
+    await_backups(&deletion, first, response->responses);
     topic_policy_destroy(deletion.policy);
 }

@@ -1,5 +1,7 @@
-/* DescribeCluster with a tier_query: the node's replicas of tiered topics, the progress of an undelete, a purge or a
- * backup, or a probe of its store. Sizes and errors need Describe on the cluster, like those of DescribeLogDirs. */
+/* DescribeCluster with a tier_query: the node's replicas of tiered topics, the whole copies of others, the progress of
+ * an undelete, a purge or a backup, or a probe of its store. Sizes and errors need Describe on the cluster, like those
+ * of DescribeLogDirs. */
+#include "common/base/integers.h"
 #include "common/config/cluster/topic_config.h"
 #include "common/metadata/restore.h"
 #include "common/metadata/topic_name.h"
@@ -8,6 +10,7 @@
 #include "common/rpc/server/image_request.h"
 #include "common/tier/backup_state.h"
 #include "common/tier/copies.h"
+#include "common/tier/earlier_copies.h"
 #include "common/tier/ownership.h"
 #include "storage-node/backup/backups.h"
 #include "storage-node/server/admin/admin_handlers.h"
@@ -132,7 +135,32 @@ static void tiering_plan(struct rpc_request *request, const struct image *image)
     shard_scatter(request, scatter);
 }
 
-/* --- an undeleted topic --- */
+/* --- whole copies --- */
+
+static void report_copies(struct rpc_request *request, const struct image *image)
+{
+    struct tier_report *report = tier_report_in(request);
+    const bool *named = tiering_named_topics(request, image);
+
+    report->backups = arena_need(&request->arena, image_topic_count(image) + 1, sizeof(*report->backups));
+    for (size_t i = 0; i < image_topic_count(image) && tier_has_earlier_copies(image); i++) {
+        const struct topic_image *topic = image_topic_at(image, i);
+
+        if ((named == NULL || named[i]) && tier_has_copies(image, topic) &&
+            rpc_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, topic_image_name(topic))) {
+            report->backups[report->backups_count++] = tier_backup_status_of(image, topic, &request->arena);
+        }
+    }
+    rpc_request_complete(request);
+}
+
+/* --- an undeleted or restored topic --- */
+
+static void note_copy_time(struct tier_report *report, int64_t written_ms)
+{
+    report->oldest_copy_ms = report->oldest_copy_ms > 0 ? int64_min(report->oldest_copy_ms, written_ms) : written_ms;
+    report->newest_copy_ms = int64_max(report->newest_copy_ms, written_ms);
+}
 
 static void report_undeleted(struct rpc_request *request, const struct image *image)
 {
@@ -153,6 +181,8 @@ static void report_undeleted(struct rpc_request *request, const struct image *im
                 report->copies_pending++;
             } else if (!tier_undeleted_has_copy(image, partition)) {
                 report->without_copy[report->without_copy_count++] = partition.index;
+            } else {
+                note_copy_time(report, tier_undeleted_copy_ms(image, partition));
             }
         }
     }
@@ -276,6 +306,10 @@ void describe_tiering(struct rpc_request *request)
     } else if (!uuid_is_zero(query->undeleted)) {
         rpc_request_hold_back(request);
         rpc_request_look(request, shard->image, image_partition_count(shard->image), report_undeleted);
+    } else if (query->copies) {
+        rpc_request_hold_back(request);
+        rpc_request_look(request, shard->image, (image_partition_count(shard->image) * COPY_LIST_MAX) + request->named,
+                         report_copies);
     } else if (report->enabled && query->topics_count != 0) {
         rpc_request_hold_back(request); /* a few bytes may ask for every partition */
         rpc_request_look(request, shard->image, image_partition_count(shard->image) + request->named, tiering_plan);

@@ -401,8 +401,8 @@ static void the_table_of_topic_configs_is_sound(void **state)
         assert_true(string_is(canonical, definition->definition.standard));
         assert_true(strlen(definition->definition.doc) > 20);
     }
-    /* Kafka 4.4's 37, durability, two for scheduled delivery, two for tiering and five for schemas. */
-    assert_int_equal(topic_config_count(), 47);
+    /* Kafka 4.4's 37, durability, two for scheduled delivery, three for the store and five for schemas. */
+    assert_int_equal(topic_config_count(), 48);
 }
 
 /* `key` NULL: no list of keys; "": an empty one. */

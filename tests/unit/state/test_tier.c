@@ -596,6 +596,141 @@ static void another_name_needs_the_right_to_read_the_old_one(void **state)
     assert_int_equal(change_as_bob(fixture, change).error_code, ERROR_NONE);
 }
 
+/* From the leader of partition `index` of "c", or from `sender` unless that is -1. */
+static void report_backup(struct fixture *fixture, int32_t sender, int32_t index, struct tier_backup_report report)
+{
+    const struct partition_image row = partition_of(fixture, "c", index);
+    const int32_t id = sender >= 0 ? sender : row.leader;
+    const struct alter_partition_request request = {.broker_id = id,
+                                                    .broker_epoch = image_broker(fixture->image, id)->epoch,
+                                                    .backup_reports = &report,
+                                                    .backup_reports_count = 1};
+    struct alter_partition_response response;
+
+    report.topic_id = id_of(fixture, "c");
+    report.partition_index = index;
+    report.leader_epoch = row.leader_epoch;
+    partition_table_alter(decide(fixture), &request, &response);
+    commit(fixture);
+}
+
+static void report_copies(struct fixture *fixture, int32_t index, struct tier_copy newer, struct tier_copy older)
+{
+    struct tier_copy copies[] = {newer, older};
+
+    report_backup(fixture, -1, index,
+                  (struct tier_backup_report){.current_ms = newer.written_ms, .copies = copies, .copies_count = 2});
+}
+
+/* Decides a deletion of "c" that a node has forwarded. Returns whether it waits. */
+static bool deletion_waits(struct fixture *fixture, int64_t now_ms, bool *backed_up)
+{
+    struct delete_topics_request_topics topic = {.name = STRING("c")};
+    struct backup_wait wait = {.limit_ms = BACKUP_WAIT_MS};
+    struct delete_topics_response response;
+
+    decide(fixture);
+    fixture->decision.now_ms = now_ms;
+    fixture->decision.backup_wait = &wait;
+    topic_table_delete(&fixture->decision, 6, &(struct delete_topics_request){.topics_count = 1, .topics = &topic},
+                       &response);
+    fixture->decision.backup_wait = NULL;
+    *backed_up = response.responses->backed_up;
+    commit(fixture);
+    assert_true(wait.waiting == (image_topic_by_name(fixture->image, STRING("c")) != NULL));
+    return wait.waiting;
+}
+
+static void a_deletion_waits_for_a_backup_of_its_own(void **state)
+{
+    struct fixture *fixture = *state;
+    bool backed_up;
+
+    set_store_level(fixture, STORE_VERSION_WITH_EARLIER_COPIES);
+    const struct uuid id = create_copied(fixture, "c");
+    struct tier_backup_report answer = {.outcome = BACKUP_STORED};
+
+    assert_true(deletion_waits(fixture, 1000, &backed_up));
+    answer.request = tier_backup_request_of(fixture->image, id).offset;
+    report_backup(fixture, -1, 0, answer);
+    assert_true(deletion_waits(fixture, 60000, &backed_up)); /* the first one was abandoned */
+    report_backup(fixture, -1, 0, answer);
+    answer.request = tier_backup_request_of(fixture->image, id).offset;
+    report_backup(fixture, (partition_of(fixture, "c", 0).leader % 3) + 1, 0, answer);
+    assert_true(deletion_waits(fixture, 60050, &backed_up));
+    report_backup(fixture, -1, 0, answer);
+    assert_false(deletion_waits(fixture, 60100, &backed_up));
+    assert_true(backed_up);
+
+    (void)create_copied(fixture, "c");
+    assert_true(deletion_waits(fixture, 0, &backed_up) && deletion_waits(fixture, BACKUP_WAIT_MS - 1, &backed_up));
+    assert_false(deletion_waits(fixture, BACKUP_WAIT_MS, &backed_up) || backed_up);
+
+    set_store_level(fixture, STORE_VERSION_WITH_BACKUP_STATE); /* leaders of 0.6.0 would never answer */
+    (void)create_copied(fixture, "c");
+    assert_false(deletion_waits(fixture, 0, &backed_up) || backed_up);
+}
+
+static void the_copies_of_one_round_make_one_restore_point(void **state)
+{
+    struct fixture *fixture = *state;
+
+    set_store_level(fixture, STORE_VERSION_WITH_EARLIER_COPIES);
+    must_create(fixture, "c", 2);
+    ACCEPTED(CONFIG_TOPIC, "c", "remote.backup.enable", "true");
+    report_copies(fixture, 0, (struct tier_copy){5000, 0}, (struct tier_copy){1000, 10});
+    struct tier_backup_status status =
+        tier_backup_status_of(fixture->image, image_topic_by_name(fixture->image, STRING("c")), &fixture->arena);
+
+    assert_int_equal(status.backed_up_ms, -1);
+    report_copies(fixture, 1, (struct tier_copy){900000, 3}, (struct tier_copy){1200, 20});
+    status = tier_backup_status_of(fixture->image, image_topic_by_name(fixture->image, STRING("c")), &fixture->arena);
+    assert_true(status.backed_up_ms == 5000 && status.oldest_ms == 1000 && !status.has_more);
+    assert_int_equal(status.points_count, 3);
+    assert_true(status.points[0].before_ms == 900001 && status.points[0].records == 3);
+    assert_true(status.points[1].before_ms == 5001 && status.points[1].records == 20);
+    assert_true(status.points[2].before_ms == 1201 && status.points[2].records == 30);
+    assert_int_equal(status.points[2].partitions, 2);
+
+    /* The last moment before partition 0 was emptied is a point of its own. */
+    report_copies(fixture, 1, (struct tier_copy){4000, 25}, (struct tier_copy){1200, 20});
+    status = tier_backup_status_of(fixture->image, image_topic_by_name(fixture->image, STRING("c")), &fixture->arena);
+    assert_true(status.points[1].before_ms == 4001 && status.points[1].records == 35);
+}
+
+static void a_restore_needs_a_copy_and_the_right_to_read(void **state)
+{
+    struct fixture *fixture = *state;
+    struct tier_change change = tier_change_of(TIER_RESTORE, create_copied(fixture, "c"));
+
+    change.new_name = STRING("mine");
+    change.before_ms = 1001;
+    set_store_level(fixture, STORE_VERSION_WITH_EARLIER_COPIES);
+    ACCEPTED(CONFIG_TOPIC, "c", "retention.ms", "5");
+    report_copies(fixture, 0, (struct tier_copy){5000, 0}, (struct tier_copy){1000, 10});
+    allow_bob(fixture, ACL_CREATE, "mine");
+    allow_bob(fixture, ACL_DELETE, "c");
+    assert_int_equal(change_as_bob(fixture, change).error_code, ERROR_TOPIC_AUTHORIZATION_FAILED);
+    allow_bob(fixture, ACL_READ, "c");
+    assert_int_equal(change_as_bob(fixture, change).error_code, ERROR_NONE);
+    assert_true(string_is(image_config(fixture->image, CONFIG_TOPIC, STRING("mine"), STRING("retention.ms")), "-1"));
+    assert_true(tier_is_being_restored(fixture->image, change.topic_id));
+    assert_true(uuid_is_zero(tier_former_id_at(fixture->image, id_of(fixture, "mine"), 0)));
+    decide(fixture);
+    assert_int_equal(decide_change(fixture, change).error_code, ERROR_NONE); /* a repetition */
+
+    change.new_name = STRING("other");
+    assert_int_equal(change_as_bob(fixture, change).error_code, ERROR_TOPIC_AUTHORIZATION_FAILED);
+    change.before_ms = 1000;
+    decide(fixture);
+    assert_int_equal(decide_change(fixture, change).error_code, ERROR_POLICY_VIOLATION);
+    change.before_ms = 1001;
+    ACCEPTED(CONFIG_BROKER, "", "topic.policy.configs", "retention.ms<=30d");
+    decide(fixture);
+    assert_true(decide_change(fixture, change).may_expire);
+    assert_true(string_is(image_config(fixture->image, CONFIG_TOPIC, STRING("other"), STRING("retention.ms")), "5"));
+}
+
 static void requests_about_the_store_need_rights_and_the_feature(void **state)
 {
     struct fixture *fixture = *state;
@@ -693,6 +828,9 @@ int run_tier_tests(void)
         TEST(the_grace_period_of_a_reboot_under_an_earlier_release_is_ignored),
         TEST(whole_copies_are_kept_for_the_capped_time),
         TEST(another_name_needs_the_right_to_read_the_old_one),
+        TEST(a_deletion_waits_for_a_backup_of_its_own),
+        TEST(the_copies_of_one_round_make_one_restore_point),
+        TEST(a_restore_needs_a_copy_and_the_right_to_read),
         TEST(requests_about_the_store_need_rights_and_the_feature),
         TEST(the_feature_level_and_the_store_guard_tiering),
         TEST(a_tiered_mirror_is_truncated_only_to_its_cut_and_never_compacted),

@@ -374,8 +374,8 @@ static void tier_request(struct change *change)
         response->tier_result_count > 0 ? *response->tier_result : (struct tier_change_result){.name = STRING("")};
     char id[UUID_TEXT_SIZE + 1];
 
-    if (body->tier_change_count > 0 && resource(change, body->tier_change->operation < TIER_CLAIM ? "DeletedTopic"
-                                                : "Store", result.name, result.error_code)) {
+    if (body->tier_change_count > 0 &&
+        resource(change, tier_operation_resource(body->tier_change->operation), result.name, result.error_code)) {
         json_member_text(change->json, "operation", tier_operation_name(body->tier_change->operation));
         json_member_text(change->json, "topic_id", uuid_format(body->tier_change->topic_id, id));
         if (!uuid_is_zero(result.topic_id)) {
