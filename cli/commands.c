@@ -59,6 +59,18 @@ static const struct example topic_undelete_examples[] = {
     NO_EXAMPLE,
 };
 
+static const struct option topic_restore_options[] = {
+    {"before", 0, "TIME", "take the newest copies from before this time, such as 2026-12-24T18:30, 2h (ago) or now"},
+    {"as", 0, "NAME", "the name of the new topic"},
+    {"replicas", 'r', "N", "replication factor (default: the original's)"},
+    DRY_OPTION,
+    NO_OPTION,
+};
+static const struct example topic_restore_examples[] = {
+    {"topic restore orders --before 2h --as orders-old", "orders as it was backed up two hours ago"},
+    NO_EXAMPLE,
+};
+
 static const struct option topic_grow_options[] = {
     {"partitions", 'p', "N", "new total number of partitions"},
     DRY_OPTION,
@@ -591,6 +603,10 @@ const struct command command_table[] = {
      topic_delete_examples, topic_delete_command},
     {"topic undelete", "NAME", 1, 1, "Bring a topic back from the store", NULL, topic_undelete_options,
      topic_undelete_examples, topic_undelete_command},
+    {"topic restore", "NAME", 1, 1, "Bring an earlier copy of a backed-up topic back as a new topic",
+     "The topic itself does not change. topic describe lists its copies, and remote.backup.retention.ms\n"
+     "says how long they stay. The new topic has the same settings, but unlimited retention.",
+     topic_restore_options, topic_restore_examples, topic_restore_command},
     {"topic grow", "NAME", 1, 1, "Add partitions to a topic", NULL, topic_grow_options, topic_grow_examples,
      topic_grow_command},
     {"group ls", "", 0, 0, "List consumer groups and share groups", NULL, NULL, NULL, group_ls_command},

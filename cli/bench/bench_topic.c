@@ -42,7 +42,8 @@ bool bench_topic_delete(const struct bench *bench)
     const char *what = "delete the temporary topic";
     struct server *server = cli_node(bench->cli);
     struct delete_topics_request_topics topic = {.name = string_of(bench->topic)};
-    struct delete_topics_request request = {.timeout_ms = (int32_t)bench->cli->timeout_ms};
+    /* Without a purge, a cluster that backs up all topics would first upload this one, and keep it. */
+    struct delete_topics_request request = {.timeout_ms = (int32_t)bench->cli->timeout_ms, .purge = true};
     const struct delete_topics_response *body = NULL;
     struct reply reply = {.done = false};
     bool deleted;

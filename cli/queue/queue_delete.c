@@ -4,6 +4,7 @@
 #include "cli/client/confirm.h"
 #include "cli/queue/queue.h"
 #include "cli/queue/queue_commands.h"
+#include "cli/topic/deleted_topics.h"
 #include "common/config/cluster/topic_policy.h"
 #include "common/wire/error.h"
 #include "wire/delete_topics.h"
@@ -83,6 +84,8 @@ static bool delete_topic(struct cli *cli, const char *name)
         cli_topic_error("delete", topic.name, server->name, body->responses->error_code,
                         body->responses->error_message);
         done = false;
+    } else if (done) {
+        deleted_topics_warn_of_gap(body->responses);
     }
     reply_deinit(&reply);
     return done;

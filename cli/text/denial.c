@@ -28,6 +28,7 @@ static const struct need {
     {"Create", "topic create", CLUSTER, NO_ARGUMENT},
     {"Delete", "topic delete", TOPIC, NO_ARGUMENT},
     {"Create,Delete", "topic undelete", TOPIC, 0},
+    {"Read", "topic restore", TOPIC, 0},
     {"Delete", "topic trim", TOPIC, 0},
     {"Alter", "topic grow", TOPIC, 0},
     {"AlterConfigs", "topic set", TOPIC, 0},

@@ -7,7 +7,7 @@
 #include <string.h>
 
 /* "1700000000000", "2026-12-24T18:30", or how long ago: "1h", "-1h". */
-static bool moment_parse(const char *text, int64_t now_ms, int64_t *moment_ms)
+bool moment_parse(const char *text, int64_t now_ms, int64_t *moment_ms)
 {
     int64_t back;
 

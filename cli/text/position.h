@@ -28,6 +28,8 @@ struct position {
 
 /* `now_ms`: wall clock, for durations. INVALID: not in this language. */
 MUST_USE enum status position_parse(const char *text, int64_t now_ms, struct position *position);
+/* A position that can only be a time: `now`, how long ago, a date, or milliseconds since 1970. False if it is none. */
+MUST_USE bool moment_parse(const char *text, int64_t now_ms, int64_t *moment_ms);
 
 /* Whether a time has ten digits, as `date +%s` prints them. The note's argument is the position's text. */
 bool position_resembles_seconds(const struct position *position);

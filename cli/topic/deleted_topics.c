@@ -1,10 +1,12 @@
-/* millrace topic undelete and topic ls --deleted, and the purge of deleted topics (common/tier/tier.h). */
+/* millrace topic undelete, restore and ls --deleted, and the purge of deleted topics (common/tier/tier.h). */
 #include "cli/topic/deleted_topics.h"
 
 #include "cli/client/cluster.h"
-#include "cli/client/configs.h"
 #include "cli/client/tier_status.h"
+#include "cli/text/position.h"
 #include "cli/text/times.h"
+#include "cli/text/zone.h"
+#include "cli/topic/copy_time.h"
 #include "cli/topic/topic_commands.h"
 #include "common/base/memory.h"
 #include "common/tier/tier.h"
@@ -163,13 +165,13 @@ static const struct tier_report *await_copies(struct session *session, struct uu
     return NULL;
 }
 
-/* False after an error line, unless every partition is known to have a copy. */
-static bool check_copies(struct string name, const struct tier_report *copies)
+/* False after an error line, unless every partition is known to have a copy. `state` is a verb for the topic. */
+static bool check_copies(struct string name, const char *state, const struct tier_report *copies)
 {
     struct buffer list = {0};
 
     if (copies == NULL) {
-        cli_error("topic %.*s exists again, but whether the store has its records is not known yet", STRING_ARGS(name));
+        cli_error("topic %.*s %s, but whether the store has its records is not known yet", STRING_ARGS(name), state);
         cli_hint("the controller keeps looking; see millrace status, and millrace topic describe %.*s --offsets",
                  STRING_ARGS(name));
         return false;
@@ -180,8 +182,8 @@ static bool check_copies(struct string name, const struct tier_report *copies)
     for (int32_t i = 0; i < copies->without_copy_count; i++) {
         buffer_append_format(&list, "%s%" PRId32, i > 0 ? ", " : "", copies->without_copy[i]);
     }
-    cli_error("topic %.*s exists again, but these partitions have no complete copy and are empty: %.*s",
-              STRING_ARGS(name), (int)list.size, (const char *)list.data);
+    cli_error("topic %.*s %s, but these partitions have no complete copy and are empty: %.*s", STRING_ARGS(name),
+              state, (int)list.size, (const char *)list.data);
     buffer_deinit(&list);
     return false;
 }
@@ -229,7 +231,8 @@ static void print_undeleted(struct cli *cli, const struct tier_tombstone *topic,
                      "a leader when its copy is downloaded",
                      STRING_ARGS(result->name), topic->partition_count - copies->without_copy_count,
                      topic->partition_count);
-            cli_note("records that are newer than the copies are missing, and new records take their offsets");
+            cli_note("records that are newer than the copies are missing, if there were any, and new records take "
+                     "their offsets");
         }
         return;
     }
@@ -237,7 +240,7 @@ static void print_undeleted(struct cli *cli, const struct tier_tombstone *topic,
              dry ? "can be undeleted" : "undeleted", topic->partition_count, topic->partition_count == 1 ? "" : "s",
              topic->records, topic->records == 1 ? "" : "s", topic->bytes >= 0 ? ", " : "",
              topic->bytes >= 0 ? size_format(topic->bytes, text) : "");
-    cli_note("records that had not been uploaded are missing, and new records take their offsets");
+    cli_note("records that had not been uploaded are missing, if there were any, and new records take their offsets");
     if (topic->max_timestamp >= 0 && topic->max_timestamp <= topic->deleted_ms) {
         cli_note("the newest record is from %s before the deletion",
                  duration_round(topic->deleted_ms - topic->max_timestamp, age));
@@ -267,7 +270,7 @@ static int undelete_topic(struct server *server, const struct tier_tombstone *to
         if (!cli->json) {
             cli_note("restart idempotent producers that have kept running: they can fail if records are missing");
         }
-        complete = !copied || check_copies(result.name, copies);
+        complete = !copied || check_copies(result.name, "exists again", copies);
         reply_deinit(&lookup);
         cluster_settle(cli->session, &name, 1, true);
     } else if (result.error_code == ERROR_TOPIC_ALREADY_EXISTS) {
@@ -321,22 +324,153 @@ int topic_undelete_command(struct cli *cli)
     return code;
 }
 
-/* --- topic delete --- */
+/* --- topic restore --- */
 
-/* The nodes do not report how old a topic's whole copy is, so the warning is general. */
-static void warn_if_backed_up(struct server *node, struct string topic)
+/* `copies` is NULL if they are unknown. */
+static void print_restored(struct cli *cli, int32_t partitions, const struct tier_change_result *result,
+                           const struct tier_report *copies)
 {
-    struct string keys[] = {STRING("remote.backup.enable"), STRING("remote.storage.enable")};
-    struct reply reply;
-    const struct describe_configs_response_results *result =
-        configs_describe(node, RESOURCE_TOPIC, topic, keys, ARRAY_COUNT(keys), &reply);
+    const bool dry = arguments_has(&cli->arguments, "dry-run");
+    const int32_t restored = copies != NULL ? partitions - copies->without_copy_count : 0;
+    char oldest[TIME_TEXT_MAX];
+    char newest[TIME_TEXT_MAX];
 
-    if (result != NULL && string_is(configs_value(result, keys[0].data), "true") &&
-        !string_is(configs_value(result, keys[1].data), "true")) {
-        cli_note("warning: records written to %.*s since its last backup cannot be undeleted; to include them, first "
-                 "run millrace store backup", STRING_ARGS(topic));
+    if (cli->json) {
+        struct json_writer *json = cli_json_begin(cli);
+        char id[UUID_TEXT_SIZE + 1];
+
+        json_member_string(json, "name", result->name);
+        json_member_text(json, "topic_id", dry ? NULL : uuid_format(result->topic_id, id));
+        json_member_number(json, "partitions", partitions);
+        json_member_known(json, "oldest_copy_ms", restored > 0 ? copies->oldest_copy_ms : -1);
+        json_member_known(json, "newest_copy_ms", restored > 0 ? copies->newest_copy_ms : -1);
+        without_copy_json(json, copies);
+        cli_json_end(cli);
+    } else if (dry) {
+        cli_note("%.*s can be restored; a dry run does not look for the copies", STRING_ARGS(result->name));
+    } else if (restored > 0) {
+        const bool span = copies->oldest_copy_ms != copies->newest_copy_ms;
+
+        cli_note("%.*s: %" PRId32 " of %" PRId32 " partitions restored from copies of %s%s%s; each gets a leader when "
+                 "its copy is downloaded",
+                 STRING_ARGS(result->name), restored, partitions, copy_time_format(copies->oldest_copy_ms, oldest),
+                 span ? " to " : "", span ? copy_time_format(copies->newest_copy_ms, newest) : "");
+    }
+    if (result->may_expire) {
+        cli_note("warning: %.*s has a limited retention, as a topic policy may require, so its records can expire",
+                 STRING_ARGS(result->name));
+    } else if (!cli->json && restored > 0) {
+        cli_note("its retention is unlimited: delete it when you are done");
+    }
+}
+
+static void explain_not_restored(struct string topic, const struct tier_change_result *result)
+{
+    cli_error("cannot restore topic %.*s: %.*s", STRING_ARGS(topic),
+              STRING_ARGS(result->error_message.size > 0 ? result->error_message
+                                                         : string_of(kafka_error_name(result->error_code))));
+    if (result->error_code == ERROR_TOPIC_ALREADY_EXISTS) {
+        cli_hint("choose another name with --as");
+    } else if (result->error_code == ERROR_TOPIC_AUTHORIZATION_FAILED) {
+        cli_hint("this needs Read on the topic, and Create on the new name");
+    } else if (result->error_code == ERROR_INVALID_REPLICATION_FACTOR) {
+        cli_hint("ask for fewer replicas with --replicas, or add nodes: millrace node ls");
+    } else if (result->error_code == ERROR_POLICY_VIOLATION) {
+        cli_hint("the copies are listed by: millrace topic describe %.*s", STRING_ARGS(topic));
+    }
+}
+
+static bool restore_topic(struct server *server, const struct metadata_response_topics *topic,
+                          struct tier_change change)
+{
+    struct cli *cli = server->session->cli;
+    const bool dry = arguments_has(&cli->arguments, "dry-run");
+    struct reply reply;
+    struct reply lookup = {0};
+    const void *body = send_tier_change(server, change, dry, &reply);
+    bool complete = false;
+
+    if (body != NULL) {
+        const struct tier_change_result result = tier_change_result_of(body);
+        const bool created = result.error_code == ERROR_NONE && !dry;
+        const struct tier_report *copies = created ? await_copies(cli->session, result.topic_id, &lookup) : NULL;
+
+        if (result.error_code == ERROR_NONE) {
+            print_restored(cli, topic->partitions_count, &result, copies);
+            complete = dry || check_copies(result.name, "was created", copies);
+        } else {
+            explain_not_restored(topic->name, &result);
+        }
+        if (created) {
+            cluster_settle(cli->session, &change.new_name.data, 1, true);
+        }
+    }
+    reply_deinit(&lookup);
+    reply_deinit(&reply);
+    return complete;
+}
+
+int topic_restore_command(struct cli *cli)
+{
+    const char *before = arguments_value(&cli->arguments, "before");
+    const char *new_name = arguments_value(&cli->arguments, "as");
+    struct tier_change change = tier_change_of(TIER_RESTORE, UUID_ZERO);
+    struct reply reply = {0};
+    int64_t replicas;
+    bool restored = false;
+
+    if (before == NULL || new_name == NULL || new_name[0] == '\0') {
+        cli_error("topic restore needs --before TIME and --as NAME");
+        cli_hint("the copies are listed by: millrace topic describe %s", cli->arguments.values[0]);
+        return EXIT_USAGE;
+    }
+    if (!moment_parse(before, 0, &change.before_ms)) {
+        cli_error("--before: \"%s\" is not a time such as 2026-12-24T18:30 (UTC), a duration such as 2h, or now",
+                  before);
+        return EXIT_USAGE;
+    }
+    if (!cli_option_integer(cli, "replicas", 1, METADATA_REPLICAS_MAX, -1, &replicas)) {
+        return EXIT_USAGE;
+    }
+    if (time_lacks_zone(before)) {
+        cli_note(ZONE_NOTE, before);
+    }
+    struct server *admin = cli_admin(cli);
+    struct server *server = admin != NULL ? session_metadata(cli->session) : NULL;
+
+    if (server == NULL || !moment_parse(before, env_wall_ms(cli->session->env), &change.before_ms)) {
+        return EXIT_FAILED;
+    }
+    const struct metadata_response *body = cluster_topics(server, cli->arguments.values, 1, &reply);
+
+    if (body == NULL || body->topics_count != 1) {
+        server_complain(server, "find the topic", reply.call.status);
+    } else if (body->topics->partitions_count == 0) {
+        cli_topic_error("restore", body->topics->name, server->name, body->topics->error_code, STRING_NULL);
+        if (body->topics->error_code == ERROR_UNKNOWN_TOPIC_OR_PARTITION) {
+            cli_hint("a deleted topic must first be undeleted: millrace topic ls --deleted");
+        }
+    } else {
+        change.topic_id = body->topics->topic_id;
+        change.new_name = string_of(new_name);
+        change.replication_factor = (int16_t)replicas;
+        restored = restore_topic(admin, body->topics, change);
     }
     reply_deinit(&reply);
+    return restored ? EXIT_DONE : EXIT_FAILED;
+}
+
+/* --- topic delete --- */
+
+void deleted_topics_warn_of_gap(const struct delete_topics_response_responses *row)
+{
+    if (row->undelete_ms > 0 && !row->backed_up) {
+        cli_note("warning: the newest records of %.*s may not be in the store, and then cannot be undeleted: %.*s",
+                 STRING_ARGS(row->name),
+                 STRING_ARGS(row->backup_gap.data != NULL
+                                 ? row->backup_gap
+                                 : STRING("deletions wait for a backup only after millrace upgrade")));
+    }
 }
 
 void deleted_topics_warn_of_pending(struct session *session, const char *const *names, int32_t count)
@@ -351,15 +485,13 @@ void deleted_topics_warn_of_pending(struct session *session, const char *const *
     if (node != NULL) {
         tier_status_fetch(node, topics, count, &status);
     }
-    for (int32_t i = 0; node != NULL && i < count && server_is_open(node); i++) {
-        warn_if_backed_up(node, topics[i]);
-    }
     for (size_t i = 0; i < status.view.topic_count; i++) {
         const struct tier_topic_view *topic = &status.view.topics[i];
         const int64_t pending = topic->figures.pending_bytes;
         char size[SIZE_TEXT_MAX];
 
-        if (pending != 0) {
+        if (pending != 0 &&
+            (topic->status.copy_disabled || tier_uploads_problem(topic, 1, &status.arena).data != NULL)) {
             cli_note("warning: %s of %.*s is not uploaded to the store, and so cannot be undeleted",
                      pending > 0 ? size_format(pending, size) : "an unknown amount", STRING_ARGS(topic->status.name));
         }

@@ -9,8 +9,10 @@
  * with the result. The deleted namesakes of a topic that did exist stay, with a note. Waits until the store has
  * no records of the others. False after an error line. */
 bool deleted_topics_purge(struct server *server, struct delete_topics_response_responses *rows, int32_t count);
-/* Warns of each named topic that is tiered and has, or may have, records that are not in the store. Call it only if
- * tier_status_fetch may be called. */
+/* After a deletion: warns if the topic can be undeleted, but was not backed up first. */
+void deleted_topics_warn_of_gap(const struct delete_topics_response_responses *row);
+/* Before it: warns of each named topic that is tiered and has records that its deletion is unlikely to upload, because
+ * its uploads are disabled, late or failing. Call it only if tier_status_fetch may be called. */
 void deleted_topics_warn_of_pending(struct session *session, const char *const *names, int32_t count);
 
 #endif

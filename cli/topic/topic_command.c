@@ -146,6 +146,7 @@ struct topic_result {
     int16_t code;
     struct string message;
     int64_t undelete_ms; /* of a deletion: for how long it can be undone */
+    bool backed_up;      /* ... and with all its records */
 };
 
 /* Prints error lines, then the results; EXIT_FAILED if any topic failed. */
@@ -170,14 +171,15 @@ static int print_results(struct cli *cli, const struct server *server, const cha
             json_member_string(json, "message", results[i].message);
             if (results[i].undelete_ms > 0) {
                 json_member_number(json, "undelete_ms", results[i].undelete_ms);
+                json_member_bool(json, "backed_up", results[i].backed_up);
             }
             json_end_object(json);
         } else if (results[i].undelete_ms > 0) {
             char time[DURATION_TEXT_MAX];
 
-            cli_note("%.*s %s; its uploaded records can be brought back for %s: millrace topic undelete %.*s",
-                     STRING_ARGS(results[i].name), done, duration_round(results[i].undelete_ms, time),
-                     STRING_ARGS(results[i].name));
+            cli_note("%.*s %s; its %srecords can be brought back for %s: millrace topic undelete %.*s",
+                     STRING_ARGS(results[i].name), done, results[i].backed_up ? "" : "uploaded ",
+                     duration_round(results[i].undelete_ms, time), STRING_ARGS(results[i].name));
         } else if (results[i].code == ERROR_NONE) {
             cli_note("%.*s %s", STRING_ARGS(results[i].name), done);
         }
@@ -250,7 +252,9 @@ static int finish_deletion(struct cli *cli, struct server *server, const struct 
         results[i] = (struct topic_result){.name = rows[i].name,
                                            .code = rows[i].error_code,
                                            .message = rows[i].error_message,
-                                           .undelete_ms = rows[i].undelete_ms};
+                                           .undelete_ms = rows[i].undelete_ms,
+                                           .backed_up = rows[i].backed_up};
+        deleted_topics_warn_of_gap(&rows[i]);
     }
     const int code = print_results(cli, server, "delete", "deleted", results, body->responses_count);
 

@@ -9,6 +9,7 @@ int topic_ls_command(struct cli *cli);
 int topic_describe_command(struct cli *cli);
 int topic_delete_command(struct cli *cli);
 int topic_undelete_command(struct cli *cli);
+int topic_restore_command(struct cli *cli);
 int topic_ls_deleted_command(struct cli *cli); /* topic ls --deleted */
 int topic_grow_command(struct cli *cli);
 int topic_trim_command(struct cli *cli);

@@ -5,9 +5,11 @@
 #include "cli/client/tier_status.h"
 #include "cli/text/text.h"
 #include "cli/text/times.h"
+#include "cli/topic/copy_time.h"
 #include "cli/topic/topic_commands.h"
 #include "cli/topic/topic_health.h"
 #include "common/base/memory.h"
+#include "common/tier/earlier_copies.h"
 #include "common/wire/error.h"
 
 #include <inttypes.h>
@@ -301,8 +303,41 @@ static void tell_upload_problem(const struct tier_topic_view *tier)
     arena_deinit(&arena);
 }
 
+static void append_backup_age(struct cli *cli, const struct tier_backup_status *backup)
+{
+    const int64_t age_ms = env_wall_ms(cli->session->env) - backup->backed_up_ms;
+    char age[DURATION_TEXT_MAX];
+
+    if (backup->backed_up_ms >= 0) {
+        buffer_append_format(&cli->text, "  backed up %s ago", duration_round(age_ms > 0 ? age_ms : 0, age));
+    } else {
+        buffer_append_format(&cli->text, "  no complete backup yet");
+    }
+}
+
+static void print_copies(struct cli *cli, const struct tier_backup_status *backup)
+{
+    char time[TIME_TEXT_MAX];
+    struct table table;
+
+    if (backup->points_count > 0) {
+        table_init(&table, "COPY-BEFORE PARTITIONS> RECORDS>");
+        for (int32_t i = 0; i < backup->points_count; i++) {
+            table_cell(&table, "%s", copy_time_format(backup->points[i].before_ms, time));
+            table_cell(&table, "%" PRId32, backup->points[i].partitions);
+            table_cell(&table, "%" PRId64, backup->points[i].records);
+        }
+        cli_table_end(cli, &table);
+    }
+    if (backup->has_more) {
+        cli_note("older copies reach back to %s", copy_time_format(backup->oldest_ms, time));
+    }
+}
+
+/* `mirror`, `tier` and `backup` are NULL where they do not apply. */
 static void describe_topic(struct cli *cli, const struct metadata_response_topics *topic,
-                           const struct mirror_topic *mirror, const struct tier_topic_view *tier)
+                           const struct mirror_topic *mirror, const struct tier_topic_view *tier,
+                           const struct tier_backup_status *backup)
 {
     struct partition_offsets *range = ask_range(cli, topic);
     struct topic_health health;
@@ -324,6 +359,10 @@ static void describe_topic(struct cli *cli, const struct metadata_response_topic
         json_member_bool(&cli->writer, "internal", topic->is_internal);
         json_mirror(&cli->writer, mirror);
         json_tier_topic(&cli->writer, tier);
+        if (backup != NULL) {
+            json_name(&cli->writer, "backup");
+            tier_backup_status_json(backup, &cli->writer);
+        }
         json_name(&cli->writer, "partitions");
         json_begin_array(&cli->writer);
     } else {
@@ -337,6 +376,9 @@ static void describe_topic(struct cli *cli, const struct metadata_response_topic
         if (tier != NULL) {
             buffer_append_format(&cli->text, "  tiered%s: ", tier->status.copy_disabled ? ", uploads disabled" : "");
             tier_append_figures(&cli->text, &tier->figures);
+        }
+        if (backup != NULL) {
+            append_backup_age(cli, backup);
         }
         buffer_append(&cli->text, "\n", 1);
         (void)cli_print(buffer_bytes(&cli->text));
@@ -353,6 +395,9 @@ static void describe_topic(struct cli *cli, const struct metadata_response_topic
         table_deinit(&table);
     } else {
         cli_table_end(cli, &table);
+        if (backup != NULL) {
+            print_copies(cli, backup);
+        }
         tell_leaderless(topic);
         tell_under_minimum(cli, topic, health.minimum);
         tell_upload_problem(tier);
@@ -361,16 +406,35 @@ static void describe_topic(struct cli *cli, const struct metadata_response_topic
     memory_free(range);
 }
 
-static void fetch_tiering(struct cli *cli, struct server *node, const struct metadata_response *body,
-                          struct tier_status *tiering)
+/* Returns the report on whole copies, which lives in `reply`; NULL: there is none. */
+static const struct tier_report *fetch_tiering(struct cli *cli, struct server *node,
+                                               const struct metadata_response *body, struct tier_status *tiering,
+                                               struct reply *reply)
 {
+    const int32_t count = cli->arguments.value_count > 0 ? body->topics_count : -1;
+    const struct tier_report *copies = NULL;
     struct string *names = memory_alloc_zero((size_t)body->topics_count + 1, sizeof(*names));
 
     for (int32_t i = 0; i < body->topics_count; i++) {
         names[i] = body->topics[i].name.data != NULL ? body->topics[i].name : STRING("");
     }
-    tier_status_fetch(node, names, cli->arguments.value_count > 0 ? body->topics_count : -1, tiering);
+    tier_status_fetch(node, names, count, tiering);
+    if (tiering->first != NULL && tiering->first->enabled) {
+        copies = tier_status_ask(node, (struct tier_query){.topics = names, .topics_count = count, .copies = true},
+                                 cli->timeout_ms, reply);
+    }
     memory_free(names);
+    return copies;
+}
+
+static const struct tier_backup_status *backup_of(const struct tier_report *copies, struct uuid topic_id)
+{
+    for (int32_t i = 0; copies != NULL && i < copies->backups_count; i++) {
+        if (uuid_equal(copies->backups[i].topic_id, topic_id)) {
+            return &copies->backups[i];
+        }
+    }
+    return NULL;
 }
 
 int topic_describe_command(struct cli *cli)
@@ -379,6 +443,8 @@ int topic_describe_command(struct cli *cli)
     struct reply reply;
     struct mirror_status_call mirrors = {.live = false};
     struct tier_status tiering = {.first = NULL};
+    struct reply copies_reply = {0};
+    const struct tier_report *copies = NULL;
     int code = EXIT_DONE;
     const struct metadata_response *body = ask_topics(cli, &reply, &server);
 
@@ -387,7 +453,7 @@ int topic_describe_command(struct cli *cli)
         return EXIT_FAILED;
     }
     if (mirrors_peek(cli->session, &mirrors)) {
-        fetch_tiering(cli, server_of(mirrors.route.server), body, &tiering);
+        copies = fetch_tiering(cli, server_of(mirrors.route.server), body, &tiering, &copies_reply);
     }
     cli_list_begin(cli, "topics");
     for (int32_t i = 0; i < body->topics_count; i++) {
@@ -399,9 +465,10 @@ int topic_describe_command(struct cli *cli)
             continue;
         }
         describe_topic(cli, topic, mirror_of(&mirrors.view, topic->name),
-                       tier_view_find(&tiering.view, topic->topic_id));
+                       tier_view_find(&tiering.view, topic->topic_id), backup_of(copies, topic->topic_id));
     }
     cli_list_end(cli);
+    reply_deinit(&copies_reply);
     tier_status_deinit(&tiering);
     mirror_status_deinit(&mirrors);
     reply_deinit(&reply);

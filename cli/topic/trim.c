@@ -2,7 +2,9 @@
 #include "cli/client/confirm.h"
 #include "cli/client/routes.h"
 #include "cli/text/text.h"
+#include "cli/topic/copy_time.h"
 #include "cli/topic/topic_commands.h"
+#include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "wire/delete_records.h"
@@ -18,6 +20,9 @@ struct trim {
     int64_t offset;
     bool refused; /* for a reason that holds for the whole topic, and which has been reported */
     bool failed;
+    int64_t copied_ms;      /* the latest time of a whole copy with deleted records; 0: there is none */
+    int32_t gaps;           /* partitions whose deleted records the store may lack, ... */
+    struct buffer gap_text; /* ... and why, for the first one */
 };
 
 static void print_refusal(struct trim *trim, const struct delete_records_response_topics_partitions *answer,
@@ -53,11 +58,18 @@ static void print_trimmed(struct trim *trim, const struct delete_records_respons
         print_refusal(trim, answer, where);
     }
     trim->failed = trim->failed || answer->error_code != ERROR_NONE;
+    trim->copied_ms = int64_max(trim->copied_ms, answer->copied_ms);
+    if (answer->backup_gap.data != NULL && trim->gaps++ == 0) {
+        text_append_shown(&trim->gap_text, answer->backup_gap);
+    }
     if (trim->cli->json) {
         json_begin_object(json);
         json_member_number(json, "partition", answer->partition_index);
         json_member_text(json, "error", answer->error_code != 0 ? kafka_error_name(answer->error_code) : NULL);
         json_member_number(json, "start_offset", answer->low_watermark);
+        if (answer->copied_ms > 0) {
+            json_member_number(json, "copied_ms", answer->copied_ms);
+        }
         json_end_object(json);
     } else if (answer->error_code == ERROR_NONE) {
         cli_note("%.*s-%d starts at offset %" PRId64, STRING_ARGS(trim->routes.topic), answer->partition_index,
@@ -75,6 +87,7 @@ static void trim_leader(struct trim *trim, struct server *server, int32_t leader
     delete_records_request_init(&request);
     delete_records_request_topics_init(&topic);
     request.timeout_ms = (int32_t)trim->cli->timeout_ms;
+    request.manual = true;
     request.topics = &topic;
     request.topics_count = 1;
     topic.name = trim->routes.topic;
@@ -117,6 +130,21 @@ static void trim_all(struct trim *trim)
     cli_list_end(trim->cli);
 }
 
+static void print_backup(const struct trim *trim)
+{
+    const struct string topic = trim->routes.topic;
+    char before[TIME_TEXT_MAX];
+
+    if (trim->gaps > 0) {
+        cli_note("warning: the store may lack the deleted records of %" PRId32 " partition%s: %.*s", trim->gaps,
+                 trim->gaps == 1 ? "" : "s", (int)trim->gap_text.size, (const char *)trim->gap_text.data);
+    }
+    if (trim->copied_ms > 0 && trim->copied_ms < INT64_MAX && !trim->cli->json) {
+        cli_note("to get the records back: millrace topic restore %.*s --before %s --as %.*s-old", STRING_ARGS(topic),
+                 copy_time_format(trim->copied_ms + 1, before), STRING_ARGS(topic));
+    }
+}
+
 /* False after an error line. */
 static bool named_partitions_exist(const struct trim *trim)
 {
@@ -154,7 +182,9 @@ static int trim_before(struct cli *cli, int64_t offset, const char *before)
     trim.failed = !routes_learn(trim.session, &trim.routes, ROUTES_PATIENCE_MS) || !named_partitions_exist(&trim);
     if (!trim.failed) {
         trim_all(&trim);
+        print_backup(&trim);
     }
+    buffer_deinit(&trim.gap_text);
     routes_deinit(&trim.routes);
     return trim.failed ? EXIT_FAILED : EXIT_DONE;
 }

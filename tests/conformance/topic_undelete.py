@@ -34,7 +34,8 @@ class Undelete(LoadedCluster):
 
     def start(self):
         self.up(MILLRACE, '--controllers', '1', '--nodes', '1', '--tiered', '--set=remote.local.keep.ms=0',
-                '--set=remote.upload.interval.ms=200', '--set=remote.log.manager.task.interval.ms=200')
+                '--set=remote.upload.interval.ms=200', '--set=remote.log.manager.task.interval.ms=200',
+                '--set=remote.backup.topic.interval.ms=3600000')
 
     def one_of_two_namesakes_is_chosen_by_its_id(self):
         for partitions in (1, 2):
@@ -73,7 +74,8 @@ class Undelete(LoadedCluster):
             return glob.glob(f'{self.home}/.local/store/*/cluster/copy/{topic_id}/{partition}/manifest/*')
         self.run('topic', 'create', 'accounts', '-p', '2', '-c', 'remote.backup.enable=true')
         topic_id = self.json('topic', 'describe', 'accounts')['topics'][0]['topic_id']
-        await_equal('copies of the empty partitions', True, lambda: bool(manifests(0) and manifests(1)))
+        self.run('store', 'backup')
+        expect('copies of the empty partitions', True, bool(manifests(0) and manifests(1)))
         self.run('topic', 'set', 'accounts', 'remote.backup.enable=false')
         self.run('topic', 'delete', 'accounts', '--yes')
         expect('records', [None], [topic['records'] for topic in self.deleted()])
@@ -86,20 +88,68 @@ class Undelete(LoadedCluster):
         expect_in('the error', 'are empty: 1', done.stderr)
 
     def a_deletion_warns_of_what_is_not_uploaded(self):
-        def pending(topic):
-            return self.json('topic', 'describe', topic)['topics'][0]['tiering']['pending_bytes']
-        self.run('topic', 'create', 'waiting', 'uploaded', '-p', '1', '-c', 'remote.storage.enable=true',
-                 '-c', 'remote.undelete.ms=1')
-        self.run('topic', 'set', 'waiting', 'remote.copy.lag.ms=3600000')
-        for topic in ('waiting', 'uploaded'):
+        self.run('topic', 'create', 'disabled', 'lagging', '-p', '1', '-c', 'remote.storage.enable=true')
+        self.run('topic', 'set', 'disabled', 'remote.log.copy.disable=true')
+        self.run('topic', 'set', 'lagging', 'remote.copy.lag.ms=3600000')
+        for topic in ('disabled', 'lagging'):
             self.run('produce', topic, input='one\n')
-        await_equal('pending bytes', (71, 0), lambda: (pending('waiting'), pending('uploaded')))
-        notes = self.attempt('topic', 'delete', 'waiting', 'uploaded', '--yes').stderr.splitlines()
-        expect('the warnings', ['warning: 71 B of waiting is not uploaded to the store, and so cannot be undeleted'],
-               [note for note in notes if 'warning' in note])
-        self.run('topic', 'create', 'copied', '-c', 'remote.backup.enable=true')
-        expect_in('the warning', 'since its last backup', self.attempt('topic', 'delete', 'copied', '--yes').stderr)
-        self.run('topic', 'delete', 'copied', '--purge', '--yes')
+        notes = self.attempt('topic', 'delete', 'disabled', 'lagging', '--yes').stderr
+        warnings = [note for note in notes.splitlines() if 'warning' in note]
+        expect(f'the warnings in {notes!r}', [True, True], ['of disabled' in note for note in warnings])
+        expect_in('the reason', 'remote.log.copy.disable', warnings[1])
+        self.run('topic', 'undelete', 'lagging')
+        await_equal('the records of the other', ['one'], lambda: self.records('lagging'))
+        expect_in('the warning', 'no earlier copies', self.attempt('topic', 'empty', 'lagging', '--yes').stderr)
+        self.run('topic', 'delete', 'disabled', 'lagging', '--purge', '--yes')
+
+    def records(self, topic):
+        return sorted(self.run('consume', topic, '--from', 'beginning', '--exit').split())
+
+    def create_backed_up(self, topic):
+        """Returns its records, most of which are newer than its last backup."""
+        self.run('topic', 'create', topic, '-p', '2', '-c', 'remote.backup.enable=true',
+                 '-c', 'remote.backup.retention.ms=86400000')
+        self.run('produce', topic, input='early\n' * 100)
+        self.run('store', 'backup')
+        self.run('produce', topic, input='late\n' * 900)
+        return ['early'] * 100 + ['late'] * 900
+
+    def an_undelete_brings_back_the_last_hour(self):
+        records = self.create_backed_up('invoices')
+        done = self.attempt('topic', 'delete', 'invoices', '--yes')
+        expect(f'a warning in {done.stderr!r}', (0, False), (done.returncode, 'warning' in done.stderr))
+        self.run('topic', 'undelete', 'invoices')
+        await_equal('the records', records, lambda: self.records('invoices'))
+        self.run('topic', 'delete', 'invoices', '--purge', '--yes')
+
+    def an_emptied_topic_is_restored_beside_itself(self):
+        def copies():
+            return self.json('topic', 'describe', 'ledger')['topics'][0]['backup']['copies']
+        records = self.create_backed_up('ledger')
+        topic_id = self.json('topic', 'describe', 'ledger')['topics'][0]['topic_id']
+        undo = self.attempt('topic', 'empty', 'ledger', '--yes').stderr.split('topic restore')[1].split()
+        for _ in range(3):
+            self.run('produce', 'ledger', input='new\n')
+            self.run('store', 'backup')
+        self.run('topic', 'restore', *undo)
+        await_equal('the restored records', records, lambda: self.records('ledger-old'))
+        expect('the live records', ['new'] * 3, self.records('ledger'))
+
+        await_equal('the newest listed copy', 3, lambda: copies()[0]['records'])
+        expect_in('the description', 'COPY-BEFORE', self.run('topic', 'describe', 'ledger'))
+        listed = copies()[1]
+        self.run('topic', 'restore', 'ledger', '--before', str(listed['before_ms']), '--as', 'listed')
+        await_equal('the records of a listed copy', listed['records'], lambda: len(self.records('listed')))
+        for words, text in ((('2020-01-01T00:00Z', '--as', 'x'), 'no copy from before'),
+                            (('now', '--as', 'listed'), '--as'), (('soon', '--as', 'x'), 'is not a time')):
+            done = self.attempt('topic', 'restore', 'ledger', '--before', *words)
+            expect(f'a refusal in {done.stderr!r}', (True, True), (done.returncode != 0, text in done.stderr))
+
+        self.run('topic', 'delete', 'ledger', 'listed', '--purge', '--yes')
+        expect('objects after a purge', [], [path for path in pathlib.Path(self.home, '.local', 'store').glob(
+            f'*/cluster/copy/{topic_id}/**/*') if path.is_file()])
+        expect('the restored records', records, self.records('ledger-old'))
+        self.run('topic', 'delete', 'ledger-old', '--purge', '--yes')
 
     def a_deleted_topic_expires(self):
         self.create(1)
@@ -260,6 +310,7 @@ def run(suite):
                      cluster.a_purge_erases_the_topic_and_then_its_deleted_namesakes,
                      cluster.a_purge_that_must_wait_says_so, cluster.partitions_without_a_whole_copy_are_named,
                      cluster.a_deletion_warns_of_what_is_not_uploaded, cluster.a_deleted_topic_expires,
+                     cluster.an_undelete_brings_back_the_last_hour, cluster.an_emptied_topic_is_restored_beside_itself,
                      cluster.a_repair_lists_the_missing_records_and_gives_them_up,
                      cluster.a_repair_that_fails_leaves_no_consent_behind,
                      cluster.the_doctor_finds_a_node_that_uses_a_copy_of_the_store,

@@ -169,7 +169,8 @@ IMPURE = ("cli/access", "cli/bench", "cli/client", "cli/cluster", "cli/consume",
           "storage-node/node", "cli/registry", "common/crash")
 # A header from which a file of a pure folder takes something that is no I/O: inet_pton, gmtime_r, or a mutex.
 PURE_USES = {("common/acl/ip_address.c", "arpa/inet.h"), ("storage-node/registry/service_private.h", "pthread.h"),
-             ("storage-node/schemas/schema_reader.c", "pthread.h"), ("controller/store/sources.c", "time.h")}
+             ("storage-node/schemas/schema_reader.c", "pthread.h"), ("controller/store/sources.c", "time.h"),
+             ("cli/topic/copy_time.c", "time.h")}
 IMPURE_HEADERS = {"time.h", "unistd.h", "pthread.h", "fcntl.h", "poll.h", "threads.h", "signal.h", "netdb.h",
                   "dirent.h", "sys/socket.h", "sys/epoll.h", "sys/stat.h", "sys/mman.h", "sys/time.h", "sys/types.h",
                   "sys/sendfile.h", "sys/random.h", "netinet/in.h", "arpa/inet.h"}
