@@ -121,10 +121,15 @@ def an_undelete_names_empty_partitions(world):
         expect_in('the warning', 'complete copy', result.get('warning', ''))
         return result.get('partitions_without_copy')
 
-    world.run('topic', 'create', 'copied', '-p', '2', '--config', 'remote.backup.enable=true')
+    world.run('topic', 'create', 'copied', '-p', '2', '--config', 'remote.backup.enable=true',
+              '--config', 'remote.backup.retention.ms=86400000')
     topic_id = described(world, 'copied')['topic_id']
     wait_until('the copies', HANG_SECONDS, lambda: manifests(0) and manifests(1))
-    world.run('topic', 'delete', 'copied', '--yes')
+    world.run('produce', 'copied', input='one\n')
+    before_ms = world.api.must('DELETE', '/topics/copied/messages')['restore_before_ms']
+    await_equal('the last backup', True, lambda: any(
+        copy['before_ms'] >= before_ms for copy in world.api.get('/topics/copied')['backup']['copies']))
+    expect('the backup before the deletion', True, world.api.must('DELETE', '/topics/copied')['backed_up'])
     for path in manifests(1):
         path.unlink()
     await_equal('the empty partitions', [1], undelete)

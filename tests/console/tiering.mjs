@@ -1,4 +1,4 @@
-// A tiered topic: its figures, what its deletion promises, and the list of deleted topics.
+// A tiered topic: its figures, what its deletion promises, and the list of deleted topics. The copies of another.
 import assert from "node:assert/strict";
 import { inTab } from "./browser.mjs";
 import { eventually, lazy, startCluster } from "./cluster.mjs";
@@ -43,4 +43,24 @@ async function deleteAndUndelete(tab, cluster) {
     assert.ok((await cluster.get("deleted-topics")).items.every((topic) => topic.erasing));
 }
 
-export const tieringTests = { "a topic is deleted, undeleted and erased": inTab(tiered, deleteAndUndelete) };
+async function emptyAndRestore(tab, cluster) {
+    await cluster.run("topic create ledger -p 2 -c remote.backup.enable=true -c remote.backup.retention.ms=1d");
+    await cluster.run("produce ledger", lines(70, String));
+    await tab.go("topics/ledger");
+    await tab.see("Last backup");
+    await tab.press("Empty");
+    await tab.see("They are backed up first", tab.dialog);
+    await tab.submit("Empty topic", confirmed("ledger"));
+    await tab.see("To get the messages back");
+    await tab.go("topics/ledger/backups");
+    const row = tab.main.getByRole("row").filter({ has: tab.main.page().getByRole("cell", { name: /^70$/ }) });
+    const command = await row.first().locator("code").innerText();
+    await tab.inspect("tiering-backups");
+    await cluster.run(command.replace("millrace ", ""));
+    assert.equal((await cluster.run("consume ledger-old --from beginning --exit")).trim().split("\n").length, 70);
+}
+
+export const tieringTests = {
+    "a topic is deleted, undeleted and erased": inTab(tiered, deleteAndUndelete),
+    "an emptied topic is restored from the copy that its page lists": inTab(tiered, emptyAndRestore),
+};

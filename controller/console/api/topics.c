@@ -1,6 +1,9 @@
 /* Topics and their partitions. */
+#include "common/base/integers.h"
 #include "common/config/cluster/change_preview.h"
 #include "common/mirror/mirror.h"
+#include "common/tier/backup_state.h"
+#include "common/tier/earlier_copies.h"
 #include "common/wire/error.h"
 #include "controller/console/api/handlers.h"
 #include "wire/create_partitions.h"
@@ -69,6 +72,12 @@ static void write_topic_tiering(struct request *request, const struct topic_imag
         tier_undelete_ms(sources.image, sources.topic, topic_config_undelete_ms(&sources)));
     json_member_string(request->json, "upload_problem",
                        shown ? tier_uploads_problem(sample->tier, 1, request->arena) : STRING_NULL);
+    if (tier_has_copies(sources.image, topic) && tier_has_earlier_copies(sources.image)) {
+        const struct tier_backup_status backup = tier_backup_status_of(sources.image, topic, request->arena);
+
+        json_name(request->json, "backup");
+        tier_backup_status_json(&backup, request->json);
+    }
 }
 
 void get_topic(struct request *request)
@@ -116,6 +125,8 @@ void delete_topic(struct request *request)
         }
         if (response->responses->undelete_ms > 0) {
             json_member_number(request->json, "undelete_ms", response->responses->undelete_ms);
+            json_member_bool(request->json, "backed_up", response->responses->backed_up);
+            json_member_string(request->json, "backup_gap", response->responses->backup_gap);
         }
         json_end_object(request->json);
     }
@@ -145,7 +156,7 @@ static struct call *send_deletion(struct request *request, const struct topic_im
         }
     }
     *body = (struct delete_records_request){
-        .topics = wanted, .topics_count = 1, .timeout_ms = CHANGE_TIMEOUT_MS * 4 / 5};
+        .topics = wanted, .topics_count = 1, .timeout_ms = CHANGE_TIMEOUT_MS * 4 / 5, .manual = true};
     return link_add(request->link, node_server(node), API_DELETE_RECORDS, 2, body);
 }
 
@@ -169,6 +180,8 @@ void empty_topic(struct request *request)
     struct call **calls = arena_need(request->arena, node_count + 1, sizeof(struct call *));
     int16_t error = ERROR_LEADER_NOT_AVAILABLE;
     int32_t emptied = 0;
+    int64_t copied_ms = 0;
+    struct string gap = STRING_NULL;
 
     if (topic == NULL) {
         return;
@@ -185,19 +198,32 @@ void empty_topic(struct request *request)
         }
         for (int32_t p = 0; response != NULL && response->topics_count == 1 && p < response->topics->partitions_count;
              p++) {
-            if (response->topics->partitions[p].error_code == ERROR_NONE) {
+            const struct delete_records_response_topics_partitions *row = &response->topics->partitions[p];
+
+            if (row->error_code == ERROR_NONE) {
                 emptied++;
             } else {
-                error = response->topics->partitions[p].error_code;
+                error = row->error_code;
             }
+            copied_ms = int64_max(copied_ms, row->copied_ms);
+            gap = gap.data != NULL ? gap : row->backup_gap;
         }
     }
     if (emptied < topic_image_partition_count(topic)) {
         (void)request_check(request, error,
                             arena_format(request->arena, "%d of %d partitions were emptied. %s", emptied,
                                          topic_image_partition_count(topic), explain_not_emptied(error)));
+        return;
     }
-    respond_done(request);
+    json_begin_object(request->json);
+    json_member_bool(request->json, "ok", true);
+    if (copied_ms > 0 && copied_ms < INT64_MAX) {
+        json_member_number(request->json, "restore_before_ms", copied_ms + 1);
+    }
+    if (gap.data != NULL) {
+        json_member_string(request->json, "backup_gap", gap);
+    }
+    json_end_object(request->json);
 }
 
 void list_partitions(struct request *request)

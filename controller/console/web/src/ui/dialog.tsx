@@ -91,7 +91,7 @@ interface ConfirmProps extends Closable {
     name: string;
     /** The user must type the name, for an action that destroys data. */
     typed?: boolean;
-    action: () => Promise<string>;
+    action: () => Promise<string | undefined>;
     /** Controls that vary the action. */
     options?: ComponentChildren;
     /** The consequences. */

@@ -1,4 +1,4 @@
-// One topic: its numbers, and tabs for messages, partitions, hot keys, groups and settings.
+// One topic: its numbers, and tabs for messages, partitions, hot keys, groups, backups and settings.
 import { useState } from "preact/hooks";
 import { send, source } from "../../api/client";
 import { useResource } from "../../api/poll";
@@ -11,11 +11,13 @@ import { type Closable, Confirm, FormDialog } from "../../ui/dialog";
 import { Check, Field, type FormValue } from "../../ui/form";
 import { Figure, Figures, known, Page, Tabs } from "../../ui/page";
 import { Loaded, Notice, Refused } from "../../ui/states";
+import { toast } from "../../ui/toast";
 import { GroupList } from "../groups/groups";
 import { Browser } from "../messages/browser";
 import { Produce } from "../messages/produce";
 import { topicSchemasHref } from "../schemas/schemas";
 import { Settings } from "../settings";
+import { Backups, LastBackup, restoreCommand } from "./backups";
 import { Health } from "./health";
 import { HotKeys } from "./hot_keys";
 import { Partitions } from "./partitions";
@@ -30,9 +32,13 @@ const TABS = {
     partitions: "Partitions",
     keys: "Hot keys",
     groups: "Groups",
+    backups: "Backups",
     settings: "Settings",
 };
 type Tab = keyof typeof TABS;
+
+const tabsOf = ({ backup }: Detail) =>
+    Object.fromEntries(Object.entries(TABS).filter(([tab]) => backup || tab !== "backups")) as typeof TABS;
 
 const refusal = (detail: Detail, operation: Operation) => aclRefusal(detail.operations, operation, "this topic");
 
@@ -60,9 +66,16 @@ function AddPartitions({ topic, onClose }: { topic: Topic } & Closable) {
     );
 }
 
-function undoText({ topic, undelete_ms }: Detail): string {
-    const lost = topic.pending_bytes ? `the ${bytes(topic.pending_bytes)} that are` : "any messages that are";
-    return `It can be undeleted for ${durationMs(undelete_ms ?? 0)}, without ${lost} not uploaded yet.`;
+function undoText({ undelete_ms, upload_problem }: Detail): string {
+    const gap = upload_problem ? " Its uploads are behind, so the newest messages may be lost." : "";
+    return `It can be undeleted for ${durationMs(undelete_ms ?? 0)}.${gap}`;
+}
+
+/** The toast after a deletion: a warning if the store may lack what was deleted. */
+function report(done: string, gap: string | null | undefined): string | undefined {
+    if (!gap) return done;
+    toast(`${done} The store may lack some of its messages: ${gap}.`, "warn");
+    return undefined;
 }
 
 function DeleteTopic({ detail, onClose }: { detail: Detail } & Closable) {
@@ -73,7 +86,8 @@ function DeleteTopic({ detail, onClose }: { detail: Detail } & Closable) {
         const deleted = await send("delete", "/topics/{topic}", { path: { topic: topic.name }, query: { purge } });
         const undo = known(deleted.undelete_ms, (ms) => ` It can be undeleted for ${durationMs(ms)}.`);
         navigate(href(["topics"]), true);
-        return `Deleted topic ${topic.name}.${undo ?? ""}`;
+        const gap = deleted.backed_up === false ? (deleted.backup_gap ?? "no backup was made") : undefined;
+        return report(`Deleted topic ${topic.name}.${undo ?? ""}`, gap);
     };
     const erase = !!undelete_ms && (
         <Check label="Erase it from the store at once" checked={purge} onChange={setPurge} />
@@ -88,16 +102,22 @@ function DeleteTopic({ detail, onClose }: { detail: Detail } & Closable) {
     );
 }
 
-function EmptyTopic({ detail: { topic, deletion_warning }, onClose }: { detail: Detail } & Closable) {
+function EmptyTopic({ detail: { topic, deletion_warning, backup }, onClose }: { detail: Detail } & Closable) {
     const empty = async () => {
-        await send("delete", "/topics/{topic}/messages", { path: { topic: topic.name } });
+        const done = await send("delete", "/topics/{topic}/messages", { path: { topic: topic.name } });
+        const undo = known(
+            done.restore_before_ms,
+            (ms) => ` To get the messages back: ${restoreCommand(topic.name, ms)}`,
+        );
         navigate(topicHref(topic.name), true);
-        return `Emptied topic ${topic.name}.`;
+        return report(`Emptied topic ${topic.name}.${undo ?? ""}`, done.backup_gap);
     };
     return (
         <Confirm verb="Empty topic" name={topic.name} typed action={empty} onClose={onClose}>
-            This deletes all messages, also those that a group has not read yet. It cannot be undone. The topic keeps
-            its settings, and its offsets continue. {deletion_warning && <strong>{deletion_warning}</strong>}
+            This deletes all messages, also those that a group has not read yet.{" "}
+            {backup ? "They are backed up first, and can be restored as a new topic." : "It cannot be undone."} The
+            topic keeps its settings, and its offsets continue.{" "}
+            {deletion_warning && <strong>{deletion_warning}</strong>}
         </Confirm>
     );
 }
@@ -129,7 +149,7 @@ function Actions({ detail }: { detail: Detail }) {
     );
 }
 
-function Numbers({ detail: { topic, min_insync_replicas } }: { detail: Detail }) {
+function Numbers({ detail: { topic, min_insync_replicas, backup } }: { detail: Detail }) {
     return (
         <Figures>
             <Figure label="Partitions">{count(topic.partitions)}</Figure>
@@ -142,6 +162,7 @@ function Numbers({ detail: { topic, min_insync_replicas } }: { detail: Detail })
                 {known(topic.messages_per_second, decimal)}
             </Figure>
             <Figure label="Retention">{retention(topic)}</Figure>
+            {backup && <LastBackup backup={backup} />}
         </Figures>
     );
 }
@@ -151,6 +172,8 @@ function Content({ detail, tab }: { detail: Detail; tab: Tab }) {
     const path = { topic: detail.topic.name };
     if (tab === "partitions") return <Partitions topic={path.topic} tiered={!!detail.topic.tiered} />;
     if (tab === "groups") return <GroupList topic={path.topic} />;
+    if (tab === "backups")
+        return detail.backup ? <Backups topic={path.topic} backup={detail.backup} /> : <p>It is not backed up.</p>;
     const reason =
         refusal(detail, tab === "settings" ? "DescribeConfigs" : "Read") ??
         (tab === "keys" && viewRefusal(session, "Describe"));
@@ -212,7 +235,7 @@ export function TopicScreen({ name, tab }: { name: string; tab?: string }) {
                                 }}
                             />
                         )}
-                        <Tabs tabs={TABS} current={current} href={(next) => topicHref(name, next)} />
+                        <Tabs tabs={tabsOf(detail)} current={current} href={(next) => topicHref(name, next)} />
                         <Content detail={detail} tab={current} />
                     </>
                 )}
