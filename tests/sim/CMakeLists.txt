@@ -41,6 +41,8 @@ if(MILLRACE_TESTS)
 endif()
 millrace_test(test_sim_store_owner SOURCES tests/test_sim_store_owner.c
     LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
+millrace_test(test_sim_store_undo SOURCES tests/test_sim_store_undo.c
+    LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 millrace_test(test_sim_store_restore SOURCES tests/test_sim_store_restore.c
     LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 

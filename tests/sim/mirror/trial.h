@@ -11,6 +11,7 @@
 #include "tests/sim/mirror/links.h"
 #include "tests/sim/mirror/request_faults.h"
 #include "tests/sim/mirror/visitors.h"
+#include "tests/sim/tier/undo.h"
 
 struct trial {
     struct pair pair;
@@ -20,6 +21,7 @@ struct trial {
     struct visitors visitors;
     struct jobs jobs;
     struct model model;
+    struct undo undo; /* if the sites have stores */
     struct request_faults request_faults;
     struct ambush ambushes[PAIR_LEGS_MAX];
     struct buffer backup;    /* of the mirror's metadata; empty: there is none */

@@ -235,7 +235,8 @@ static bool trial_play(struct trial *trial)
     pair_calm(pair);
     return well && pair_await_repairs(pair) && application_audit(&trial->application) &&
            (!pair->plan.queue || jobs_audit(&trial->jobs)) &&
-           (!trial_can_restore(trial) || trial_restore_promoted(trial)) && pair_stop(pair);
+           (!trial_can_restore(trial) || trial_restore_promoted(trial)) &&
+           (!pair->plan.tiered || undo_mistakes(&trial->undo, &pair->buckets[pair->source])) && pair_stop(pair);
 }
 
 static void trial_run(const struct sim_options *options, struct verdict *verdict, bool tiered)

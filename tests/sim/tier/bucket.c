@@ -53,6 +53,7 @@ void bucket_configure(struct bucket *bucket, struct scene *scene)
     scene_set(nodes, "remote.storage.url=s3://simulated");
     scene_set(nodes, "remote.backup.interval.ms=%d", bucket->backup_interval_ms);
     scene_set(nodes, "remote.backup.topic.interval.ms=%d", bucket->backup_interval_ms);
+    scene_set(nodes, "remote.backup.retention.ms=%d", bucket_draw(bucket, 0, 1) * bucket_draw(bucket, 1, 15000));
     scene_set(nodes, "remote.upload.bytes=%d", 1024 << (bucket_draw(bucket, 0, 1) * bucket_draw(bucket, 1, 5)));
     scene_set(nodes, "remote.upload.interval.ms=%d", bucket_draw(bucket, 500, 3000));
     scene_set(nodes, "remote.local.keep.ms=%d",
@@ -166,8 +167,7 @@ static struct sim_process *bucket_server(const struct bucket *bucket, unsigned i
     return index - controllers < cluster_node_count(cluster) ? cluster_node(cluster, index - controllers) : NULL;
 }
 
-/* Returns the time that they show. */
-static int64_t bucket_align_clocks(const struct bucket *bucket)
+int64_t bucket_align_clocks(const struct bucket *bucket)
 {
     const struct sim_world *world = bucket->scene->world;
     struct sim_process *server;

@@ -30,13 +30,16 @@ void bucket_storm(struct bucket *bucket, bool kills);
 /* Ends the faults and repairs the damaged objects. Late calls still take effect. */
 void bucket_rest(struct bucket *bucket);
 
+/* Advances the clocks that differ to the latest time that any has shown, and returns that. */
+int64_t bucket_align_clocks(const struct bucket *bucket);
+
 /* Without faults or writers, waits until
  *
  *     B1 every committed record of a tiered topic is uploaded, and its manifest has the partition's start offset
  *     B2 retention and local retention have been applied
  *     B3 the store has no object of a partition that no pointer leads to, and no tombstone outlives its time
  *
- * Clocks that differ are first advanced to the latest time that any has shown. False: the world has failed. */
+ * It begins with bucket_align_clocks. False: the world has failed. */
 bool bucket_settles(struct bucket *bucket);
 
 #endif

@@ -134,8 +134,10 @@ static void curator_resume(struct curator *curator, struct rpc_client *rpc)
 static void deletion_done(void *context, const void *response)
 {
     const struct delete_topics_response *deleted = response;
+    struct curator *curator = context;
 
-    curator_finish(context, deleted != NULL && (deleted->responses[0].error_code == ERROR_NONE ||
+    curator->backed_up = deleted != NULL && deleted->responses[0].backed_up;
+    curator_finish(curator, deleted != NULL && (deleted->responses[0].error_code == ERROR_NONE ||
                                                 deleted->responses[0].error_code == ERROR_UNKNOWN_TOPIC_ID));
 }
 

@@ -27,6 +27,7 @@ struct curator {
     enum curator_task task;
     enum curator_task sent; /* the task of the request in flight */
     struct uuid topic_id;
+    bool backed_up; /* as the response to the last deletion says */
     int64_t offset;
     const struct archive_log *log;
     struct bytes batch;

@@ -28,7 +28,7 @@ WORKLOAD_SITUATIONS("tier", "tier: undeleted with its offsets", "tier: undelete 
                     "tier: read after a restore of the metadata", "tier: undeleted from a whole copy",
                     "tier: retry after an undelete", "tier: retry after a restore", "tier: retry on a lossy topic",
                     "tier: twin from a backup", "tier: twin moved", "tier: twin cloned",
-                    "tier: folder claimed back", "tier: manifests repaired");
+                    "tier: folder claimed back", "tier: manifests repaired", "tier: backed up by its deletion");
 
 static void process_restart(struct sim_process *process)
 {
@@ -148,13 +148,23 @@ static bool topic_is_undeleted(void *scene)
     return curated_topic(scene) != NULL;
 }
 
-/* Deletes it, stops the clients, and lets some time pass. */
-static bool topic_is_deleted(struct scene *scene, struct tier_part *part, const struct ledger_topic *topic)
+/* Deletes it, stops the clients, and lets some time pass. Raises `stored` to the ends that the response promises. */
+static bool topic_is_deleted(struct scene *scene, struct tier_part *part, const struct ledger_topic *topic,
+                             int64_t stored[LEDGER_PARTITIONS_MAX])
 {
+    int64_t acknowledged[LEDGER_PARTITIONS_MAX] = {0};
+
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        acknowledged[i] = topic->partitions[i].acknowledged_end;
+    }
     part->curator.topic_id = topic->id;
     if (!curator_do(&part->curator, CURATOR_DELETES) ||
         !scene_wait(scene, watch_images_agree, scene->watch, "all servers know of the deletion")) {
         return false;
+    }
+    for (int32_t i = 0; part->curator.backed_up && i < topic->partition_count; i++) {
+        stored[i] = acknowledged[i];
+        sim_reached(scene->world, "tier: backed up by its deletion");
     }
     clients_stop(scene, part);
     if (prng_below(sim_prng(scene->world), 2) == 0) {
@@ -168,14 +178,18 @@ bool ending_undelete(struct scene *scene, struct tier_part *part)
 {
     struct ledger_topic *topic = ledger_find_name(&scene->ledger, CURATOR_TOPIC);
     const int64_t offset = ending_prepare(scene, part, topic);
+    int64_t stored[LEDGER_PARTITIONS_MAX] = {0};
 
-    if (!topic_is_deleted(scene, part, topic)) {
+    if (!topic_is_deleted(scene, part, topic, stored)) {
         return false;
     }
     for (int32_t i = 0; i < topic->partition_count; i++) {
         const int64_t end = archive_end(part->bucket.archive, topic->id, i);
 
-        if (end < topic->partitions[i].acknowledged_end) {
+        if (end < stored[i]) {
+            sim_fail(scene->world, "E9: " CURATOR_TOPIC "-%d had %" PRId64 " records, and %" PRId64 " are uploaded", i,
+                     stored[i], end);
+        } else if (end < topic->partitions[i].acknowledged_end) {
             sim_reached(scene->world, "tier: undelete loses the tail");
         }
         ledger_truncate(&scene->ledger, topic, i, end);
@@ -193,6 +207,14 @@ bool ending_undelete(struct scene *scene, struct tier_part *part)
     return offset_returns(scene, part, offset) &&
            retries_are_recognized(scene, part, CURATOR_TOPIC, "tier: retry after an undelete") &&
            scene_verify_again(scene) && bucket_settles(&part->bucket) && historian_sweep(&part->historian);
+}
+
+bool ending_undo(struct scene *scene, struct tier_part *part)
+{
+    clients_stop(scene, part);
+    watch_stop(scene->watch);
+    copies_stop(scene->copies);
+    return undo_mistakes(&part->undo, &part->bucket);
 }
 
 /* --- restores --- */
@@ -321,7 +343,7 @@ bool ending_undelete_copied(struct scene *scene, struct tier_part *part)
         copied[i] = keyed->partitions[i].acknowledged_end;
     }
     (void)ending_prepare(scene, part, ledger_find_name(&scene->ledger, CURATOR_TOPIC));
-    if (!topic_is_deleted(scene, part, keyed)) {
+    if (!topic_is_deleted(scene, part, keyed, copied)) {
         return false;
     }
     part->curator.task = CURATOR_UNDELETES;

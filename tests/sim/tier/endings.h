@@ -9,7 +9,8 @@
  *     E6 a retry of an uploaded batch gets its first offset: after an undelete, after a restore from the store, and
  *        where leaders have lost their tails
  *     E7 a repair brings back every record after manifests and pages were damaged for good
- *     E8 crashes, reboots and controllers that move one at a time need no claim, and make no backup overdue */
+ *     E8 crashes, reboots and controllers that move one at a time need no claim, and make no backup overdue
+ *     E9 if a deletion is reported as backed up, E1 and E5 cover every record that was acknowledged before it */
 #ifndef SIM_TIER_ENDINGS_H
 #define SIM_TIER_ENDINGS_H
 
@@ -19,6 +20,7 @@
 #include "tests/sim/tier/historian.h"
 #include "tests/sim/tier/late_mirror.h"
 #include "tests/sim/tier/twin.h"
+#include "tests/sim/tier/undo.h"
 
 struct tier_part {
     struct bucket bucket;
@@ -27,10 +29,13 @@ struct tier_part {
     struct late_mirror mirror;
     struct admin admin; /* sets a short retention.ms, in some seeds */
     struct twin twin;
+    struct undo undo;
 };
 
 bool ending_undelete(struct scene *scene, struct tier_part *part);
 bool ending_undelete_copied(struct scene *scene, struct tier_part *part);
+/* See undo.h. */
+bool ending_undo(struct scene *scene, struct tier_part *part);
 bool ending_retry_lossy(struct scene *scene, struct tier_part *part);
 bool ending_lose_all_disks(struct scene *scene, struct tier_part *part);
 /* Starts a twin beside the cluster, and continues with a mistaken claim or with ending_lose_all_disks. */

@@ -204,7 +204,7 @@ static bool tier_end(struct scene *scene, void *state)
     if (scene_is_restored(scene)) {
         return ending_after_restore(scene, state);
     }
-    switch (prng_below(sim_prng(scene->world), 8)) {
+    switch (prng_below(sim_prng(scene->world), 11)) {
     case 0:
         return ending_undelete(scene, state);
     case 1:
@@ -219,8 +219,10 @@ static bool tier_end(struct scene *scene, void *state)
         return ending_repair(scene, state);
     case 6:
         return ending_routine(scene, state);
-    default:
+    case 7:
         return ending_retry_lossy(scene, state);
+    default:
+        return ending_undo(scene, state);
     }
 }
 
