@@ -888,8 +888,9 @@ const struct command command_table[] = {
      bench_options, bench_examples, bench_command},
     {"generate cluster", "[HOST:RACK...]", 0, ARGUMENTS_ANY, "Write the files of a cluster with TLS, users and ACLs",
      "Writes each host's configuration and certificate, the passwords, files for Prometheus and the\n"
-     "administrator's profile. Every host runs a node, and three also run a controller. Run it again to add\n"
-     "hosts or a store, or to renew certificates: passwords and your edits in hosts/ stay. It contacts no host.",
+     "administrator's profile. Every host runs a node, and three also run a controller. Run it again to change\n"
+     "the hosts, certificates or options: passwords and your edits in hosts/ stay. It contacts no host, and prints\n"
+     "the commands that put the files into effect.",
      generate_cluster_options, generate_cluster_examples, generate_cluster_command},
     {"generate prometheus", "", 0, 0, "Print a Prometheus configuration that scrapes this cluster", NULL,
      generate_prometheus_options, generate_examples, generate_prometheus_command},

@@ -8,13 +8,11 @@
 #include "common/base/encoding.h"
 #include "common/sasl/jaas.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-#define NAME_SIZE (PROFILE_NAME_MAX + 1)
 
 static void print_name(struct cli *cli, const char *name)
 {
@@ -198,41 +196,6 @@ static bool profile_row(struct cli *cli, struct table *table, const char *name, 
     return read;
 }
 
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(a, b);
-}
-
-/* Appends the sorted names of the profiles, in NAME_SIZE bytes each. False after an error line. */
-static bool read_names(struct buffer *names)
-{
-    char path[PROFILE_PATH_MAX];
-
-    if (!profile_path(NULL, path)) {
-        return false;
-    }
-    DIR *directory = opendir(path);
-
-    if (directory == NULL && errno == ENOENT) {
-        return true;
-    }
-    if (directory == NULL) {
-        cli_error("cannot read %s: %s", path, strerror(errno));
-        return false;
-    }
-    for (const struct dirent *entry; (entry = readdir(directory)) != NULL;) {
-        if (profile_name_is_valid(entry->d_name)) {
-            memcpy(buffer_reserve(names, NAME_SIZE), entry->d_name, strlen(entry->d_name) + 1);
-            names->size += NAME_SIZE;
-        }
-    }
-    (void)closedir(directory);
-    if (names->size > 0) {
-        qsort(names->data, names->size / NAME_SIZE, NAME_SIZE, compare_names);
-    }
-    return true;
-}
-
 int profile_ls_command(struct cli *cli)
 {
     char selected[PROFILE_NAME_MAX + 1];
@@ -240,13 +203,13 @@ int profile_ls_command(struct cli *cli)
     struct table table;
 
     buffer_init(&names);
-    if (!read_names(&names)) {
+    if (!profile_read_names(&names)) {
         return EXIT_FAILED;
     }
     bool done = profile_selected(selected);
 
     cli_rows_begin(cli, "profiles", "NAME SELECTED PROTOCOL USER SERVERS", &table);
-    for (size_t at = 0; at < names.size; at += NAME_SIZE) {
+    for (size_t at = 0; at < names.size; at += PROFILE_NAME_SIZE) {
         const char *name = (const char *)names.data + at;
 
         done = profile_row(cli, &table, name, strcmp(name, selected) == 0) && done;

@@ -5,6 +5,7 @@
 #include "cli/client/replace_file.h"
 
 #include <ctype.h>
+#include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -65,6 +66,40 @@ bool profile_read(const char *name, struct property_options *properties)
 
     property_options_init(properties);
     return profile_find(name, path) && property_options_add_file(properties, "profile ", path);
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(a, b);
+}
+
+bool profile_read_names(struct buffer *names)
+{
+    char path[PROFILE_PATH_MAX];
+
+    if (!profile_path(NULL, path)) {
+        return false;
+    }
+    DIR *directory = opendir(path);
+
+    if (directory == NULL && errno == ENOENT) {
+        return true;
+    }
+    if (directory == NULL) {
+        cli_error("cannot read %s: %s", path, strerror(errno));
+        return false;
+    }
+    for (const struct dirent *entry; (entry = readdir(directory)) != NULL;) {
+        if (profile_name_is_valid(entry->d_name)) {
+            memcpy(buffer_reserve(names, PROFILE_NAME_SIZE), entry->d_name, strlen(entry->d_name) + 1);
+            names->size += PROFILE_NAME_SIZE;
+        }
+    }
+    (void)closedir(directory);
+    if (names->size > 0) {
+        qsort(names->data, names->size / PROFILE_NAME_SIZE, PROFILE_NAME_SIZE, compare_names);
+    }
+    return true;
 }
 
 bool profile_key_names_cluster(const char *key)

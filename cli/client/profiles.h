@@ -18,6 +18,7 @@
 #define PROFILE_KNOWN_CONTROLLERS "known.controllers"
 
 #define PROFILE_NAME_MAX 64
+#define PROFILE_NAME_SIZE (PROFILE_NAME_MAX + 1)
 #define PROFILE_PATH_MAX 4096
 
 /* Letters, digits, '.', '_' and '-', beginning with a letter or digit: no name leads out of the directory. Silent. */
@@ -29,6 +30,8 @@ MUST_USE bool profile_path(const char *name, char path[PROFILE_PATH_MAX]);
 MUST_USE bool profile_find(const char *name, char path[PROFILE_PATH_MAX]);
 /* `properties` is for property_options_deinit in any case. */
 MUST_USE bool profile_read(const char *name, struct property_options *properties);
+/* Appends the sorted names of the profiles, in PROFILE_NAME_SIZE bytes each. */
+MUST_USE bool profile_read_names(struct buffer *names);
 /* Whether a key of a profile names its cluster, as opposed to being a client property. */
 bool profile_key_names_cluster(const char *key);
 /* Appends a line from which profile_read gets exactly this key and value. */

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #define FOLDER_DEPTH 3
 
@@ -18,6 +19,7 @@ bool setup_locate(struct setup *setup, const char *path)
     char resolved[PATH_MAX];
     char copy[PATH_MAX];
 
+    setup->folder_given = path;
     if (realpath(path, resolved) != NULL) {
         setup->folder = SETUP_TEXT(setup, "%s", resolved);
         return true;
@@ -70,9 +72,10 @@ bool setup_read(struct setup *setup, const char *name, bool required, const char
 void setup_plan(struct setup *setup, const char *name, const char *text)
 {
     struct buffer present = {0};
+    const int error = property_file_read(SETUP_TEXT(setup, "%s/%s", setup->folder, name), &present);
 
-    if (property_file_read(SETUP_TEXT(setup, "%s/%s", setup->folder, name), &present) != 0 ||
-        !string_is((struct string){(const char *)present.data, present.size}, text)) {
+    if (text == NULL ? error != ENOENT
+                     : error != 0 || !string_is((struct string){(const char *)present.data, present.size}, text)) {
         struct setup_file *file = arena_need(&setup->arena, 1, sizeof(*file));
 
         *file = (struct setup_file){.name = name, .text = text};
@@ -82,17 +85,58 @@ void setup_plan(struct setup *setup, const char *name, const char *text)
     buffer_deinit(&present);
 }
 
+static bool write_file(struct setup *setup, const char *root, const struct setup_file *file)
+{
+    for (const char *slash = strchr(file->name, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
+        /* A failure shows when the file is created. */
+        (void)mkdir(SETUP_TEXT(setup, "%s/%.*s", root, (int)(slash - file->name), file->name), 0700);
+    }
+    return cli_replace_file(SETUP_TEXT(setup, "%s/%s", root, file->name), bytes_of_string(string_of(file->text)), 0600);
+}
+
+/* Also deletes the file's subfolder if that becomes empty. */
+static bool delete_file(struct setup *setup, const char *root, const char *name)
+{
+    const char *slash = strrchr(name, '/');
+
+    if (unlink(SETUP_TEXT(setup, "%s/%s", root, name)) != 0) {
+        cli_error("cannot delete %s/%s: %s", root, name, strerror(errno));
+        return false;
+    }
+    if (slash != NULL) {
+        (void)rmdir(SETUP_TEXT(setup, "%s/%.*s", root, (int)(slash - name), name));
+    }
+    return true;
+}
+
 static bool write_planned(struct setup *setup, const char *root)
 {
-    for (const struct setup_file *file = setup->files; file != NULL; file = file->next) {
-        for (const char *slash = strchr(file->name, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
-            /* A failure shows when the file is created. */
-            (void)mkdir(SETUP_TEXT(setup, "%s/%.*s", root, (int)(slash - file->name), file->name), 0700);
+    bool done = true;
+
+    for (const struct setup_file *file = setup->files; done && file != NULL; file = file->next) {
+        done = file->text != NULL ? write_file(setup, root, file) : delete_file(setup, root, file->name);
+    }
+    return done;
+}
+
+static bool move_leaving_hosts(struct setup *setup)
+{
+    for (const struct setup_host *host = setup->hosts; host < setup->hosts + setup->host_count; host++) {
+        if (!host->leaves) {
+            continue;
         }
-        if (!cli_replace_file(SETUP_TEXT(setup, "%s/%s", root, file->name), bytes_of_string(string_of(file->text)),
-                              0600)) {
+        const int32_t controller = setup_server_id(setup, host, SETUP_CONTROLLER);
+        const int32_t id = controller > host->id ? controller : host->id;
+        const char *name = SETUP_TEXT(setup, "removed/%d-%s", id, host->name);
+        const char *from = SETUP_TEXT(setup, "%s/hosts/%s", setup->folder, host->name);
+
+        (void)mkdir(SETUP_TEXT(setup, "%s/removed", setup->folder), 0700);
+        if (rename(from, SETUP_TEXT(setup, "%s/%s", setup->folder, name)) != 0) {
+            cli_error("cannot move %s to %s: %s", from, name, strerror(errno));
+            cli_hint("the other files are written; move it out of hosts/, and go on with next-steps.txt");
             return false;
         }
+        cli_note("moved the files of %s to %s", host->name, name);
     }
     return true;
 }
@@ -107,7 +151,7 @@ bool setup_write(struct setup *setup)
     char draft[PATH_MAX];
 
     if (setup->old_count > 0) {
-        return write_planned(setup, setup->folder);
+        return write_planned(setup, setup->folder) && move_leaving_hosts(setup);
     }
     (void)snprintf(draft, sizeof(draft), "%s.new-XXXXXX", setup->folder);
     if (mkdtemp(draft) == NULL) {

@@ -1,15 +1,12 @@
-/* millrace generate cluster: its options, the files of clients, and its report. See setup.h. */
-#include "cli/client/profiles.h"
+/* millrace generate cluster: its options and its report. See setup.h. */
 #include "cli/setup/setup.h"
 #include "cli/setup/setup_commands.h"
-#include "cli/tools/monitoring_files.h"
 #include "common/base/memory.h"
 #include "common/runtime/runtime.h"
 
 #include <unistd.h>
 
 #define PASSWORD_BYTES 24
-#define BOOTSTRAP_HOSTS_MAX 8
 
 const struct option generate_cluster_options[] = {
     {"dir", 0, "FOLDER", "the folder of the cluster's files (default cluster)"},
@@ -20,11 +17,19 @@ const struct option generate_cluster_options[] = {
     {"store-credentials", 0, "FILE", "the store's keys, in the format of ~/.aws/credentials; every host gets a copy"},
     {"certificates", 0, "FOLDER", "take authority.pem, HOST.pem and HOST.key from here instead of issuing them"},
     {"renew", 0, NULL, "replace the certificates and their keys: of the named hosts, or else of all"},
+    {"change-ca", 0, "STEP", "change the CA without an outage, in three runs: trust, issue, finish"},
+    {"replace", 0, "HOST", "replace this host and its controller: by the named one, or else under its own name"},
+    {"remove", 0, "HOST", "remove this host; its controller moves to a host that has none"},
+    {"restore", 0, NULL, "prepare a restore from the store, with a new cluster id: on the named hosts, or else on all"},
+    {"registry", 0, NULL, "turn on the schema registry, at port 8081 of every node"},
+    {"alertmanager", 0, "HOST:PORT,...", "let Prometheus send its alerts there"},
+    {"no-auto-create", 0, NULL, "do not create a topic just because a client uses its name"},
     NO_OPTION,
 };
 const struct example generate_cluster_examples[] = {
     {"generate cluster m1.example:rack-a m2.example:rack-b m3.example:rack-c", "write the files of three hosts"},
     {"generate cluster m4.example:rack-a", "add a node"},
+    {"generate cluster m5.example --replace m2.example", "replace a host, dead or running"},
     {"generate cluster --renew", "issue certificates for two more years"},
     NO_EXAMPLE,
 };
@@ -45,118 +50,54 @@ static void plan_passwords(struct setup *setup)
     }
 }
 
-static const char *list_servers(struct setup *setup, enum setup_role role)
+/* Prints the commands among `steps` as JSON strings, or else all lines to standard error. */
+static void report_steps(struct cli *cli, const char *steps)
 {
-    const char *servers = "";
+    for (const char *line = steps; *line != '\0'; line += strcspn(line, "\n") + 1) {
+        const struct string text = {line, strcspn(line, "\n")};
 
-    for (size_t i = 0, count = 0; i < setup->host_count && count < BOOTSTRAP_HOSTS_MAX; i++) {
-        if (setup->hosts[i].properties[role] != NULL) {
-            servers = SETUP_TEXT(setup, "%s%s%s:%d", servers, count++ > 0 ? "," : "", setup->hosts[i].name,
-                                 role == SETUP_NODE ? 9092 : 9093);
+        if (!cli->json) {
+            cli_line("  ", text);
+        } else if (*line != '#') {
+            json_string(&cli->writer, text);
         }
     }
-    return servers;
 }
 
-/* Appends a user's client properties. A profile has its own key for the servers. */
-static bool append_client(struct setup *setup, const char *user, const char *servers_key, struct buffer *out)
-{
-    const char *password = NULL;
-
-    if (!setup_read(setup, SETUP_TEXT(setup, "%s.password", user), true, &password)) {
-        return false;
-    }
-    profile_append_property(out, servers_key, list_servers(setup, SETUP_NODE));
-    profile_append_property(out, "security.protocol", "SASL_SSL");
-    profile_append_property(out, "ssl.truststore.location", SETUP_TEXT(setup, "%s/authority.pem", setup->folder));
-    profile_append_property(out, "sasl.mechanism", "SCRAM-SHA-512");
-    profile_append_property(out, "sasl.username", user);
-    profile_append_property(out, "sasl.password", SETUP_TEXT(setup, "%.*s", (int)strcspn(password, "\r\n"), password));
-    return true;
-}
-
-/* The files that only a new cluster gets. */
-static bool plan_clients(struct setup *setup)
-{
-    struct buffer member = {0};
-    struct buffer alerts = {0};
-    const char *password = NULL;
-
-    if (!setup_read(setup, "prometheus.password", true, &password) ||
-        !append_client(setup, "member", "bootstrap.servers", &member)) {
-        return false;
-    }
-    monitoring_append_alerts(&alerts);
-    setup_plan(setup, "member.conf", setup_take_text(setup, &member));
-    setup_plan(setup, "prometheus/alerts.yml", setup_take_text(setup, &alerts));
-    setup_plan(setup, "prometheus/" PASSWORD_FILE, password);
-    return true;
-}
-
-/* Leaves `text` empty if this cluster has the profile already. The profile names no cluster.id, which a restore
- * changes; the administrator's password tells clusters apart. */
-static bool plan_profile(struct setup *setup, const char *name, struct buffer *text)
-{
-    char path[PROFILE_PATH_MAX];
-    const char *present = NULL;
-    const char *password = NULL;
-
-    if (!profile_path(name, path) || !setup_read_path(setup, path, false, &present) ||
-        !setup_read(setup, "admin.password", true, &password)) {
-        return false;
-    }
-    if (present == NULL) {
-        profile_append_property(text, PROFILE_KNOWN_CONTROLLERS, list_servers(setup, SETUP_CONTROLLER));
-        return append_client(setup, "admin", "bootstrap", text);
-    }
-    if (!string_equal(string_of(setup_property(setup, present, "sasl.password")),
-                      (struct string){password, strcspn(password, "\r\n")})) {
-        cli_error("the profile %s already exists", name);
-        cli_hint("choose another name with --name NAME, or remove it: millrace profile rm %s", name);
-        return false;
-    }
-    return true;
-}
-
-static void report_next_steps(struct setup *setup)
-{
-    bool settings_changed = false;
-
-    for (const struct setup_file *file = setup->files; file != NULL; file = file->next) {
-        settings_changed = settings_changed || strstr(file->name, "/controller.properties") != NULL;
-    }
-    if (setup->files == NULL) {
-        cli_note("nothing has changed in %s", setup->folder);
-    } else if (setup->old_count > 0) {
-        cli_note("copy the changed files in hosts/HOST to /etc/millrace/ on that host%s",
-                 settings_changed ? ", and restart the servers one at a time" : "");
-    } else {
-        cli_note("created %s; keep it, and keep it secret", setup->folder);
-        cli_note("next, copy hosts/HOST to /etc/millrace/ on each host, start the servers, and create the user "
-                 "admin, as the manual's page on installation shows");
-    }
-    if (setup->old_count == 0 && !arguments_has(&setup->cli->arguments, "store")) {
-        cli_note("warning: without --store, nothing is backed up");
-    }
-}
-
-/* `profile` is the one that was saved, or NULL. */
-static void report_setup(struct setup *setup, const char *profile)
+static void report_setup(struct setup *setup, const char *steps)
 {
     struct cli *cli = setup->cli;
     struct table table;
 
     cli_rows_begin(cli, "written", "WRITTEN", &table);
     for (const struct setup_file *file = setup->files; file != NULL; file = file->next) {
-        if (cli->json) {
+        if (file->text != NULL && cli->json) {
             json_string(&cli->writer, string_of(file->name));
+        } else if (file->text != NULL) {
+            table_string(&table, string_of(file->name));
         }
-        table_string(&table, string_of(file->name));
+    }
+    if (cli->json) {
+        json_end_array(&cli->writer);
+        json_name(&cli->writer, "commands");
+        json_begin_array(&cli->writer);
+        report_steps(cli, steps);
     }
     cli_rows_end(cli, &table, cli->json || setup->files != NULL);
-    report_next_steps(setup);
-    if (profile != NULL) {
-        cli_note("saved the administrator's profile; to select it: millrace profile use %s", profile);
+    if (setup->files == NULL) {
+        cli_note("nothing has changed in %s", setup->folder);
+    } else if (setup->old_count == 0) {
+        cli_note("created %s; keep it, and keep it secret", setup->folder);
+    }
+    if (setup->old_count == 0 && !arguments_has(&cli->arguments, "store")) {
+        cli_note("warning: without --store, nothing is backed up");
+    }
+    if (setup->profile_is_new) {
+        cli_note("saved the administrator's profile; to select it: millrace profile use %s", setup->profile);
+    }
+    if (!cli->json && *steps != '\0') {
+        cli_note("next, run these commands:");
+        report_steps(cli, steps);
     }
 }
 
@@ -164,7 +105,7 @@ static void report_setup(struct setup *setup, const char *profile)
 static bool check_added_hosts(struct setup *setup)
 {
     const struct arguments *arguments = &setup->cli->arguments;
-    const char *model = setup_first_node(setup)->properties[SETUP_NODE];
+    const char *model = setup_model(setup, SETUP_NODE)->before[SETUP_NODE];
     const char *voters = setup_property(setup, model, "controller.quorum.voters");
 
     if (arguments_has(arguments, "name") && !arguments_has(arguments, "dir")) {
@@ -176,8 +117,8 @@ static bool check_added_hosts(struct setup *setup)
          host++) {
         cli_note("adding %s as node %d to the cluster in %s", host->name, host->id, setup->folder);
         if (voters != NULL && strstr(voters, SETUP_TEXT(setup, "@%s:", host->name)) != NULL) {
-            cli_note("warning: %s is listed as a controller, but gets only a node; to replace a machine, use its old "
-                     "folder in hosts/", host->name);
+            cli_note("warning: %s is listed as a controller, but gets only a node; to replace a machine, keep its old "
+                     "folder in hosts/, and use --replace", host->name);
         }
     }
     if (setup->host_count >= SETUP_CONTROLLERS && voters != NULL && strchr(voters, ',') == NULL) {
@@ -187,7 +128,47 @@ static bool check_added_hosts(struct setup *setup)
     return true;
 }
 
-static int run_setup(struct setup *setup, struct buffer *profile)
+static bool read_ca_step(struct setup *setup, const char *word)
+{
+    for (enum setup_ca_step step = SETUP_CA_TRUST; step < SETUP_CA_STEPS; step++) {
+        setup->ca_step = strcmp(word, SETUP_CA_STEP_NAMES[step]) == 0 ? step : setup->ca_step;
+    }
+    if (setup->ca_step == SETUP_CA_NONE) {
+        cli_error("--change-ca: \"%s\" is not trust, issue or finish", word);
+        return false;
+    }
+    if (setup->cli->arguments.value_count > 0 || arguments_has(&setup->cli->arguments, "renew")) {
+        cli_error("--change-ca applies to all hosts: name none, and leave out --renew");
+        return false;
+    }
+    return true;
+}
+
+/* The commands of two such changes would depend on each other, so a run makes at most one. */
+static bool read_change(struct setup *setup)
+{
+    static const char *const names[] = {[SETUP_KEEP] = "change-ca", [SETUP_REPLACE] = "replace",
+                                        [SETUP_REMOVE] = "remove", [SETUP_RESTORE] = "restore"};
+    const struct arguments *arguments = &setup->cli->arguments;
+    size_t count = 0;
+
+    for (size_t i = 0; i < arguments->option_count; i++) {
+        for (enum setup_change change = SETUP_KEEP; change <= SETUP_RESTORE; change++) {
+            if (strcmp(arguments->options[i].option->name, names[change]) == 0) {
+                setup->change = change;
+                count++;
+            }
+        }
+    }
+    if (count > 1) {
+        cli_error("give only one --replace, --remove, --restore or --change-ca");
+        cli_hint("run the commands that it prints before you begin the next change");
+        return false;
+    }
+    return !arguments_has(arguments, "change-ca") || read_ca_step(setup, arguments_value(arguments, "change-ca"));
+}
+
+static int run_setup(struct setup *setup)
 {
     const char *folder = arguments_value(&setup->cli->arguments, "dir");
     const char *name = arguments_value(&setup->cli->arguments, "name");
@@ -196,42 +177,43 @@ static int run_setup(struct setup *setup, struct buffer *profile)
     if (folder == NULL) {
         folder = access("member.conf", F_OK) == 0 && access("hosts/", F_OK) == 0 ? "." : "cluster";
     }
-    if (!setup_locate(setup, folder) || !setup_find_hosts(setup)) {
+    if (!read_change(setup) || !setup_locate(setup, folder) || !setup_find_hosts(setup)) {
         return EXIT_USAGE;
     }
     if (setup->old_count == 0) {
         name = name != NULL ? name : "prod";
         setup->new_name = name;
         plan_passwords(setup);
-    }
-    if (setup->old_count > 0 && setup->host_count > setup->old_count && !check_added_hosts(setup)) {
+    } else if (setup->change == SETUP_KEEP && setup->host_count > setup->old_count && !check_added_hosts(setup)) {
         return EXIT_USAGE;
     }
     /* A host exists once it has properties, so its other files come first. */
-    if (!setup_plan_certificates(setup) || !setup_plan_settings(setup) ||
-        (setup->old_count == 0 && !plan_clients(setup)) || !setup_plan_scraping(setup) ||
-        (name != NULL && !plan_profile(setup, name, profile)) || !setup_write(setup)) {
+    if (!setup_plan_certificates(setup) || !setup_plan_settings(setup) || !setup_plan_clients(setup, name) ||
+        !setup_plan_scraping(setup)) {
         return EXIT_FAILED;
     }
-    if (profile->size > 0 && !profile_write(name, profile)) {
-        cli_hint("%s is complete; for the profile, repeat the command with --name %s", setup->folder, name);
+    const char *steps = setup_next_steps(setup);
+
+    /* These runs cannot be repeated to see their commands again. */
+    if (setup->change != SETUP_KEEP) {
+        setup_plan(setup, "next-steps.txt", steps);
+    }
+    if (!setup_write(setup) || !setup_write_profiles(setup)) {
         return EXIT_FAILED;
     }
-    report_setup(setup, profile->size > 0 ? name : NULL);
+    report_setup(setup, steps);
     return EXIT_DONE;
 }
 
 int generate_cluster_command(struct cli *cli)
 {
     struct setup *setup = memory_alloc_zero(1, sizeof(*setup));
-    struct buffer profile = {0};
 
     setup->cli = cli;
     setup->files_end = &setup->files;
     arena_init(&setup->arena, SIZE_MAX / 2);
-    const int code = run_setup(setup, &profile);
+    const int code = run_setup(setup);
 
-    buffer_deinit(&profile);
     arena_deinit(&setup->arena);
     memory_free(setup);
     return code;

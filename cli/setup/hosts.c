@@ -1,4 +1,4 @@
-/* The hosts that the folder has, and those that the command line adds: see setup.h. */
+/* The hosts that the folder has, and those that the command line adds, replaces or removes: see setup.h. */
 #include "cli/setup/setup.h"
 
 #include <ctype.h>
@@ -20,6 +20,43 @@ static bool is_plain_name(const char *name)
     return isalnum((unsigned char)name[0]) && name[size] == '\0' && size <= HOST_NAME_LENGTH_MAX;
 }
 
+const struct setup_host *setup_model(const struct setup *setup, enum setup_role role)
+{
+    const struct setup_host *model = NULL;
+
+    for (const struct setup_host *host = setup->hosts; host < setup->hosts + setup->old_count; host++) {
+        if (host->before[role] != NULL && (model == NULL || (model->leaves && !host->leaves))) {
+            model = host;
+        }
+    }
+    return model;
+}
+
+size_t setup_count(const struct setup *setup, enum setup_role role)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < setup->host_count; i++) {
+        count += setup->hosts[i].properties[role] != NULL;
+    }
+    return count;
+}
+
+int32_t setup_server_id(struct setup *setup, const struct setup_host *host, enum setup_role role)
+{
+    return setup_number(setup, host->leaves ? host->before[role] : host->properties[role], "node.id", host->id);
+}
+
+static struct setup_host *find_host(struct setup *setup, const char *name)
+{
+    for (struct setup_host *host = setup->hosts; host < setup->hosts + setup->host_count; host++) {
+        if (strcasecmp(host->name, name) == 0) {
+            return host;
+        }
+    }
+    return NULL;
+}
+
 static bool append_host(struct setup *setup, struct setup_host host)
 {
     if (setup->host_count == SETUP_HOSTS_MAX) {
@@ -31,7 +68,7 @@ static bool append_host(struct setup *setup, struct setup_host host)
 }
 
 /* A folder without properties is that of a removed host, or of an addition that was interrupted. */
-static bool read_host(struct setup *setup, const char *name, int32_t *last_id)
+static bool read_host(struct setup *setup, const char *name)
 {
     struct setup_host host = {.name = SETUP_TEXT(setup, "%s", name)};
 
@@ -47,8 +84,9 @@ static bool read_host(struct setup *setup, const char *name, int32_t *last_id)
             cli_error("%s/%s has no valid node.id", setup->folder, file);
             return false;
         }
+        host.before[role] = host.properties[role];
         host.id = id >= 0 ? id : host.id;
-        *last_id = id > *last_id ? id : *last_id;
+        setup->last_id = id > setup->last_id ? id : setup->last_id;
     }
     host.rack = setup_property(setup, host.properties[SETUP_NODE], "broker.rack");
     return (host.properties[SETUP_NODE] == NULL && host.properties[SETUP_CONTROLLER] == NULL) ||
@@ -60,20 +98,39 @@ static int compare_host_ids(const void *a, const void *b)
     return ((const struct setup_host *)a)->id - ((const struct setup_host *)b)->id;
 }
 
-static bool read_hosts(struct setup *setup, int32_t *last_id)
+/* The cluster may still know a removed host's id: the commands that complete a removal can come much later. */
+static void skip_removed_ids(struct setup *setup)
+{
+    DIR *directory = opendir(SETUP_TEXT(setup, "%s/removed", setup->folder));
+
+    if (directory == NULL) {
+        return;
+    }
+    for (const struct dirent *entry = readdir(directory); entry != NULL; entry = readdir(directory)) {
+        const long id = strtol(entry->d_name, NULL, 10);
+
+        if (id > setup->last_id && id <= INT32_MAX - SETUP_HOSTS_MAX) {
+            setup->last_id = (int32_t)id;
+        }
+    }
+    (void)closedir(directory);
+}
+
+static bool read_hosts(struct setup *setup)
 {
     DIR *directory = opendir(SETUP_TEXT(setup, "%s/hosts", setup->folder));
     bool done = true;
 
     if (directory != NULL) {
         for (const struct dirent *entry = readdir(directory); done && entry != NULL; entry = readdir(directory)) {
-            done = !is_plain_name(entry->d_name) || read_host(setup, entry->d_name, last_id);
+            done = !is_plain_name(entry->d_name) || read_host(setup, entry->d_name);
         }
         (void)closedir(directory);
     }
     qsort(setup->hosts, setup->host_count, sizeof(*setup->hosts), compare_host_ids);
     setup->old_count = setup->host_count;
-    if (done && setup_first_node(setup) == NULL && access(setup->folder, F_OK) == 0) {
+    skip_removed_ids(setup);
+    if (done && setup_model(setup, SETUP_NODE) == NULL && access(setup->folder, F_OK) == 0) {
         cli_error("%s exists, but has no readable hosts/HOST/node.properties", setup->folder);
         cli_hint("for a new cluster, name a folder that does not exist: --dir FOLDER");
         return false;
@@ -81,17 +138,15 @@ static bool read_hosts(struct setup *setup, int32_t *last_id)
     return done;
 }
 
-/* A host that the folder has needs no rack. */
-static bool take_host(struct setup *setup, const char *word, int32_t *last_id)
+/* A host needs no rack if the folder has it, or if it replaces another. */
+static bool take_host(struct setup *setup, const char *word)
 {
     const size_t size = strcspn(word, ":");
     const char *name = SETUP_TEXT(setup, "%.*s", (int)size, word);
     const char *rack = word[size] == ':' ? word + size + 1 : NULL;
+    struct setup_host *host = find_host(setup, name);
 
-    for (struct setup_host *host = setup->hosts; host < setup->hosts + setup->host_count; host++) {
-        if (strcasecmp(host->name, name) != 0) {
-            continue;
-        }
+    if (host != NULL) {
         if (host->named) {
             cli_error("%s is listed twice", name);
             return false;
@@ -103,6 +158,9 @@ static bool take_host(struct setup *setup, const char *word, int32_t *last_id)
         host->named = true;
         return true;
     }
+    if (rack == NULL && setup->change == SETUP_REPLACE) {
+        rack = setup->subject->rack;
+    }
     /* A long number is probably meant as a port. */
     if (rack == NULL || !is_plain_name(name) || !is_plain_name(rack) ||
         (strlen(rack) > 3 && rack[strspn(rack, "0123456789")] == '\0')) {
@@ -110,23 +168,111 @@ static bool take_host(struct setup *setup, const char *word, int32_t *last_id)
         cli_hint("give a DNS name or IPv4 address, no port, and its rack or zone, such as m1.example:rack-a");
         return false;
     }
-    return append_host(setup,
-                       (struct setup_host){.name = name, .rack = rack, .id = ++*last_id, .added = true, .named = true});
+    return append_host(
+        setup, (struct setup_host){.name = name, .rack = rack, .id = ++setup->last_id, .added = true, .named = true});
+}
+
+static void remove_host(struct setup_host *host)
+{
+    host->leaves = true;
+    host->properties[SETUP_CONTROLLER] = NULL;
+    host->properties[SETUP_NODE] = NULL;
+}
+
+static bool find_subject(struct setup *setup)
+{
+    const struct arguments *arguments = &setup->cli->arguments;
+    const char *name = arguments_value(arguments, setup->change == SETUP_REPLACE ? "replace" : "remove");
+
+    setup->subject = find_host(setup, name);
+    if (setup->subject == NULL) {
+        cli_error("%s/hosts has no host \"%s\"", setup->folder, name);
+        cli_hint("if an earlier run has removed it, the remaining commands are in next-steps.txt");
+        return false;
+    }
+    if (arguments->value_count > (setup->change == SETUP_REPLACE)) {
+        cli_error("--%s", setup->change == SETUP_REPLACE ? "replace takes one new host" : "remove takes no other host");
+        cli_hint("to exchange a host: millrace generate cluster NEW-HOST --replace %s", name);
+        return false;
+    }
+    return true;
+}
+
+static bool replace_subject(struct setup *setup)
+{
+    struct setup_host *old = setup->subject;
+
+    if (setup->host_count > setup->old_count) {
+        remove_host(old);
+        return true;
+    }
+    if (setup->cli->arguments.value_count > 0 && !old->named) {
+        cli_error("%s is already in the cluster", setup->cli->arguments.values[0]);
+        cli_hint("to go on without %s: millrace generate cluster --remove %s", old->name, old->name);
+        return false;
+    }
+    if (old->before[SETUP_CONTROLLER] != NULL && setup_count(setup, SETUP_CONTROLLER) < SETUP_CONTROLLERS) {
+        cli_error("without the disk of %s, the controllers have no majority", old->name);
+        cli_hint("to restore the cluster from its store: millrace generate cluster --restore");
+        return false;
+    }
+    old->emptied = true;
+    return true;
+}
+
+static bool remove_subject(struct setup *setup)
+{
+    const char *node = setup->subject->before[SETUP_NODE];
+    const int32_t replicas = setup_number(setup, node, "default.replication.factor", 1);
+
+    remove_host(setup->subject);
+    const size_t remaining = setup_count(setup, SETUP_NODE);
+
+    if (node != NULL && (remaining == 0 || remaining < (size_t)replicas)) {
+        cli_error("without %s, too few nodes remain for default.replication.factor=%d", setup->subject->name, replicas);
+        cli_hint("replace it instead: millrace generate cluster NEW-HOST --replace %s", setup->subject->name);
+        return false;
+    }
+    return true;
+}
+
+/* The restored cluster has the named hosts, or else the same as before. */
+static bool choose_restored_hosts(struct setup *setup)
+{
+    for (struct setup_host *host = setup->hosts; host < setup->hosts + setup->old_count; host++) {
+        if (host->named || setup->cli->arguments.value_count == 0) {
+            host->emptied = true;
+        } else {
+            remove_host(host);
+        }
+    }
+    if (setup->host_count == setup->old_count && setup_count(setup, SETUP_NODE) == 0) {
+        cli_error("none of these hosts has a node");
+        return false;
+    }
+    return true;
 }
 
 bool setup_find_hosts(struct setup *setup)
 {
     const struct arguments *arguments = &setup->cli->arguments;
-    int32_t last_id = 0;
-    bool done = read_hosts(setup, &last_id);
+    const enum setup_change change = setup->change;
 
-    for (int i = 0; done && i < arguments->value_count; i++) {
-        done = take_host(setup, arguments->values[i], &last_id);
+    if (!read_hosts(setup)) {
+        return false;
     }
-    if (done && setup->old_count == 0 && (setup->host_count == 0 || arguments_has(arguments, "renew"))) {
+    if (setup->old_count == 0 && (arguments->value_count == 0 || arguments_has(arguments, "renew") ||
+                                  change != SETUP_KEEP || setup->ca_step != SETUP_CA_NONE)) {
         cli_error("there is no cluster in %s", setup->folder);
         cli_hint("name its folder with --dir, or create one: millrace generate cluster HOST:RACK...");
         return false;
     }
-    return done;
+    bool done = (change != SETUP_REPLACE && change != SETUP_REMOVE) || find_subject(setup);
+
+    for (int i = 0; done && i < arguments->value_count; i++) {
+        done = take_host(setup, arguments->values[i]);
+    }
+    return done && (change != SETUP_REPLACE || replace_subject(setup)) &&
+           (change != SETUP_REMOVE || remove_subject(setup)) &&
+           (change != SETUP_RESTORE || choose_restored_hosts(setup));
 }

@@ -1,5 +1,5 @@
-/* The servers' properties files: see setup.h. An added node gets a copy of the first node's file, so that it has the
- * team's edits and the members' present password. */
+/* The servers' properties files: see setup.h. A new server gets a copy of the first such server's file, so that it has
+ * the team's edits and the members' present password. */
 #include "cli/client/profiles.h"
 #include "cli/setup/setup.h"
 #include "cli/text/text.h"
@@ -33,18 +33,7 @@ int32_t setup_number(struct setup *setup, const char *text, const char *key, int
     return valid && number <= INT32_MAX - SETUP_HOSTS_MAX ? (int32_t)number : otherwise;
 }
 
-const struct setup_host *setup_first_node(const struct setup *setup)
-{
-    for (size_t i = 0; i < setup->host_count; i++) {
-        if (setup->hosts[i].properties[SETUP_NODE] != NULL) {
-            return &setup->hosts[i];
-        }
-    }
-    return NULL;
-}
-
-/* Removes the key's lines, with their continuations, and appends a new one. */
-static void set_property(struct setup *setup, const char **text, const char *key, const char *value)
+void setup_set_property(struct setup *setup, const char **text, const char *key, const char *value)
 {
     struct buffer out = {0};
     bool continued = false;
@@ -63,32 +52,36 @@ static void set_property(struct setup *setup, const char **text, const char *key
         }
         line += size + (line[size] == '\n');
     }
-    profile_append_property(&out, key, value);
+    if (value != NULL) {
+        profile_append_property(&out, key, value);
+    }
     *text = setup_take_text(setup, &out);
 }
 
-/* Three hosts, in different racks as far as possible. Two controllers would survive no more failures than one. */
-static size_t choose_controllers(struct setup *setup, struct setup_host *chosen[SETUP_CONTROLLERS])
+static bool rack_has_controller(const struct setup *setup, const char *rack)
 {
-    const size_t wanted = setup->host_count >= SETUP_CONTROLLERS ? SETUP_CONTROLLERS : 1;
-    size_t count = 0;
-
-    for (int pass = 0; pass < 2; pass++) {
-        for (struct setup_host *host = setup->hosts; host < setup->hosts + setup->host_count; host++) {
-            bool fits = count < wanted;
-
-            for (size_t i = 0; i < count; i++) {
-                fits = fits && chosen[i] != host && (pass > 0 || strcmp(chosen[i]->rack, host->rack) != 0);
-            }
-            if (fits) {
-                chosen[count++] = host;
-            }
-        }
-        if (pass == 0 && count < SETUP_CONTROLLERS) {
-            cli_note("warning: with fewer than three racks, the loss of one can stop the cluster");
+    for (const struct setup_host *host = setup->hosts; host < setup->hosts + setup->host_count; host++) {
+        if (host->properties[SETUP_CONTROLLER] != NULL && string_equal(string_of(host->rack), string_of(rack))) {
+            return true;
         }
     }
-    return count;
+    return false;
+}
+
+/* The first host without a controller, if possible in a rack without one. NULL if all have one. */
+static struct setup_host *next_controller_host(struct setup *setup)
+{
+    struct setup_host *first = NULL;
+
+    for (struct setup_host *host = setup->hosts; host < setup->hosts + setup->host_count; host++) {
+        if (!host->leaves && host->properties[SETUP_CONTROLLER] == NULL) {
+            if (!rack_has_controller(setup, host->rack)) {
+                return host;
+            }
+            first = first != NULL ? first : host;
+        }
+    }
+    return first;
 }
 
 static uint64_t system_random(void *context UNUSED)
@@ -99,17 +92,32 @@ static uint64_t system_random(void *context UNUSED)
     return number;
 }
 
+static const char *new_cluster_id(struct setup *setup)
+{
+    char id[UUID_TEXT_SIZE + 1];
+
+    return SETUP_TEXT(setup, "%s", uuid_format(uuid_random(system_random, NULL), id));
+}
+
 static void create_settings(struct setup *setup, struct string password)
 {
     struct setup_host *controllers[SETUP_CONTROLLERS];
-    const size_t count = choose_controllers(setup, controllers);
+    /* Two controllers would survive no more failures than one. */
+    const size_t count = setup->host_count >= SETUP_CONTROLLERS ? SETUP_CONTROLLERS : 1;
     const size_t replicas = setup->host_count < 3 ? setup->host_count : 3;
     const char *voters = "";
-    char id[UUID_TEXT_SIZE + 1];
+    size_t racks = 0;
 
     for (size_t i = 0; i < count; i++) {
+        controllers[i] = next_controller_host(setup);
+        ASSERT(controllers[i] != NULL);
+        racks += !rack_has_controller(setup, controllers[i]->rack);
+        controllers[i]->properties[SETUP_CONTROLLER] = ""; /* the text needs all voters */
         voters = SETUP_TEXT(setup, "%s%s%d@%s:9093", voters, i > 0 ? "," : "", controllers[i]->id,
                             controllers[i]->name);
+    }
+    if (racks < SETUP_CONTROLLERS) {
+        cli_note("warning: with fewer than three racks, the loss of one can stop the cluster");
     }
     const char *shared = SETUP_TEXT(
         setup,
@@ -121,8 +129,7 @@ static void create_settings(struct setup *setup, struct string password)
         "password=\"%.*s\";\n"
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:admin\n"
         "http.host=0.0.0.0\nhttp.ssl.enable=true\nhttp.authentication=basic\n",
-        setup->new_name, uuid_format(uuid_random(system_random, NULL), id), voters, replicas, replicas == 3 ? 2 : 1,
-        STRING_ARGS(password));
+        setup->new_name, new_cluster_id(setup), voters, replicas, replicas == 3 ? 2 : 1, STRING_ARGS(password));
 
     for (size_t i = 0; i < count; i++) {
         controllers[i]->properties[SETUP_CONTROLLER] =
@@ -140,9 +147,9 @@ static void create_settings(struct setup *setup, struct string password)
 
 /* Moves each listener that names the model to `host`. */
 static void move_listeners(struct setup *setup, const struct setup_host *model, struct setup_host *host,
-                           const char *key)
+                           enum setup_role role, const char *key)
 {
-    const char *rest = setup_property(setup, model->properties[SETUP_NODE], key);
+    const char *rest = setup_property(setup, host->properties[role], key);
     const char *old = SETUP_TEXT(setup, "://%s:", model->name);
     const char *moved = "";
 
@@ -154,21 +161,97 @@ static void move_listeners(struct setup *setup, const struct setup_host *model, 
             moved = SETUP_TEXT(setup, "%s%.*s://%s:", moved, (int)(at - rest), rest, host->name);
             rest = at + strlen(old);
         } else if (at[3] != ':' && !string_starts_with(string_of(at), STRING("://0.0.0.0:"))) {
-            cli_note("warning: check %s in hosts/%s/node.properties: it has an address from the file of %s", key,
-                     host->name, model->name);
+            cli_note("warning: check %s in hosts/%s/%s.properties: it has an address from the file of %s", key,
+                     host->name, SETUP_ROLE_NAMES[role], model->name);
         }
     }
-    set_property(setup, &host->properties[SETUP_NODE], key, SETUP_TEXT(setup, "%s%s", moved, rest));
+    setup_set_property(setup, &host->properties[role], key, SETUP_TEXT(setup, "%s%s", moved, rest));
 }
 
-static void copy_node(struct setup *setup, const struct setup_host *model, struct setup_host *host)
+static void copy_server(struct setup *setup, const struct setup_host *model, struct setup_host *host,
+                        enum setup_role role, int32_t id)
 {
-    host->properties[SETUP_NODE] = model->properties[SETUP_NODE];
-    move_listeners(setup, model, host, "listeners");
-    move_listeners(setup, model, host, "advertised.listeners");
-    move_listeners(setup, model, host, "schema.registry.listener");
-    set_property(setup, &host->properties[SETUP_NODE], "node.id", SETUP_TEXT(setup, "%d", host->id));
-    set_property(setup, &host->properties[SETUP_NODE], "broker.rack", host->rack);
+    host->properties[role] = model->added ? model->properties[role] : model->before[role];
+    move_listeners(setup, model, host, role, "listeners");
+    move_listeners(setup, model, host, role, "advertised.listeners");
+    move_listeners(setup, model, host, role, "schema.registry.listener");
+    setup_set_property(setup, &host->properties[role], "node.id", SETUP_TEXT(setup, "%d", id));
+    if (role == SETUP_NODE) {
+        setup_set_property(setup, &host->properties[role], "broker.rack", host->rack);
+    }
+}
+
+/* The host's own id, unless a controller that was set up by hand has it. */
+static int32_t new_controller_id(struct setup *setup, const struct setup_host *host)
+{
+    for (size_t i = 0; i < setup->old_count; i++) {
+        if (setup_number(setup, setup->hosts[i].before[SETUP_CONTROLLER], "node.id", -1) == host->id) {
+            return ++setup->last_id;
+        }
+    }
+    return host->id;
+}
+
+/* Gives other hosts the controllers of those that leave. A successor takes its predecessor's in any case; otherwise
+ * the aim is an odd number, because one more survives no more failures. */
+static void move_controllers(struct setup *setup)
+{
+    const struct setup_host *model = setup_model(setup, SETUP_CONTROLLER);
+    const bool replaces = setup->change == SETUP_REPLACE;
+    size_t before = 0;
+    size_t hosts = 0;
+
+    for (size_t i = 0; i < setup->host_count; i++) {
+        before += setup->hosts[i].before[SETUP_CONTROLLER] != NULL;
+        hosts += !setup->hosts[i].leaves;
+    }
+    size_t wanted = before < hosts ? before : hosts;
+
+    wanted -= !replaces && wanted > 0 && wanted % 2 == 0;
+    while (setup_count(setup, SETUP_CONTROLLER) < wanted) {
+        struct setup_host *host = replaces ? &setup->hosts[setup->old_count] : next_controller_host(setup);
+
+        ASSERT(model != NULL && host != NULL);
+        if (rack_has_controller(setup, host->rack)) {
+            cli_note("warning: %s gets a controller, but its rack has one already", host->name);
+        }
+        copy_server(setup, model, host, SETUP_CONTROLLER, new_controller_id(setup, host));
+    }
+    if (before > 2 && setup_count(setup, SETUP_CONTROLLER) <= 2) {
+        cli_note("warning: with fewer than three controllers, the loss of one stops the cluster");
+    }
+}
+
+static bool check_restore(struct setup *setup)
+{
+    const struct setup_host *model = setup_model(setup, SETUP_CONTROLLER);
+
+    if (model == NULL || setup_property(setup, model->before[SETUP_CONTROLLER], "remote.storage.url") == NULL) {
+        cli_error("the controllers' files in %s name no store to restore from", setup->folder);
+        cli_hint("if the cluster had one, add it first: millrace generate cluster --store URL");
+        return false;
+    }
+    const int32_t replicas = setup_number(setup, model->before[SETUP_CONTROLLER], "default.replication.factor", 1);
+
+    if (setup_count(setup, SETUP_NODE) < (size_t)replicas) {
+        cli_note("warning: new topics need more nodes, because the files keep default.replication.factor=%d", replicas);
+    }
+    return true;
+}
+
+static void add_node_options(struct setup *setup, const char **text)
+{
+    const struct arguments *arguments = &setup->cli->arguments;
+
+    if (arguments_has(arguments, "no-auto-create") &&
+        !string_is(string_of(setup_property(setup, *text, "auto.create.topics.enable")), "false")) {
+        setup_set_property(setup, text, "auto.create.topics.enable", "false");
+    }
+    /* A team's own address stays. */
+    if (arguments_has(arguments, "registry") &&
+        string_of(setup_property(setup, *text, "schema.registry.listener")).size == 0) {
+        setup_set_property(setup, text, "schema.registry.listener", "https://:8081");
+    }
 }
 
 /* Whether `text` is the prefix and then something more. */
@@ -209,13 +292,13 @@ static bool add_store(struct setup *setup, const char *file, const char **text)
     };
 
     if (settings[0][1] != NULL && setup_property(setup, *text, settings[0][0]) == NULL) {
-        set_property(setup, text, "log.remote.backup.enable", "true");
+        setup_set_property(setup, text, "log.remote.backup.enable", "true");
     }
     for (size_t i = 0; i < ARRAY_COUNT(settings); i++) {
         const char *present = setup_property(setup, *text, settings[i][0]);
 
         if (settings[i][1] != NULL && present == NULL) {
-            set_property(setup, text, settings[i][0], settings[i][1]);
+            setup_set_property(setup, text, settings[i][0], settings[i][1]);
         } else if (settings[i][1] != NULL && strcmp(present, settings[i][1]) != 0) {
             cli_error("%s already has %s=%s; to change it, edit the hosts' files", file, settings[i][0], present);
             return false;
@@ -241,6 +324,9 @@ static bool plan_credentials(struct setup *setup, const struct setup_host *model
         const char *file = SETUP_TEXT(setup, "hosts/%s/" CREDENTIALS_FILE, setup->hosts[i].name);
         const char *present = NULL;
 
+        if (setup->hosts[i].leaves) {
+            continue;
+        }
         if (!setup_read(setup, file, false, &present)) {
             return false;
         }
@@ -250,6 +336,27 @@ static bool plan_credentials(struct setup *setup, const struct setup_host *model
         }
         setup_plan(setup, file, text);
     }
+    return true;
+}
+
+/* `cluster_id` is the new one of a restored cluster, or NULL. */
+static bool plan_server(struct setup *setup, struct setup_host *host, enum setup_role role, const char *cluster_id)
+{
+    const char *file = SETUP_TEXT(setup, "hosts/%s/%s.properties", host->name, SETUP_ROLE_NAMES[role]);
+    const char **text = &host->properties[role];
+    const char *without_options = *text;
+
+    if (!add_store(setup, file, text)) {
+        return false;
+    }
+    if (role == SETUP_NODE) {
+        add_node_options(setup, text);
+    }
+    host->restarts[role] |= *text != without_options;
+    if (cluster_id != NULL) {
+        setup_set_property(setup, text, "cluster.id", cluster_id);
+    }
+    setup_plan(setup, file, *text);
     return true;
 }
 
@@ -264,20 +371,21 @@ bool setup_plan_settings(struct setup *setup)
     if (password != NULL) {
         create_settings(setup, properties_trim(string_of(password)));
     }
-    const struct setup_host *model = setup_first_node(setup);
-    bool done = plan_credentials(setup, model);
+    const struct setup_host *model = setup->old_count > 0 ? setup_model(setup, SETUP_NODE) : setup->hosts;
+    const char *cluster_id = setup->change == SETUP_RESTORE ? new_cluster_id(setup) : NULL;
 
-    for (struct setup_host *host = setup->hosts; done && host < setup->hosts + setup->host_count; host++) {
-        if (host->added) {
-            copy_node(setup, model, host);
-        }
+    for (struct setup_host *host = setup->hosts + setup->old_count; host < setup->hosts + setup->host_count; host++) {
+        copy_server(setup, model, host, SETUP_NODE, host->id);
+    }
+    if (setup->change != SETUP_KEEP) {
+        move_controllers(setup);
+        setup_update_quorum(setup);
+    }
+    bool done = (setup->change != SETUP_RESTORE || check_restore(setup)) && plan_credentials(setup, model);
+
+    for (struct setup_host *host = setup->hosts; host < setup->hosts + setup->host_count; host++) {
         for (enum setup_role role = 0; done && role < SETUP_ROLES; role++) {
-            const char *file = SETUP_TEXT(setup, "hosts/%s/%s.properties", host->name, SETUP_ROLE_NAMES[role]);
-
-            if (host->properties[role] != NULL) {
-                done = add_store(setup, file, &host->properties[role]);
-                setup_plan(setup, file, host->properties[role]);
-            }
+            done = host->properties[role] == NULL || plan_server(setup, host, role, cluster_id);
         }
     }
     return done;
