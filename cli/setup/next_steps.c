@@ -66,17 +66,20 @@ static void copy_files(struct steps *steps)
 {
     struct setup *setup = steps->setup;
     const char *hosts = "";
-    bool reloads = false;
+    bool overwrites = false;
 
     for (const struct setup_host *host = setup->hosts; host < setup->hosts + setup->host_count; host++) {
         if (host->emptied || setup->ca_step != SETUP_CA_NONE ||
             is_planned(setup, SETUP_TEXT(setup, "hosts/%s/", host->name), NULL)) {
             hosts = SETUP_TEXT(setup, "%s %s", hosts, host->name);
-            reloads = setup->change == SETUP_KEEP;
+            overwrites = overwrites || !(host->added || host->emptied);
         }
     }
-    const bool only_certificates = reloads && !is_planned(setup, "hosts/", ".pem");
+    const bool only_certificates = overwrites && setup->change == SETUP_KEEP && !is_planned(setup, "hosts/", ".pem");
 
+    if (overwrites && !only_certificates) {
+        STEP(steps, "# The copy overwrites any edit that was made only on a host.");
+    }
     if (*hosts != '\0') {
         STEP(steps,
              "for host in%s; do (cd %s/hosts/$host && tar -cf - --owner=root --group=millrace --mode=640 %s) | "
@@ -110,7 +113,7 @@ static void start_joining_servers(struct steps *steps)
     }
 }
 
-/* `options` are for a server that cannot become ready before the others run. */
+/* `options` is empty, or ends with a space. */
 static void start_all(struct steps *steps, enum setup_role role, const char *options)
 {
     STEP(steps, "for host in%s; do ssh root@$host systemctl enable --now %smillrace-%s; done",
@@ -158,6 +161,7 @@ static void exchange_voter(struct steps *steps, const struct setup_host *old)
     const bool adds_first = setup_count(steps->setup, SETUP_CONTROLLER) < SETUP_CONTROLLERS;
 
     if (adds_first) {
+        STEP(steps, "# The quorum can change only while the controller of %s runs.", old->name);
         add_voters(steps, NULL);
     }
     STEP(steps, "%s quorum remove %d --yes", steps->millrace, setup_server_id(steps->setup, old, SETUP_CONTROLLER));
@@ -213,12 +217,13 @@ static void restore_cluster(struct steps *steps)
          "--restore-from-store%s --nodes %zu --yes",
          first->name, old_id != NULL ? SETUP_TEXT(setup, " %s", quote(setup, old_id)) : "",
          setup_count(setup, SETUP_NODE));
-    start_all(steps, SETUP_CONTROLLER, "--no-block ");
+    start_all(steps, SETUP_CONTROLLER, "");
     start_all(steps, SETUP_NODE, "--no-block ");
+    STEP(steps, "# The nodes now download the topics. Repeat the next command if it times out.");
+    STEP(steps, "%s", wait_command(steps, SETUP_NODE));
     add_voters(steps, first);
     STEP(steps, "# Check configs, users and ACLs, and start the consumers. Then resume retention and compaction:");
     STEP(steps, "%s config unset cluster log.deletion.paused", steps->millrace);
-    STEP(steps, "%s", wait_command(steps, SETUP_NODE));
     STEP(steps, "# When the old cluster will never run again, and never in a drill: %s config set cluster "
                 "remote.old.cluster.gone=true", steps->millrace);
 }
@@ -230,7 +235,7 @@ static const char *as_member(struct steps *steps)
 
 static void start_cluster(struct steps *steps)
 {
-    start_all(steps, SETUP_CONTROLLER, "--no-block ");
+    start_all(steps, SETUP_CONTROLLER, "");
     start_all(steps, SETUP_NODE, "");
     STEP(steps, "%s status --wait --timeout 120", as_member(steps));
     STEP(steps, "%s user create admin --password-file %s/admin.password", as_member(steps), steps->folder);

@@ -103,6 +103,14 @@ static const char *addresses_of_voters(struct setup *setup, const char *voters)
     return addresses;
 }
 
+/* Whether the host that leaves has the only controller from which another can learn the metadata. */
+static bool last_controller_leaves(const struct setup *setup)
+{
+    const struct setup_host *model = setup_model(setup, SETUP_CONTROLLER);
+
+    return setup->subject != NULL && model == setup->subject && model->leaves;
+}
+
 /* Returns whether the file had a list of voters. */
 static bool use_bootstrap_servers(struct setup *setup, const char **text)
 {
@@ -110,9 +118,13 @@ static bool use_bootstrap_servers(struct setup *setup, const char **text)
     const char *servers = setup_property(setup, *text, BOOTSTRAP_SERVERS);
     const char *old = servers == NULL && voters != NULL ? addresses_of_voters(setup, voters) : servers;
     bool dropped;
+    const char *list = renew_list(setup, old, SETUP_CONTROLLER, &dropped);
 
+    if (last_controller_leaves(setup)) {
+        list = SETUP_TEXT(setup, "%s,%s%s", list, setup->subject->name, strrchr(list, ':'));
+    }
     setup_set_property(setup, text, VOTERS, NULL);
-    setup_set_property(setup, text, BOOTSTRAP_SERVERS, renew_list(setup, old, SETUP_CONTROLLER, &dropped));
+    setup_set_property(setup, text, BOOTSTRAP_SERVERS, list);
     return voters != NULL;
 }
 
