@@ -1,5 +1,9 @@
-"""The files of `millrace generate cluster`. recipe.py runs a cluster from them.    test_generate.py PROGRAMS"""
+"""The files of `millrace generate cluster`. recipe.py and tests/runbooks run clusters from them.
+
+    test_generate.py PROGRAMS"""
+import json
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -45,7 +49,27 @@ class Generate(unittest.TestCase):
         self.assertIn(done.returncode, (1, 2) if error else (0,), done.stderr)
         self.assertIn(error, done.stderr)
         self.assertFalse(error and changed)
+        self.printed = done
         return changed
+
+    def commands(self) -> list[str]:
+        """Those that the last run has printed for the program itself, without its path."""
+        return re.findall(r"(?m)^  \S*/millrace (.*)", self.printed.stderr)
+
+    def values(self, key: str, pattern: str) -> dict[str, str]:
+        """The key's value by the name of each matching file that has it."""
+        return {name: found[1] for name, text in self.files().items()
+                if re.search(pattern, name) and (found := re.search(f"(?m)^{re.escape(key)}=(.*)", text))}
+
+    def targets(self) -> list[str]:
+        return re.findall(r"targets: \[(.*)\]", self.files()["cluster/prometheus/prometheus.yml"].replace("'", ""))
+
+    def check_configs(self, folder: pathlib.Path) -> None:
+        for path in folder.glob("*.properties"):
+            text = path.read_text().replace("/etc/millrace", ".").replace("/var/lib/millrace", ".")
+            (self.home / "checked").write_text(text)
+            subprocess.run([PROGRAMS / f"millrace-{path.stem}", "--config", self.home / "checked", "--check-config"],
+                           env={}, cwd=folder, stdout=subprocess.DEVNULL, timeout=120, check=True)
 
     def test_a_second_run_changes_only_what_it_is_asked_to(self) -> None:
         self.assertIn(".config/millrace/profiles/prod", self.generate(HOSTS))
@@ -106,10 +130,7 @@ class Generate(unittest.TestCase):
             self.generate(f"{hosts} --dir {name} --name {name}")
             folder = self.home / name / "hosts"
             self.assertEqual({path.parent.name for path in folder.glob("*/controller.properties")}, set(controllers))
-            for path in folder.glob("a/*.properties"):
-                path.write_text(path.read_text().replace("/etc/millrace", ".").replace("/var/lib/millrace", "."))
-                subprocess.run([PROGRAMS / f"millrace-{path.stem}", "--config", path, "--check-config"], env={},
-                               cwd=path.parent, stdout=subprocess.DEVNULL, timeout=120, check=True)
+            self.check_configs(folder / "a")
 
     def test_a_store_is_added_but_not_replaced(self) -> None:
         self.generate(HOSTS)
@@ -142,6 +163,139 @@ class Generate(unittest.TestCase):
         shutil.copy(self.home / "own/hosts/b/server.pem", self.home / "own/b.pem")
         self.assertEqual(self.generate("--certificates own"), set())
         self.assertEqual(self.generate("--certificates own --renew"), {"hosts/b/server.pem"})
+
+    def test_a_successor_takes_over_everywhere(self) -> None:
+        self.generate("a:1 b:2 c:3")
+        self.generate("b:1 --dir other --name other")
+        profile = self.home / ".config/millrace/profiles/prod"
+        profile.write_text(profile.read_text().replace("bootstrap=", "bootstrap=balancer:9092,"))
+        old = self.files()["cluster/hosts/b/node.properties"]
+        self.assertNotIn(".config/millrace/profiles/other", self.generate("d --replace b"))
+        self.assertEqual(self.commands(), [f"--profile prod {words}" for words in (
+            "quorum remove 2 --yes", "quorum add 4", "node drain 2", "node remove 2 --yes",
+            "status --wait --timeout 600")])
+        self.assertIn("quorum add 4", self.files()["cluster/next-steps.txt"])
+        self.assertEqual(self.files()["cluster/removed/2-b/node.properties"], old)
+        self.assertEqual(self.values("controller.quorum.voters", "^cluster/hosts"), {})
+        self.assertEqual(list(self.values("controller.quorum.bootstrap.servers", "^cluster/hosts").values()),
+                         ["a:9093,c:9093,d:9093"] * 6)
+        for key, pattern, value in (("broker.rack", "hosts/d", "2"),
+                                    ("advertised.listeners", "hosts/d/controller", "CONTROLLER://d:9093"),
+                                    ("bootstrap", "profiles/prod", "balancer:9092,a:9092,c:9092,d:9092"),
+                                    ("known.controllers", "profiles/prod", "a:9093,c:9093,d:9093"),
+                                    ("bootstrap.servers", "^cluster/member.conf", "a:9092,c:9092,d:9092")):
+            self.assertEqual(list(self.values(key, pattern).values()), [value])
+        self.assertEqual(sorted(self.targets()), [f"{host}:{port}" for host in "acd" for port in (9644, 9645)])
+        self.check_configs(self.hosts / "d")
+        # The only controller must have a successor before it leaves.
+        self.generate("e --replace b --dir other -o json")
+        self.assertRegex("".join(json.loads(self.printed.stdout)["commands"]), "other quorum add 2.*quorum remove 1")
+        self.assertEqual(set(self.values("controller.quorum.bootstrap.servers", "^other/hosts").values()),
+                         {"e:9093,b:9093"})
+
+    def test_an_empty_machine_keeps_its_ids_and_founds_no_quorum(self) -> None:
+        self.generate("a:1 b:2 c:3")
+        self.assertEqual(self.generate("--replace b"), {"hosts/b/controller.properties", "next-steps.txt"})
+        self.assertEqual(self.values("controller.quorum.voters", "b/controller"), {})
+        self.assertIn("ssh root@b systemctl enable --now millrace-controller millrace-node", self.printed.stderr)
+        self.assertNotIn("quorum", "".join(self.commands()))
+
+    def test_a_removed_controller_moves_to_a_free_rack(self) -> None:
+        self.generate("a:1 b:2 c:3 d:1 e:2 f:3")
+        self.generate("--remove b")
+        self.assertEqual({path.parent.name for path in self.hosts.glob("*/controller.properties")}, set("ace"))
+        self.assertIn("--profile prod quorum add 5", self.commands())
+        self.assertEqual({name for name in self.generate("--remove f") if re.match("hosts/[^f]", name)}, set())
+        self.assertNotIn("quorum", "".join(self.commands()))
+        self.generate("f:3")
+        self.assertEqual(list(self.values("node.id", "hosts/f").values()), ["7"])
+
+    def test_a_restore_gets_a_new_id_and_spares_the_original(self) -> None:
+        self.generate("a:1 b:2 c:3 --store s3://bucket --store-region r")
+        (old_id,) = set(self.values("cluster.id", "hosts").values())
+        shutil.copytree(self.home / "cluster", self.home / "drill")
+        self.generate("x:1 --restore --dir drill --name prod", "the profile prod already exists")
+        self.assertEqual({name.split("/")[0] for name in self.generate("x:1 --restore --dir drill")}, {"drill"})
+        self.assertIn(f"--restore-from-store {old_id} --nodes 1 ", self.printed.stderr)
+        self.assertEqual({line.split()[1] for line in self.commands()}, {"@drill/member.conf"})
+        self.assertEqual([name for name, text in self.files().items() if re.search(r"\b[abc]:9\d{3}", text)
+                          and name.startswith("drill") and "removed" not in name], [])
+        self.generate("--restore")
+        (new_id,) = set(self.values("cluster.id", "^cluster/hosts").values())
+        self.assertNotIn(new_id, (old_id, *self.values("cluster.id", "^drill").values()))
+        self.assertEqual(self.values("controller.quorum.voters", "^cluster/hosts"), {})
+        self.assertEqual(re.findall(r"quorum add (\d)", self.printed.stderr), ["2", "3"])
+
+    def test_the_ca_changes_in_order(self) -> None:
+        self.generate("a:1 b:2")
+        self.generate("a:1 --dir partner --name partner")
+        old, partner = (self.files()[f"{name}/authority.pem"] for name in ("cluster", "partner"))
+        (self.hosts / "a/authority.pem").write_text(old + partner)
+        self.generate("--change-ca issue", "the next step is --change-ca trust")
+        self.assertNotIn("hosts/a/server.pem", self.generate("--change-ca trust"))
+        new = self.files()["cluster/ca-change/new.pem"]
+        self.assertEqual(self.generate("--change-ca trust"), set())
+        self.generate("--change-ca finish", "the next step is --change-ca issue")
+        self.generate("c:3")
+        self.assertEqual(self.files()["cluster/hosts/c/authority.pem"], old + partner + new)
+        self.assertEqual(self.generate("--change-ca issue"),
+                         {"ca-change/step", *(f"hosts/{host}/server.pem" for host in "abc")})
+        self.generate("--change-ca trust", "the next step is --change-ca finish")
+        self.generate("d:4")
+        self.generate("--change-ca finish")
+        for name, text in (("authority.pem", new), ("prometheus/millrace-ca.pem", new), ("hosts/b/authority.pem", new),
+                           ("hosts/d/authority.pem", partner + new)):
+            self.assertEqual(self.files()[f"cluster/{name}"], text)
+        self.assertFalse((self.home / "cluster/ca-change").exists())
+        # Bringing a certificate verifies it against the folder's CA.
+        shutil.copy(self.hosts / "d/server.pem", self.home / "d.pem")
+        self.generate("d --renew --certificates .")
+        self.generate("--renew")
+
+    def test_the_ca_changes_to_the_teams_own(self) -> None:
+        self.generate("a:1")
+        self.generate("a:1 --dir own --name own")
+        self.generate("--change-ca trust")
+        self.generate("--change-ca trust --certificates own")
+        self.generate("--change-ca issue", "has no authority.key")
+        shutil.copy(self.hosts / "a/server.pem", self.home / "own/a.pem")
+        self.generate("--change-ca issue --certificates own", "issuer")
+        shutil.copy(self.home / "own/hosts/a/server.pem", self.home / "own/a.pem")
+        self.generate("--change-ca issue --certificates own")
+        self.generate("--change-ca finish")
+        self.assertEqual(self.files()["cluster/hosts/a/authority.pem"], self.files()["own/authority.pem"])
+        self.assertNotIn("cluster/authority.key", self.files())
+
+    def test_options_are_added_once_and_inherited(self) -> None:
+        self.generate("a:1 b:2 c:3")
+        options = "--registry --no-auto-create --alertmanager one"
+        self.assertEqual(self.generate(options),
+                         {"prometheus/prometheus.yml", *(f"hosts/{host}/node.properties" for host in "abc")})
+        self.assertEqual(re.findall(r"systemctl restart (\S+)", self.printed.stderr), ["millrace-node"])
+        self.assertEqual(self.generate(options), set())
+        self.assertNotIn("next", self.printed.stderr)
+        self.generate("d:1 --alertmanager two:80,three")
+        self.assertEqual(self.targets()[-2:], ["d:9644", "two:80, three:9093"])
+        self.assertEqual(list(self.values("schema.registry.listener", "hosts").values()), ["https://:8081"] * 4)
+        self.assertEqual(list(self.values("auto.create.topics.enable", "hosts").values()), ["false"] * 4)
+        self.check_configs(self.hosts / "d")
+        with (self.home / "cluster/prometheus/prometheus.yml").open("a") as file:
+            file.write("        - targets: ['four:9093']\n")
+        self.generate("--alertmanager five", "no single list of targets")
+
+    def test_wrong_changes_write_nothing(self) -> None:
+        for line in ("a:1 --restore", "--remove a", "a:1 --replace b"):
+            self.generate(line, "no cluster")
+        self.generate("a:1 b:2 c:3")
+        self.generate("a:1 --dir single --name single")
+        for line, error in (("--remove x", "has no host"), ("--remove a", "too few nodes"),
+                            ("d:1 --remove a", "no other host"), ("d e --replace a", "one new host"),
+                            ("b --replace a", "already in the cluster"), ("--restore", "no store"),
+                            ("--replace a --replace b", "only one"), ("--restore --change-ca trust", "only one"),
+                            ("--change-ca all", "not trust"), ("a --change-ca trust", "all hosts"),
+                            ("--alertmanager http://a", "not HOST:PORT"), ("--alertmanager a'b", "not HOST:PORT"),
+                            ("--dir single --replace a", "no majority"), ("--dir single --remove a", "too few")):
+            self.generate(line, error)
 
     def test_mistakes_write_nothing(self) -> None:
         for word in ("a", "a:", ":r", "a:9092", "../a:r", "a,b:r", "a:r:s"):
