@@ -347,6 +347,11 @@ static const struct option store_claim_options[] = {
     YES_OPTION,
     NO_OPTION,
 };
+static const struct option disk_options[] = {
+    {"topics", 0, NULL, "list the ten largest topics of each directory instead"},
+    NO_OPTION,
+};
+
 static const struct option store_repair_options[] = {
     {"accept-loss", 0, NULL, "give up the missing records for good, even if the store is empty"},
     YES_OPTION,
@@ -847,7 +852,8 @@ const struct command command_table[] = {
      "Missing records that a leader still has are uploaded again. The exit code is 1 if others are missing\n"
      "and have not been given up, or if a read keeps failing. Objects are checked by name and size only.",
      store_repair_options, NULL, store_repair_command},
-    {"disk", "", 0, 0, "Show the state, size and free space of all log directories", NULL, NULL, NULL, disk_command},
+    {"disk", "", 0, 0, "Show the state, size and free space of all log directories", NULL, disk_options, NULL,
+     disk_command},
     {"config get", "topic NAME | node ID | cluster [KEY...] | group NAME [KEY...]", 1, ARGUMENTS_ANY,
      "Show settings and their sources", NULL, config_get_options, config_get_examples, config_get_command},
     {"config set", "topic NAME | node ID | cluster KEY=VALUE... | group NAME KEY=VALUE...", 2, ARGUMENTS_ANY,

@@ -2,6 +2,7 @@
 #include "cli/client/cluster.h"
 #include "cli/client/configs.h"
 #include "cli/cluster/cluster_commands.h"
+#include "cli/cluster/disk_topics.h"
 #include "common/rpc/directory_problems.h"
 #include "common/rpc/verdict.h"
 #include "common/wire/error.h"
@@ -301,7 +302,11 @@ static bool disk_of_node(struct cli *cli, struct server *server, int32_t node_id
     }
     for (int32_t i = 0; body != NULL && i < body->results_count; i++) {
         problems_add_described_directory(&described, node_id, &body->results[i]);
-        disk_row(cli, table, node_id, &body->results[i], disk_state(&problems, node_id, &body->results[i]));
+        if (arguments_has(&cli->arguments, "topics")) {
+            disk_topic_rows(cli, table, node_id, &body->results[i]);
+        } else {
+            disk_row(cli, table, node_id, &body->results[i], disk_state(&problems, node_id, &body->results[i]));
+        }
         ok = ok && body->results[i].error_code == ERROR_NONE;
     }
     arena_deinit(&arena);
@@ -326,7 +331,11 @@ int disk_command(struct cli *cli)
         reply_deinit(&reply);
         return EXIT_FAILED;
     }
-    cli_rows_begin(cli, "directories", "NODE> STATE REPLICAS> SIZE> FREE> TOTAL> DIRECTORY", &table);
+    if (arguments_has(&cli->arguments, "topics")) {
+        cli_rows_begin(cli, "topics", DISK_TOPICS_COLUMNS, &table);
+    } else {
+        cli_rows_begin(cli, "directories", "NODE> STATE REPLICAS> SIZE> FREE> TOTAL> DIRECTORY", &table);
+    }
     for (int32_t i = 0; i < body->brokers_count; i++) {
         const struct describe_cluster_response_brokers *node = &body->brokers[i];
 
