@@ -28,6 +28,7 @@ struct rule {
     const char *summary;  /* the cluster's name is put before it */
     const char *remedy;
     const char *problem; /* the label of that name, or NULL */
+    const char *page;    /* of the manual, relative to docs/, for the annotation `runbook`; or NULL */
 };
 
 /* Fills `rule` with the alert for a problem of the table; its texts are static or in `arena`. False: there is none,

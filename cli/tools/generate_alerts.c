@@ -56,19 +56,20 @@ static const struct rule recordings[] = {
 #define MIRROR_REMEDY "see the cause and what to do: millrace mirror status {{ $labels.link }}"
 #define STORE_REMEDY "see the cause: millrace doctor"
 #define ALERT(name, expression, duration, severity, summary, remedy)                                                   \
-    {name, expression, duration, severity, summary, remedy, NULL}
+    {name, expression, duration, severity, summary, remedy, NULL, NULL}
 /* An alert for each series of a server. */
 #define SERVER_ALERT(name, expression, ...) ALERT(name, WITH_CLUSTER(expression), __VA_ARGS__)
 
 /* The alerts that are not those of problem_alerts.c. */
 static const struct rule alerts[] = {
-    SERVER_ALERT("MillraceDown", "up == 0", "2m", "critical", "{{ $labels.instance }} does not respond",
-                 "check that the process is running, and read its log"),
+    {"MillraceDown", WITH_CLUSTER("up == 0"), "2m", "critical", "{{ $labels.instance }} does not respond",
+     "check that the process is running, and read its log", .page = "runbooks/dead-host.md"},
     SERVER_ALERT("MillraceRestarts", "changes(process_start_time_seconds[15m]) > 2", "0m", "warning",
                  "{{ $labels.instance }} restarts repeatedly", "see its log for the cause of the exits"),
-    SERVER_ALERT("MillraceDiskFull", "millrace_disk_usable_bytes / millrace_disk_size_bytes < 0.15", "5m", "warning",
-                 "{{ $labels.directory }} of {{ $labels.instance }} is nearly full",
-                 "grow the disk; on a node, also reduce retention, or reassign partitions to other nodes"),
+    {"MillraceDiskFull", WITH_CLUSTER("millrace_disk_usable_bytes / millrace_disk_size_bytes < 0.15"), "5m", "warning",
+     "{{ $labels.directory }} of {{ $labels.instance }} is nearly full",
+     "grow the disk; on a node, also reduce retention, or reassign partitions to other nodes",
+     .page = "runbooks/full-disk.md"},
     /* Not increase(): damage that a start finds is counted before the first scrape. */
     SERVER_ALERT("MillraceDamageFound",
                  "millrace_damage_found_total > 0 unless "
@@ -238,6 +239,9 @@ static void write_rule_json(struct json_writer *json, const struct rule *rule)
         json_begin_object(json);
         json_member_text(json, "summary", rule->summary);
         json_member_text(json, "description", rule->remedy);
+        if (rule->page != NULL) {
+            json_member_text(json, "runbook", rule->page);
+        }
         json_end_object(json);
     }
     json_end_object(json);
@@ -308,6 +312,9 @@ static void append_rule(struct buffer *text, const struct rule *rule)
     buffer_append_format(text, "        annotations:\n");
     append_quoted(text, "          summary", rule->summary);
     append_quoted(text, "          description", rule->remedy);
+    if (rule->page != NULL) {
+        append_quoted(text, "          runbook", rule->page);
+    }
 }
 
 void monitoring_append_alerts(struct buffer *text)

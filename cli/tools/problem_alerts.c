@@ -110,6 +110,7 @@ bool problem_alert(enum problem_id id, struct arena *arena, struct rule *rule)
                        ? kind->sentence
                        : arena_format(arena, "{{ $labels.instance }}: %s", kind->sentence).data,
         .remedy = kind->remedy,
-        .problem = kind->name};
+        .problem = kind->name,
+        .page = kind->page};
     return true;
 }

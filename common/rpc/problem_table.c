@@ -8,7 +8,7 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "A node is fenced: the controllers receive no heartbeats from it.",
         "start it, or check whether its process hangs or its machine is cut off, and see its log for no_controller; "
         "if it is gone for good: millrace node remove",
-        "troubleshooting.md#names-of-states"},
+        "runbooks/dead-host.md"},
     [PROBLEM_NO_NODES] = {
         "no_nodes", PROBLEM_UNHEALTHY, PROBLEM_OF_CLUSTER, 0,
         "No storage node is registered.",
@@ -80,7 +80,7 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "controller_unreachable", PROBLEM_UNHEALTHY, PROBLEM_OF_CLUSTER, PROBLEM_DURING_RESTART,
         "A controller does not respond.",
         "start the controllers that are down, or check their logs and the network between them",
-        "controllers.md"},
+        "runbooks/dead-host.md"},
     [PROBLEM_CONTROLLER_BEHIND] = {
         "controller_behind", PROBLEM_UNHEALTHY, PROBLEM_OF_SERVER, PROBLEM_DURING_RESTART,
         "A controller has not caught up with the active one.",
@@ -121,7 +121,7 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "controller_disk_full", PROBLEM_NOTICE, PROBLEM_OF_SERVER, PROBLEM_FAILS_PRODUCTION,
         "The disk of a controller is full, and the controller exits when its log cannot grow.",
         "free some space, or grow the disk",
-        "controllers.md"},
+        "runbooks/full-disk.md"},
     [PROBLEM_CONTROLLER_MOVED] = {
         "controller_moved", PROBLEM_NOTICE, PROBLEM_OF_SERVER, 0,
         "A controller has another address than controller.quorum.voters lists, so nodes may not find it.",
@@ -144,7 +144,7 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "under_min_isr", PROBLEM_UNHEALTHY, PROBLEM_OF_CLUSTER, 0,
         "Partitions have fewer in-sync replicas than min.insync.replicas, and refuse writes with acks=all.",
         "start the nodes that are fenced, or repair their disks",
-        "replication.md"},
+        "runbooks/dead-host.md"},
     [PROBLEM_UNDER_REPLICATED] = {
         "under_replicated", PROBLEM_UNHEALTHY, PROBLEM_OF_CLUSTER, PROBLEM_DURING_RESTART,
         "Partitions have replicas that are out of sync.",
@@ -219,7 +219,7 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "log_directory_full", PROBLEM_UNHEALTHY, PROBLEM_OF_CLUSTER, PROBLEM_NAMES_SUBJECT,
         "A log directory is full, and its replicas refuse writes.",
         "grow the disk, delete a topic, reduce retention, or move replicas: millrace move plan TOPIC --from NODE",
-        "log-directories.md#disk-failures"},
+        "runbooks/full-disk.md"},
     [PROBLEM_LOG_DIRECTORY_HUNG] = {
         "log_directory_hung", PROBLEM_UNHEALTHY, PROBLEM_OF_CLUSTER, PROBLEM_NAMES_SUBJECT,
         "The disk of a log directory completes no write.",
@@ -239,7 +239,7 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "disk_nearly_full", PROBLEM_NOTICE, PROBLEM_OF_SERVER, 0,
         "Less than 5 % of the disk of a log directory is free. The command doctor warns from 15 % on.",
         "grow the disk, delete a topic, reduce retention, or move replicas: millrace move plan TOPIC --from NODE",
-        "log-directories.md#disk-failures"},
+        "runbooks/full-disk.md"},
     [PROBLEM_DISK_SATURATED] = {
         "disk_saturated", PROBLEM_NOTICE, PROBLEM_OF_CLIENT, 0,
         "Writes queue at the disk of a log directory for 70 % of the time or more.",
@@ -349,17 +349,17 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "restore_waits", PROBLEM_UNHEALTHY, PROBLEM_OF_CLUSTER, 0,
         "A restore or an undeletion has not finished.",
         "start the nodes that it waits for; to see which: millrace status",
-        "backup.md"},
+        "runbooks/lost-cluster.md"},
     [PROBLEM_DELETION_PAUSED] = {
         "deletion_paused", PROBLEM_NOTICE, PROBLEM_OF_CLUSTER, PROBLEM_FAILS_PRODUCTION,
         "After a restore, retention and compaction are paused, so the disks fill up.",
         "check the configs of the topics, then unset the setting that millrace status names",
-        "backup.md"},
+        "runbooks/lost-cluster.md"},
     [PROBLEM_OLD_CLUSTER_KEPT] = {
         "old_cluster_kept", PROBLEM_NOTICE, PROBLEM_OF_CLUSTER, 0,
         "The objects of a former owner of the store are kept.",
         "if that cluster is gone for good, release them as the message says",
-        "backup.md"},
+        "runbooks/lost-cluster.md"},
     [PROBLEM_MIRROR_PROBLEM] = {
         "mirror_problem", PROBLEM_NOTICE, PROBLEM_OF_CLIENT, 0,
         "A link does not copy from its source.",

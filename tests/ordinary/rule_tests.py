@@ -157,6 +157,8 @@ def each_problem_raises_its_alert():
         if (words(problem.sentence) not in words(texts['summary'])
                 or words(problem.remedy) != words(texts['description'])):
             raise Failure(f'the alert for {problem.name} differs from the table: {texts}')
+        expect(f'the runbook for {problem.name} exists', True,
+               pathlib.Path(ROOT, 'docs', texts['runbook'].partition('#')[0]).is_file())
         if problem.during_restart:
             expect(f'the severity for {problem.name}', 'warning', rules[problem.name]['labels']['severity'])
         sick.has_problem(problem.name, 0, 32)

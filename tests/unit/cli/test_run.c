@@ -297,6 +297,7 @@ static void what_is_generated_is_well_formed(void **state)
     arena_deinit(&arena);
     assert_int_equal(run(fixture, "generate alerts"), 0);
     assert_non_null(strstr(fixture->out, "      - alert: MillraceDown\n        expr: '(up == 0) "));
+    assert_non_null(strstr(fixture->out, "and read its log'\n          runbook: 'runbooks/dead-host.md'\n"));
     assert_non_null(strstr(fixture->out, "expr: '(millrace_omitted_groups{reason=\"unknown\"} > 0) "));
     assert_non_null(strstr(fixture->out, "expr: '(millrace_scrape_stale_seconds > 0) "));
     assert_int_equal(run(fixture, "generate prometheus --name a'b"), 2);
