@@ -85,6 +85,7 @@ class Site:
         if self.name == 'prod':
             HOST.millrace('profile', 'use', self.name)
         self.run('status', '--wait', '--timeout', 120)
+        self.run('store', 'backup')  # tiered topics are refused until the controllers have marked the store
         return self
 
     @property
@@ -107,3 +108,8 @@ class Site:
 
     def json(self, *words, **options):
         return json.loads(self.run(*words, '-o', 'json', **options))
+
+    def expect_production_ready(self):
+        """No Prometheus runs. The backups come first, because a new leader has not confirmed one yet."""
+        self.run('store', 'backup')
+        self.run('doctor', '--production', '--accept', 'scrapes')

@@ -35,7 +35,14 @@ class Runbook:
                       if (steps := STEP.findall(''.join(BLOCK.findall(text))))}
         self.followed = set()
         self.values = {}
-        self.commands = 0  # that were run
+
+    def heading(self, beginning):
+        (heading,) = (heading for heading in self.steps if heading.startswith(beginning))
+        return heading
+
+    def count(self, *beginnings):
+        """The number of commands in these sections."""
+        return sum(len(self.steps[self.heading(beginning)]) for beginning in beginnings)
 
     def fill(self, text):
         for example, value in self.values.items():
@@ -70,13 +77,12 @@ class Runbook:
         With `wait`, each command is repeated until it agrees with the page. That is only for the signs of a trouble."""
         output = ''
         for beginning in beginnings:
-            (heading,) = (heading for heading in self.steps if heading.startswith(beginning))
+            heading = self.heading(beginning)
             for line, shown in self.steps[heading]:
                 began = time.monotonic()
                 printed = self.run(self.fill(line), self.fill(shown), HANG_SECONDS if wait else 0)
                 print(f'$ {self.fill(line)}    # {time.monotonic() - began:.1f} s\n{printed}', end='', flush=True)
                 output += printed
-                self.commands += 1
             self.followed.add(heading)
         return output
 

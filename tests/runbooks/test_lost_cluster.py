@@ -1,0 +1,43 @@
+"""docs/runbooks/lost-cluster.md: all machines are lost under load, and others take their place."""
+import re
+import time
+
+from generated import Site
+from ledger import GROUP, PLAIN
+from runbook import Runbook
+from suite import expect
+from workload import create_topics
+
+COMMANDS_MAX = 11
+STEPS = ('1.', '2.', '3.', '4.', '5.', 'Check')
+
+
+def test_lost_cluster(network, workload):
+    site = Site(network).start()
+    create_topics(site)
+    workload.start(site)
+    workload.progress()
+    backed_up = time.monotonic_ns()
+    workload.progress()
+    committed = dict(workload.ledger.committed)
+    site.run('store', 'backup')
+    workload.progress()
+    network.cut_power(*site.hosts)
+    workload.kill()
+    workload.keep(lambda _, record: record.stamp <= backed_up)
+
+    page = Runbook('lost-cluster')
+    assert page.count(*STEPS) <= COMMANDS_MAX
+    page.follow('Signs', wait=True)
+    network.add('n1.example', 'n2.example', 'n3.example')
+    page.values['OLD-ID'] = re.search(r'--restore-from-store (\S+)', page.follow(STEPS[0]))[1]
+    page.follow(*STEPS[1:])
+    page.expect_all_followed()
+    site.expect_production_ready()
+
+    workload.compare(site)
+    print(site.run('group', 'lag', GROUP, '-o', 'json'), committed, PLAIN, expect)
+    workload.ledger.committed.clear()
+    workload.start(site)
+    workload.stop()
+    workload.compare(site)
