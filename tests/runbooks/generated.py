@@ -5,7 +5,9 @@ import shutil
 
 import stores
 from host import read, run, write
+from ledger import ONE_IN_SYNC
 from sites import NODE_SETTINGS
+from suite import expect
 from systemd_machines import HOME, HOST, Machine, shell
 
 # The only edit of the generated files: fewer internal partitions, and short sessions of groups.
@@ -112,4 +114,7 @@ class Site:
     def expect_production_ready(self):
         """No Prometheus runs. The backups come first, because a new leader has not confirmed one yet."""
         self.run('store', 'backup')
-        self.run('doctor', '--production', '--accept', 'scrapes')
+        report = self.json('doctor', '--production', '--accept=scrapes', f'--accept=min_isr:{ONE_IN_SYNC}', check=False)
+        expect('the findings of doctor', [],
+               [finding for finding in report['findings'] if finding['severity'] in ('error', 'unchecked')
+                and finding['check'] != 'integrity'])

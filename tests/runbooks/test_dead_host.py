@@ -20,6 +20,7 @@ def test_dead_host(network, workload):
     assert page.count('1.', '2.', '3.', '4.', '5.', 'Check') <= COMMANDS_MAX
     page.follow('1.', '2.', '3.', '4.', '5.', 'Check')
     site.expect_production_ready()
+    expect('notices', [], site.json('status')['problems'])
 
     # The cluster now depends on the new machine's node and controller.
     network.cut_power('m3.example')

@@ -3,9 +3,7 @@ import re
 import time
 
 from generated import Site
-from ledger import GROUP, PLAIN
 from runbook import Runbook
-from suite import expect
 from workload import create_topics
 
 COMMANDS_MAX = 11
@@ -16,8 +14,7 @@ def test_lost_cluster(network, workload):
     site = Site(network).start()
     create_topics(site)
     workload.start(site)
-    workload.progress()
-    backed_up = time.monotonic_ns()
+    backed_up = time.monotonic_ns()  # the backup must have every record that was sent before
     workload.progress()
     committed = dict(workload.ledger.committed)
     site.run('store', 'backup')
@@ -36,8 +33,7 @@ def test_lost_cluster(network, workload):
     site.expect_production_ready()
 
     workload.compare(site)
-    print(site.run('group', 'lag', GROUP, '-o', 'json'), committed, PLAIN, expect)
-    workload.ledger.committed.clear()
+    workload.ledger.committed = committed  # the consumer compares the group's restored offsets with these
     workload.start(site)
     workload.stop()
     workload.compare(site)
