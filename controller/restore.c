@@ -127,7 +127,8 @@ static enum status claim_store(const struct restoration *restoration)
     buffer_append_format(restoration->report,
                          "\nThe new cluster's id is %s. Controller %d is its only voter. Other controllers need\n"
                          "cluster.id=%s, controller.quorum.bootstrap.servers in place of\n"
-                         "controller.quorum.voters, and then millrace quorum add.\n",
+                         "controller.quorum.voters, and then millrace quorum add.\n"
+                         "Files from millrace generate cluster --restore have both settings already.\n",
                          text, (int)restoration->id, text);
     return STATUS_OK;
 }

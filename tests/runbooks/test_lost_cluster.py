@@ -3,6 +3,7 @@ import re
 import time
 
 from generated import Site
+from ledger import PLAIN
 from runbook import Runbook
 from workload import create_topics
 
@@ -24,6 +25,7 @@ def test_lost_cluster(network, workload):
     workload.keep(lambda _, record: record.stamp <= backed_up)
 
     page = Runbook('lost-cluster')
+    page.values['orders'] = PLAIN
     assert page.count(*STEPS) <= COMMANDS_MAX
     page.follow('Signs', wait=True)
     network.add('n1.example', 'n2.example', 'n3.example')
