@@ -5,7 +5,9 @@ import shutil
 
 import stores
 from host import read, run, write
+from ledger import ONE_IN_SYNC
 from sites import NODE_SETTINGS
+from suite import expect
 from systemd_machines import HOME, HOST, Machine, shell
 
 # The only edit of the generated files: fewer internal partitions, and short sessions of groups.
@@ -85,6 +87,7 @@ class Site:
         if self.name == 'prod':
             HOST.millrace('profile', 'use', self.name)
         self.run('status', '--wait', '--timeout', 120)
+        self.run('store', 'backup')  # tiered topics are refused until the controllers have marked the store
         return self
 
     @property
@@ -107,3 +110,11 @@ class Site:
 
     def json(self, *words, **options):
         return json.loads(self.run(*words, '-o', 'json', **options))
+
+    def expect_production_ready(self):
+        """No Prometheus runs. The backups come first, because a new leader has not confirmed one yet."""
+        self.run('store', 'backup')
+        report = self.json('doctor', '--production', '--accept=scrapes', f'--accept=min_isr:{ONE_IN_SYNC}', check=False)
+        expect('the findings of doctor', [],
+               [finding for finding in report['findings'] if finding['severity'] in ('error', 'unchecked')
+                and finding['check'] != 'integrity'])
