@@ -26,7 +26,7 @@ def test_dead_host(network, workload):
     network.cut_power('m3.example')
     workload.progress()
     network.add('m3.example')
-    page.follow('A new machine with the same name', 'Check')
+    page.follow('A new machine with the same name')
     site.expect_production_ready()
     page.expect_all_followed()
     expect('the nodes', [1, 3, 4], [node['id'] for node in site.json('node', 'ls')['nodes']])

@@ -7,8 +7,8 @@ from ledger import PLAIN
 from runbook import Runbook
 from workload import create_topics
 
-COMMANDS_MAX = 11
-STEPS = ('1.', '2.', '3.', '4.', '5.', 'Check')
+COMMANDS_MAX = 10
+STEPS = ('1.', '2.', '3.', '4.', '5.')
 
 
 def test_lost_cluster(network, workload):
@@ -30,7 +30,7 @@ def test_lost_cluster(network, workload):
     page.follow('Signs', wait=True)
     network.add('n1.example', 'n2.example', 'n3.example')
     page.values['OLD-ID'] = re.search(r'--restore-from-store (\S+)', page.follow(STEPS[0]))[1]
-    page.follow(*STEPS[1:])
+    page.follow(*STEPS[1:], 'Check')
     page.expect_all_followed()
     site.expect_production_ready()
 
