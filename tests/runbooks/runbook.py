@@ -8,9 +8,10 @@ from manual import BLOCK, OMITTED, STEP
 from suite import Failure, expect
 from systemd_machines import HOME, HOST, SSH
 
-# Sizes, durations, ids and numbers of several digits differ between runs, and so does any number in a row of a table.
+# Times, sizes, durations, ids and numbers of several digits differ between runs, and so do all numbers in a table.
 UNIT = 'm?s|min|B|[KMGT]iB'
-VARYING = rf'\b[\d.]+ (?:{UNIT})\b|(?<![\w-])(?=[\w-]*[A-Z])[\w-]{{22}}(?![\w-])|\b\d\d+'
+TIME = r'\d{4}-\d\d-\d\dT[\d:.]+Z'
+VARYING = rf'{TIME}|\b[\d.]+ (?:{UNIT})\b|(?<![\w-])(?=[\w-]*[A-Z])[\w-]{{22}}(?![\w-])|\b\d\d+'
 RETRY_SECONDS = 0.5
 
 
@@ -20,7 +21,7 @@ def shows(shown, printed):
     varying = re.compile(VARYING + (r'|\b\d+\b' if is_row else ''))
 
     def pattern(part):
-        return rf'[\w.,-]+(?: (?:{UNIT}))?'.join(map(re.escape, varying.split(part)))
+        return rf'[\w.,:-]+(?: (?:{UNIT}))?'.join(map(re.escape, varying.split(part)))
 
     parts = ' '.join(shown.split()).split(OMITTED)
     return re.fullmatch('.*'.join(map(pattern, parts)), ' '.join(printed.split())) is not None

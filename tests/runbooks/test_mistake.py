@@ -9,23 +9,32 @@ from workload import create_topics
 EXAMPLE_TIME = '2027-01-03T14:05:07.124Z'
 
 
+def end_offsets(site):
+    (topic,) = site.json('topic', 'describe', PLAIN, '--offsets')['topics']
+    return {partition['partition']: partition['end_offset'] for partition in topic['partitions']}
+
+
 def test_mistake(network, workload):
     site = Site(network).start()
     create_topics(site)
     workload.start(site)
     workload.progress()
     workload.stop()
-    (topic,) = site.json('topic', 'describe', PLAIN, '--offsets')['topics']
-    ends = {partition['partition']: partition['end_offset'] for partition in topic['partitions']}
+    count = sum(end_offsets(site).values())
+    for _ in range(3):  # as a faulty script would; the good copy is then no longer among the newest two
+        site.run('topic', 'empty', PLAIN, '--yes')
+        site.run('produce', PLAIN, input='wrong\n')
     site.run('topic', 'empty', PLAIN, '--yes')
     site.run('topic', 'delete', TRANSACTIONAL, '--yes')
-    site.run('store', 'backup')  # as the next two periodic ones would, which leave no good copy among the newest two
-    site.run('store', 'backup')
+    ends = end_offsets(site)
 
     page = Runbook('mistake')
     page.values = {'orders': PLAIN, 'payments': TRANSACTIONAL}
     page.follow('Signs', wait=True)
-    page.values[EXAMPLE_TIME] = re.search(rf'(?m)^(\S+Z) +{PARTITIONS} +{sum(ends.values())}$', page.follow('2.'))[1]
+    copies = page.follow('2.')
+    good = re.search(rf'(?m)^(\S+Z) +{PARTITIONS} +{count}$', copies)
+    assert good, f'no copy has all {count} records:\n{copies}'
+    page.values[EXAMPLE_TIME] = good[1]
     page.follow('3.', '4.', 'A deleted topic', 'Check')
     page.expect_all_followed()
 
