@@ -10,9 +10,10 @@ from sites import NODE_SETTINGS
 from suite import expect
 from systemd_machines import HOME, HOST, Machine, shell
 
-# The only edit of the generated files: fewer internal partitions, and short sessions of groups.
+# The only edit of the generated files: fewer internal partitions, short sessions of groups, prompt retention.
 EDITS = {key: value for key, value in NODE_SETTINGS.items()
          if key.startswith(('group.', 'mirror.')) or key.endswith('.num.partitions')}
+EDITS['log.retention.check.interval.ms'] = 1000
 # docs/clients.md recommends short timeouts, without which a client waits a minute for a dead machine.
 TIMEOUTS = {'socket.timeout.ms': 3000, 'socket.connection.setup.timeout.ms': 3000}
 

@@ -60,7 +60,7 @@ class Runbook:
         if missing or done.returncode != (1 if '# fails' in line else 0):
             raise Failure(f'$ {line}\nended with {done.returncode} and printed:\n{done.stdout}'
                           + ''.join(f'The page also shows: {one}\n' for one in missing))
-        return done.stdout
+        return done.stdout.replace('\0', '')  # the padding of the applications' records
 
     def run(self, line, shown, seconds):
         deadline = time.monotonic() + seconds

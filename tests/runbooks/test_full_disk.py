@@ -37,15 +37,17 @@ def test_full_disk(network, workload):
               '/var/lib/millrace')
     site.start()
     create_topics(site)
-    site.run('topic', 'create', 'clicks', '--partitions', 3, '--config', 'file.delete.delay.ms=0')
+    site.run('topic', 'create', 'clicks', '--partitions', 3, '--config=segment.bytes=8MiB',
+             '--config=file.delete.delay.ms=0')
     workload.start(site)
 
     page = Runbook('full-disk')
+    page.values = {'20GiB': '16MiB', '20 GiB': '16 MiB'}
     with flood():
         page.follow('Signs', wait=True)
         page.follow('1.')
         expect_largest_topics(site)
-    page.follow('2.', '3.', 'Check')
+    page.follow('2.', 'Check')
     page.expect_all_followed()
     workload.progress()
     workload.stop()
