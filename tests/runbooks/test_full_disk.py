@@ -42,7 +42,7 @@ def test_full_disk(network, workload):
     workload.start(site)
 
     page = Runbook('full-disk')
-    page.values = {'20GiB': '16MiB', '20 GiB': '16 MiB'}
+    page.values = {'20GiB': '16MiB', '20 GiB': '16 MiB', 'on node 1': 'on node ...'}  # any may fill first
     with flood():
         page.follow('Signs', wait=True)
         page.follow('1.')
