@@ -9,6 +9,7 @@
 #include "common/runtime/runtime.h"
 
 #define CREDENTIALS_FILE "s3.credentials"
+#define COPY_RETENTION "remote.backup.retention.ms"
 
 const char *setup_property(struct setup *setup, const char *text, const char *key)
 {
@@ -279,6 +280,14 @@ static bool check_store_options(const struct arguments *arguments)
     return false;
 }
 
+/* A file without cluster.name is from 0.6.0. Its server may still run that release, which refuses the key. */
+static void keep_earlier_copies(struct setup *setup, const char **text)
+{
+    if (setup_property(setup, *text, "cluster.name") != NULL && setup_property(setup, *text, COPY_RETENTION) == NULL) {
+        setup_set_property(setup, text, COPY_RETENTION, "86400000");
+    }
+}
+
 /* Adds the settings that the file lacks. A different store would strand the uploaded records, so none is replaced. */
 static bool add_store(struct setup *setup, const char *file, const char **text)
 {
@@ -293,6 +302,7 @@ static bool add_store(struct setup *setup, const char *file, const char **text)
 
     if (settings[0][1] != NULL && setup_property(setup, *text, settings[0][0]) == NULL) {
         setup_set_property(setup, text, "log.remote.backup.enable", "true");
+        keep_earlier_copies(setup, text);
     }
     for (size_t i = 0; i < ARRAY_COUNT(settings); i++) {
         const char *present = setup_property(setup, *text, settings[i][0]);
@@ -387,6 +397,11 @@ bool setup_plan_settings(struct setup *setup)
         for (enum setup_role role = 0; done && role < SETUP_ROLES; role++) {
             done = host->properties[role] == NULL || plan_server(setup, host, role, cluster_id);
         }
+    }
+    if (done && arguments_has(&setup->cli->arguments, "store") && model->properties[SETUP_NODE] != NULL &&
+        setup_property(setup, model->properties[SETUP_NODE], COPY_RETENTION) == NULL) {
+        cli_note("to keep earlier copies for a day, once no server runs 0.6.0: millrace config set cluster "
+                 COPY_RETENTION "=1d");
     }
     return done;
 }

@@ -109,6 +109,9 @@ class Generate(unittest.TestCase):
         # The servers of this folder may run 0.6.0, which refuses the key.
         self.generate("d.example:r1 --dir cluster --name other")
         self.assertEqual([name for name, text in self.files().items() if "cluster.name" in text], [])
+        self.generate("--store s3://bucket")
+        self.assertEqual(self.values("remote.backup.retention.ms", "hosts"), {})
+        self.assertIn("config set cluster remote.backup.retention.ms=1d", self.printed.stderr)
 
     def test_added_nodes_join_an_older_or_edited_scrape_config(self) -> None:
         self.generate("a:1")
@@ -139,6 +142,7 @@ class Generate(unittest.TestCase):
         self.assertEqual(len(self.generate("--store s3://one --store-region r --store-credentials keys")), 9)
         self.assertIn("log.remote.backup.enable=true", (self.hosts / "b.example/controller.properties").read_text())
         self.assertIn("hosts/d.example/s3.credentials", self.generate("d.example:r1"))
+        self.assertEqual(list(self.values("remote.backup.retention.ms", "hosts").values()), ["86400000"] * 7)
         self.generate("--store s3://two", "already has remote.storage.url")
         self.generate("--store s3://one --store-credentials others", "has other credentials")
 
