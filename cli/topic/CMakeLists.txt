@@ -1,5 +1,5 @@
 # millrace topic.
 millrace_library(cli_topic
-    SOURCES topic_command.c topic_describe.c topic_health.c trim.c
+    SOURCES grow.c topic_command.c topic_describe.c topic_health.c trim.c
         deleted_topics.c
-    LINK tier change_preview cli_client cli_text wire base)
+    LINK cli_group kafka_client tier change_preview cli_client cli_text wire base)

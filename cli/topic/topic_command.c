@@ -1,4 +1,4 @@
-/* millrace topic create, delete, grow: changes that the controllers decide. Looking at topics is topic_describe.c,
+/* millrace topic create and delete: changes that the controllers decide. Looking at topics is topic_describe.c,
  * trimming trim.c, settings config_command.c. */
 #include "cli/client/cluster.h"
 #include "cli/client/config_options.h"
@@ -11,7 +11,6 @@
 #include "common/base/memory.h"
 #include "common/config/cluster/change_preview.h"
 #include "common/wire/error.h"
-#include "wire/create_partitions.h"
 #include "wire/create_topics.h"
 #include "wire/delete_topics.h"
 
@@ -306,66 +305,5 @@ int topic_delete_command(struct cli *cli)
     reply_deinit(&reply);
     memory_free(request.topics);
     memory_free(request.topic_names);
-    return code;
-}
-
-static bool node_has_partitions(const void *context, struct server *node)
-{
-    const struct create_partitions_request_topics *grown = context;
-    const char *name = grown->name.data;
-    struct reply reply;
-    const struct metadata_response *body = cluster_topics(node, &name, 1, &reply);
-    const bool known = body == NULL || body->topics_count != 1 || body->topics->partitions_count >= grown->count;
-
-    reply_deinit(&reply);
-    return known;
-}
-
-int topic_grow_command(struct cli *cli)
-{
-    struct create_partitions_request request;
-    struct create_partitions_request_topics topic;
-    int64_t partitions;
-    struct reply reply;
-    int code = EXIT_FAILED;
-
-    if (!cli_option_integer(cli, "partitions", 1, PARTITIONS_MAX, 0, &partitions)) {
-        return EXIT_USAGE;
-    }
-    if (partitions == 0) {
-        cli_error("topic grow needs --partitions N, the new total");
-        return EXIT_USAGE;
-    }
-    struct server *server = cli_admin(cli);
-
-    if (server == NULL) {
-        return EXIT_FAILED;
-    }
-    create_partitions_request_init(&request);
-    create_partitions_request_topics_init(&topic);
-    topic.name = string_of(cli->arguments.values[0]);
-    topic.count = (int32_t)partitions;
-    topic.assignments_count = -1;
-    request.topics = &topic;
-    request.topics_count = 1;
-    request.timeout_ms = (int32_t)cli->timeout_ms;
-    request.validate_only = arguments_has(&cli->arguments, "dry-run");
-    if (server_call_or_complain(server, "add partitions", API_CREATE_PARTITIONS, &request, &reply) != NULL) {
-        const struct create_partitions_response *body = reply_body(&reply);
-        struct topic_result *results = memory_alloc_zero((size_t)body->results_count + 1, sizeof(*results));
-
-        for (int32_t i = 0; i < body->results_count; i++) {
-            results[i] = (struct topic_result){.name = body->results[i].name,
-                                               .code = body->results[i].error_code,
-                                               .message = body->results[i].error_message};
-        }
-        code = print_results(cli, server, "add partitions to", request.validate_only ? "can be expanded" : "expanded",
-                             results, body->results_count);
-        memory_free(results);
-        if (code == EXIT_DONE && !request.validate_only) {
-            cluster_settle_all(cli->session, node_has_partitions, &topic);
-        }
-    }
-    reply_deinit(&reply);
     return code;
 }

@@ -25,7 +25,7 @@ static const struct route routes[] = {
     SHOW("/topics/*", get_topic, READ, 0),
     CHANGE("DELETE", "/topics/*", delete_topic, NULL),
     SHOW("/topics/*/partitions", list_partitions, READ, 0),
-    CHANGE("POST", "/topics/*/partitions", add_partitions, "count"),
+    CHANGE("POST", "/topics/*/partitions", add_partitions, "count validate_only"),
     SHOW("/topics/*/settings", list_topic_settings, READ, 0),
     CHANGE("PATCH", "/topics/*/settings", change_topic_settings, "settings validate_only"),
     SHOW("/topics/*/messages", read_messages, READ, 0),
