@@ -4,7 +4,6 @@
 #include "cli/client/confirm.h"
 #include "cli/mirror/mirror_commands.h"
 #include "cli/mirror/mirror_run.h"
-#include "cli/queue/queue.h"
 #include "cli/text/times.h"
 #include "common/mirror/cutover.h"
 
@@ -114,17 +113,15 @@ int mirror_resume_command(struct cli *cli)
 /* The notices among these name what the operator can still put right before the promotion. */
 static bool matters_at_cut_over(const struct mirror_finding *finding)
 {
-    static const char *const NAMES[] = {"pattern_unmatched",  "group_behind",     "group_at_source",
-                                        "group_topic_absent", "share_group",      "user_missing",
-                                        "acls_unchecked",     "acl_denies_write", "acl_not_copied",
-                                        "topic_excluded",     "groups_excluded",  "no_groups"};
+    static const char *const NAMES[] = {"pattern_unmatched", "group_behind",   "group_at_source", "share_group",
+                                        "acl_denies_write",  "topic_excluded", "groups_excluded", "no_groups"};
 
     for (size_t i = 0; i < ARRAY_COUNT(NAMES); i++) {
         if (string_is(finding->name, NAMES[i])) {
             return true;
         }
     }
-    return false;
+    return mirror_finding_is_gap(finding);
 }
 
 /* A check changes nothing, but only a refused copy shows that a queue is in use here. The link's agent knows those. */
@@ -356,18 +353,6 @@ static void note_risks(const struct mirror_run *run)
     }
 }
 
-/* The source cannot be asked for its share groups any more, but a dead-letter topic shows that there is a queue. */
-static void note_queues(const struct mirror_view *view)
-{
-    for (size_t i = 0; i < view->topic_count; i++) {
-        if (string_starts_with(view->topics[i].stored->name, STRING(DEAD_LETTER_PREFIX))) {
-            cli_note("queues have no retry delay, order or dead letters here until you repeat their creation: "
-                     "millrace queue create NAME --if-not-exists");
-            return;
-        }
-    }
-}
-
 static int fail_over(struct mirror_run *run)
 {
     struct cli *cli = run->cli;
@@ -410,7 +395,6 @@ static int fail_over(struct mirror_run *run)
     } else if (done) {
         cli_note("%d topic%s promoted; keep producers away from the source if it returns", topics, plural_s(topics));
         cli_note("restart transactional producers; others go on once their addresses lead here");
-        note_queues(&run->status.view);
     }
     return done ? EXIT_DONE : EXIT_FAILED;
 }

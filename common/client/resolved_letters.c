@@ -223,3 +223,20 @@ struct string resolved_letters_fold(const struct resolved_letters *resolved, str
     buffer_deinit(&text);
     return list;
 }
+
+struct string resolved_letters_for_copy(const struct resolved_letters *resolved, struct uuid to, struct arena *arena)
+{
+    char *text = arena_need(arena, resolved->list.size + 1, 1);
+    char old_id[UUID_TEXT_SIZE + 1];
+    char new_id[UUID_TEXT_SIZE + 1];
+
+    (void)uuid_format(resolved->topic_id, old_id);
+    (void)uuid_format(to, new_id);
+    if (resolved->list.size > 0) {
+        memcpy(text, resolved->list.data, resolved->list.size);
+    }
+    for (char *at = strstr(text, old_id); at != NULL; at = strstr(at + UUID_TEXT_SIZE, old_id)) {
+        memcpy(at, new_id, UUID_TEXT_SIZE);
+    }
+    return (struct string){text, resolved->list.size};
+}

@@ -41,5 +41,7 @@ bool resolved_letters_repeat(struct string list, struct string entry);
 /* The list as runs, in `arena`, without the entries that name nothing in this topic. Folding raises timestamps, so the
  * entries of truncated records must have been removed. */
 struct string resolved_letters_fold(const struct resolved_letters *resolved, struct arena *arena);
+/* The list for a copy of the dead-letter topic that has the id `to`, in `arena`. */
+struct string resolved_letters_for_copy(const struct resolved_letters *resolved, struct uuid to, struct arena *arena);
 
 #endif

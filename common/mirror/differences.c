@@ -319,3 +319,18 @@ struct mirror_change mirror_accept_change(struct string link, const struct mirro
     }
     return change;
 }
+
+bool mirror_finding_is_gap(const struct mirror_finding *finding)
+{
+    static const char *const NAMES[] = {
+        "user_missing",      "users_unknown",  "quota_missing",  "feature_missing",    "cluster_setting_differs",
+        "cluster_unchecked", "acls_unchecked", "acl_not_copied", "group_topic_absent", "group_configs_unknown",
+        "tokens_not_copied", "registry_unadopted"};
+
+    for (size_t i = 0; i < ARRAY_COUNT(NAMES); i++) {
+        if (string_is(finding->name, NAMES[i])) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -51,6 +51,9 @@ const char *mirror_differences_doubt(const struct mirror_differences *list);
 /* Writes the member "differences" of the open object. */
 void mirror_differences_json(const struct mirror_differences *list, struct json_writer *json);
 
+/* Whether a check's notice names something that applications may miss after the cut-over, but that is no loss: the link
+ * never copies it, or the check could not look at it. */
+bool mirror_finding_is_gap(const struct mirror_finding *finding);
 /* Whether the loss is a whole topic. */
 bool mirror_loss_is_topic(const struct mirror_finding *loss);
 /* Whether an acceptance has the loss's name and identity, and at least its size. The link must have its lists. */

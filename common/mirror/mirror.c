@@ -42,7 +42,7 @@ const char *mirror_operation_name(int8_t operation)
     static const char *const names[MIRROR_OPERATION_COUNT] = {
         NULL,      "add",    "set",  "remove",    "seal",     "pause",  "resume", "promote", "failover",
         "reverse", "create", "grow", "configure", "complete", "cancel", "raise",  "stop",    "note",
-        "accept"};
+        "accept",  "configure_group"};
 
     return name_in(names, ARRAY_COUNT(names), operation);
 }
@@ -152,7 +152,7 @@ bool mirror_config_is_override(struct string key)
 {
     return !mirror_config_is_copied(key) && !string_is(key, "min.insync.replicas") &&
            !mirror_pattern_matches(STRING("*.throttled.replicas"), key) && !string_is(key, "remote.storage.enable") &&
-           !string_starts_with(key, STRING("remote.log.")) && !string_is(key, "schema.registry.managed");
+           !string_starts_with(key, STRING("remote.log."));
 }
 
 bool mirror_awaits_promotion(const struct image *image, struct string name, int64_t wall_ms)

@@ -96,6 +96,10 @@ enum mirror_operation {
                    * or, with `force`, stranded_end. While promoting, `force` gives the promotion a new generation. */
 
     MIRROR_ACCEPT, /* An operator's, on a link: stores `accepted`, each in place of an earlier one of its name. */
+    /* The agent's, with the rights of the link's owner: sets `configs` of group_id, or removes those whose value is
+     * empty. `topic`, topic_id and generation name a mirror that the group reads, so that a delayed request has no
+     * effect after the cut-over. Controllers of release 0.6.0 refuse it with INVALID_REQUEST. */
+    MIRROR_CONFIGURE_GROUP,
     MIRROR_OPERATION_COUNT
 };
 

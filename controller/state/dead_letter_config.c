@@ -50,10 +50,8 @@ void dead_letter_config_undelete(const struct decision *decision, struct uuid fr
 {
     const struct string key = STRING(GROUP_CONFIG_RESOLVED_LETTERS);
     char old_id[UUID_TEXT_SIZE + 1];
-    char new_id[UUID_TEXT_SIZE + 1];
 
     (void)uuid_format(from, old_id);
-    (void)uuid_format(to, new_id);
     for (size_t i = 0; i < image_config_resource_count(decision->image, CONFIG_GROUP); i++) {
         const struct string group_id = image_config_resource_at(decision->image, CONFIG_GROUP, i);
         const struct string list = image_config(decision->image, CONFIG_GROUP, group_id, key);
@@ -62,13 +60,8 @@ void dead_letter_config_undelete(const struct decision *decision, struct uuid fr
             !decision_has_room(decision, list.size + group_id.size)) {
             continue;
         }
-        char *text = memcpy(arena_need(decision->arena, list.size + 1, 1), list.data, list.size);
-
-        for (char *at = strstr(text, old_id); at != NULL; at = strstr(at + UUID_TEXT_SIZE, old_id)) {
-            memcpy(at, new_id, UUID_TEXT_SIZE);
-        }
         decision_set_config(decision, CONFIG_GROUP, arena_copy_string(decision->arena, group_id), key,
-                            (struct string){text, list.size});
+                            resolved_letters_for_copy(&(struct resolved_letters){list, from}, to, decision->arena));
     }
 }
 

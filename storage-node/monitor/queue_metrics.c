@@ -5,6 +5,7 @@
 #include "common/base/integers.h"
 #include "common/client/resolved_letters.h"
 #include "common/metadata/topic_partition.h"
+#include "common/mirror/mirror.h"
 
 #include <stdlib.h>
 
@@ -94,7 +95,11 @@ static void queue_add_letters(const struct image *image, const struct map *led, 
     const struct string name = image_config(image, CONFIG_GROUP, group, STRING(DEAD_LETTER_TOPIC_KEY));
     const struct topic_image *topic = name.size > 0 ? image_topic_by_name(image, name) : NULL;
 
-    for (int32_t i = 0; topic != NULL && i < topic_image_partition_count(topic); i++) {
+    /* The letters in a mirror are the source's, and only there can anybody act on them. */
+    if (topic == NULL || mirror_is_read_only((int8_t)mirror_topic_state(image, name))) {
+        return;
+    }
+    for (int32_t i = 0; i < topic_image_partition_count(topic); i++) {
         const struct topic_partition key = {.topic_id = topic_image_id(topic), .index = i};
         const struct partition_metrics *log =
             map_find(led, topic_partition_hash(key.topic_id, i), queue_partition_is, &key);

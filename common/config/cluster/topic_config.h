@@ -179,5 +179,7 @@ struct string topic_with_schema_validation(const struct image *image);
 #define REGISTRY_MANAGED_TEXT                                                                                          \
     "The built-in schema registry manages this topic. `millrace schema release` ends that, and its protection."
 bool topic_is_managed_by_registry(const struct image *image, struct string topic);
+/* What the topic lacks for that mark, as a static text; NULL: nothing. */
+const char *topic_config_registry_obstacle(const struct topic_config_sources *sources);
 
 #endif

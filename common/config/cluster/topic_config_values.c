@@ -408,13 +408,9 @@ bool topic_is_managed_by_registry(const struct image *image, struct string topic
     return string_is(image_config(image, CONFIG_TOPIC, topic, STRING(REGISTRY_MANAGED)), "true");
 }
 
-/* What the topic lacks for the mark of the registry that is set on it, or NULL. The configs must be the topic's own, so
- * that no change of a default weakens it. */
-static const char *registry_obstacle(const struct topic_config_sources *sources)
+/* The configs must be the topic's own, so that no change of a default weakens it. */
+const char *topic_config_registry_obstacle(const struct topic_config_sources *sources)
 {
-    if (!string_is(topic_value(sources, STRING(REGISTRY_MANAGED)), "true")) {
-        return NULL;
-    }
     const struct topic_image *topic = image_topic_by_name(sources->image, sources->topic);
 
     if (!string_is(sources->topic, "_schemas") || (topic != NULL && topic_image_partition_count(topic) != 1)) {
@@ -437,9 +433,10 @@ enum status topic_config_agree(const struct topic_config_sources *sources, struc
     const char *obstacle = compaction_obstacle(sources);
     const char *no_validation = schema_validation_obstacle(sources);
 
-    if (registry_obstacle(sources) != NULL) {
+    if (string_is(topic_value(sources, STRING(REGISTRY_MANAGED)), "true") &&
+        topic_config_registry_obstacle(sources) != NULL) {
         return config_invalid(problem, "the schema registry (" REGISTRY_MANAGED ") needs %s",
-                              registry_obstacle(sources));
+                              topic_config_registry_obstacle(sources));
     }
     if (no_validation != NULL) {
         return config_invalid(problem, "schema validation %s", no_validation);

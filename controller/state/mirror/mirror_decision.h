@@ -49,5 +49,6 @@ bool mirror_decide_note(struct mirror_decision *step);
 bool mirror_decide_create(struct mirror_decision *step);
 bool mirror_decide_grow(struct mirror_decision *step);
 bool mirror_decide_configure(struct mirror_decision *step);
+bool mirror_decide_configure_group(struct mirror_decision *step);
 
 #endif

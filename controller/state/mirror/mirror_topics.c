@@ -1,4 +1,5 @@
-/* Creates, grows and configures mirrors, through the decisions for ordinary topics and with the link owner's rights. */
+/* Creates, grows and configures mirrors, and configures their groups, through the ordinary decisions and with the link
+ * owner's rights. */
 #include "common/mirror/link_rights.h"
 #include "controller/state/mirror/mirror_decision.h"
 
@@ -198,30 +199,39 @@ bool mirror_decide_grow(struct mirror_decision *step)
     return adopt_result(step, response.results[0].error_code, response.results[0].error_message);
 }
 
-bool mirror_decide_configure(struct mirror_decision *step)
+/* Gives the change's configs to a topic or a group. */
+static bool configure_resource(struct mirror_decision *step, enum config_resource type, struct string name)
 {
     const struct mirror_change *change = step->change;
     struct acl_view rights;
     const struct decision decision = owner_decision(step, &rights);
-    struct incremental_alter_configs_request_resources topic = {
-        .resource_type = CONFIG_TOPIC,
-        .resource_name = change->topic,
+    struct incremental_alter_configs_request_resources resource = {
+        .resource_type = (int8_t)type,
+        .resource_name = name,
         .configs_count = change->configs_count,
-        .configs = arena_need(decision.arena, (size_t)change->configs_count, sizeof(*topic.configs))};
+        .configs = arena_need(decision.arena, (size_t)change->configs_count, sizeof(*resource.configs))};
     struct incremental_alter_configs_response response;
 
-    if (!take_copied_configs(step)) {
-        return false;
-    }
     for (int32_t i = 0; i < change->configs_count; i++) {
-        topic.configs[i].name = change->configs[i].name;
-        topic.configs[i].value = change->configs[i].value;
-        if (topic.configs[i].value.size == 0 && mirror_config_is_override(topic.configs[i].name)) {
-            topic.configs[i].config_operation = CONFIG_OPERATION_DELETE;
+        resource.configs[i].name = change->configs[i].name;
+        resource.configs[i].value = change->configs[i].value;
+        if (change->configs[i].value.size == 0 &&
+            (type == CONFIG_GROUP || mirror_config_is_override(change->configs[i].name))) {
+            resource.configs[i].config_operation = CONFIG_OPERATION_DELETE;
         }
     }
     config_table_alter(&decision,
-                       &(struct incremental_alter_configs_request){.resources_count = 1, .resources = &topic},
+                       &(struct incremental_alter_configs_request){.resources_count = 1, .resources = &resource},
                        &response);
     return adopt_result(step, response.responses[0].error_code, response.responses[0].error_message);
+}
+
+bool mirror_decide_configure(struct mirror_decision *step)
+{
+    return take_copied_configs(step) && configure_resource(step, CONFIG_TOPIC, step->change->topic);
+}
+
+bool mirror_decide_configure_group(struct mirror_decision *step)
+{
+    return configure_resource(step, CONFIG_GROUP, step->change->group_id);
 }

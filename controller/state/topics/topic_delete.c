@@ -1,6 +1,7 @@
 /* DeleteTopics (KIP-516: also by id), as a decision. */
 #include "controller/state/topics/topic_table.h"
 
+#include "common/mirror/mirror.h"
 #include "controller/state/mirror/mirror_table.h"
 #include "controller/state/repeats.h"
 #include "controller/state/tier/tier_table.h"
@@ -84,7 +85,9 @@ static void delete_one(const struct deletion *deletion, const struct target *tar
     }
     row->name = topic_image_name(target->topic);
     row->topic_id = topic_image_id(target->topic);
-    const struct string protection = topic_is_managed_by_registry(decision->image, row->name)
+    /* A mirror of _schemas is only a copy, and deleting it is the remedy for most stops. */
+    const bool copy = mirror_is_read_only((int8_t)mirror_topic_state(decision->image, row->name));
+    const struct string protection = !copy && topic_is_managed_by_registry(decision->image, row->name)
                                          ? STRING(REGISTRY_MANAGED_TEXT)
                                          : topic_policy_protection(deletion->policy, row->name, decision->arena);
 

@@ -1,4 +1,4 @@
-/* See agent.h. An agent has four jobs, each of which runs one round at a time. */
+/* See agent.h. An agent has five jobs, each of which runs one round at a time. */
 #include "storage-node/mirror/agent/agent.h"
 
 #include "common/base/assert.h"
@@ -27,7 +27,7 @@
 /* For so long the status tells the outcome of a promotion. */
 #define OUTCOME_SHOWN_NS (3600 * NS_PER_SECOND)
 
-enum job_kind { JOB_TOPICS, JOB_GROUPS, JOB_PROMOTION, JOB_OWN_OFFSETS, JOB_COUNT };
+enum job_kind { JOB_TOPICS, JOB_GROUPS, JOB_GROUP_CONFIGS, JOB_PROMOTION, JOB_OWN_OFFSETS, JOB_COUNT };
 
 struct job {
     struct agent *agent;
@@ -149,13 +149,13 @@ static uint64_t job_interval_ns(const struct job *job)
 {
     const struct config *config = job->agent->agents->shard->service->config;
 
-    if (job == &job->agent->jobs[JOB_TOPICS] || job == &job->agent->jobs[JOB_OWN_OFFSETS]) {
-        return (uint64_t)config_int32(config, "mirror.topics.interval.ms") * NS_PER_MS;
+    if (job == &job->agent->jobs[JOB_PROMOTION]) {
+        return POLL_PROMOTING_NS;
     }
     if (job == &job->agent->jobs[JOB_GROUPS]) {
         return (uint64_t)config_int32(config, "mirror.groups.interval.ms") * NS_PER_MS;
     }
-    return POLL_PROMOTING_NS;
+    return (uint64_t)config_int32(config, "mirror.topics.interval.ms") * NS_PER_MS;
 }
 
 static int compare_watched(const void *a, const void *b)
@@ -265,8 +265,8 @@ static void job_round_ended(struct round *round)
 static void job_run(void *context)
 {
     static const round_step TOPIC_JOB_STEPS[] = {ask_for_stranded, sync_topics, round_find_leftovers, NULL};
-    static const round_step *const STEPS[JOB_COUNT] = {TOPIC_JOB_STEPS, GROUP_SYNC_STEPS, PROMOTION_STEPS,
-                                                       OWN_OFFSET_STEPS};
+    static const round_step *const STEPS[JOB_COUNT] = {TOPIC_JOB_STEPS, GROUP_SYNC_STEPS, GROUP_CONFIG_JOB_STEPS,
+                                                       PROMOTION_STEPS, OWN_OFFSET_STEPS};
     struct job *job = context;
     struct agent *agent = job->agent;
     const enum job_kind kind = (enum job_kind)(job - agent->jobs);
@@ -509,7 +509,8 @@ static void agent_report(const struct agent *agent, struct arena *arena, struct 
     status->agent = agent->active;
     status->topics_age_ms = job_age_ms(&agent->jobs[JOB_TOPICS], now_ns);
     status->groups_age_ms = job_age_ms(&agent->jobs[JOB_GROUPS], now_ns);
-    status->stale = job_is_stale(&agent->jobs[JOB_TOPICS], now_ns) || job_is_stale(&agent->jobs[JOB_GROUPS], now_ns);
+    status->stale = job_is_stale(&agent->jobs[JOB_TOPICS], now_ns) || job_is_stale(&agent->jobs[JOB_GROUPS], now_ns) ||
+                    job_is_stale(&agent->jobs[JOB_GROUP_CONFIGS], now_ns);
     if (watched_size > 0) {
         status->watched = memcpy(arena_need(arena, 1, watched_size), agent->status.watched, watched_size);
     }

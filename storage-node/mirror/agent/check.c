@@ -16,7 +16,6 @@
 
 #include "wire/describe_log_dirs.h"
 #include "wire/describe_quorum.h"
-#include "wire/describe_user_scram_credentials.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -614,7 +613,7 @@ static void compare_sizes(struct round *round)
     }
 }
 
-/* --- groups, ACLs and users --- */
+/* --- groups and ACLs --- */
 
 static void compare_checked_groups(struct round *round)
 {
@@ -650,33 +649,13 @@ static void report_groups(struct round *round)
     }
 }
 
-static void report_user(struct round *round, struct string name)
+static void compare_group_configs(struct round *round)
 {
-    if (image_credential(round->image, name, SASL_SCRAM_SHA_256) == NULL &&
-        image_credential(round->image, name, SASL_SCRAM_SHA_512) == NULL) {
-        findings_add(&round->findings, FINDING_NOTICE, "user_missing", name,
-                     "the source knows this user, and passwords cannot be copied; if it uses one, create it here");
-    }
-}
-
-static void take_users(struct round *round, struct round_call *call)
-{
-    const struct describe_user_scram_credentials_response *response = call->call.response;
-
-    if (response != NULL && response->error_code == ERROR_NONE) {
-        for (int32_t i = 0; i < response->results_count; i++) {
-            report_user(round, response->results[i].user);
-        }
-    } else {
-        findings_add(&round->findings, FINDING_NOTICE, "users_unknown", STRING_NULL,
-                     "cannot list the source's users, which needs Kafka 2.7 and Describe on its cluster; passwords "
-                     "are never copied, so create its users here");
-    }
+    round_push(round, GROUP_CONFIG_STEPS);
 }
 
 static void report_access(struct round *round)
 {
-    static const struct describe_user_scram_credentials_request ALL = {.users_count = -1};
     const struct describe_acls_response *source = round->acl_sync->source;
 
     if (source != NULL) {
@@ -689,10 +668,6 @@ static void report_access(struct round *round)
                          plan.counts[ACL_ADD_GRANTS] + plan.counts[ACL_ADD_DENIALS]);
         }
     }
-    if (round->source->client.options.connection.identity != NULL) {
-        round_send(round, &(struct round_call){.call = {.key = API_DESCRIBE_USER_SCRAM_CREDENTIALS, .request = &ALL},
-                                               .take = take_users});
-    }
     if (mirror_low_producer_ids_end(round->image) > 0) {
         findings_add(&round->findings, FINDING_NOTICE, "producer_ids", STRING_NULL,
                      "this cluster has handed out the producer ids below %" PRId64 " itself, so idempotent producers "
@@ -702,5 +677,5 @@ static void report_access(struct round *round)
 
 const round_step CHECK_STEPS[] = {round_open_source, ask_for_all_topics, list_topics, measure_topics,
                                   ask_to_check_settings, probe_topics, ask_for_sizes, ask_for_disks,
-                                  compare_sizes, compare_checked_groups,
-                                  report_groups, acl_sync_read, report_access, NULL};
+                                  compare_sizes, compare_checked_groups, report_groups, compare_group_configs,
+                                  acl_sync_read, report_access, round_find_cluster_gaps, NULL};

@@ -37,6 +37,8 @@ static void add_group(struct round *round, const struct list_groups_response_gro
     sync->groups[sync->count] = (struct followed_group){.id = arena_copy_string(&round->arena, row->group_id),
                                                         .share = string_is(row->protocol_type, "share"),
                                                         .sides = {{.node = -1}, {.node = -1}}};
+    sync->groups[sync->count].configurable =
+        row->group_type.size > 0 && !string_is(row->group_type, "classic") && !string_is(row->group_type, "Classic");
     sync->groups[sync->count].sides[side].has_members =
         row->group_state.size > 0 && !string_is(row->group_state, "Empty") && !string_is(row->group_state, "Dead");
     sync->groups[sync->count++].sides[side].node = node;
@@ -108,6 +110,7 @@ static void merge_groups(struct group_sync *sync)
         }
         if (sync->groups[i].sides[SIDE_SOURCE].node >= 0) {
             sync->groups[count - 1].share = sync->groups[i].share;
+            sync->groups[count - 1].configurable = sync->groups[i].configurable;
         }
         for (int side = 0; side < SIDE_COUNT; side++) {
             if (sync->groups[i].sides[side].node > sync->groups[count - 1].sides[side].node) {

@@ -23,6 +23,7 @@ struct group_presence {
 struct followed_group {
     struct string id;
     bool share;
+    bool configurable; /* the source lists it as a kind of group to which group configs apply */
     bool own; /* a client has committed in this cluster */
     /* In a survey: it has offsets on topics of the link; on other topics. */
     bool reads_link;

@@ -122,7 +122,7 @@ static struct round_call write_call(struct round *round, struct followed_group *
 /* --- from the source --- */
 
 /* A paused mirror does not notice that its source has changed, so offsets of the source may mean other records. */
-static void keep_followed_topics(struct round *round)
+void round_keep_followed_topics(struct round *round)
 {
     size_t count = 0;
 
@@ -551,7 +551,7 @@ static void count_groups(struct round *round)
 }
 
 const round_step GROUP_SYNC_STEPS[] = {
-    keep_followed_topics, round_open_source, ask_for_brokers, confirm_coordinators, list_both_sides,
+    round_keep_followed_topics, round_open_source, ask_for_brokers, confirm_coordinators, list_both_sides,
     confirm_coordinators, group_differences_read_local, group_differences_read_source, group_differences_report,
     ask_for_ends, copy_groups, confirm_deletions, delete_copies, count_groups, NULL};
 

@@ -1,6 +1,6 @@
 /* Drives the promotions of a link's topics, by the status that their leaders report:
  *
- *     all drained -> partitions and settings -> group offsets -> all still drained -> complete
+ *     all drained -> partitions and settings -> group offsets and configs -> all still drained -> complete
  *
  * Any failure or unaccepted loss ends the round, and the next begins again. An attempt is cancelled at its deadline.
  * After a promotion or failover, has the controller store where each partition's own records begin. */
@@ -82,6 +82,13 @@ static void close_groups(struct round *round)
     }
 }
 
+static void close_group_configs(struct round *round)
+{
+    if (round->findings.failures == 0 && round->group_sync != NULL) {
+        round_push(round, GROUP_CONFIG_STEPS);
+    }
+}
+
 /* ACLs are compared for the whole link, but as in the command's check, the losses of other topics do not count. */
 static bool has_unaccepted_loss(struct round *round)
 {
@@ -111,8 +118,8 @@ static void complete_promotions(struct round *round)
     round_send_changes(round);
 }
 
-const round_step PROMOTION_STEPS[] = {ask_leaders, follow_leaders,      close_topics, close_groups,
-                                        ask_leaders, complete_promotions, NULL};
+const round_step PROMOTION_STEPS[] = {ask_leaders,         follow_leaders, close_topics,        close_groups,
+                                      close_group_configs, ask_leaders,    complete_promotions, NULL};
 
 /* --- after the promotion; the source is not needed, because it may be gone --- */
 

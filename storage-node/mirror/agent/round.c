@@ -293,8 +293,12 @@ static void changes_ended(void *context)
 
         if (agent_fit_earlier_controller(change, result->error_code, upgraded)) {
             changes[kept++] = *change;
+        } else if (change->operation == MIRROR_CONFIGURE_GROUP && result->error_code == ERROR_INVALID_REQUEST) {
+            findings_add(&round->findings, FINDING_NOTICE, "group_configs_wait", change->group_id,
+                         "its configs are copied when the controllers run this release");
         } else if (result->error_code != ERROR_NONE) {
-            findings_add(&round->findings, finding_kind_of(result->error_code), "change_refused", change->topic,
+            findings_add(&round->findings, finding_kind_of(result->error_code), "change_refused",
+                         change->group_id.size > 0 ? change->group_id : change->topic,
                          "the controller has not carried out \"%s\": %.*s", mirror_operation_name(change->operation),
                          STRING_ARGS(why));
         }

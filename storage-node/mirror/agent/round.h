@@ -132,7 +132,7 @@ void round_query(struct round *round, bool local);
 void round_ask_status(struct round *round, bool local);
 /* Collects a change, which borrows what it points to. */
 void round_change(struct round *round, const struct mirror_change *change);
-/* Sends the collected changes. Those that fail become findings, except that a creation which
+/* Sends the collected changes. Those that fail become findings, except that one which
  * agent_fit_earlier_controller has changed stays for the next call. */
 void round_send_changes(struct round *round);
 
@@ -140,6 +140,10 @@ void round_send_changes(struct round *round);
 void round_open_source(struct round *round);
 /* leftovers.c: a step that reports what exists only at the source. round->metadata must list all of its topics. */
 void round_find_leftovers(struct round *round);
+/* cluster_gaps.c: a step that gives notice of the users, quotas and cluster settings that only the source has. */
+void round_find_cluster_gaps(struct round *round);
+/* group_sync.c: a step that narrows round->topics to those whose groups are copied, and returns if there is none. */
+void round_keep_followed_topics(struct round *round);
 /* Asks the source for the metadata of the named topics, or of all if `count` is negative. Aborts the round if there is
  * no response, or if the source is not the link's cluster. */
 void round_ask_metadata(struct round *round, struct metadata_request_topics *topics, int32_t count);
@@ -154,6 +158,9 @@ void round_ask_source_mirrors(struct round *round, void (*take)(struct round *ro
 extern const round_step TOPIC_SYNC_STEPS[];
 extern const round_step ACL_SYNC_STEPS[];
 extern const round_step GROUP_SYNC_STEPS[];
+extern const round_step GROUP_CONFIG_JOB_STEPS[];
+/* Needs the source's offsets in round->group_sync. A task only gets the findings. */
+extern const round_step GROUP_CONFIG_STEPS[];
 extern const round_step PROMOTION_STEPS[];
 extern const round_step OWN_OFFSET_STEPS[];
 extern const round_step CHECK_STEPS[];

@@ -210,6 +210,15 @@ static bool link_brings_schemas(const struct topic_plan_input *input)
     return mirror_topic_find(input->image, name, &mirror) && string_equal(mirror.link, input->link->name);
 }
 
+/* The registry's mark follows the mirror's creation, because it depends on configs that an operator may change. */
+static bool can_be_managed(const struct planner *planner)
+{
+    const struct topic_plan_input *input = planner->input;
+    const struct topic_config_sources sources = {.image = input->image, .broker_id = -1, .topic = input->topic->name};
+
+    return input->exists && topic_config_registry_obstacle(&sources) == NULL;
+}
+
 /* Whether this cluster has what the setting needs. Otherwise the controller would refuse the whole mirror, or the
  * promoted topic would refuse all records. */
 static bool override_applies(const struct planner *planner, struct string key, struct string value)
@@ -218,6 +227,9 @@ static bool override_applies(const struct planner *planner, struct string key, s
 
     if (string_is(key, "remote.backup.enable") && string_is(value, "true")) {
         return !planner->plan.tiered && !uuid_is_zero(tier_store_id(input->image));
+    }
+    if (string_is(key, REGISTRY_MANAGED) && string_is(value, "true")) {
+        return can_be_managed(planner);
     }
     if (string_starts_with(key, STRING("confluent.")) && string_is(value, "true")) {
         return link_brings_schemas(input) &&
@@ -335,7 +347,11 @@ static void compare_setting(const struct planner *planner, const struct describe
         return; /* its records are in the store anyway */
     }
     if (string_is(row->name, REGISTRY_MANAGED)) {
-        return; /* each cluster adopts _schemas for itself */
+        if (planner->input->exists && string_is(source.text, "true") && !string_is(here.text, "true")) {
+            findings_add(planner->findings, FINDING_NOTICE, "registry_unadopted", planner->input->topic->name,
+                         "the registry will take no new schemas after the cut-over until you run millrace schema adopt");
+        }
+        return;
     }
     if (!setting_differs(row->name, &source, &here)) {
         if (!overridden) {

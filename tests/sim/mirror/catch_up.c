@@ -167,6 +167,10 @@ static bool mirror_has_caught_up(const struct trial *trial, uint64_t since_ns, c
         name = pair->topics[i];
         lack = topic_lack(pair, source, image, name);
     }
+    if (lack == NULL && !jobs_configs_are_copied(&trial->jobs)) {
+        name = JOBS_TOPIC;
+        lack = "M24: the group has the source's configs";
+    }
     if (lack == NULL && copies_offsets(image) && !visitors_agree(&trial->visitors, since_ns)) {
         name = STORM_TOPIC;
         lack = "M14: the group has the source's offset";

@@ -98,6 +98,9 @@ static bool owed_check(const struct cut_over *cut)
             }
         }
     }
+    if (!jobs_configs_are_copied(&cut->trial->jobs)) {
+        sim_fail(pair->world, "M24: the queue is promoted without the configs that it has at the source");
+    }
     return sim_failure(pair->world) == NULL;
 }
 
@@ -115,6 +118,7 @@ static void promotion_begin(struct cut_over *cut)
     if (pair->plan.acls && pair_chance(pair, 2)) {
         (void)deeds_change_acls(trial);
     }
+    (void)jobs_configure(&trial->jobs);
     last_work_begin(&cut->work, &trial->model);
     for (enum model_kind kind = MODEL_SETTING; kind < MODEL_KINDS; kind++) {
         cut->report.until_ns[kind] = sim_now_ns(pair->world);
@@ -294,6 +298,9 @@ bool cut_over(struct trial *trial)
     visitors_cross(&trial->visitors, planned);
     jobs_cross(&trial->jobs, jobs_end);
     application_start(&trial->application);
+    if (!jobs_configure(&trial->jobs)) {
+        return false;
+    }
     if (!(pair->leg == 0 && pair_chance(pair, 4) ? forgotten_writer_is_reported(trial)
                                                  : pair_idle(pair, POLL_MS, WAIT_MOST_MS))) {
         return false;

@@ -131,6 +131,11 @@ static bool deed_trim(struct trial *trial)
     return true;
 }
 
+static bool deed_configure_queue(struct trial *trial)
+{
+    return jobs_configure(&trial->jobs);
+}
+
 static bool deed_configure(struct trial *trial)
 {
     return order_setting(&trial->orders, trial->pair.source, CONFIG_TOPIC, NOTES_TOPIC, "retention.ms",
@@ -364,6 +369,7 @@ enum deed_kind {
     DEED_ACLS,
     DEED_TRIM,
     DEED_CONFIGURE,
+    DEED_CONFIGURE_QUEUE,
     DEED_GROW,
     DEED_ADD_TOPIC,
     DEED_MOVE,
@@ -385,6 +391,7 @@ static const struct deed deeds[DEED_KINDS] = {
     [DEED_ACLS] = {.run = deeds_change_acls},
     [DEED_TRIM] = {.run = deed_trim},
     [DEED_CONFIGURE] = {.run = deed_configure},
+    [DEED_CONFIGURE_QUEUE] = {.run = deed_configure_queue},
     [DEED_GROW] = {.run = deed_grow},
     [DEED_ADD_TOPIC] = {.run = deed_add_topic},
     [DEED_MOVE] = {.run = deed_move},
@@ -409,6 +416,7 @@ static int32_t deeds_list(const struct pair *pair, unsigned *kinds)
                                    [DEED_ACLS] = plan->acls,
                                    [DEED_TRIM] = 2 * plan->retention,
                                    [DEED_CONFIGURE] = 1,
+                                   [DEED_CONFIGURE_QUEUE] = 2 * plan->queue,
                                    [DEED_GROW] = plan->growth,
                                    [DEED_ADD_TOPIC] = plan->growth && first,
                                    [DEED_MOVE] = 3 * plan->moves,
@@ -475,7 +483,8 @@ bool deeds_install(struct trial *trial)
     const char *const plain[] = {NULL};
     const char *const unclean[] = {"unclean.leader.election.enable=true", "min.insync.replicas=1", NULL};
     const struct acl rights[] = {link_acl(ACL_TOPIC, ACL_READ), link_acl(ACL_TOPIC, ACL_DESCRIBE_CONFIGS),
-                                 link_acl(ACL_GROUP, ACL_DESCRIBE), link_acl(ACL_CLUSTER, ACL_DESCRIBE)};
+                                 link_acl(ACL_GROUP, ACL_DESCRIBE), link_acl(ACL_GROUP, ACL_DESCRIBE_CONFIGS),
+                                 link_acl(ACL_CLUSTER, ACL_DESCRIBE)};
     bool well = pair_create_topic(pair, NOTES_TOPIC, 1, plain) && (!plan->dated || install_dated_topic(trial)) &&
                 (!plan->unclean || pair_create_topic(pair, UNCLEAN_TOPIC, 1, unclean)) &&
                 (!plan->recreation || pair_create_topic(pair, AGAIN_TOPIC, 1, plain));

@@ -4,6 +4,7 @@
 #include "common/base/endian.h"
 #include "common/batch/delivery.h"
 #include "common/wire/error.h"
+#include "tests/sim/checkers/peek.h"
 #include "tests/sim/mirror/orders.h"
 #include "tests/sim/mirror/visitors.h"
 #include "tests/sim/situations.h"
@@ -13,6 +14,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #define JOBS_GROUP "workers"
 #define PACE_MOST_NS (300 * NS_PER_MS)
@@ -24,8 +26,12 @@
 #define FETCH_WAIT_MS 50
 #define ACCEPT 1
 #define PRODUCE_ONE_IN 3
+/* Two configs that do not affect these jobs. One rises, and the other comes and goes. */
+#define REVISION_KEY "share.retry.backoff.max.ms"
+#define TOGGLED_KEY "share.renew.acknowledge.enable"
 
-WORKLOAD_SITUATIONS("mirror", "met: mirroring, queues", "met: mirroring, scheduling");
+WORKLOAD_SITUATIONS("mirror", "met: mirroring, queues", "met: mirroring, scheduling",
+                    "mirror: group configs copied", "mirror: group configs copied back");
 
 static int64_t world_ms(const struct jobs *jobs)
 {
@@ -117,6 +123,7 @@ static void worker_take(const struct job_worker *worker, const struct record *re
         sim_reached(world, job->due_ms > 0 ? "met: mirroring, scheduling" : "met: mirroring, queues");
     }
     job->delivered = true;
+    jobs->started |= worker_is_active(worker);
 }
 
 static bool worker_holds(const struct job_worker *worker, int64_t offset)
@@ -271,9 +278,74 @@ bool jobs_install(struct jobs *jobs)
     return well;
 }
 
+static struct string jobs_config(const struct image *image, const char *key)
+{
+    return image_config(image, CONFIG_GROUP, STRING(JOBS_GROUP), string_of(key));
+}
+
+static int32_t jobs_revision_in(const struct image *image)
+{
+    const struct string value = jobs_config(image, REVISION_KEY);
+    char text[sizeof("-2147483648")];
+
+    snprintf(text, sizeof(text), "%.*s", STRING_ARGS(value.data != NULL ? value : STRING("0")));
+    return (int32_t)strtol(text, NULL, 10);
+}
+
+static bool jobs_keep_own_configs(const struct jobs *jobs)
+{
+    const struct image *image = peek_image(jobs->pair->sites[jobs->pair->source].cluster);
+
+    if (image != NULL && jobs_revision_in(image) < jobs->first_revision) {
+        sim_fail(jobs->pair->world, "M25: the group's config is %d, and was set to %d after the cut-over",
+                 jobs_revision_in(image), jobs->first_revision);
+    }
+    return sim_failure(jobs->pair->world) == NULL;
+}
+
+bool jobs_configure(struct jobs *jobs)
+{
+    struct pair *pair = jobs->pair;
+    char value[sizeof("-2147483648")];
+
+    if (!pair->plan.queue) {
+        return true;
+    }
+    snprintf(value, sizeof(value), "%d", ++jobs->revision);
+    const bool well = jobs_keep_own_configs(jobs) &&
+                      order_setting(pair->orders, pair->source, CONFIG_GROUP, JOBS_GROUP, TOGGLED_KEY,
+                                    pair_chance(pair, 2) ? "false" : NULL) &&
+                      order_setting(pair->orders, pair->source, CONFIG_GROUP, JOBS_GROUP, REVISION_KEY, value);
+
+    jobs->first_revision = jobs->first_revision > 0 ? jobs->first_revision : jobs->revision;
+    return well;
+}
+
+bool jobs_configs_are_copied(const struct jobs *jobs)
+{
+    const struct pair *pair = jobs->pair;
+    const struct image *source = peek_image(pair->sites[pair->source].cluster);
+    const struct image *image = peek_image(pair->sites[pair_mirror(pair)].cluster);
+    struct mirror_partition stored;
+
+    /* A delayed request of the operator may have brought an earlier value back at the source. */
+    if (!jobs->started || jobs_revision_in(source) != jobs->revision ||
+        (mirror_partition_find(image, STRING(JOBS_TOPIC), 0, &stored) && stored.stop != MIRROR_STOP_NONE)) {
+        return true;
+    }
+    if (jobs_revision_in(image) != jobs->revision ||
+        string_compare(jobs_config(source, TOGGLED_KEY), jobs_config(image, TOGGLED_KEY)) != 0) {
+        return false;
+    }
+    sim_reached(pair->world, pair->leg > 0 ? "mirror: group configs copied back" : "mirror: group configs copied");
+    return true;
+}
+
 void jobs_cross(struct jobs *jobs, int64_t end)
 {
     jobs->era++;
+    jobs->started = false;
+    jobs->first_revision = 0;
     if (end < 0) {
         while (jobs->finished < JOBS_MAX && jobs->accepted[jobs->finished]) {
             jobs->finished++;
@@ -302,5 +374,6 @@ static bool jobs_are_delivered(void *context)
 bool jobs_audit(struct jobs *jobs)
 {
     jobs->resting = true;
-    return pair_await(jobs->pair, jobs_are_delivered, jobs, "M11: every job is delivered");
+    return pair_await(jobs->pair, jobs_are_delivered, jobs, "M11: every job is delivered") &&
+           jobs_keep_own_configs(jobs);
 }

@@ -3,7 +3,9 @@
  *
  *     M11 every acknowledged job is delivered at one of the sites, unless a failover has lost it
  *     M12 no job is delivered before it is due
- *     M13 after `promote`, no job below the group's start offset is delivered again */
+ *     M13 after `promote`, no job below the group's start offset is delivered again
+ *     M24 the mirror comes to have the group's configs, and `promote` brings all changes from before it began
+ *     M25 after the cut-over, the link changes none of them */
 #ifndef SIM_JOBS_H
 #define SIM_JOBS_H
 
@@ -51,11 +53,18 @@ struct jobs {
     uint32_t count;
     bool accepted[JOBS_MAX]; /* by offset */
     int64_t finished;        /* all offsets below it were accepted before the last cut-over */
+    bool started;            /* the group has fetched at the present source, so it has a position there */
+    int32_t revision;        /* the last value of a config that rises with each jobs_configure */
+    int32_t first_revision;  /* that the present source has got from an operator; 0: none yet */
 };
 
 void jobs_init(struct jobs *jobs, struct pair *pair);
 /* Creates the topic and configures the group. */
 bool jobs_install(struct jobs *jobs);
+/* Changes the group's configs at the source, after checking M25. These two do nothing without plan.queue. */
+bool jobs_configure(struct jobs *jobs);
+/* Whether M24 holds at the other site now, or is not owed. Both sites must have an active controller. */
+bool jobs_configs_are_copied(const struct jobs *jobs);
 /* The application has crossed to the pair's new source. A failover has lost the offsets from `end` on; -1: it was
  * `promote`. */
 void jobs_cross(struct jobs *jobs, int64_t end);

@@ -208,6 +208,8 @@ void order_move(struct orders *orders, unsigned site, const char *name, int32_t 
 
 /* --- settings, ACLs and quotas --- */
 
+#define CONFIG_REMOVAL 1 /* an operation of IncrementalAlterConfigs */
+
 static int16_t setting_error(const void *response)
 {
     return ((const struct incremental_alter_configs_response *)response)->responses[0].error_code;
@@ -216,8 +218,10 @@ static int16_t setting_error(const void *response)
 bool order_setting(struct orders *orders, unsigned site, enum config_resource type, const char *resource,
                    const char *key, const char *value)
 {
-    struct incremental_alter_configs_request_resources_configs config = {.name = string_of(key),
-                                                                         .value = string_of(value)};
+    struct incremental_alter_configs_request_resources_configs config = {
+        .name = string_of(key),
+        .config_operation = value == NULL ? CONFIG_REMOVAL : 0,
+        .value = value != NULL ? string_of(value) : STRING_NULL};
     struct incremental_alter_configs_request_resources row = {
         .resource_type = (int8_t)type, .resource_name = string_of(resource), .configs = &config, .configs_count = 1};
     const struct incremental_alter_configs_request request = {.resources = &row, .resources_count = 1};

@@ -35,6 +35,7 @@ bool order_topic(struct orders *orders, unsigned site, const char *name, int32_t
                  const char *const *settings);
 bool order_deletion(struct orders *orders, unsigned site, struct uuid topic_id);
 bool order_partitions(struct orders *orders, unsigned site, const char *name, int32_t count);
+/* A `value` of NULL removes the setting. */
 bool order_setting(struct orders *orders, unsigned site, enum config_resource type, const char *resource,
                    const char *key, const char *value);
 bool order_acl(struct orders *orders, unsigned site, const struct acl *acl, bool present);

@@ -3,7 +3,7 @@
  *
  *     storm: add or reverse -> deeds -> [calm: catch-up audit -> restore -> storm] -> promote or failover
  *
- * The promises M1 to M23 are stated where they are checked: history.h, links.h, visitors.h, jobs.h, catch_up.c,
+ * The promises M1 to M25 are stated where they are checked: history.h, links.h, visitors.h, jobs.h, catch_up.c,
  * cut_over.c, model.h and last_work.h.
  * At the end the application's ledger and transfers are audited at the site where it then writes. */
 #include "common/metadata/restore.h"

@@ -65,7 +65,8 @@ static bool registry_is_mirrored(void *context)
     const int64_t end = source != NULL ? partition_log_end_offset(source->log) : 0;
 
     /* Before a reversal has truncated it, the mirror may have other records at these offsets. */
-    return source != NULL && mirror != NULL && mirror->high_watermark >= end &&
+    return source != NULL && mirror != NULL && mirror->topic->config.registry_managed &&
+           mirror->high_watermark >= end &&
            partition_log_epoch_of(mirror->log, end - 1) == partition_log_epoch_of(source->log, end - 1);
 }
 
@@ -85,9 +86,7 @@ static bool registry_fail_over(struct registry_trial *trial)
     pair_divide(pair, false);
     pair->source = pair_mirror(pair);
     pair->leg++;
-    return registry_set(trial, "durability", "fsync") &&
-           registry_set(trial, "unclean.leader.election.enable", "false") &&
-           registry_set(trial, REGISTRY_MANAGED, "true");
+    return true;
 }
 
 static bool registry_has_store(void *context)

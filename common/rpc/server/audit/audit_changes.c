@@ -323,6 +323,9 @@ static void mirror_change_details(const struct change *change, const struct mirr
     if (item->topic.size > 0) {
         audit_record_string(change->record, "topic", item->topic);
     }
+    if (item->group_id.size > 0) {
+        audit_record_string(change->record, "group", item->group_id);
+    }
     if (owner.size > 0) {
         audit_record_string(change->record, "owner", owner);
     }
