@@ -195,6 +195,12 @@ static const struct option queue_delete_options[] = {
 
 #define DETAILS_OPTION {"details", 0, NULL, "show every notice and difference, not one line for each kind"}
 static const struct option mirror_switch_options[] = {DETAILS_OPTION, DRY_OPTION, YES_OPTION, NO_OPTION};
+static const struct option mirror_grant_options[] = {{"force", 0, NULL, "replace an existing user's password"},
+                                                     NO_OPTION};
+static const struct example mirror_grant_examples[] = {
+    {"mirror grant mirror > east.properties", "write the file for the nodes of a standby"},
+    NO_EXAMPLE,
+};
 static const struct option mirror_check_options[] = {EXCLUDE_OPTION, GROUP_OPTIONS, ACLS_OPTION, START_OPTION,
                                                      FACTOR_OPTION, DETAILS_OPTION, NO_OPTION};
 static const struct example mirror_check_examples[] = {
@@ -591,8 +597,10 @@ const struct command command_table[] = {
      topic_delete_examples, topic_delete_command},
     {"topic undelete", "NAME", 1, 1, "Bring a topic back from the store", NULL, topic_undelete_options,
      topic_undelete_examples, topic_undelete_command},
-    {"topic grow", "NAME", 1, 1, "Add partitions to a topic", NULL, topic_grow_options, topic_grow_examples,
-     topic_grow_command},
+    {"topic grow", "NAME", 1, 1, "Add partitions to a topic",
+     "A group with auto.offset.reset=latest skips the records that reach a new partition before it does.\n"
+     "The command names the topic's groups and the remedy, also with --dry-run.",
+     topic_grow_options, topic_grow_examples, topic_grow_command},
     {"group ls", "", 0, 0, "List consumer groups and share groups", NULL, NULL, NULL, group_ls_command},
     {"group describe", "NAME...", 1, ARGUMENTS_ANY, "Show the members of groups and their assignments", NULL, NULL,
      NULL, group_describe_command},
@@ -653,6 +661,10 @@ const struct command command_table[] = {
      schema_release_command},
     {"schema import", "URL", 1, 1, "Copy the schemas of another registry, with their ids", NULL, NULL,
      schema_import_examples, schema_import_command},
+    {"mirror grant", "USER", 1, 1, "Let another cluster mirror this one, and print its link file",
+     "Run this on the source. It creates the user with a random password and the rights to read all topics.\n"
+     "The file has that password, the nodes' addresses and the CA certificates that this command trusts.",
+     mirror_grant_options, mirror_grant_examples, mirror_grant_command},
     {"mirror check", "LINK [PATTERN...]", 1, ARGUMENTS_ANY, "Show what a link would copy, and what is in the way",
      MIRROR_DETAILS "The command changes nothing. The exit code is 1 on an error or a loss.", mirror_check_options,
      mirror_check_examples, mirror_check_command},
@@ -692,7 +704,8 @@ const struct command command_table[] = {
      mirror_switch_options, mirror_failover_examples, mirror_failover_command},
     {"mirror reverse", "LINK [PATTERN...]", 1, ARGUMENTS_ANY, "Make a former source a mirror of its promoted copy",
      "Run this on the former source, with a link to the promoted cluster; both must be Millrace. Records\n"
-     "that were never copied are discarded. The command lists them before it asks.",
+     "that were never copied are discarded. The command lists them before it asks. Queues give up their\n"
+     "positions here, and follow those of the promoted cluster.",
      mirror_switch_options, NULL, mirror_reverse_command},
     {"mirror offsets", "LINK [GROUP...]", 1, ARGUMENTS_ANY, "Copy group offsets back to the source, before a promotion",
      "The groups must have no members at the source. GROUP may be a pattern.", mirror_offsets_options,

@@ -3,6 +3,7 @@
 #include "cli/client/password.h"
 #include "cli/client/session.h"
 #include "cli/cluster/cluster_commands.h"
+#include "cli/cluster/users.h"
 #include "common/base/memory.h"
 #include "common/runtime/runtime.h"
 #include "common/sasl/scram.h"
@@ -91,14 +92,13 @@ static bool has_password(struct server *server, const char *name, const enum sas
     return found;
 }
 
-static int create(struct cli *cli, struct server *server, const char *name, const char *password,
-                  const enum sasl_mechanism *mechanisms)
+static int store_password(struct server *server, const char *name, const char *password,
+                          const enum sasl_mechanism *mechanisms)
 {
     struct alter_user_scram_credentials_request_upsertions wanted[CREDENTIALS_MAX];
     struct alter_user_scram_credentials_request request;
     uint8_t salts[CREDENTIALS_MAX][SALT_SIZE];
     struct scram_key salted[CREDENTIALS_MAX];
-    const bool replaces = has_password(server, name, mechanisms);
     int code;
 
     alter_user_scram_credentials_request_init(&request);
@@ -117,6 +117,27 @@ static int create(struct cli *cli, struct server *server, const char *name, cons
     }
     code = alter(server, "create", &request);
     scram_cleanse(salted, sizeof(salted));
+    return code;
+}
+
+static const enum sasl_mechanism BOTH_SCRAMS[] = {SASL_SCRAM_SHA_256, SASL_SCRAM_SHA_512, SASL_PLAIN};
+
+bool user_has_password(struct server *server, const char *name)
+{
+    return has_password(server, name, BOTH_SCRAMS);
+}
+
+bool user_set_password(struct server *server, const char *name, const char *password)
+{
+    return store_password(server, name, password, BOTH_SCRAMS) == EXIT_DONE;
+}
+
+static int create(struct cli *cli, struct server *server, const char *name, const char *password,
+                  const enum sasl_mechanism *mechanisms)
+{
+    const bool replaces = has_password(server, name, mechanisms);
+    const int code = store_password(server, name, password, mechanisms);
+
     if (code == EXIT_DONE && replaces) {
         cli_note("warning: user %s already existed, and its password was replaced; its clients need the new one", name);
     }

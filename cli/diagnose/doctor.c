@@ -10,6 +10,7 @@
 #include "cli/diagnose/production.h"
 #include "cli/diagnose/production_rules.h"
 #include "cli/diagnose/schema_positions.h"
+#include "cli/diagnose/standby_check.h"
 #include "cli/text/mirror_text.h"
 #include "cli/text/text.h"
 #include "common/base/memory.h"
@@ -478,6 +479,7 @@ static bool check_mirrors(struct doctor *doctor, struct server *node)
         findings_add(findings, remark->problem ? SEVERITY_ERROR : SEVERITY_WARNING, "mirror", remark->remedy,
                      "link %.*s: %.*s", STRING_ARGS(remark->link), STRING_ARGS(remark->message));
     }
+    standby_check(node, &mirrors.view, findings);
     mirror_status_deinit(&mirrors);
     return answered;
 }

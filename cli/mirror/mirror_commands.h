@@ -4,6 +4,7 @@
 
 #include "cli/client/cli.h"
 
+int mirror_grant_command(struct cli *cli);
 int mirror_check_command(struct cli *cli);
 int mirror_add_command(struct cli *cli);
 int mirror_set_command(struct cli *cli);

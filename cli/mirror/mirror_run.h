@@ -74,6 +74,9 @@ void mirror_note_differences(const struct mirror_run *run, const struct mirror_d
 /* check.c: prints the result of MIRROR_TASK_CHECK, or with JSON adds its members to the open object. Returns the number
  * of obstacles: errors, and topics that cannot be mirrored. A difference is no obstacle to copying. */
 int32_t mirror_show_check(struct mirror_run *run, const struct mirror_task_result *result);
+/* reversed_queues.c: after these reversals, deletes the share groups that read only their topics, if the source has
+ * their positions. Warns of the others. Replaces run->result. */
+void mirror_follow_queues(struct mirror_run *run, const struct mirror_change *changes, int32_t count);
 /* mirror_status.c: writes the member "topics" for run->status.view; `live` adds figures and partitions. */
 void mirror_json_topics(const struct mirror_run *run, bool live);
 

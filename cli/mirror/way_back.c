@@ -130,6 +130,9 @@ static bool reverse_topics(struct mirror_run *run, const struct mirror_task_resu
     if (count > 0 && (!confirm_reversal(run, count, loss) || !mirror_apply(run, "reverse", changes, count))) {
         return false;
     }
+    if (count > 0) {
+        mirror_follow_queues(run, changes, count);
+    }
     cli_note("%d topic%s reversed; follow the copy: millrace mirror status %s", count, plural_s(count), run->link.data);
     return true;
 }
