@@ -1,11 +1,11 @@
 #!/bin/sh
-# The first process of one of recipe.py's machines, in new namespaces: becomes systemd, with only Millrace's units.
+# The first process of a machine of systemd_machines.py: becomes systemd in new namespaces, with only Millrace's units.
 #
 #   boot.sh DISK INSTALLED
 #
 # The machine sees this system's /usr and /etc under the files of INSTALLED. It writes only to the folder DISK.
 set -eu
-[ $$ = 1 ] || { echo "boot.sh: only recipe.py may run this" >&2; exit 2; }
+[ $$ = 1 ] || { echo "boot.sh: only systemd_machines.py may run this" >&2; exit 2; }
 disk=$1 installed=$2
 mkdir -p "$disk/rootfs"
 mount --bind "$disk/rootfs" "$disk/rootfs"

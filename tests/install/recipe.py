@@ -7,69 +7,20 @@ import contextlib
 import json
 import os
 import re
-import signal
 import ssl
 import subprocess
-import tempfile
 import threading
 import urllib.request
 from collections.abc import Iterator
 
 import stores
 from harness.servers import ServerProcess
-from host import GATEWAY, HANG_SECONDS, ROOT, WORK, Host, as_steps, read, run, wait_for, write
+from host import GATEWAY, HANG_SECONDS, ROOT, as_steps, read, wait_for, write
+from systemd_machines import HOME, HOST, Machine, shell
 
-HOST = Host(WORK)
-HOME = HOST.environment["HOME"]
 PROMETHEUS = "127.0.0.1:9090"
 BATCH = 50
 COMMANDS_MAX = 12
-
-
-class Machine:
-    def __init__(self, number: int) -> None:
-        self.name = f"m{number}.example"
-        self.address = f"{GATEWAY}{number}"
-        self.disk = HOST.folder(self.name)
-        run("mount", "-t", "tmpfs", "tmpfs", self.disk)
-        run("ip", "-batch", "-", input=f"netns add {self.name}\n"
-            f"link add {self.name} master bridge type veth peer name eth0 netns {self.name}\n")
-        run("ip", "-netns", self.name, "-batch", "-",
-            input=f"link set lo up\nlink set eth0 up\naddress add {self.address}/16 dev eth0\n")
-
-    def boot(self) -> None:
-        run("ip", "link", "set", self.name, "up")
-        cgroup = tempfile.mkdtemp(dir=os.environ["CGROUP"])
-        with open(f"{self.disk}/boot.log", "wb") as log:
-            self.process = subprocess.Popen(
-                ["sh", "-ec", 'echo $$ >"$0/cgroup.procs"; exec "$@"', cgroup,
-                 "nsenter", f"--net=/run/netns/{self.name}",
-                 "unshare", "--mount", "--pid", "--uts", "--ipc", "--cgroup", "--kill-child",
-                 f"{ROOT}/tests/install/boot.sh", self.disk, f"{HOST.work}/installed"],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        self.pid = int(wait_for("a first process", lambda: run("pgrep", f"-P{self.process.pid}", check=False).stdout))
-        for host in (self.name, self.address):
-            write(f"{HOME}/root@{host}", str(self.pid))
-        HOST.containers.append(self)
-        wait_for("systemd", lambda: self.process.poll() is not None or
-                 "/run/systemd/private" in read(f"/proc/{self.process.pid}/net/unix"))
-        assert self.process.poll() is None, f"{self.name} did not boot"
-
-    def log(self) -> str:
-        return run("cat", f"{self.disk}/boot.log", f"{self.disk}/rootfs/var/log/services", check=False).stdout
-
-    def remove(self) -> None:
-        """The link goes first, so that peers get no reset, as after a power cut."""
-        run("ip", "link", "set", self.name, "down")
-        with contextlib.suppress(ProcessLookupError):
-            os.kill(self.pid, signal.SIGKILL)
-        self.process.wait(HANG_SECONDS)
-        HOST.containers.remove(self)
-
-
-def shell(script: str) -> None:
-    ssh = 'ssh() { nsenter --all --target "$(cat ~/"$1")" sh -c "${*:2}"; }\n'
-    run("bash", "-exo", "pipefail", "-c", ssh + script, env=HOST.environment, cwd=HOME, stdin=subprocess.DEVNULL)
 
 
 def doctor(*words: str) -> dict[str, dict[str, str]]:
@@ -191,7 +142,7 @@ def the_recipe_passes_and_survives_a_machine() -> None:
     credentials, setup, start, monitor, check = re.findall(r"(?s)```\w*\n(.*?)```", page)
     commands = re.findall(r"(?m)^(?!done)\S", setup + start + monitor + check)
     assert 1 + len(commands) <= COMMANDS_MAX  # with the one that installs the packages
-    machines = [Machine(number) for number in (1, 2, 3, 4)]
+    machines = [Machine(f"m{number}.example") for number in (1, 2, 3, 4)]
     HOST.publish([(machine.name, machine.address) for machine in machines])
     for machine in machines:
         machine.boot()

@@ -72,7 +72,8 @@ def unknown_names(text: str, commands: dict[str, str], metrics: str) -> Iterator
 def user_pages(root: pathlib.Path) -> list[pathlib.Path]:
     index = sections(read(root / 'docs/README.md'))
     exempt = {link for heading in EXEMPT for link in links(index[heading])}
-    return [page for page in sorted(root.glob('docs/*.md')) if page.name not in exempt]
+    return [page for page in sorted([*root.glob('docs/*.md'), *root.glob('docs/runbooks/*.md')])
+            if page.name not in exempt]
 
 
 def count_words(pages: list[pathlib.Path]) -> int:
@@ -82,7 +83,8 @@ def count_words(pages: list[pathlib.Path]) -> int:
 def violations(root: pathlib.Path) -> Iterator[str]:
     readme, for_users = root / 'README.md', user_pages(root)
     listed = {'README.md', *links(read(root / 'docs/README.md'))}
-    yield from (f'docs/README.md: does not list {page.name}' for page in for_users if page.name not in listed)
+    names = (str(page.relative_to(root / 'docs')) for page in for_users)
+    yield from (f'docs/README.md: does not list {name}' for name in names if name not in listed)
     if count_words([readme]) > README_WORDS_MAX:
         yield f'README.md: {count_words([readme])} words, but at most {README_WORDS_MAX} are allowed'
     for page in [readme, *(page for folder in SOURCE_FOLDERS for page in sorted(root.glob(f'{folder}/**/*.md')))]:
