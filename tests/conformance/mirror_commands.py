@@ -163,7 +163,7 @@ def mistakes_are_named_before_the_cut_over(stack):
 
     target.gives_up('mirror promote old --timeout 3', 'were not promoted')
     await_equal('states', {'orders': 'copying'}, target.states)
-    expect('advice on queues', False, 'queue' in target.run('mirror failover old --yes').stderr)
+    target.run('mirror failover old --yes')
     expect('remarks on the timeout', [], [remark for remark in target.status()['remarks']
                                           if remark['message'].startswith('orders: the promotion')])
     target.refuses('mirror add old orders', 'does not copy into its 1 promoted topic', code=0)
@@ -193,11 +193,85 @@ def a_queue_follows_until_its_first_member(stack):
     target.refuses('mirror promote old', 'nothing was promoted')
     target.run('mirror accept old queue_stale:jobs')
     target.refuses('mirror check old', 'will repeat or skip records', code=0)
-    notices = target.run('mirror promote old').stderr
-    for words in ('are delivered again', 'queue create --if-not-exists'):
-        expect_in('the notices', words, notices)
-    target.refuses('queue create jobs --attempts 3 --if-not-exists', 'its settings; the position is unchanged', code=0)
+    target.refuses('mirror promote old', 'are delivered again', code=0)
+    target.refuses('queue create jobs --attempts 3 --if-not-exists', 'already exists, and keeps its settings', code=0)
     expect('the rest', ['7', '8', '9'], take(target, 3))
+
+
+def a_queue_works_after_a_failover_and_back(stack):
+    first, second = linked_pair(stack, 'orders')
+
+    def configs(site):
+        return {row['key']: row['value'] for row in site.result('config get group jobs')['configs']
+                if row['key'] != 'errors.deadletterqueue.resolved'}
+
+    def counts(site):
+        return [(queue['waiting'], queue['dead']) for queue in site.result('queue ls', code=None).get('queues', [])]
+
+    def fail(site, job):
+        expect('the attempts', [job] * 2, site.run('consume jobs --queue --ack release -c 1').stdout.split()
+               + site.run('consume jobs --queue --ack release -c 1').stdout.split())
+
+    first.run('queue create jobs -p 1 --attempts 2 --ordered --lock 10m --backoff 1ms')
+    first.fill('jobs', 0, 1)
+    fail(first, '0')
+    await_equal('the counts', [(0, 1)], lambda: counts(first))
+    stamp = first.run('consume dlq.jobs -e -f %T').stdout
+    topic_id = first.result('topic describe dlq.jobs')['topics'][0]['topic_id']
+    first.run(f'config set group jobs errors.deadletterqueue.resolved={topic_id}:0:0:{stamp}')
+    second.run('mirror add old jobs')
+    second.await_remark('jobs/errors.deadletterqueue.topic.name: .* has no mirror')
+    second.run('mirror add old dlq.jobs')
+    second.await_copy(first, 'dlq.jobs')
+    await_equal('the counts without the resolved letter', [(0, 0)], lambda: counts(second))
+    second.await_health()
+    expect('the configs', configs(first), configs(second))
+
+    second.run('mirror failover old --yes')
+    first.fill('jobs', 100, 3)  # the old position is beyond the jobs that follow
+    first.run('consume jobs --queue -c 3')
+    second.fill('jobs', 1, 1)
+    fail(second, '1')
+    await_equal('the dead letters', '0\n1\n', lambda: second.run('consume dlq.jobs -e').stdout)
+    second.run('config set group jobs share.delivery.count.limit=4')
+    second.run('config unset group jobs share.ordering')
+    second.fill('jobs', 2, 2)
+    first.link('new', second.port)
+    first.refuses('mirror reverse new --yes', 'queue jobs now follows', code=0)
+    first.run('mirror promote new')
+    expect('the configs after the failback', configs(second), configs(first))
+    await_equal('the counts after the failback', [(2, 1)], lambda: counts(first))
+    expect('the unfinished jobs', '2\n3\n', first.run('consume jobs --queue -c 2').stdout)
+
+
+def doctor_names_what_a_standby_lacks(stack):
+    source, target = Site(stack).up('--secure', '--registry'), Site(stack).up()
+
+    def gaps():
+        return sorted(found['message'].split(': ')[1] for found in target.result('doctor', code=None)['findings']
+                      if found['check'] == 'standby' and found['severity'] == 'warning')
+
+    source.run('queue create jobs -p 1')
+    source.run('user create alice', 'secret\n')
+    source.run('quota set user:alice produce=1MB/s')
+    source.run('config set cluster topic.policy.partitions.max=50')
+    (target.home / '.local/links/old.properties').write_text(source.run('mirror grant standby').stdout)
+    source.refuses('mirror grant standby', '--force')
+    source.refuses('mirror grant client --force', 'a user of its own')
+    target.run('mirror add old *')
+    target.run('mirror status --wait --timeout 100')
+    mended = {'alice', 'user=alice', 'topic.policy.partitions.max'}
+    before = set(gaps())
+    expect(f'gaps that are not among {before}', set(),
+           (mended | {'schema.registry.listener', 'authorizer.class.name'}) - before)
+    target.run('user create alice', 'secret\n')
+    target.run('quota set user:alice produce=2MB/s')
+    target.run('config set cluster topic.policy.partitions.max=50')
+    await_equal('the remaining gaps', sorted(before - mended), gaps)
+
+    source.run('acl rm standby DescribeConfigs group:* --yes')
+    target.await_remark("jobs: cannot read the queue's configs")
+    target.refuses('mirror promote old', 'group_configs_lost:jobs')
 
 
 def life_of_a_link(stack):
@@ -794,6 +868,7 @@ def a_link_has_the_rights_of_its_owner(stack):
 TESTS = (the_manual_works_and_faults_are_named, bad_input_changes_nothing, life_of_a_link,
          differences_fail_until_they_are_accepted, an_absent_replica_brings_back_no_discarded_records,
          mistakes_are_named_before_the_cut_over, a_queue_follows_until_its_first_member,
+         a_queue_works_after_a_failover_and_back, doctor_names_what_a_standby_lacks,
          a_promotion_that_times_out_changes_nothing, a_chain_fails_over_and_returns,
          deletions_follow_and_rights_stay_with_the_link, a_reversal_brings_back_no_right_or_group_in_silence,
          a_former_source_keeps_what_was_never_copied, replicas_defaults_and_tiers_are_kept_or_named,

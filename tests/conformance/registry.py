@@ -233,10 +233,10 @@ def ids_stay_unique_through_a_failover():
         mirror.run('mirror', 'add', 'source', '_schemas')
         await_equal('the mirrored schema', 200, lambda: mirror.client().status('GET /schemas/ids/1'))
         mirror.client().check(('POST /subjects/a/versions', record('A'), Error(42205, 'is a mirror')))
+        wait_until("the registry's mark", HANG_SECONDS,
+                   lambda: 'schema.registry.managed' in mirror.run('config', 'get', 'topic', '_schemas'))
         mirror.run('mirror', 'failover', 'source', '--yes')
         expect('the id that the mirror lacks', 2, source.client().register('lost', record('Lost')))
-        mirror.client().check(('POST /subjects/a/versions', record('A'), Error(42205, 'schema adopt')))
-        mirror.adopt()
         expect_one_gap(mirror)
 
 

@@ -4,7 +4,7 @@ import secrets
 import shutil
 
 from cluster import await_equal, wait_until
-from ledger import GROUP, ONE_IN_SYNC, PARTITIONS, PLAIN, QUEUE, TIERED, TOPICS, TRANSACTIONAL
+from ledger import GROUP, ONE_IN_SYNC, PARTITIONS, PLAIN, TIERED, TOPICS, TRANSACTIONAL
 from machines import cut_power, kill, stop
 from mirror_pair import Side
 from ports import free_port
@@ -13,7 +13,7 @@ from secured_site import SecuredSite
 from sick_disks import full_disk, hung_disk, slow_disk
 from sites import Site
 from suite import HANG_SECONDS, command, expect, expect_in
-from workload import Workload, create_queue, create_topics
+from workload import Workload, create_topics
 
 
 def roll(team, site, servers, take_down):
@@ -222,7 +222,6 @@ def follow(site, source):
     """Makes a former source the mirror of its promoted copy."""
     site.run('mirror', 'reverse', source.name, '--yes')
     site.run('mirror', 'add', source.name, '*')
-    site.run_until_done('group', 'delete', QUEUE, '--yes')  # refused until a killed worker's session has expired
 
 
 def failover(team):
@@ -234,7 +233,6 @@ def failover(team):
     workload.keep(lambda _, record: record.stamp <= team.verified)
     workload.ledger.committed.clear()
     standby.run('mirror', 'failover', primary.name, '--yes')
-    create_queue(standby)
     workload.start(standby)
     workload.compare(standby)
 

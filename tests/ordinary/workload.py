@@ -18,10 +18,6 @@ CONFIGS = {PLAIN: [], ONE_IN_SYNC: ['min.insync.replicas=1'], TRANSACTIONAL: [],
 def create_topics(site):
     for topic, configs in CONFIGS.items():
         site.run('topic', 'create', topic, '-p', PARTITIONS, *(f'--config={config}' for config in configs))
-    create_queue(site)
-
-
-def create_queue(site):
     site.run('queue', 'create', QUEUE, '-p', PARTITIONS, '--lock', '5s', '--attempts', 10, '--if-not-exists')
 
 

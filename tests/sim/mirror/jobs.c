@@ -3,6 +3,7 @@
 
 #include "common/base/endian.h"
 #include "common/batch/delivery.h"
+#include "common/mirror/mirror.h"
 #include "common/wire/error.h"
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/mirror/orders.h"

@@ -262,6 +262,10 @@ static void an_earlier_controller_gets_a_mirror_without_its_initial_configs(void
     assert_int_equal(change.configs_count, 1);
     assert_string_equal(configs[0].name.data, "retention.ms");
     assert_false(agent_fit_earlier_controller(&change, ERROR_INVALID_CONFIG, false));
+    change.operation = MIRROR_CONFIGURE;
+    configs[change.configs_count++].name = STRING("schema.registry.managed");
+    assert_true(agent_fit_earlier_controller(&change, ERROR_INVALID_CONFIG, true));
+    assert_int_equal(change.configs_count, 1);
 }
 
 int main(void)

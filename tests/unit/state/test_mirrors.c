@@ -420,6 +420,27 @@ static void other_requests_cannot_change_what_follows_the_source(void **state)
     assert_int_equal(send_change(fixture, change), ERROR_INVALID_UPDATE_VERSION);
 }
 
+static void a_link_configures_a_group_only_until_the_cut_over(void **state)
+{
+    struct fixture *fixture = *state;
+    struct mirror_change_configs config = {STRING("errors.deadletterqueue.topic.name"), STRING("a")};
+    struct mirror_change change = change_of(fixture, MIRROR_CONFIGURE_GROUP, "a");
+
+    change.group_id = STRING("g");
+    change.configs = &config;
+    change.configs_count = 1;
+    assert_int_equal(send_change(fixture, change), ERROR_NONE);
+    assert_true(string_is(image_config(fixture->image, CONFIG_GROUP, change.group_id, config.name), "a"));
+    config.value = STRING("");
+    assert_int_equal(send_change(fixture, change), ERROR_NONE);
+    assert_int_equal(image_config_count(fixture->image, CONFIG_GROUP, change.group_id), 0);
+    assert_int_equal(operate(fixture, MIRROR_PROMOTE, "a"), ERROR_NONE);
+    assert_int_equal(send_change(fixture, change), ERROR_INVALID_UPDATE_VERSION);
+    assert_int_equal(operate(fixture, MIRROR_FAILOVER, "a"), ERROR_NONE);
+    change.generation = stored(fixture, "a").generation;
+    assert_int_equal(send_change(fixture, change), ERROR_INVALID_UPDATE_VERSION);
+}
+
 static void a_deleted_mirror_returns_only_when_it_is_added(void **state)
 {
     struct fixture *fixture = *state;
@@ -732,6 +753,7 @@ int run_mirror_tests(void)
         TEST(raises_and_failovers_change_only_the_epochs),
         TEST(a_stop_stays_until_an_operator_resumes),
         TEST(other_requests_cannot_change_what_follows_the_source),
+        TEST(a_link_configures_a_group_only_until_the_cut_over),
         TEST(a_deleted_mirror_returns_only_when_it_is_added),
         TEST(acceptances_are_stored_in_order_and_replaced),
         TEST(patterns_are_removed_excluded_and_sealed),
