@@ -169,14 +169,16 @@ static void note_recopy(struct round *round, struct string topic, const struct m
     const struct topic_config_sources sources = {.image = round->image, .broker_id = -1, .topic = topic};
     struct topic_config config;
 
-    if (cut->cut_end <= cut->cut_offset) {
-        return;
-    }
     topic_config_effective(&sources, &config);
-    if (config.cleanup_compact) {
+    const int64_t promoted_ms = mirror_view_find(&round->status.view, topic)->stored->changed_ms;
+    const bool may_have_purged = env_wall_ms(round->env) > time_ms_after(promoted_ms, config.delete_retention_ms);
+
+    if (config.cleanup_compact && (cut->cut_end > cut->cut_offset || may_have_purged)) {
         findings_add(&round->findings, FINDING_NOTICE, "copied_again", topic,
-                     "it is compacted, so a partition in which discarded records have replaced earlier ones is "
-                     "emptied and copied again; only the other cluster has all its records until then");
+                     "it is compacted, so a partition %s is emptied and copied again; only the other cluster has all "
+                     "its records until then",
+                     cut->cut_end > cut->cut_offset ? "in which discarded records have replaced earlier ones"
+                                                    : "whose tombstones have expired in the other cluster");
     }
 }
 

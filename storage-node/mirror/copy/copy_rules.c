@@ -45,6 +45,7 @@ void copy_rules_configure(struct copy_rules *rules, const struct copy_config *co
     if (is_new) {
         rules->stop.reason = MIRROR_STOP_NONE;
         rules->source.doubt_ns = 0;
+        rules->source.purged_since_cut = false;
         rules->fetching.bad_batches = 0;
         rules->drain.state =
             rules->config.generation < 0 && config->state == MIRROR_PROMOTING ? COPY_DRAIN_VOID : COPY_DRAIN_UNSEEN;
@@ -236,17 +237,21 @@ static bool is_empty_beyond_cut(const struct copy_rules *rules, const struct cop
 }
 
 /* Whether compaction has used records that a reversal discards, or a transaction whose marker it discards. Those may
- * have replaced earlier records, which only the source still has. */
-static bool is_compacted_beyond_cut(const struct copy_rules *rules, const struct copy_log *log)
+ * have replaced earlier records, which only the source still has. Or whether the log may keep records that the source
+ * has deleted since the cut-over. */
+static bool must_copy_again(const struct copy_rules *rules, const struct copy_log *log)
 {
-    return log->doomed_tail ? log->compacted_end > rules->config.partition.cut_offset : log->lost_marker;
+    const int64_t cut_offset = rules->config.partition.cut_offset;
+
+    return log->doomed_tail ? log->compacted_end > cut_offset
+                            : log->lost_marker || (rules->source.purged_since_cut && log->end <= cut_offset);
 }
 
 /* Whether a log that is to be emptied has no recent offsets of the source. The restart may have waited for this
  * cluster's replicas while the source was lost. */
 static bool recopy_awaits_source(const struct copy_rules *rules, const struct copy_log *log, struct copy_time time)
 {
-    return is_compacted_beyond_cut(rules, log) &&
+    return must_copy_again(rules, log) &&
            (!rules->source.start_known || time.now_ns - rules->source.contact_ns > CONTACT_NS);
 }
 
@@ -282,7 +287,7 @@ static struct copy_plan plan_reversal(struct copy_rules *rules, const struct cop
         copy_rules_stop(rules, MIRROR_STOP_UNCONFIRMED_CUT, log->end, "");
         return plan_of(COPY_WAIT, -1);
     }
-    if (is_compacted_beyond_cut(rules, log)) {
+    if (must_copy_again(rules, log)) {
         return plan_recopy(rules, log, time);
     }
     if (uploaded) {
@@ -368,7 +373,7 @@ static void assert_plan(const struct copy_rules *rules, const struct copy_log *l
     ASSERT((plan->action != COPY_TRUNCATE && plan->action != COPY_TRUNCATE_REMOTE) ||
            (plan->offset == stored->cut_offset && log->end <= stored->cut_end));
     ASSERT(plan->action != COPY_RESTART || plan->offset > log->end || log->start == log->end ||
-           (is_compacted_beyond_cut(rules, log) && plan->purged_end >= stored->cut_offset));
+           (must_copy_again(rules, log) && plan->purged_end >= stored->cut_offset));
 }
 
 struct copy_plan copy_rules_plan(struct copy_rules *rules, const struct copy_log *log, struct copy_time time)
@@ -389,6 +394,7 @@ void copy_rules_cut(struct copy_rules *rules)
 {
     rules->tail.phase = COPY_UNVERIFIED;
     rules->last.known = false;
+    rules->source.purged_since_cut = false;
 }
 
 void copy_rules_interrupt(struct copy_rules *rules, struct copy_time time)
@@ -538,7 +544,7 @@ void copy_rules_offsets(struct copy_rules *rules, const struct copy_log *log, st
         rules->source.start = offsets->start;
         rules->tail.phase = COPY_UNVERIFIED;
     }
-    if ((is_empty_beyond_cut(rules, log) || is_compacted_beyond_cut(rules, log)) && offsets->start >= 0) {
+    if ((is_empty_beyond_cut(rules, log) || must_copy_again(rules, log)) && offsets->start >= 0) {
         rules->source.start = offsets->start;
         rules->source.start_known = true;
     }
@@ -817,6 +823,18 @@ static bool may_miss_purged(const struct copy_rules *rules, const struct copy_lo
     return is_late && response->purged_end == 0;
 }
 
+/* Whether a reversed log would be stopped by may_miss_purged before it has ever caught up, as is usual if the source
+ * has been in use for longer than delete.retention.ms. It is copied again instead. That must be decided before the
+ * first append, because followers give their logs up for it only while nothing is committed beyond the cut. */
+static bool meets_purge_after_reversal(const struct copy_rules *rules, const struct copy_log *log,
+                                       const struct copy_response *response)
+{
+    const struct mirror_partition *stored = &rules->config.partition;
+
+    return log->compact && !response->began_blank && rules->config.cut_epoch >= 0 && log->end <= stored->cut_offset &&
+           response->purged_end > log->end && rules->progress.guard == COPY_GUARD_STORED && stored->synced_ms < 0;
+}
+
 /* An empty batch of one offset. A longer one could begin inside a batch that a follower has from an earlier leader. */
 static struct space make_filler(struct copy_response *response, struct batch_header *header)
 {
@@ -867,6 +885,10 @@ bool copy_rules_next_batch(struct copy_rules *rules, struct copy_log *log, struc
 
     if (copy_rules_stopped(rules) || !copy_rules_verified(rules, log) ||
         !take_batch(rules, log, response, batch, &header)) {
+        return false;
+    }
+    if (meets_purge_after_reversal(rules, log, response)) {
+        rules->source.purged_since_cut = true;
         return false;
     }
     if (rules->drain.state == COPY_DRAIN_STILL && batch_last_offset(&header) >= rules->drain.end) {

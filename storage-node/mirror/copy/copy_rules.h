@@ -8,7 +8,8 @@
  *   M2 The epochs of the appended batches never fall, and stay below the mirror's leader epoch. Where that takes a
  *      higher epoch than the source's, the metadata says so first, or M1 could not tell it from a divergence.
  *   M3 Records are discarded only below the source's log start offset, within a confirmed cut, or in order to copy
- *      them again from a source that has answered, because compaction has used what the cut discards.
+ *      them again from a source that has answered, because compaction has used what the cut discards, or because
+ *      the source has purged tombstones beyond the cut.
  *   M4 Within one attempt to promote, the log does not grow beyond an end at which it may have been reported as
  *      drained. The agent may have read the group offsets since, and its request to complete may arrive at any time. */
 #ifndef MIRROR_COPY_RULES_H
@@ -118,6 +119,7 @@ struct copy_rules {
         int32_t epoch;          /* the highest in its metadata or its batches; -1: it has shown none */
         bool epochs_fell;       /* its leader epoch is below those of the copied batches */
         bool ids_match;         /* the topic id proves that it is the same topic */
+        bool purged_since_cut;  /* it has purged tombstones or markers that a reversed log never got */
         uint64_t doubt_ns;      /* since when its metadata has contradicted the mirror's; 0: it does not */
         int64_t start;          /* it has no record below */
         bool start_known;

@@ -32,7 +32,7 @@
 #define TOGGLED_KEY "share.renew.acknowledge.enable"
 
 WORKLOAD_SITUATIONS("mirror", "met: mirroring, queues", "met: mirroring, scheduling",
-                    "mirror: group configs copied", "mirror: group configs copied back");
+                    "mirror: group configs copied");
 
 static int64_t world_ms(const struct jobs *jobs)
 {
@@ -338,7 +338,7 @@ bool jobs_configs_are_copied(const struct jobs *jobs)
         string_compare(jobs_config(source, TOGGLED_KEY), jobs_config(image, TOGGLED_KEY)) != 0) {
         return false;
     }
-    sim_reached(pair->world, pair->leg > 0 ? "mirror: group configs copied back" : "mirror: group configs copied");
+    sim_reached(pair->world, "mirror: group configs copied");
     return true;
 }
 

@@ -714,6 +714,34 @@ static void a_log_that_is_compacted_beyond_the_cut_is_copied_again(void **state)
     assert_int_equal(scene->rules.progress.lost_records, 0);
 }
 
+static void a_reversed_log_that_has_missed_a_purge_is_copied_again_once(void **state)
+{
+    struct scene *scene = *state;
+
+    copy_ten(scene);
+    scene->log.compact = true;
+    scene->config.cut_epoch = 500;
+    scene->config.partition.cut_offset = scene->config.partition.cut_end = 10;
+    elect(scene);
+    add_batch(scene, 5, 10, 3, 1);
+    add_batch(scene, 13, 14, 500, 1);
+    scene->response.purged_end = 12;
+    assert_true(respond(scene, 14));
+    assert_int_equal(scene->log.end, 10);
+    assert_false(copy_rules_stopped(&scene->rules));
+    tell_offsets(scene, 0, 14);
+    assert_int_equal(plan(scene).purged_end, 14);
+    restart(scene, 0);
+    assert_int_equal(store(scene), MIRROR_NOTE);
+    add_batch(scene, 1, 2, 2, 1);
+    scene->response.purged_end = 12;
+    assert_true(respond(scene, 14));
+    add_batch(scene, 13, 14, 500, 1);
+    scene->response.purged_end = 12;
+    assert_true(respond(scene, 14));
+    assert_int_equal(scene->log.end, 14);
+}
+
 static void a_second_copy_begins_at_the_later_start_but_not_beyond_the_cut(void **state)
 {
     static const struct {
@@ -880,6 +908,7 @@ int main(void)
         TEST(a_log_that_was_emptied_with_its_source_is_not_cut_again),
         TEST(a_log_that_is_compacted_up_to_the_cut_is_truncated),
         TEST(a_log_that_is_compacted_beyond_the_cut_is_copied_again),
+        TEST(a_reversed_log_that_has_missed_a_purge_is_copied_again_once),
         TEST(a_second_copy_begins_at_the_later_start_but_not_beyond_the_cut),
         TEST(a_log_is_not_emptied_for_a_source_that_has_fallen_silent),
         TEST(a_log_is_not_emptied_for_a_source_that_has_lost_records),
