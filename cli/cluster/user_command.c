@@ -127,9 +127,12 @@ bool user_has_password(struct server *server, const char *name)
     return has_password(server, name, BOTH_SCRAMS);
 }
 
-bool user_set_password(struct server *server, const char *name, const char *password)
+bool user_set_random_password(struct server *server, const char *name, char password[USER_PASSWORD_SIZE])
 {
-    return store_password(server, name, password, BOTH_SCRAMS) == EXIT_DONE;
+    struct uuid random;
+
+    runtime_fill_random(&random, sizeof(random));
+    return store_password(server, name, uuid_format(random, password), BOTH_SCRAMS) == EXIT_DONE;
 }
 
 static int create(struct cli *cli, struct server *server, const char *name, const char *password,

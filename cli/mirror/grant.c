@@ -7,7 +7,6 @@
 #include "cli/mirror/mirror_commands.h"
 #include "cli/text/text_file.h"
 #include "common/client/security.h"
-#include "common/runtime/runtime.h"
 #include "common/wire/error.h"
 #include "wire/describe_acls.h"
 
@@ -112,8 +111,7 @@ static bool append_link_user(struct cli *cli, struct server *node, struct buffer
     const struct sasl_identity *own = cli->session->identity;
     const bool restricted = !cluster_has_no_authorizer(node);
     struct server *admin = cli_admin(cli);
-    char password[UUID_TEXT_SIZE + 1];
-    struct uuid random;
+    char password[USER_PASSWORD_SIZE];
 
     if (admin == NULL) {
         return false;
@@ -127,16 +125,14 @@ static bool append_link_user(struct cli *cli, struct server *node, struct buffer
         cli_hint("choose another name, or replace its password with --force; links that use it then need the new file");
         return false;
     }
-    runtime_fill_random(&random, sizeof(random));
-    (void)uuid_format(random, password);
+    /* The rights come last, because waiting for them on all nodes then waits for the password too. */
+    if (!user_set_random_password(admin, user, password) || (restricted && !grant_link_rights(admin, user))) {
+        return false;
+    }
     profile_append_property(file, "sasl.mechanism",
                             own->mechanism == SASL_SCRAM_SHA_256 ? "SCRAM-SHA-256" : "SCRAM-SHA-512");
     profile_append_property(file, "sasl.username", user);
     profile_append_property(file, "sasl.password", password);
-    /* The rights come last, because waiting for them on all nodes then waits for the password too. */
-    if (!user_set_password(admin, user, password) || (restricted && !grant_link_rights(admin, user))) {
-        return false;
-    }
     cli_note("user %s may now read all topics, and describe the groups and the cluster", user);
     return true;
 }

@@ -12,7 +12,7 @@ ANY, DENY, READ, WRITE, DESCRIBE_CONFIGS = 1, 2, 3, 4, 10
 # `mirror` has the password of docs/migration.md. `inspector` may also read ACLs, and `stranger` may only see topics.
 USERS = {'mirror': 'secret', 'inspector': 'inspector-hidden-7d1e', 'stranger': 'stranger-hidden-90ab'}
 RIGHTS = ((ACL_TOPIC, '*', READ), (ACL_TOPIC, '*', DESCRIBE), (ACL_TOPIC, '*', DESCRIBE_CONFIGS),
-          (ACL_GROUP, '*', DESCRIBE))
+          (ACL_GROUP, '*', DESCRIBE), (ACL_GROUP, '*', DESCRIBE_CONFIGS))
 GRANTS = (*(grant(user, *right) for user in ('mirror', 'inspector') for right in RIGHTS),
           grant('mirror', ACL_GROUP, mirror_walk.RETURNING_GROUP, READ),
           grant('stranger', ACL_TOPIC, '*', DESCRIBE), grant('inspector', ACL_CLUSTER, 'kafka-cluster', DESCRIBE))

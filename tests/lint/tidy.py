@@ -127,7 +127,7 @@ LAYERS = {
     "cli/registry": 11,
     "cli/server": 11,
     "cli/tools": 11,
-    "cli/topic": 11,
+    "cli/topic": 12,
     "cli/transaction": 11,
     "cli/bench": 12,
     "cli/mirror": 13,

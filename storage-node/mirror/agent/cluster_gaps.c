@@ -108,7 +108,10 @@ static struct string local_setting(const struct round *round, struct string key)
     const struct string dynamic = image_config(round->image, CONFIG_BROKER, STRING(""), key);
     const struct config_entry *entry = config_find(round->agents->shard->service->config, key);
 
-    return dynamic.data == NULL && entry != NULL && entry->source != CONFIG_SOURCE_DEFAULT ? entry->value.text : dynamic;
+    if (dynamic.data != NULL || entry == NULL || entry->source == CONFIG_SOURCE_DEFAULT) {
+        return dynamic;
+    }
+    return entry->value.text;
 }
 
 static bool is_compared_setting(struct string key)

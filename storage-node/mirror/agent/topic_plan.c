@@ -349,7 +349,7 @@ static void compare_setting(const struct planner *planner, const struct describe
     if (string_is(row->name, REGISTRY_MANAGED)) {
         if (planner->input->exists && string_is(source.text, "true") && !string_is(here.text, "true")) {
             findings_add(planner->findings, FINDING_NOTICE, "registry_unadopted", planner->input->topic->name,
-                         "the registry will take no new schemas after the cut-over until you run millrace schema adopt");
+                         "after the cut-over, the registry takes no new schemas until you run millrace schema adopt");
         }
         return;
     }

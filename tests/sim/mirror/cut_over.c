@@ -305,6 +305,11 @@ bool cut_over(struct trial *trial)
                                                  : pair_idle(pair, POLL_MS, WAIT_MOST_MS))) {
         return false;
     }
+    /* The new source then purges tombstones that the former one has never seen. */
+    if (pair->plan.short_tombstones && pair->leg + 1 < pair->plan.legs && pair_chance(pair, 2) &&
+        !pair_idle(pair, TOMBSTONE_RETENTION_MS, 3 * TOMBSTONE_RETENTION_MS)) {
+        return false;
+    }
     history_watch(pair->history, NULL, NULL);
     const bool well = pair->storming || pair_chance(pair, 2) || links_audit_status(&trial->links);
 

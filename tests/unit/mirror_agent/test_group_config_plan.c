@@ -15,16 +15,15 @@
 #include "storage-node/mirror/agent/group_config_plan.h"
 #include "tests/unit/fixtures/images.h"
 
+#define ROW struct describe_configs_response_results_configs
 #define ATTEMPTS "share.delivery.count.limit"
 #define ORDERING "share.ordering"
 #define SET(key, text) {.name = STRING(key), .value = STRING(text), .config_source = TOPIC_CONFIG_FROM_GROUP}
 #define UNSET(key, text) {.name = STRING(key), .value = STRING(text), .config_source = TOPIC_CONFIG_FROM_DEFAULT}
 #define PLAN(fixture, ...)                                                                                             \
-    plan_rows(fixture, (config_row[]){__VA_ARGS__}, sizeof((config_row[]){__VA_ARGS__}) / sizeof(config_row))
+    plan_rows(fixture, (ROW[]){__VA_ARGS__}, sizeof((ROW[]){__VA_ARGS__}) / sizeof(ROW))
 
 enum { MIRROR_ID = 1, LOCAL_ID = 2, SOURCE_ID = 9 };
-
-typedef struct describe_configs_response_results_configs config_row;
 
 /* A link with the mirror dlq.jobs, and a topic dlq.local of this cluster's own. */
 struct fixture {
@@ -88,7 +87,7 @@ static void set_here(struct fixture *fixture, const char *key, const char *value
 }
 
 /* The changes as "KEY=VALUE", and then the findings' names, each followed by a blank. */
-static const char *plan_rows(struct fixture *fixture, config_row *rows, size_t count)
+static const char *plan_rows(struct fixture *fixture, ROW *rows, size_t count)
 {
     const struct describe_configs_response_results source = {
         .resource_name = STRING("jobs"), .configs = rows, .configs_count = (int32_t)count};
@@ -166,7 +165,7 @@ static void resolved_letters_get_the_id_of_the_mirror(void **state)
 {
     struct fixture *fixture = *state;
     char id[UUID_TEXT_SIZE + 1];
-    config_row resolved = SET(RESOLVED_LETTERS_KEY, "");
+    ROW resolved = SET(RESOLVED_LETTERS_KEY, "");
 
     resolved.value = arena_format(&fixture->arena, "%s:0:7:1000", uuid_format(maker_topic_id(SOURCE_ID), id));
     set_here(fixture, DEAD_LETTER_TOPIC_KEY, "dlq.jobs");

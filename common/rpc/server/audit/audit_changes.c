@@ -321,10 +321,8 @@ static void mirror_change_details(const struct change *change, const struct mirr
 {
     json_member_text(change->json, "operation", mirror_operation_name(item->operation));
     if (item->topic.size > 0) {
-        audit_record_string(change->record, "topic", item->topic);
-    }
-    if (item->group_id.size > 0) {
-        audit_record_string(change->record, "group", item->group_id);
+        const bool of_group = item->operation == MIRROR_CONFIGURE_GROUP;
+        audit_record_string(change->record, of_group ? "group" : "topic", of_group ? item->group_id : item->topic);
     }
     if (owner.size > 0) {
         audit_record_string(change->record, "owner", owner);
