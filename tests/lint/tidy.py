@@ -130,8 +130,8 @@ LAYERS = {
     "cli/topic": 12,
     "cli/transaction": 11,
     "cli/bench": 12,
-    "cli/mirror": 13,
-    "cli/queue": 12,
+    "cli/mirror": 14,
+    "cli/queue": 13,
     "cli/setup": 12,
     "cli": 14,
 }
