@@ -12,12 +12,17 @@
 #include <inttypes.h>
 
 #define OFFSET_HIGH_WATERMARK (-1)
+#define TRIM_RETRY_MS 200
+#define TRIM_ATTEMPTS (ROUTES_PATIENCE_MS / TRIM_RETRY_MS)
 
 struct trim {
     struct cli *cli;
     struct session *session;
     struct routes routes;
     int64_t offset;
+    int32_t partition_count; /* of the topic at first */
+    bool *pending;           /* for each of them: it is selected, and has no result yet */
+    bool may_retry;          /* a leader can move while it waits for the backup */
     bool refused; /* for a reason that holds for the whole topic, and which has been reported */
     bool failed;
     int64_t copied_ms;      /* the latest time of a whole copy with deleted records; 0: there is none */
@@ -54,6 +59,11 @@ static void print_trimmed(struct trim *trim, const struct delete_records_respons
 {
     struct json_writer *json = &trim->cli->writer;
 
+    if (answer->error_code == ERROR_NOT_LEADER_OR_FOLLOWER && trim->may_retry && answer->partition_index >= 0 &&
+        answer->partition_index < trim->partition_count) {
+        trim->pending[answer->partition_index] = true;
+        return;
+    }
     if (answer->error_code != ERROR_NONE && !trim->refused) {
         print_refusal(trim, answer, where);
     }
@@ -92,8 +102,9 @@ static void trim_leader(struct trim *trim, struct server *server, int32_t leader
     request.topics_count = 1;
     topic.name = trim->routes.topic;
     topic.partitions = memory_alloc_zero((size_t)trim->routes.partition_count + 1, sizeof(*topic.partitions));
-    for (int32_t i = 0; i < trim->routes.partition_count; i++) {
-        if (trim->routes.leaders[i] == leader_id && cli_option_selects(trim->cli, "partition", i)) {
+    for (int32_t i = 0; i < trim->partition_count; i++) {
+        if (trim->routes.leaders[i] == leader_id && trim->pending[i]) {
+            trim->pending[i] = false;
             topic.partitions[topic.partitions_count].partition_index = i;
             topic.partitions[topic.partitions_count++].offset = trim->offset;
         }
@@ -113,14 +124,38 @@ static void trim_leader(struct trim *trim, struct server *server, int32_t leader
     memory_free(topic.partitions);
 }
 
+/* Returns whether partitions are pending, and the routes still describe the same topic. */
+static bool trim_find_new_leaders(struct trim *trim)
+{
+    const struct uuid topic_id = trim->routes.topic_id;
+    int16_t code;
+
+    if (memchr(trim->pending, true, (size_t)trim->partition_count) == NULL) {
+        return false;
+    }
+    session_sleep(trim->session, TRIM_RETRY_MS);
+    (void)!routes_refresh(trim->session, &trim->routes, &code); /* after a failure the old routes are tried again */
+    return uuid_equal(topic_id, trim->routes.topic_id);
+}
+
 static void trim_all(struct trim *trim)
 {
-    cli_list_begin(trim->cli, "partitions");
-    for (size_t i = 0; i < trim->routes.node_count; i++) {
-        trim_leader(trim, trim->routes.nodes[i].server, trim->routes.nodes[i].id);
+    int attempts = 0;
+
+    trim->partition_count = trim->routes.partition_count;
+    trim->pending = memory_alloc_zero((size_t)trim->partition_count, sizeof(*trim->pending));
+    for (int32_t i = 0; i < trim->partition_count; i++) {
+        trim->pending[i] = cli_option_selects(trim->cli, "partition", i);
     }
-    for (int32_t i = 0; i < trim->routes.partition_count; i++) {
-        if (trim->routes.leaders[i] < 0 && cli_option_selects(trim->cli, "partition", i)) {
+    cli_list_begin(trim->cli, "partitions");
+    do {
+        trim->may_retry = ++attempts < TRIM_ATTEMPTS;
+        for (size_t i = 0; i < trim->routes.node_count; i++) {
+            trim_leader(trim, trim->routes.nodes[i].server, trim->routes.nodes[i].id);
+        }
+    } while (trim->may_retry && trim_find_new_leaders(trim));
+    for (int32_t i = 0; i < trim->partition_count; i++) {
+        if (trim->pending[i]) {
             const struct delete_records_response_topics_partitions missing = {
                 .partition_index = i, .low_watermark = -1, .error_code = ERROR_LEADER_NOT_AVAILABLE};
 
@@ -128,6 +163,7 @@ static void trim_all(struct trim *trim)
         }
     }
     cli_list_end(trim->cli);
+    memory_free(trim->pending);
 }
 
 static void print_backup(const struct trim *trim)
