@@ -133,7 +133,7 @@ LAYERS = {
     "cli/mirror": 14,
     "cli/queue": 13,
     "cli/setup": 12,
-    "cli": 14,
+    "cli": 15,
 }
 # Subfolders that share a layer with their parent, because it calls them and they use its state: the only siblings that
 # each may include.
