@@ -4,8 +4,8 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 
-/* What such a job has in flight at the device at once: a piece that it writes, or the kernel's read-ahead. */
-#define BULK_JOB_BYTES (256U << 10)
+/* About what such a job gives the device at once: a piece that it writes, or the kernel's read-ahead. */
+#define BULK_JOB_BYTES (128U << 10)
 
 struct bulk_job {
     struct env_job outer;

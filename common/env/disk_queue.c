@@ -105,12 +105,26 @@ bool disk_queue_admits(const struct disk_queue *queue, enum disk_class class)
     return list_empty(&queue->classes[class].turns) && has_room(queue, class);
 }
 
+/* Syncs that passed waiting turns would keep the window full for ever. */
+bool disk_queue_admits_sync(const struct disk_queue *queue, enum disk_class class, uint64_t now_ns)
+{
+    return list_empty(&queue->classes[class].turns) &&
+           (now_ns >= queue->device->light_until_ns || has_room(queue, class));
+}
+
 void disk_queue_wait(struct disk_queue *queue, struct disk_turn *turn, enum disk_class class)
 {
     ASSERT(list_empty(&turn->link));
     turn->class = class;
     list_append(&queue->classes[class].turns, &turn->link);
     demand_add(queue, class);
+}
+
+void disk_queue_keep_turn(struct disk_grant grant, struct disk_turn *turn)
+{
+    disk_queue_wait(grant.queue, turn, grant.class);
+    list_remove(&turn->link);
+    list_insert_before(grant.queue->classes[grant.class].turns.next, &turn->link);
 }
 
 void disk_queue_leave(struct disk_queue *queue, struct disk_turn *turn)
@@ -209,11 +223,6 @@ void disk_queue_note_light_write(struct disk_queue *queue, uint64_t now_ns)
     if (now_ns + (LIGHT_WRITER_NS * 3 / 4) > queue->device->light_until_ns) {
         queue->device->light_until_ns = now_ns + LIGHT_WRITER_NS;
     }
-}
-
-bool disk_queue_has_light_writer(const struct disk_queue *queue, uint64_t now_ns)
-{
-    return now_ns < queue->device->light_until_ns;
 }
 
 void disk_queue_note_durable(struct disk_queue *queue, uint64_t waited_ns, uint64_t now_ns)

@@ -53,8 +53,13 @@ void disk_queue_destroy(struct disk_queue *queue);
 
 /* Whether a request may begin now, without waiting for a turn. */
 bool disk_queue_admits(const struct disk_queue *queue, enum disk_class class);
+/* The same for a sync of at most one slice. Syncs that start together share a commit of the file system's journal,
+ * which can be as large as a slice. So they need room in the window only while the device has a light writer. */
+bool disk_queue_admits_sync(const struct disk_queue *queue, enum disk_class class, uint64_t now_ns);
 /* Call if it may not. `start` is called by a later disk_queue_end. */
 void disk_queue_wait(struct disk_queue *queue, struct disk_turn *turn, enum disk_class class);
+/* Call before a request ends: its owner's next turn comes before those that wait. */
+void disk_queue_keep_turn(struct disk_grant grant, struct disk_turn *turn);
 /* Does nothing if the turn does not wait. */
 void disk_queue_leave(struct disk_queue *queue, struct disk_turn *turn);
 /* The most bytes that a request should have if its work can be divided. A power of two, as folios are. */
@@ -65,9 +70,8 @@ struct disk_grant disk_queue_begin(struct disk_queue *queue, enum disk_class cla
  * metadata; otherwise 0. Does nothing with a zeroed grant. */
 void disk_queue_end(struct disk_grant grant, uint64_t write_ns);
 
-/* A light writer has written to the device; whether one has in the last seconds, on any loop. */
+/* A light writer has written to the device. All loops remember that for some seconds. */
 void disk_queue_note_light_write(struct disk_queue *queue, uint64_t now_ns);
-bool disk_queue_has_light_writer(const struct disk_queue *queue, uint64_t now_ns);
 /* A write to the device has become durable after waiting so long. */
 void disk_queue_note_durable(struct disk_queue *queue, uint64_t waited_ns, uint64_t now_ns);
 /* The longest such wait of all loops in the recent past. It fades, and is at most DISK_ROUND_MAX_NS. */

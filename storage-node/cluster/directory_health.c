@@ -39,7 +39,9 @@ static void health_note_activity(struct directory_health *health, struct directo
 {
     const int64_t rate = (int64_t)(activity.written - health->seen.written) * 1000 / DIRECTORY_SAMPLE_MS;
     const bool stuck = health->probing && activity.syncs == health->seen.syncs;
+    const uint64_t slices = activity.slices - health->seen.slices;
 
+    health->queue_us = slices > 0 ? (int64_t)((activity.waited_us - health->seen.waited_us) / slices) : 0;
     health->written_per_second += (rate - health->written_per_second) / RATE_SAMPLES;
     health->idle_ms = rate > 0 ? 0 : health->idle_ms + DIRECTORY_SAMPLE_MS;
     health->stuck_ms = stuck ? health->stuck_ms + DIRECTORY_SAMPLE_MS : 0;
@@ -53,7 +55,7 @@ static void health_note_activity(struct directory_health *health, struct directo
 static bool health_note_latency(struct directory_health *health)
 {
     const int64_t pending_us = health->probing ? health->probe_age_ms * 1000 : 0;
-    const int64_t present_us = int64_max(pending_us, health->probe_us);
+    const int64_t present_us = int64_max(int64_max(pending_us, health->probe_us), health->queue_us);
     const bool queued = present_us >= int64_max(QUEUED_MIN_US, QUEUED_FACTOR * health->shortest_us);
     const bool quick = present_us < DIRECTORY_SLOW_US;
     /* A disk that stalls for more than a third of the time becomes slow too. Once it is slow, the hold takes over. */

@@ -3,7 +3,8 @@
  *     RECOVERING --quick probes and free space, for the hold--> HEALTHY
  *     any state  --trouble--> SLOW, FULL or HUNG --the trouble ends--> RECOVERING
  *
- * A probe overwrites one block and syncs it, so its duration is comparable between disks whatever else they write.
+ * A probe overwrites one block and syncs it, so its duration is comparable between disks whatever else they write. It
+ * passes the node's own queue, so the wait of commits there counts like a probe's duration.
  * Time is counted in samples, so a pause of the whole process does not look like a disk that hangs. */
 #ifndef CLUSTER_DIRECTORY_HEALTH_H
 #define CLUSTER_DIRECTORY_HEALTH_H
@@ -18,6 +19,8 @@ struct directory_activity {
     uint64_t written;  /* bytes */
     uint64_t syncs;    /* that have completed */
     uint64_t refusals; /* writes that have failed for lack of space */
+    uint64_t slices;    /* that the scheduler has written for commits ... */
+    uint64_t waited_us; /* ... and the sum of the times that those had waited so far */
 };
 
 struct directory_health {
@@ -31,6 +34,7 @@ struct directory_health {
     struct directory_activity seen;
     struct disk_space space; /* total 0: unknown */
     int64_t probe_us;        /* of the last probe; -1: none yet */
+    int64_t queue_us;        /* for which commits have waited in the node, in the last sample */
     int64_t shortest_us;
     int64_t mean_us;
     int64_t queued_per_mille;

@@ -6,14 +6,17 @@
  * Writeback makes nothing durable, so only the sync advances durable_end. A failure is as final as that of a sync.
  *
  * A *lap* covers the bytes that were dirty when it began. The sync would also flush what has arrived meanwhile, so
- * another lap follows unless that is little. A producer that does not wait for acknowledgements might never let the
- * laps end, so they have a time limit. */
+ * another lap follows unless that is little. A producer that waits for acknowledgements soon runs out of records. One
+ * that does not might never let the laps end, so only a few follow a time limit. */
 #include "storage-node/log/log_state.h"
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 
 #define LAPS_NS (THRESHOLD("writeback.laps_ms", UINT64_C(1000), 0, 50) * NS_PER_MS)
+#define LATE_LAPS_MAX 3
+/* A sync of a batch of the usual maximum size keeps its turn, or it would wait for all other logs after each slice. */
+#define ONE_TURN_BYTES (THRESHOLD("writeback.turn_bytes", UINT64_C(1100), 0, 4) << 10)
 /* A slice that takes less had no dirty pages: the kernel has written them on its own. */
 #define CLEAN_SLICE_NS UINT64_C(30000)
 
@@ -24,7 +27,9 @@ struct log_writeback {
     struct disk_grant grant; /* of the slice in flight; zeroed: there is none */
     int64_t base_offset;     /* of that slice's segment */
     uint64_t lap_left;       /* bytes */
-    uint64_t laps_end_ns;    /* no lap begins from then on; 0: the first one has not ended */
+    uint64_t written;        /* bytes, in all laps */
+    uint64_t began_ns;
+    unsigned late_laps;      /* that have ended after the time limit */
     bool ended;              /* the sync is next */
     /* The remaining fields belong to the worker while a slice is in flight. */
     struct env_job job;
@@ -116,29 +121,40 @@ static void writeback_note_slice(struct log_writeback *writeback)
         segment->dirty = segment->size - writeback->position;
     }
     writeback->lap_left -= size < writeback->lap_left ? size : writeback->lap_left;
+    writeback->written += size;
     if (writeback->lap_left == 0) {
-        writeback->laps_end_ns = writeback->laps_end_ns > 0 ? writeback->laps_end_ns : now_ns + LAPS_NS;
-        writeback->ended = writeback_dirty(log, &first) <= writeback->slice || now_ns >= writeback->laps_end_ns;
+        writeback->late_laps += now_ns - writeback->began_ns >= LAPS_NS ? 1 : 0;
+        writeback->ended = writeback_dirty(log, &first) <= writeback->slice || writeback->late_laps >= LATE_LAPS_MAX;
+    }
+    if (log->offload.pace != NULL) {
+        disk_load_note_slice(&log->offload.pace->load, now_ns - writeback->began_ns,
+                             writeback_class(log) == DISK_CLASS_COMMIT, now_ns);
     }
 }
 
 static void writeback_done(struct env_job *job)
 {
     struct log_writeback *writeback = CONTAINER_OF(job, struct log_writeback, job);
+    struct partition_log *log = writeback->log;
     const struct disk_grant grant = writeback->grant;
+    const uint64_t took_ns = writeback->took_ns;
 
     file_unref(writeback->file);
     writeback->grant = (struct disk_grant){0};
-    disk_queue_end(grant, writeback->took_ns);
-    if (writeback->log == NULL) {
+    if (log == NULL) {
         memory_free(writeback);
+        disk_queue_end(grant, took_ns);
         return;
     }
     if (writeback->status != STATUS_OK) {
-        log_fail(writeback->log, STATUS_IO);
+        log_fail(log, STATUS_IO);
     }
     writeback_note_slice(writeback);
-    log_sync_start(writeback->log);
+    if (writeback->lap_left > 0 && writeback->written + writeback->lap_left <= ONE_TURN_BYTES) {
+        disk_queue_keep_turn(grant, &writeback->turn);
+    }
+    disk_queue_end(grant, took_ns);
+    log_sync_start(log);
 }
 
 static void writeback_start(struct disk_turn *turn)
@@ -174,7 +190,8 @@ static void writeback_enter(struct partition_log *log)
 
     if (log->writeback == NULL) {
         log->writeback = memory_alloc(sizeof(*log->writeback));
-        *log->writeback = (struct log_writeback){.log = log, .turn.start = writeback_start, .disk = log->files.disk};
+        *log->writeback = (struct log_writeback){
+            .log = log, .turn.start = writeback_start, .began_ns = env_now_ns(log->env), .disk = log->files.disk};
         list_init(&log->writeback->turn.link);
     }
     if (disk_queue_admits(queue, writeback_class(log))) {
@@ -189,15 +206,13 @@ bool log_writeback_is_active(const struct partition_log *log)
     return log->writeback != NULL && (log->writeback->grant.queue != NULL || !list_empty(&log->writeback->turn.link));
 }
 
-/* Whether the sync may write its bytes itself, which saves the workers a sleep. Syncs that start together also share a
- * commit of the file system's journal, which can be as large as a slice. So they take turns only for a light writer. */
+/* Whether the sync may write its bytes itself, which saves the workers a sleep. */
 static bool writeback_is_needless(const struct partition_log *log, uint64_t dirty)
 {
     const struct disk_queue *queue = log_disk_queue(log);
     const enum disk_class class = writeback_class(log);
 
-    return dirty <= disk_queue_slice(queue, class) &&
-           (disk_queue_admits(queue, class) || !disk_queue_has_light_writer(queue, env_now_ns(log->env)));
+    return dirty <= disk_queue_slice(queue, class) && disk_queue_admits_sync(queue, class, env_now_ns(log->env));
 }
 
 bool log_writeback_admits_sync(struct partition_log *log, struct disk_grant *grant)

@@ -16,6 +16,8 @@ static struct directory_activity node_directory_activity(void *context, size_t d
 
         sum.written += load->written;
         sum.syncs += load->syncs;
+        sum.slices += load->slices;
+        sum.waited_us += load->waited_us;
         sum.refusals += load->refusals;
     }
     return sum;

@@ -58,6 +58,15 @@ void disk_load_note_sync(struct disk_load *load, uint64_t took_ns, uint64_t now_
     disk_load_note_wait(load, took_ns, now_ns);
 }
 
+void disk_load_note_slice(struct disk_load *load, uint64_t age_ns, bool commits, uint64_t now_ns)
+{
+    if (commits) {
+        load->waited_us += age_ns / 1000;
+        load->slices++;
+    }
+    disk_load_note_wait(load, age_ns, now_ns);
+}
+
 void disk_load_add_rates(const struct disk_load *load, uint64_t now_ns, struct disk_rates *rates)
 {
     const uint32_t percent = load->saturation_percent;

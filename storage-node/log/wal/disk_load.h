@@ -2,6 +2,7 @@
 #ifndef LOG_DISK_LOAD_H
 #define LOG_DISK_LOAD_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct disk_bytes {
@@ -26,6 +27,8 @@ struct disk_load {
     /* Totals, for other threads. */
     _Atomic uint64_t written; /* follows total.written */
     _Atomic uint64_t syncs;
+    _Atomic uint64_t slices;    /* of syncs that acknowledgements wait for ... */
+    _Atomic uint64_t waited_us; /* ... and the sum of the ages that their syncs had then */
     _Atomic uint64_t refusals; /* writes of records that have failed for lack of space */
 };
 
@@ -40,6 +43,8 @@ void disk_load_note_bytes(struct disk_load *load, struct disk_bytes bytes, uint6
 void disk_load_note_sync(struct disk_load *load, uint64_t took_ns, uint64_t now_ns);
 /* A write to the page cache has taken so long, or a sync has so far. */
 void disk_load_note_wait(struct disk_load *load, uint64_t took_ns, uint64_t now_ns);
+/* A slice has been written back for a sync that has taken so long so far. `commits`: acknowledgements wait for it. */
+void disk_load_note_slice(struct disk_load *load, uint64_t age_ns, bool commits, uint64_t now_ns);
 /* Adds this loop's part to the directory's rates. Any thread may call it. */
 void disk_load_add_rates(const struct disk_load *load, uint64_t now_ns, struct disk_rates *rates);
 

@@ -161,7 +161,13 @@ static void fetch_part_end_read(struct fetch_part *part)
         return;
     }
     part->prefetch = (struct env_job){.work = fetch_part_prefetch, .done = fetch_part_prefetched};
-    bulk_job_read(part->base.call.shard->env, part->drive, &part->prefetch);
+    for (const struct fetch_item *item = part->sliced; item != NULL; item = item->next_sliced) {
+        if (item->cold.ranges != NULL && cold_reads_await_task(&item->cold)) {
+            bulk_job_read(part->base.call.shard->env, part->drive, &part->prefetch);
+            return;
+        }
+    }
+    env_submit_to(part->base.call.shard->env, ENV_LANE_READ, part->drive, &part->prefetch); /* a few pages */
 }
 
 /* Repeats the look-ups that could not go on. */

@@ -56,7 +56,8 @@ int __wrap_sync_file_range(int descriptor, off_t offset, off_t size, unsigned fl
 int __wrap_sync_file_range(int descriptor, off_t offset, off_t size, unsigned flags)
 {
     written_back = size;
-    if (flags != SYNC_FILE_RANGE_WRITE && write_back_error != 0) { /* only a call that waits learns of errors */
+    /* Only a call that waits learns of a failed write. */
+    if (write_back_error == ENOSYS || (write_back_error != 0 && (flags & SYNC_FILE_RANGE_WAIT_AFTER) != 0)) {
         errno = write_back_error;
         return -1;
     }

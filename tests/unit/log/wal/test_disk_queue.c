@@ -183,6 +183,7 @@ static void the_round_and_light_writers_are_shared_and_fade(void **state)
     struct disk_queue *first = disk_queue_create(NULL);
     struct disk_queue *second = disk_queue_create(first);
     const uint64_t now_ns = 100 * NS_PER_SECOND;
+    struct disk_turn turn = {0};
 
     (void)state;
     disk_queue_note_durable(first, 40 * NS_PER_MS, now_ns);
@@ -191,11 +192,15 @@ static void the_round_and_light_writers_are_shared_and_fade(void **state)
     disk_queue_note_durable(first, 60 * NS_PER_SECOND, now_ns);
     assert_int_equal(disk_queue_round_ns(second, now_ns), DISK_ROUND_MAX_NS);
     assert_int_equal(disk_queue_round_ns(second, now_ns + NS_PER_SECOND), 0);
-    assert_false(disk_queue_has_light_writer(second, now_ns));
+    (void)disk_queue_begin(second, DISK_CLASS_COMMIT, 1 << 20, 0);
+    assert_true(disk_queue_admits_sync(second, DISK_CLASS_COMMIT, now_ns));
     disk_queue_note_light_write(first, now_ns);
     disk_queue_destroy(first);
-    assert_true(disk_queue_has_light_writer(second, now_ns + NS_PER_SECOND));
-    assert_false(disk_queue_has_light_writer(second, now_ns + (3 * NS_PER_SECOND)));
+    assert_false(disk_queue_admits_sync(second, DISK_CLASS_COMMIT, now_ns + NS_PER_SECOND));
+    assert_true(disk_queue_admits_sync(second, DISK_CLASS_COMMIT, now_ns + (3 * NS_PER_SECOND)));
+    list_init(&turn.link);
+    disk_queue_wait(second, &turn, DISK_CLASS_COMMIT); /* which they would starve */
+    assert_false(disk_queue_admits_sync(second, DISK_CLASS_COMMIT, now_ns + (3 * NS_PER_SECOND)));
     disk_queue_destroy(second);
 }
 

@@ -85,6 +85,43 @@ static void commits_do_not_wait_for_replicas_that_are_behind(void **state)
     finish(node);
 }
 
+static void a_sync_of_one_batch_keeps_its_turn(void **state)
+{
+    struct wal_world *node = start(10);
+
+    (void)state;
+    for (size_t i = 0; i < node->count; i++) {
+        wal_append(node, &node->partitions[i], LARGE);
+    }
+    (void)steps_until_acknowledged(node, &node->partitions[0]);
+    assert_in_range(node->world->faults.written_back, LARGE / 2, 4 * LARGE);
+    finish(node);
+}
+
+/* On a slow disk, most of a producer's window arrives during the second lap. */
+static void a_late_burst_takes_turns_too(void **state)
+{
+    struct wal_world *node = start(1);
+    struct wal_partition *partition = &node->partitions[0];
+
+    (void)state;
+    partition->config.segment_bytes = 1 << 30;
+    partition_log_configure(partition->log, &partition->config);
+    for (int lap = 0; lap < 3; lap++) {
+        const uint64_t before = node->world->faults.written_back;
+
+        wal_append(node, partition, LARGE);
+        wal_world_wait(node, 2000);
+        while (node->world->faults.written_back < before + (LARGE / 2)) {
+            assert_int_equal(partition->acked, 1);
+            wal_world_step(node, 0);
+        }
+    }
+    (void)steps_until_acknowledged(node, partition);
+    assert_in_range(node->world->faults.written_back, (3 * LARGE) - SLICE, (3 * LARGE) + 1000);
+    finish(node);
+}
+
 static void a_writer_that_never_pauses_is_acknowledged(void **state)
 {
     struct wal_world *node = start(1);
@@ -94,7 +131,7 @@ static void a_writer_that_never_pauses_is_acknowledged(void **state)
     partition->config.segment_bytes = 1 << 30;
     partition_log_configure(partition->log, &partition->config);
     while (partition->acked == 1) {
-        assert_in_range(partition->end, 1, 40);
+        assert_in_range(partition->end, 1, 200);
         wal_append(node, partition, 2 * SLICE);
         wal_world_step(node, 0);
         wal_world_step(node, 0);
@@ -164,6 +201,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_light_writer_passes_large_syncs),
         cmocka_unit_test(commits_do_not_wait_for_replicas_that_are_behind),
+        cmocka_unit_test(a_sync_of_one_batch_keeps_its_turn),
+        cmocka_unit_test(a_late_burst_takes_turns_too),
         cmocka_unit_test(a_writer_that_never_pauses_is_acknowledged),
         cmocka_unit_test(a_failed_slice_takes_the_log_offline),
         cmocka_unit_test(a_power_cut_at_any_step_loses_nothing),
