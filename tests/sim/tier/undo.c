@@ -461,10 +461,14 @@ static bool undo_restore_listed(struct undo *undo, struct uuid id, int64_t delet
         return false;
     }
     const struct copy_list list = tier_copy_list(peek_image(scene->cluster), (struct topic_partition){id, 0});
+
+    if (list.count == 0) {
+        return true;
+    }
     const struct tier_copy copy = list.copies[draw(undo, 0, list.count - 1)];
 
     change.before_ms = copy.written_ms + 1;
-    if (list.count == 0 || !comeback_run(&comeback, change)) {
+    if (!comeback_run(&comeback, change)) {
         return sim_failure(scene->world) == NULL;
     }
     const struct partition *leader = leader_of(&comeback, 0);
