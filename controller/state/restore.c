@@ -29,7 +29,7 @@
 #define EPOCH_MAX (INT32_MAX - 100 * EPOCH_JUMP_MIN)
 /* A directory with a higher number is not believed to be a partition that the topic has lost. */
 #define RESTORE_PARTITIONS_MAX 100000
-/* A partition must have replicas. Until it is placed, it has the ids from this one upwards. */
+/* The replicas that a partition is still to be given have the ids from this one upwards, after all others. */
 #define PLACEHOLDER_ID (INT32_MAX - METADATA_REPLICAS_MAX)
 
 static int64_t jump(int64_t counter, int64_t now_ms)
@@ -126,17 +126,36 @@ enum status restore_begin(struct image **image, int64_t taken_ms, int64_t now_ms
     return status;
 }
 
+/* Returns `count` replicas: the `known_count` of `known`, and then placeholders. */
+static int32_t *with_placeholders(struct arena *arena, const int32_t *known, int16_t known_count, int16_t count)
+{
+    int32_t *replicas = arena_need(arena, (size_t)count, sizeof(*replicas));
+
+    for (int16_t i = 0; i < count; i++) {
+        replicas[i] = i < known_count ? known[i] : PLACEHOLDER_ID + (i - known_count);
+    }
+    return replicas;
+}
+
+/* How many of the partition's replicas are no placeholders. */
+static int16_t placed_count(const struct partition_image *row)
+{
+    int16_t count = 0;
+
+    while (count < row->replica_count && row->replicas[count] != PLACEHOLDER_ID) {
+        count++;
+    }
+    return count;
+}
+
 /* A partition that was being reassigned gets the number of replicas that it was to have. */
 static enum status detach_topic(const struct decision *decision, const struct restore_origin *origin,
                                 const struct topic_image *topic)
 {
-    int32_t *placeholders = arena_need(decision->arena, METADATA_REPLICAS_MAX, sizeof(*placeholders));
+    const int32_t *placeholders = with_placeholders(decision->arena, NULL, 0, METADATA_REPLICAS_MAX);
     enum status status = STATUS_OK;
     struct partition_image row;
 
-    for (int32_t i = 0; i < METADATA_REPLICAS_MAX; i++) {
-        placeholders[i] = PLACEHOLDER_ID + i;
-    }
     for (int32_t i = 0; status == STATUS_OK && topic_image_partition(topic, i, &row); i++) {
         status = origin->find(origin->context, decision, topic, i, &row.leader_epoch);
         record_list_add_partition(
@@ -205,12 +224,27 @@ static void place_partition(const struct decision *decision, struct placement *p
     }
 }
 
+/* Gives the placeholders of a partition that has other replicas to further nodes, and drops any that are left. */
+static void complete_partition(const struct decision *decision, struct placement *placement, struct uuid topic_id,
+                               int32_t index, struct partition_image row)
+{
+    int16_t count = placed_count(&row);
+    struct partition_next next;
+
+    partition_next_init(&next, &row);
+    while (count < row.replica_count && placement_add(placement, count, next.replicas, next.directories)) {
+        count++;
+    }
+    next.replica_count = count;
+    (void)partition_change_add(decision, topic_id, index, &row, &next);
+}
+
 void restore_place(const struct decision *decision)
 {
+    const bool has_nodes = image_broker_count(decision->image) >= (size_t)image_restore_nodes(decision->image);
     struct placement placement;
 
-    if (image_holdings(decision->image, PLACEHOLDER_ID)->replicas == 0 ||
-        image_broker_count(decision->image) < (size_t)image_restore_nodes(decision->image)) {
+    if (image_holdings(decision->image, PLACEHOLDER_ID)->replicas == 0) {
         return;
     }
     placement_init(&placement, decision->image, decision->seed, decision->arena);
@@ -223,19 +257,38 @@ void restore_place(const struct decision *decision)
             if (decision->records->count >= decision->elections_max) {
                 return;
             }
-            if (restore_is_unplaced(&row)) {
+            if (restore_is_unplaced(&row) && has_nodes) {
                 place_partition(decision, &placement, topic_image_id(topic), j, row);
+            } else if (!restore_is_unplaced(&row) && placed_count(&row) < row.replica_count) {
+                complete_partition(decision, &placement, topic_image_id(topic), j, row);
             }
         }
     }
 }
 
+/* The fewest replicas of any partition: others may have gained some from a reassignment or from this restore. */
+static int16_t replication_of(const struct topic_image *topic)
+{
+    int16_t fewest = METADATA_REPLICAS_MAX;
+    struct partition_image row;
+
+    for (int32_t i = 0; topic_image_partition(topic, i, &row); i++) {
+        if (row.replica_count < fewest) {
+            fewest = row.replica_count;
+        }
+    }
+    return fewest;
+}
+
 /* The topic has grown in the lost history. A partition that was created later under the same number would start
- * without the records, and truncate them. */
+ * without the records, and truncate them. Placeholders stand for its other replicas, since not all of those may report
+ * a copy. */
 static void adopt_growth(const struct decision *decision, const struct broker_heartbeat_request *request,
                          const struct topic_image *topic)
 {
     const int32_t count = topic_image_partition_count(topic);
+    const int16_t replication = replication_of(topic);
+    const int32_t *replicas = with_placeholders(decision->arena, &request->broker_id, 1, replication);
     struct partition_image first = {0};
     int32_t last = 0;
 
@@ -250,8 +303,8 @@ static void adopt_growth(const struct decision *decision, const struct broker_he
                                   &(struct partition_image){.leader = -1,
                                                             .leader_epoch = first.leader_epoch,
                                                             .partition_epoch = first.partition_epoch,
-                                                            .replica_count = 1,
-                                                            .replicas = &request->broker_id});
+                                                            .replica_count = replication,
+                                                            .replicas = replicas});
     }
 }
 
@@ -270,11 +323,19 @@ void restore_adopt(const struct decision *decision, const struct broker_heartbea
             adopt_growth(decision, request, topic);
             return;
         }
-        if (image_partition_awaits_restore(decision->image, &row) && row.replica_count < METADATA_REPLICAS_MAX &&
+        const int16_t placed = placed_count(&row);
+
+        if (image_partition_awaits_restore(decision->image, &row) && placed < METADATA_REPLICAS_MAX &&
             !ids_have(row.replicas, row.replica_count, request->broker_id)) {
             partition_next_init(&next, &row);
-            next.directories[next.replica_count] = UUID_ZERO;
-            next.replicas[next.replica_count++] = request->broker_id;
+            next.directories[placed] = UUID_ZERO;
+            next.replicas[placed] = request->broker_id;
+            if (placed == row.replica_count) {
+                next.replica_count++;
+            }
+            for (int32_t j = placed + 1; j < row.replica_count; j++) {
+                next.replicas[j] = row.replicas[j - 1];
+            }
             (void)partition_change_add(decision, stray->topic_id, stray->partition, &row, &next);
         }
     }

@@ -3,9 +3,10 @@
  *
  *     restore_begin    offline: no partition has a leader or an ISR, and all counters jump ahead
  *     restore_adopt    a node's copies of partitions become replicas
+ *     restore_place    a partition that the metadata lacked gets as many replicas as the others of its topic
  *     restore_elect    when all nodes have told what they have, the longest log of each partition leads
  *
- * A restore from the store has no old nodes (0067-restoring-from-the-store.md), and two more steps:
+ * A restore from the store has no old nodes (0067-restoring-from-the-store.md):
  *
  *     restore_detach   offline, before restore_begin: every partition gets placeholders for replicas
  *     restore_place    before restore_elect: the new nodes replace the placeholders */
@@ -33,9 +34,10 @@ struct restore_origin {
 
 /* Turns the image into that of a new cluster without servers. Takes the reference `*image` and replaces it. */
 MUST_USE enum status restore_detach(struct image **image, const struct restore_origin *origin);
-/* Whether the partition still has placeholders. */
+/* Whether the partition has only placeholders. */
 bool restore_is_unplaced(const struct partition_image *partition);
-/* Adds records for up to elections_max such partitions, if enough nodes are registered. Only when all are active. */
+/* Adds records for up to elections_max partitions with placeholders; for unplaced ones, only if enough nodes are
+ * registered. Only when all nodes are active and their strays are adopted. */
 void restore_place(const struct decision *decision);
 /* Adds records for some of the heartbeat's strays; none if all are replicas, or have a leader already. */
 void restore_adopt(const struct decision *decision, const struct broker_heartbeat_request *request);

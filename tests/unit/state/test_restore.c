@@ -7,6 +7,7 @@
 #include "controller/state/partitions/partition_walk.h"
 #include "controller/state/restore.h"
 #include "wire/assign_replicas_to_dirs.h"
+#include "wire/broker_heartbeat.h"
 #include "wire/elect_leaders.h"
 
 #define NEW_DISK uuid_of(201)
@@ -16,11 +17,9 @@ static struct uuid topic_id(const struct fixture *fixture)
     return topic_image_id(image_topic_by_name(fixture->image, STRING("a")));
 }
 
-/* "a" is on all nodes, which are back after a restore; node 1 may have a new disk. */
-static void restore(struct fixture *fixture, int32_t nodes, bool new_disk)
+/* The nodes are back after a restore; node 1 may have a new disk. */
+static void restore_nodes(struct fixture *fixture, int32_t nodes, bool new_disk)
 {
-    start_nodes(fixture, nodes);
-    must_create_replicated(fixture, "a", 1, (int16_t)nodes);
     assert_int_equal(restore_begin(&fixture->image, 1000, 1000, fixture->seed), STATUS_OK);
     fixture->now_ns += 2 * SESSION_NS;
     for (int32_t id = 1; id <= nodes; id++) {
@@ -35,6 +34,14 @@ static void restore(struct fixture *fixture, int32_t nodes, bool new_disk)
         assert_false(heartbeat(fixture, id, false, false).is_fenced);
     }
     assert_int_equal(partition_of(fixture, "a", 0).leader, -1);
+}
+
+/* "a" is on all nodes. */
+static void restore(struct fixture *fixture, int32_t nodes, bool new_disk)
+{
+    start_nodes(fixture, nodes);
+    must_create_replicated(fixture, "a", 1, (int16_t)nodes);
+    restore_nodes(fixture, nodes, new_disk);
 }
 
 static struct partition_image elect(struct fixture *fixture, const struct log_end *reports, size_t count)
@@ -122,6 +129,48 @@ static void a_requested_election_does_not_end_a_restore(void **state)
                      ERROR_ELIGIBLE_LEADERS_NOT_AVAILABLE);
 }
 
+/* Repeats the node's report of its copy of a partition of "a" until that is adopted. */
+static void report_copy(struct fixture *fixture, int32_t id, int32_t partition)
+{
+    struct broker_heartbeat_request_strays stray = {.topic_id = topic_id(fixture), .partition = partition};
+    const struct broker_heartbeat_request request = {.broker_id = id, .strays = &stray, .strays_count = 1};
+
+    restore_adopt(decide(fixture), &request);
+    commit(fixture);
+    restore_adopt(decide(fixture), &request);
+    assert_int_equal(fixture->records.count, 0);
+}
+
+static void an_added_partition_gets_as_many_replicas_as_the_others(void **state)
+{
+    struct fixture *fixture = *state;
+
+    start_nodes(fixture, 5);
+    must_create_replicated(fixture, "a", 1, 3);
+    restore_nodes(fixture, 5, false);
+    report_copy(fixture, 4, 1);
+    report_copy(fixture, 2, 1);
+    report_copy(fixture, 5, 2);
+    for (int32_t id = 1; id <= 4; id++) {
+        report_copy(fixture, id, 3);
+    }
+    restore_place(decide(fixture));
+    commit(fixture);
+    for (int32_t i = 1; i <= 3; i++) {
+        const struct partition_image row = partition_of(fixture, "a", i);
+
+        assert_int_equal(row.replica_count, i == 3 ? 4 : 3);
+        assert_true(image_partition_awaits_restore(fixture->image, &row));
+        for (int16_t j = 0; j < row.replica_count; j++) {
+            assert_non_null(image_broker(fixture->image, row.replicas[j]));
+        }
+    }
+    assert_memory_equal(partition_of(fixture, "a", 1).replicas, ((int32_t[]){4, 2}), 2 * sizeof(int32_t));
+    assert_int_equal(partition_of(fixture, "a", 2).replicas[0], 5);
+    restore_place(decide(fixture));
+    assert_int_equal(fixture->records.count, 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_setup, fixture_teardown)
 
 int run_restore_tests(void)
@@ -131,6 +180,7 @@ int run_restore_tests(void)
         TEST(a_sole_replica_leads_in_an_epoch_beyond_its_log),
         TEST(a_restore_keeps_the_reports_of_all_partitions),
         TEST(a_requested_election_does_not_end_a_restore),
+        TEST(an_added_partition_gets_as_many_replicas_as_the_others),
     };
 
     return cmocka_run_group_tests_name("restore", tests, NULL, NULL);
