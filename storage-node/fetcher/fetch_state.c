@@ -561,12 +561,13 @@ static void fetch_state_move_start(struct fetch_state *follow)
 }
 
 /* Restarts the log at the leader's start, because the leader has purged tombstones or markers beyond our end. */
-static void fetch_state_recopy(struct fetch_state *follow, int64_t purged_end)
+static void fetch_state_recopy(struct fetch_state *follow, int64_t purged_end, int32_t recopy_epoch)
 {
     fetch_state_refetch(follow, (struct replica_cut){.reason = DISCARD_PURGED,
                                                      .offset = follow->leader_start,
                                                      .restart = true,
                                                      .purged_end = purged_end,
+                                                     .recopy_epoch = recopy_epoch,
                                                      .purged_epoch = follow->partition->role.leader_epoch});
 }
 
@@ -676,8 +677,9 @@ void fetch_state_on_response(struct fetch_state *follow, const struct fetch_resp
         return;
     }
     partition_follow_replicated_end(partition, result->replicated_end);
-    if (follow->leader_start >= 0 && partition_must_recopy(partition, result->purged_end, &follow->baseline)) {
-        fetch_state_recopy(follow, result->purged_end);
+    if (follow->leader_start >= 0 &&
+        partition_must_recopy(partition, result->purged_end, result->recopy_epoch, &follow->baseline)) {
+        fetch_state_recopy(follow, result->purged_end, result->recopy_epoch);
         return;
     }
     /* Not before the leader sends records: it may have the same loss, which a copy of its log would no longer show. */

@@ -109,13 +109,20 @@ int64_t partition_log_purged_end(const struct partition_log *log)
     return state->purged_end;
 }
 
-enum status partition_log_inherit_purge(struct partition_log *log, int64_t purged_end, int32_t leader_epoch)
+int32_t partition_log_recopy_epoch(const struct partition_log *log)
+{
+    return (int32_t)log->compacted.state.recopy_epoch;
+}
+
+enum status partition_log_inherit_purge(struct partition_log *log, int64_t purged_end, int32_t leader_epoch,
+                                        int32_t recopy_epoch)
 {
     struct compaction_state state = log->compacted.state;
     enum status status;
 
     state.purged_end = purged_end;
     state.purged_epoch = leader_epoch;
+    state.recopy_epoch = recopy_epoch;
     status = log_store_compaction(log, &state);
     return log_failure_passes(status) ? STATUS_OK : status;
 }

@@ -387,9 +387,13 @@ size_t partition_log_open_producers(const struct partition_log *log, size_t coun
 /* Every tombstone and marker that was purged from this log, or from a log that it was copied from, lies below this
  * offset. 0: none was. */
 int64_t partition_log_purged_end(const struct partition_log *log);
+/* The leader epoch in which a mirror's leader emptied its log to copy it again, if this log descends from that one and
+ * nothing was purged on the way. Otherwise 0. Of two logs with the same value, the shorter can continue the other. */
+int32_t partition_log_recopy_epoch(const struct partition_log *log);
 /* Records durably that this log, which is blank, is about to be copied from the leader of `leader_epoch`, which has
  * purged up to `purged_end`. Blocks. A full disk is no error: partition_log_purged_end then stays as it was. */
-MUST_USE enum status partition_log_inherit_purge(struct partition_log *log, int64_t purged_end, int32_t leader_epoch);
+MUST_USE enum status partition_log_inherit_purge(struct partition_log *log, int64_t purged_end, int32_t leader_epoch,
+                                                 int32_t recopy_epoch);
 /* Whether the log has neither records nor an open transaction, so that it depends on no tombstone or marker. */
 bool partition_log_is_blank(const struct partition_log *log);
 

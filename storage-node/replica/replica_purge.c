@@ -49,13 +49,21 @@ bool partition_update_replicated_end(struct partition *partition)
     return true;
 }
 
-bool partition_must_recopy(const struct partition *partition, int64_t purged_end, struct purge_baseline *baseline)
+bool partition_must_recopy(const struct partition *partition, int64_t purged_end, int32_t recopy_epoch,
+                           struct purge_baseline *baseline)
 {
     const struct partition_log *log = partition->log;
     const int64_t end = partition_log_end_offset(log);
+    const int32_t own_epoch = partition_log_recopy_epoch(log);
+    const bool has_baseline =
+        baseline->leader_epoch == partition->role.leader_epoch && purged_end <= baseline->purged_end;
 
-    if (end >= purged_end ||
-        (baseline->leader_epoch == partition->role.leader_epoch && purged_end <= baseline->purged_end)) {
+    if (own_epoch > 0 && own_epoch == recopy_epoch) {
+        return false;
+    }
+    /* Below its purged end, a log with a recopy epoch takes no records from another copy: its own may lack their
+     * tombstones. */
+    if ((own_epoch == 0 || end >= partition_log_purged_end(log)) && (end >= purged_end || has_baseline)) {
         return false;
     }
     if (!partition_log_is_blank(log)) {
@@ -66,7 +74,7 @@ bool partition_must_recopy(const struct partition *partition, int64_t purged_end
     }
     /* The copy will lack whatever the leader has purged. That must be on the disk before the first record is, because
      * this replica may lead one day. */
-    if (partition_log_purged_end(log) < purged_end) {
+    if (partition_log_purged_end(log) < purged_end || own_epoch != recopy_epoch) {
         return true;
     }
     *baseline = (struct purge_baseline){.leader_epoch = partition->role.leader_epoch, .purged_end = purged_end};

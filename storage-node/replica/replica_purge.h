@@ -9,6 +9,8 @@
  *      log, unless it has been copying from this leader since it was empty. This covers what rule 1 cannot see: a
  *      replica that was unassigned for a while, one that lost the end of its log, and a new one that changes leaders
  *      while it copies, where the first leader still had a record and the second no longer has its tombstone.
+ *      A reversed mirror that is copied again is below its purged end from the start. There a follower continues with
+ *      every leader that has its recopy epoch (partition_log.h), and with no other.
  *
  * Safety rests on rule 2 alone, so a stale replicated end costs a second copy at worst. */
 #ifndef REPLICA_REPLICA_PURGE_H
@@ -36,7 +38,8 @@ struct purge_baseline {
 };
 
 /* Rule 2, for an online follower whose leader has purged up to `purged_end`. True: it must not append the response's
- * records, but restart its log at the leader's start and inherit `purged_end` (struct replica_cut). */
-bool partition_must_recopy(const struct partition *partition, int64_t purged_end, struct purge_baseline *baseline);
+ * records, but restart its log at the leader's start and inherit both values (struct replica_cut). */
+bool partition_must_recopy(const struct partition *partition, int64_t purged_end, int32_t recopy_epoch,
+                           struct purge_baseline *baseline);
 
 #endif

@@ -257,16 +257,18 @@ static enum status job_end_join(struct compaction_job *job)
     return status;
 }
 
-/* Followers rely on purged_end, so it is durable before a segment without the purged records replaces the old one. */
+/* Followers rely on purged_end and recopy_epoch, so they are durable before a segment without the purged records
+ * replaces the old one. */
 static enum status job_record_purge(struct compaction_job *job)
 {
     struct compaction_state state = job->state;
     enum status status;
 
-    if (job->compactor.purged_end <= state.purged_end) {
+    if (job->compactor.purged_end <= (state.recopy_epoch > 0 ? 0 : state.purged_end)) {
         return STATUS_OK;
     }
-    state.purged_end = job->compactor.purged_end;
+    state.purged_end = job->compactor.purged_end > state.purged_end ? job->compactor.purged_end : state.purged_end;
+    state.recopy_epoch = 0;
     status = compaction_file_write(&job->files, &state);
     if (status == STATUS_OK) {
         job->state = state;

@@ -1,5 +1,6 @@
-/* One line: the five numbers of struct compaction_state, then the CRC-32C of the text before it. The checksum matters
- * because a damaged purged_end would make followers discard their logs. */
+/* One line: five numbers of struct compaction_state, then the CRC-32C of the text before it. The checksum matters
+ * because a damaged purged_end would make followers discard their logs. A recopy_epoch other than 0 follows in a second
+ * line of the same form, which earlier releases ignore. */
 #include "storage-node/log/directory/compaction_file.h"
 
 #include "common/base/crc32c.h"
@@ -21,25 +22,38 @@ enum status compaction_file_write(const struct log_files *files, const struct co
                                    state->held_end);
 
     size += (size_t)snprintf(text + size, sizeof(text) - size, "%" PRIu32 "\n", crc32c(text, size));
+    if (state->recopy_epoch > 0) {
+        size += (size_t)snprintf(text + size, sizeof(text) - size, "%" PRId32 " ", (int32_t)state->recopy_epoch);
+        size += (size_t)snprintf(text + size, sizeof(text) - size, "%" PRIu32 "\n", crc32c(text, size));
+    }
     log_file_path(files, COMPACTED_FILE_NAME, path);
     return disk_replace_file(files->disk, path, bytes_of(text, size));
+}
+
+/* Takes the end of a line from `rest`, which is the end of `text`. */
+static bool take_checksum(struct string text, struct string *rest)
+{
+    const uint32_t expected = crc32c(text.data, text.size - rest->size);
+    int64_t checksum;
+
+    return text_take_number(rest, '\n', UINT32_MAX, &checksum) && checksum == expected;
 }
 
 static bool parse_full(struct string text, struct compaction_state *state)
 {
     struct string rest = text;
-    int64_t checksum;
-    uint32_t expected;
 
     if (!text_take_number(&rest, ' ', INT64_MAX, &state->compacted_end) ||
         !text_take_number(&rest, ' ', INT64_MAX, &state->purged_end) ||
         !text_take_number(&rest, ' ', INT32_MAX, &state->purged_epoch) ||
         !text_take_number(&rest, ' ', INT64_MAX, &state->purge_due_ms) ||
-        !text_take_number(&rest, ' ', INT64_MAX, &state->held_end)) {
+        !text_take_number(&rest, ' ', INT64_MAX, &state->held_end) || !take_checksum(text, &rest)) {
         return false;
     }
-    expected = crc32c(text.data, text.size - rest.size);
-    return text_take_number(&rest, '\n', UINT32_MAX, &checksum) && checksum == expected;
+    if (!text_take_number(&rest, ' ', INT32_MAX, &state->recopy_epoch) || !take_checksum(text, &rest)) {
+        state->recopy_epoch = 0;
+    }
+    return true;
 }
 
 static enum compaction_file_kind parse(struct string text, struct compaction_state *state)

@@ -19,6 +19,7 @@ struct compaction_state {
     int64_t purged_epoch;  /* purged_end refers to records of this leader epoch and earlier ones */
     int64_t purge_due_ms;  /* wall clock: a compaction from then on finds something to purge; 0: nothing is pending */
     int64_t held_end;      /* something below this offset was kept only because a replica lacks it; 0: nothing was */
+    int64_t recopy_epoch;  /* see partition_log_recopy_epoch */
 };
 
 enum compaction_file_kind {

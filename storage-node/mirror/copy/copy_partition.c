@@ -92,6 +92,7 @@ bool copy_read_log(const struct copy *copy, struct copy_log *log)
                              .remote_epoch = remote != NULL ? remote->pointer.last_epoch : -1,
                              .leader_epoch = partition->role.leader_epoch,
                              .last_epoch = partition_log_latest_epoch(partition->log),
+                             .recopy_epoch = partition_log_recopy_epoch(partition->log),
                              .blank = partition_log_is_blank(partition->log),
                              .unstable = partition_log_first_unstable(partition->log, partition->high_watermark) >= 0,
                              .doomed_tail = partition_has_doomed_tail(partition),
@@ -358,7 +359,8 @@ static void copy_cut(struct copy *copy, const struct copy_plan *plan, const stru
                                     .offset = plan->offset,
                                     .restart = plan->action == COPY_RESTART,
                                     .purged_end = plan->purged_end,
-                                    .purged_epoch = log->leader_epoch};
+                                    .purged_epoch = log->leader_epoch,
+                                    .recopy_epoch = log->leader_epoch};
     const bool overtaken = cut.restart && cut.offset > log->end && log->end > 0;
     /* Including an upload that is in flight. A new leader's high watermark may be below the remote end. */
     const int64_t uploaded_end = log->high_watermark > log->remote_end ? log->high_watermark : log->remote_end;

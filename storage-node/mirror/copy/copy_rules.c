@@ -236,15 +236,23 @@ static bool is_empty_beyond_cut(const struct copy_rules *rules, const struct cop
            log->end <= stored->cut_end;
 }
 
+/* Whether another leader has begun to copy the log again, and none of its records has arrived here. A follower may have
+ * some whose tombstones the source has purged since, so the copy needs a new recopy epoch. */
+static bool inherits_empty_recopy(const struct copy_rules *rules, const struct copy_log *log)
+{
+    return log->blank && log->recopy_epoch > 0 && log->recopy_epoch < log->leader_epoch && !rules->tail.was_cut;
+}
+
 /* Whether compaction has used records that a reversal discards, or a transaction whose marker it discards. Those may
  * have replaced earlier records, which only the source still has. Or whether the log may keep records that the source
  * has deleted since the cut-over. */
 static bool must_copy_again(const struct copy_rules *rules, const struct copy_log *log)
 {
     const int64_t cut_offset = rules->config.partition.cut_offset;
+    const bool is_outdated = rules->source.purged_since_cut || inherits_empty_recopy(rules, log);
 
     return log->doomed_tail ? log->compacted_end > cut_offset
-                            : log->lost_marker || (rules->source.purged_since_cut && log->end <= cut_offset);
+                            : log->lost_marker || (is_outdated && log->end <= cut_offset);
 }
 
 /* Whether a log that is to be emptied has no recent offsets of the source. The restart may have waited for this
@@ -393,6 +401,7 @@ void copy_rules_last_batch(struct copy_rules *rules, const struct batch_header *
 void copy_rules_cut(struct copy_rules *rules)
 {
     rules->tail.phase = COPY_UNVERIFIED;
+    rules->tail.was_cut = true;
     rules->last.known = false;
     rules->source.purged_since_cut = false;
 }

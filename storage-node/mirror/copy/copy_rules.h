@@ -57,6 +57,7 @@ struct copy_log {
     int32_t remote_epoch; /* of the last uploaded batch */
     int32_t leader_epoch;
     int32_t last_epoch; /* the latest in the log; -1: none */
+    int32_t recopy_epoch; /* partition_log_recopy_epoch */
     bool blank;         /* no record and no open transaction */
     bool unstable;      /* a transaction is open, or its marker is not committed */
     bool doomed_tail;   /* partition_has_doomed_tail */
@@ -110,6 +111,7 @@ struct copy_rules {
         enum copy_phase phase; /* read it with copy_rules_phase */
         int64_t offset;        /* EPOCH_PENDING, VERIFIED: the log's end. RESTARTING: its new start */
         int32_t epoch;         /* EPOCH_PENDING, VERIFIED: the last fetched epoch to send, which may be -1 */
+        bool was_cut;          /* by this leader */
     } tail;
     struct copy_last { /* the log's last batch, if it ends where the log does */
         bool known;

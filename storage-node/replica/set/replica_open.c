@@ -165,9 +165,10 @@ static enum status replica_job_cut(struct replica_job *job)
     enum status status =
         job->action == DISCARD_SET_ASIDE ? partition_log_set_aside(job->log, cut->offset, &job->aside) : STATUS_OK;
 
-    /* A mirror's leader has nobody to tell it the purged end again after a crash. */
+    /* A mirror's leader has nobody to tell it the purged end again after a crash. The recopy epoch must wait until
+     * the old records are gone. */
     if (status == STATUS_OK && cut->reason == DISCARD_REVERSED && cut->purged_end > 0) {
-        status = partition_log_inherit_purge(job->log, cut->purged_end, cut->purged_epoch);
+        status = partition_log_inherit_purge(job->log, cut->purged_end, cut->purged_epoch, 0);
     }
     status = status == STATUS_OK ? partition_log_cut(job->log, cut->offset, cut->restart, job->options.now_ms) : status;
     if (status == STATUS_OK) {
@@ -204,8 +205,9 @@ static void replica_cut_work(struct replica_job *job)
     } else if (job->status == STATUS_OK && job->adopted.size > 0 && partition_log_forgot_producers(job->log)) {
         partition_log_recall_producers(job->log, buffer_bytes(&job->adopted));
     }
-    if (job->status == STATUS_OK && job->cut.purged_end > 0) {
-        job->status = partition_log_inherit_purge(job->log, job->cut.purged_end, job->cut.purged_epoch);
+    if (job->status == STATUS_OK && (job->cut.purged_end > 0 || job->cut.reason == DISCARD_PURGED)) {
+        job->status =
+            partition_log_inherit_purge(job->log, job->cut.purged_end, job->cut.purged_epoch, job->cut.recopy_epoch);
     }
     if (job->status != STATUS_OK) {
         const bool taken = job->status == STATUS_BUSY && !partition_log_made(job->log);

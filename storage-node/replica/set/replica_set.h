@@ -221,6 +221,7 @@ struct replica_cut {
     bool restart;
     int64_t purged_end; /* with `restart`: inherited from the leader of `purged_epoch` (replica_purge.h); 0: none */
     int32_t purged_epoch;
+    int32_t recopy_epoch; /* inherited with purged_end */
     /* For the log to adopt or recall (earlier_producers.h); size 0: none. Borrowed for the call. */
     struct bytes producers;
     bool reindex;          /* with DISCARD_NOTHING: rebuilding the log's damaged indexes is enough */

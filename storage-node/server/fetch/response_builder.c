@@ -75,6 +75,7 @@ void response_builder_add(struct response_builder *builder, struct string topic,
     entry->aborted_transactions = result->aborted;
     entry->preferred_read_replica = result->preferred_replica;
     entry->replicated_end = result->replicated_end;
+    entry->recopy_epoch = result->recopy_epoch;
     entry->tiered = result->tiered;
     entry->purged_end = purged_end_for(builder->request->body, result);
     entry->joining = result->joining;

@@ -493,7 +493,7 @@ static void an_inherited_purge_ends_where_a_later_epoch_begins(void **state)
     struct world *world = *state;
 
     assert_int_equal(partition_log_restart(world->log, 0), STATUS_OK);
-    assert_int_equal(partition_log_inherit_purge(world->log, 100, 7), STATUS_OK);
+    assert_int_equal(partition_log_inherit_purge(world->log, 100, 7, 0), STATUS_OK);
     world->leader_epoch = 6;
     put(world, "abc");
     restart(world);
@@ -502,6 +502,26 @@ static void an_inherited_purge_ends_where_a_later_epoch_begins(void **state)
     put(world, "def");
     restart(world);
     assert_int_equal(partition_log_purged_end(world->log), 3);
+}
+
+static void a_purge_ends_the_recopy_epoch_once_all_have_the_copy(void **state)
+{
+    struct world *world = *state;
+
+    assert_int_equal(partition_log_restart(world->log, 0), STATUS_OK);
+    assert_int_equal(partition_log_inherit_purge(world->log, 4, 7, 7), STATUS_OK);
+    delete_one_key(world);
+    restart(world);
+    put(world, "y");
+    partition_log_set_replicated_end(world->log, 3);
+    (void)compact_after_retention(world);
+    assert_int_equal(partition_log_recopy_epoch(world->log), 7);
+    partition_log_set_replicated_end(world->log, 4);
+    assert_int_equal(compact_after_retention(world), 1);
+    assert_int_equal(partition_log_recopy_epoch(world->log), 0);
+    restart(world);
+    assert_int_equal(partition_log_recopy_epoch(world->log), 0);
+    assert_int_equal(partition_log_purged_end(world->log), 4);
 }
 
 static void reopen_with_file(struct world *world, struct string text)
@@ -660,6 +680,7 @@ int main(void)
         TEST(offsets_that_are_written_again_after_a_truncation_are_compacted_again),
         cmocka_unit_test(a_crash_leaves_a_compacted_log_whole_or_restarted),
         TEST(an_inherited_purge_ends_where_a_later_epoch_begins),
+        TEST(a_purge_ends_the_recopy_epoch_once_all_have_the_copy),
         TEST(the_file_of_an_earlier_release_is_read_and_a_damaged_one_ignored),
         TEST(a_truncation_waits_for_the_compaction_that_it_cancels),
         TEST(the_maximum_lag_overrides_the_dirty_ratio_and_survives_a_restart),

@@ -742,6 +742,25 @@ static void a_reversed_log_that_has_missed_a_purge_is_copied_again_once(void **s
     assert_int_equal(scene->log.end, 14);
 }
 
+static void a_new_leader_begins_a_second_copy_anew_only_if_it_is_empty(void **state)
+{
+    struct scene *scene = *state;
+
+    reverse_compacted(scene, 0);
+    scene->log.doomed_tail = false;
+    scene->log.end = scene->log.high_watermark = 5;
+    scene->log.recopy_epoch = scene->log.leader_epoch - 1;
+    scene->last = (struct batch_header){.base_offset = 4};
+    assert_int_equal(plan(scene).action, COPY_FETCH);
+    scene->log.end = scene->log.high_watermark = 0;
+    scene->log.blank = true;
+    assert_int_equal(plan(scene).action, COPY_WAIT);
+    tell_offsets(scene, 0, 8);
+    assert_int_equal(plan(scene).purged_end, 8);
+    restart(scene, 0); /* on a full disk, which keeps the old epoch */
+    assert_int_equal(plan(scene).purged_end, 0);
+}
+
 static void a_second_copy_begins_at_the_later_start_but_not_beyond_the_cut(void **state)
 {
     static const struct {
@@ -909,6 +928,7 @@ int main(void)
         TEST(a_log_that_is_compacted_up_to_the_cut_is_truncated),
         TEST(a_log_that_is_compacted_beyond_the_cut_is_copied_again),
         TEST(a_reversed_log_that_has_missed_a_purge_is_copied_again_once),
+        TEST(a_new_leader_begins_a_second_copy_anew_only_if_it_is_empty),
         TEST(a_second_copy_begins_at_the_later_start_but_not_beyond_the_cut),
         TEST(a_log_is_not_emptied_for_a_source_that_has_fallen_silent),
         TEST(a_log_is_not_emptied_for_a_source_that_has_lost_records),

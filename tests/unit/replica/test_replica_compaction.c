@@ -202,7 +202,7 @@ static void followers_may_purge_only_what_the_leader_has_purged(void **state)
     fetched(partition, 2, 4);
     settle(fixture);
     assert_int_equal(partition_replicated_end(partition), 0);
-    assert_int_equal(partition_log_inherit_purge(partition->log, 3, 5), STATUS_OK);
+    assert_int_equal(partition_log_inherit_purge(partition->log, 3, 5, 0), STATUS_OK);
     assert_true(partition_update_replicated_end(partition));
     assert_int_equal(partition_replicated_end(partition), 3);
 }
@@ -213,17 +213,38 @@ static void a_copy_continues_only_from_the_leader_that_it_began_with(void **stat
     struct partition *partition = open_leader(fixture);
     struct purge_baseline baseline = {0};
 
-    assert_false(partition_must_recopy(partition, 0, &baseline));
-    assert_true(partition_must_recopy(partition, 10, &baseline));
+    assert_false(partition_must_recopy(partition, 0, 0, &baseline));
+    assert_true(partition_must_recopy(partition, 10, 0, &baseline));
     assert_int_equal(partition_log_restart(partition->log, 0), STATUS_OK);
-    assert_int_equal(partition_log_inherit_purge(partition->log, 10, 5), STATUS_OK);
-    assert_false(partition_must_recopy(partition, 10, &baseline));
+    assert_int_equal(partition_log_inherit_purge(partition->log, 10, 5, 0), STATUS_OK);
+    assert_false(partition_must_recopy(partition, 10, 0, &baseline));
     write_pair(fixture, partition);
-    assert_false(partition_must_recopy(partition, 10, &baseline));
-    assert_true(partition_must_recopy(partition, 11, &baseline));
+    assert_false(partition_must_recopy(partition, 10, 0, &baseline));
+    assert_true(partition_must_recopy(partition, 11, 0, &baseline));
     assign(partition, 6, 1);
-    assert_true(partition_must_recopy(partition, 3, &baseline));
-    assert_false(partition_must_recopy(partition, 2, &baseline));
+    assert_true(partition_must_recopy(partition, 3, 0, &baseline));
+    assert_false(partition_must_recopy(partition, 2, 0, &baseline));
+}
+
+static void a_second_copy_of_a_mirror_continues_with_each_leader_that_has_it(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition = open_leader(fixture);
+    struct purge_baseline baseline = {0};
+
+    assert_int_equal(partition_log_restart(partition->log, 0), STATUS_OK);
+    assert_int_equal(partition_log_inherit_purge(partition->log, 4, 5, 0), STATUS_OK);
+    assert_true(partition_must_recopy(partition, 4, 5, &baseline));
+    assert_int_equal(partition_log_inherit_purge(partition->log, 4, 5, 5), STATUS_OK);
+    assert_false(partition_must_recopy(partition, 4, 5, &baseline));
+    write_pair(fixture, partition);
+    partition->role.leader_epoch++;
+    assert_false(partition_must_recopy(partition, 4, 5, &baseline));
+    assert_true(partition_must_recopy(partition, 4, 6, &baseline)); /* it has begun once more */
+    assert_true(partition_must_recopy(partition, 4, 0, &baseline)); /* it has purged */
+    assert_true(partition_must_recopy(partition, 0, 0, &baseline)); /* it has not emptied its log yet */
+    write_pair(fixture, partition);
+    assert_false(partition_must_recopy(partition, 4, 0, &baseline));
 }
 
 /* Leads, for two epochs, a log whose only batch covers the offsets 0 to 2 and has a record at `offset` unless that is
@@ -308,6 +329,7 @@ int main(void)
         TEST(a_leader_appends_one_marker_to_a_log_that_lacks_its_last_record),
         TEST(followers_may_purge_only_what_the_leader_has_purged),
         TEST(a_copy_continues_only_from_the_leader_that_it_began_with),
+        TEST(a_second_copy_of_a_mirror_continues_with_each_leader_that_has_it),
         TEST(a_loop_waits_for_a_permit_and_is_handed_one),
     };
 
