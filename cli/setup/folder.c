@@ -119,15 +119,20 @@ static bool write_planned(struct setup *setup, const char *root)
     return done;
 }
 
+const char *setup_removed_folder(struct setup *setup, const struct setup_host *host)
+{
+    const int32_t controller = setup_server_id(setup, host, SETUP_CONTROLLER);
+
+    return SETUP_TEXT(setup, "removed/%d-%s", controller > host->id ? controller : host->id, host->name);
+}
+
 static bool move_leaving_hosts(struct setup *setup)
 {
     for (const struct setup_host *host = setup->hosts; host < setup->hosts + setup->host_count; host++) {
         if (!host->leaves) {
             continue;
         }
-        const int32_t controller = setup_server_id(setup, host, SETUP_CONTROLLER);
-        const int32_t id = controller > host->id ? controller : host->id;
-        const char *name = SETUP_TEXT(setup, "removed/%d-%s", id, host->name);
+        const char *name = setup_removed_folder(setup, host);
         const char *from = SETUP_TEXT(setup, "%s/hosts/%s", setup->folder, host->name);
 
         (void)mkdir(SETUP_TEXT(setup, "%s/removed", setup->folder), 0700);

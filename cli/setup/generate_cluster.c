@@ -71,6 +71,9 @@ static void report_setup(struct setup *setup, const char *steps)
 
     cli_rows_begin(cli, "written", "WRITTEN", &table);
     for (const struct setup_file *file = setup->files; file != NULL; file = file->next) {
+        if (string_starts_with(string_of(file->name), STRING(SETUP_EARLIER))) {
+            continue;
+        }
         if (file->text != NULL && cli->json) {
             json_string(&cli->writer, string_of(file->name));
         } else if (file->text != NULL) {
@@ -94,6 +97,10 @@ static void report_setup(struct setup *setup, const char *steps)
     }
     if (setup->profile_is_new) {
         cli_note("saved the administrator's profile; to select it: millrace profile use %s", setup->profile);
+    }
+    if (setup->undo != NULL) {
+        cli_note("if this was a mistake, undo it before you run any other command: sh %s/%s",
+                 setup_quote(setup, setup->folder_given), setup->undo);
     }
     if (!cli->json && *steps != '\0') {
         cli_note("next, run these commands:");
@@ -198,7 +205,8 @@ static int run_setup(struct setup *setup)
     if (setup->change != SETUP_KEEP) {
         setup_plan(setup, "next-steps.txt", steps);
     }
-    if (!setup_write(setup) || !setup_write_profiles(setup)) {
+    if ((setup->change != SETUP_KEEP && setup->files != NULL && !setup_plan_undo(setup)) || !setup_write(setup) ||
+        !setup_write_profiles(setup)) {
         return EXIT_FAILED;
     }
     report_setup(setup, steps);

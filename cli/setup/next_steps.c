@@ -17,7 +17,7 @@ struct steps {
 
 typedef bool host_filter(const struct setup_host *host, enum setup_role role);
 
-static const char *quote(struct setup *setup, const char *word)
+const char *setup_quote(struct setup *setup, const char *word)
 {
     struct buffer text = {0};
 
@@ -215,7 +215,7 @@ static void restore_cluster(struct steps *steps)
     STEP(steps,
          "ssh root@%s runuser -u millrace -- millrace-controller --config /etc/millrace/controller.properties "
          "--restore-from-store%s --nodes %zu --yes",
-         first->name, old_id != NULL ? SETUP_TEXT(setup, " %s", quote(setup, old_id)) : "",
+         first->name, old_id != NULL ? SETUP_TEXT(setup, " %s", setup_quote(setup, old_id)) : "",
          setup_count(setup, SETUP_NODE));
     start_all(steps, SETUP_CONTROLLER, "");
     start_all(steps, SETUP_NODE, "--no-block ");
@@ -272,8 +272,9 @@ static void update_cluster(struct steps *steps)
 
 const char *setup_next_steps(struct setup *setup)
 {
-    struct steps steps = {
-        .setup = setup, .folder = quote(setup, setup->folder_given), .program = quote(setup, setup->cli->program)};
+    struct steps steps = {.setup = setup,
+                          .folder = setup_quote(setup, setup->folder_given),
+                          .program = setup_quote(setup, setup->cli->program)};
 
     steps.millrace = setup->profile != NULL ? SETUP_TEXT(setup, "%s --profile %s", steps.program, setup->profile)
                                             : as_member(&steps);

@@ -7,6 +7,7 @@
  *     removed/ID-HOST/               the last files of a host that has left; its id is not used again
  *     ca-change/                     while the CA is being changed: see certificates.c
  *     next-steps.txt                 the commands that complete the last --replace, --remove or --restore
+ *     earlier/N/                     what the Nth of those runs has overwritten, and undo.sh, which puts it back
  *
  * A run plans all files in memory, and writes them only if nothing was wrong. Texts end with a zero byte, and live in
  * the arena. A function that returns false has printed an error line. */
@@ -22,6 +23,7 @@
 #define SETUP_NODE_HTTP_PORT 9644
 #define SETUP_CONTROLLER_HTTP_PORT 9645
 #define SETUP_NEW_CA "ca-change/new.pem"
+#define SETUP_EARLIER "earlier/"
 #define SETUP_TEXT(setup, ...) (arena_format(&(setup)->arena, __VA_ARGS__).data)
 
 enum setup_role { SETUP_CONTROLLER, SETUP_NODE, SETUP_ROLES };
@@ -74,6 +76,7 @@ struct setup {
     struct setup_file *profiles; /* those that change, by the profile's name */
     const char *profile;         /* the name of one that reaches this cluster, or NULL */
     bool profile_is_new;
+    const char *undo; /* the name of the script that undoes this run, or NULL */
 };
 
 /* folder.c */
@@ -89,6 +92,8 @@ MUST_USE bool setup_read(struct setup *setup, const char *name, bool required, c
 /* Plans to write a file of the folder, unless it has this text, or to delete it if `text` is NULL. At most once for
  * each name. */
 void setup_plan(struct setup *setup, const char *name, const char *text);
+/* Where the files of a host that leaves go, within the folder. */
+const char *setup_removed_folder(struct setup *setup, const struct setup_host *host);
 /* Writes the planned files, for the owner only, and then moves the hosts that leave to removed/. A new folder appears
  * whole or not at all. */
 MUST_USE bool setup_write(struct setup *setup);
@@ -142,5 +147,10 @@ MUST_USE bool setup_plan_scraping(struct setup *setup);
 /* next_steps.c. The shell commands that put the planned files into effect, one a line, and comments that begin with
  * '#'. Empty if there is nothing to do. */
 const char *setup_next_steps(struct setup *setup);
+/* The word, quoted for the shell if necessary. */
+const char *setup_quote(struct setup *setup, const char *word);
+
+/* undo.c. Plans copies of the files that the plan changes, and sets `undo`. Nothing may be planned afterwards. */
+MUST_USE bool setup_plan_undo(struct setup *setup);
 
 #endif

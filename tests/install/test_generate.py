@@ -38,7 +38,9 @@ class Generate(unittest.TestCase):
         self.hosts = self.home / "cluster/hosts"
 
     def files(self) -> dict[str, str]:
-        return {str(path.relative_to(self.home)): path.read_text() for path in self.home.rglob("*") if path.is_file()}
+        """Without the copies for undoing a change."""
+        return {str(path.relative_to(self.home)): path.read_text() for path in self.home.rglob("*")
+                if path.is_file() and "earlier" not in path.relative_to(self.home).parts}
 
     def generate(self, line: str, error: str = "", folder: str = ".") -> set[str]:
         """Returns the files that have changed. After an error, there must be none."""
@@ -229,6 +231,28 @@ class Generate(unittest.TestCase):
         self.assertNotIn(new_id, (old_id, *self.values("cluster.id", "^drill").values()))
         self.assertEqual(self.values("controller.quorum.voters", "^cluster/hosts"), {})
         self.assertEqual(re.findall(r"quorum add (\d)", self.printed.stderr), ["2", "3"])
+
+    def test_mistaken_changes_are_undone_in_turn(self) -> None:
+        def state() -> dict[str, list[str]]:
+            return {name: sorted(text.splitlines()) for name, text in self.files().items()}
+
+        def undo(command: str) -> int:
+            return subprocess.run(command.split(), cwd=self.home, capture_output=True, check=False).returncode
+
+        self.generate("a:1 b:2 c:3 d:1 --store s3://bucket --store-region r")
+        (real_id,) = set(self.values("cluster.id", "hosts").values())
+        changes = []
+        for line in ("typo --replace b", "--remove c", "x:1 --restore", "y:1 --restore --name new"):
+            before = state()
+            self.generate(line)
+            changes.append((before, re.findall(r"undo it .*: (sh .*)", self.printed.stderr)[0]))
+            self.assertEqual(f"prepared a restore of cluster {real_id}," in self.printed.stderr, line[0] == "y")
+        self.assertEqual(undo(changes[0][1]), 1)
+        for before, command in reversed(changes):
+            self.assertEqual(undo(command), 0)
+            self.assertEqual(state(), before)
+        self.generate("e --replace b")
+        self.assertEqual(self.commands()[:2], ["--profile prod quorum remove 2 --yes", "--profile prod quorum add 5"])
 
     def test_the_ca_changes_in_order(self) -> None:
         self.generate("a:1 b:2")
