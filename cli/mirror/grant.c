@@ -76,6 +76,28 @@ static bool cluster_has_no_authorizer(struct server *node)
     return disabled;
 }
 
+/* Reads allow.everyone.if.no.acl.found of a cluster that has an authorizer. False after an error line. */
+static bool read_allow_if_no_acl(struct server *node, bool *allow)
+{
+    struct describe_cluster_request request;
+    struct reply reply;
+
+    describe_cluster_request_init(&request);
+    request.include_self = true;
+    const struct describe_cluster_response *body = server_query(node, API_DESCRIBE_CLUSTER, &request, &reply);
+    const bool known = body != NULL && body->self_count > 0 && body->self->super_users.data != NULL;
+
+    *allow = known && body->self->allow_if_no_acl;
+    reply_deinit(&reply);
+    if (!known) {
+        cli_error("cannot tell whether allow.everyone.if.no.acl.found is set, with which the link's ACLs would lock "
+                  "other users out");
+        cli_hint("this needs a Millrace cluster, and DescribeConfigs on it; otherwise create the user and its ACLs "
+                 "yourself");
+    }
+    return known;
+}
+
 static bool grant_link_rights(struct server *admin, const char *user)
 {
     static const struct {
@@ -112,8 +134,9 @@ static bool append_link_user(struct cli *cli, struct server *node, struct buffer
     const bool restricted = !cluster_has_no_authorizer(node);
     struct server *admin = cli_admin(cli);
     char password[USER_PASSWORD_SIZE];
+    bool allow_if_no_acl = false;
 
-    if (admin == NULL) {
+    if (admin == NULL || (restricted && !read_allow_if_no_acl(node, &allow_if_no_acl))) {
         return false;
     }
     if (strcmp(user, "*") == 0 || strcmp(user, "ANONYMOUS") == 0 || string_is(own->name, user)) {
@@ -126,14 +149,21 @@ static bool append_link_user(struct cli *cli, struct server *node, struct buffer
         return false;
     }
     /* The rights come last, because waiting for them on all nodes then waits for the password too. */
-    if (!user_set_random_password(admin, user, password) || (restricted && !grant_link_rights(admin, user))) {
+    if (!user_set_random_password(admin, user, password) ||
+        (restricted && !allow_if_no_acl && !grant_link_rights(admin, user))) {
         return false;
     }
     profile_append_property(file, "sasl.mechanism",
                             own->mechanism == SASL_SCRAM_SHA_256 ? "SCRAM-SHA-256" : "SCRAM-SHA-512");
     profile_append_property(file, "sasl.username", user);
     profile_append_property(file, "sasl.password", password);
-    cli_note("user %s may now read all topics, and describe the groups and the cluster", user);
+    if (allow_if_no_acl) {
+        cli_note("warning: user %s got no ACLs, because with allow.everyone.if.no.acl.found they would lock other "
+                 "users out; wherever ACLs apply, now or later, allow it Read and DescribeConfigs on topics, and "
+                 "Describe and DescribeConfigs on groups and the cluster, or the link misses them", user);
+    } else {
+        cli_note("user %s may now read all topics, and describe the groups and the cluster", user);
+    }
     return true;
 }
 
