@@ -124,6 +124,8 @@ def bad_input_changes_nothing(stack):
         target.run('mirror ' + line, code=2)
     for line in ('status', 'set', 'rm', 'pause', 'resume', 'promote', 'failover', 'offsets --to-source'):
         target.refuses(f'mirror {line} old', 'has no link old')
+    source.run('user create shop', 'secret\n')
+    target.refuses('mirror check old orders', 'shop: the source knows this user', code=0)
     target.link('typo', source.port, 'sasl.password=hidden-word\n')
     target.link('closed', free_port())
     target.link('self', target.port)
@@ -242,6 +244,42 @@ def a_queue_works_after_a_failover_and_back(stack):
     expect('the configs after the failback', configs(second), configs(first))
     await_equal('the counts after the failback', [(2, 1)], lambda: counts(first))
     expect('the unfinished jobs', '2\n3\n', first.run('consume jobs --queue -c 2').stdout)
+
+
+def a_link_leaves_local_queues_alone(stack):
+    source, target = linked_pair(stack, 'orders')
+    for name in ('busy', 'unused'):
+        source.run(f'config set group {name} share.auto.offset.reset=earliest')
+        source.run(f'consume orders --queue --group {name} -c 1')
+        target.run(f'queue create {name} -p 1 --attempts 9 --ordered')
+    target.fill('busy', 0, 1)
+    target.run('consume busy --queue -c 1')
+    before = {name: target.result(f'config get group {name}') for name in ('busy', 'unused')}
+    target.refuses('mirror check old orders', 'reads topics outside the link')
+    target.run('mirror add old orders')
+    await_equal('the losses', {f'group_configs_lost:{name}' for name in before},
+                lambda: {item['name'] for item in target.status()['links'][0]['differences']['items']
+                         if item['name'].startswith('group_configs_lost')})
+    for name, configs in before.items():
+        expect(f'the configs of {name}', configs, target.result(f'config get group {name}'))
+    target.refuses('mirror promote old', 'group_configs_lost:busy')
+
+
+def a_grant_locks_no_client_out(stack):
+    setting = 'allow.everyone.if.no.acl.found=true'
+    source, target = Site(stack).up('--secure', '--set', setting, '--set-controller', setting), Site(stack).up()
+    source.run('topic create orders -p 1')
+    source.run('user create alice', 'secret\n')
+    granted = source.run('mirror grant standby')
+    source.run('produce orders -X sasl.username=alice -X sasl.password=secret', 'one\n')
+    expect_in('the warning', 'got no ACLs', granted.stderr)
+    (target.home / '.local/links/old.properties').write_text(granted.stdout)
+    target.run('mirror add old orders')
+    target.await_copy(source, 'orders')
+
+    source.run('acl add alice Alter cluster')  # without DescribeConfigs, the setting is hidden
+    source.refuses('mirror grant other -X sasl.username=alice -X sasl.password=secret', 'cannot tell whether')
+    expect('the refused user', False, 'other' in source.run('user ls').stdout)
 
 
 def doctor_names_what_a_standby_lacks(stack):
@@ -869,6 +907,7 @@ TESTS = (the_manual_works_and_faults_are_named, bad_input_changes_nothing, life_
          differences_fail_until_they_are_accepted, an_absent_replica_brings_back_no_discarded_records,
          mistakes_are_named_before_the_cut_over, a_queue_follows_until_its_first_member,
          a_queue_works_after_a_failover_and_back, doctor_names_what_a_standby_lacks,
+         a_link_leaves_local_queues_alone, a_grant_locks_no_client_out,
          a_promotion_that_times_out_changes_nothing, a_chain_fails_over_and_returns,
          deletions_follow_and_rights_stay_with_the_link, a_reversal_brings_back_no_right_or_group_in_silence,
          a_former_source_keeps_what_was_never_copied, replicas_defaults_and_tiers_are_kept_or_named,

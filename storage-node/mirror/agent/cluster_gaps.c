@@ -24,9 +24,13 @@ static void report_missing_user(struct round *round, struct string name)
 static void take_users(struct round *round, struct round_call *call)
 {
     const struct describe_user_scram_credentials_response *response = call->call.response;
-    const struct string own = round->source->client.options.connection.identity->name;
+    const struct sasl_identity *identity = round->source->client.options.connection.identity;
+    const struct string own = identity != NULL ? identity->name : STRING("");
 
     if (response == NULL || response->error_code != ERROR_NONE) {
+        if (identity == NULL) { /* nothing suggests that the source has users */
+            return;
+        }
         findings_add(&round->findings, FINDING_NOTICE, "users_unknown", STRING_NULL,
                      "cannot list the source's users, which needs Kafka 2.7 and Describe on its cluster; passwords "
                      "are never copied, so create its users here");
@@ -177,11 +181,8 @@ void round_find_cluster_gaps(struct round *round)
     struct describe_configs_request *request = round_alloc(round, 0, sizeof(*request));
     const int32_t broker = round->metadata->brokers[0].node_id;
 
-    if (round->source->client.options.connection.identity != NULL) {
-        round_send(round,
-                   &(struct round_call){.call = {.key = API_DESCRIBE_USER_SCRAM_CREDENTIALS, .request = &ALL_USERS},
-                                        .take = take_users});
-    }
+    round_send(round, &(struct round_call){.call = {.key = API_DESCRIBE_USER_SCRAM_CREDENTIALS, .request = &ALL_USERS},
+                                           .take = take_users});
     request->resources = round_alloc(round, 1, sizeof(*request->resources));
     request->resources[request->resources_count++] =
         (struct describe_configs_request_resources){.resource_type = CONFIG_BROKER,

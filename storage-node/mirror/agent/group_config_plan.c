@@ -31,17 +31,24 @@ static bool group_sets_any(const struct describe_configs_response_results *sourc
     return false;
 }
 
-static void report_config_loss(const struct group_planner *planner, struct string key, struct string value,
-                               const char *why)
+/* An acceptance of the loss holds for this value and this `cause` only. */
+static void report_loss_with_cause(const struct group_planner *planner, struct string key, struct string value,
+                                   uint64_t cause, const char *why)
 {
     const struct loss loss = {
         .name = "group_config_lost",
         .subject = arena_format(planner->arena, "%.*s/%.*s", STRING_ARGS(planner->group), STRING_ARGS(key)),
         .topic = planner->input->topic,
         .size = 1,
-        .identity = hash_string(value)};
+        .identity = hash_string(value) + cause};
 
     findings_add_loss(planner->findings, loss, "it is \"%.*s\" at the source, but %s", STRING_ARGS(value), why);
+}
+
+static void report_config_loss(const struct group_planner *planner, struct string key, struct string value,
+                               const char *why)
+{
+    report_loss_with_cause(planner, key, value, 0, why);
 }
 
 /* Returns whether the name is copied. That of a missing topic is, so that failed records wait instead of vanishing. */
@@ -57,10 +64,17 @@ static bool judge_dead_letter_topic(const struct group_planner *planner, struct 
         if (!mirror_link_expects_topic(input->link, name)) {
             report_config_loss(planner, key, name, "that topic has no mirror, so failed records would wait; add it");
         }
-    } else if (!(mirror_topic_find(input->image, name, &mirror) && string_equal(mirror.link, input->link->name)) &&
-               !string_equal(name, image_config(input->image, CONFIG_GROUP, planner->group, key))) {
-        /* The source must not be able to direct records into a topic of this cluster's own. */
-        report_config_loss(planner, key, name, "that topic does not belong to the link; if it is meant, set it here");
+    } else if (!(mirror_topic_find(input->image, name, &mirror) && string_equal(mirror.link, input->link->name))) {
+        /* The source must not be able to direct records into a topic of this cluster's own. That the group has the
+         * name already shows no consent: it may have been copied before the topic was created. */
+        const bool set = string_equal(name, image_config(input->image, CONFIG_GROUP, planner->group, key));
+        const struct uuid id = topic_image_id(image_topic_by_name(input->image, name));
+
+        report_loss_with_cause(planner, key, name, hash_bytes(&id, sizeof(id)),
+                               set ? "here that topic does not belong to the link, and will get the failed records; "
+                                     "if it is meant, accept this"
+                                   : "that topic does not belong to the link; if it is meant, set it here and accept "
+                                     "this");
         return false;
     }
     return true;

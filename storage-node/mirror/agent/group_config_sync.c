@@ -8,6 +8,8 @@
 #include "storage-node/mirror/agent/group_reader.h"
 #include "storage-node/server/shard/service.h"
 
+#include <stdlib.h>
+
 #define CONFIGS_PER_REQUEST THRESHOLD("mirror.group_configs_per_request", 100, 1, 3)
 
 /* A mirror that the group reads, and whose partition has not stopped; NULL: there is none. */
@@ -66,8 +68,8 @@ static bool owner_may_configure(struct round *round, const struct followed_group
     return true;
 }
 
-static void follow_group_configs(struct round *round, const struct followed_group *group,
-                                 const struct describe_configs_response_results *source)
+static void plan_group_configs(struct round *round, struct followed_group *group,
+                               const struct describe_configs_response_results *source)
 {
     const struct arena_mark mark = arena_mark(&round->arena);
     /* A check of some topics has narrowed round->link, but the link still copies the dead-letter topic. */
@@ -79,16 +81,11 @@ static void follow_group_configs(struct round *round, const struct followed_grou
                                              .topic = only_topic_of(group)};
     const struct copied_settings changes = group_config_plan(&input, &round->arena, &round->findings);
 
-    if (changes.count == 0 || !owner_may_configure(round, group, changes) || round->task != NULL) {
+    if (changes.count > 0) {
+        group->config_changes = changes;
+    } else {
         arena_rewind(&round->arena, &mark);
-        return;
     }
-    struct mirror_change change = mirror_topic_change(MIRROR_CONFIGURE_GROUP, followed_topic_of(round, group));
-
-    change.group_id = group->id;
-    change.configs = changes.items;
-    change.configs_count = changes.count;
-    round_change(round, &change);
 }
 
 /* Few consumer groups have configs, and those only tune their timing. A queue loses failed jobs without its own. */
@@ -124,7 +121,7 @@ static void take_group_configs(struct round *round, struct round_call *call)
             result = string_equal(response->results[k].resource_name, groups[i]->id) ? &response->results[k] : NULL;
         }
         if (result != NULL && result->error_code == ERROR_NONE) {
-            follow_group_configs(round, groups[i], result);
+            plan_group_configs(round, groups[i], result);
         } else {
             const int16_t error = (int16_t)(result != NULL ? result->error_code : ERROR_NETWORK_EXCEPTION);
 
@@ -159,7 +156,76 @@ static void ask_for_group_configs(struct round *round)
     }
 }
 
-const round_step GROUP_CONFIG_STEPS[] = {ask_for_group_configs, round_send_changes, NULL};
+/* --- changes, except to this cluster's own groups --- */
+
+static struct followed_group *find_group(const struct group_sync *sync, struct string id)
+{
+    const struct followed_group key = {.id = id};
+
+    return sync->count > 0 ? bsearch(&key, sync->groups, sync->count, sizeof(key), group_compare_ids) : NULL;
+}
+
+/* A group here may have the same id by chance, and even be of another kind, so it is listed and read separately. */
+static void list_local_groups(struct round *round)
+{
+    struct group_sync *planned = round->group_sync;
+
+    for (size_t i = 0; i < planned->count; i++) {
+        if (planned->groups[i].config_changes.count > 0) {
+            round->group_sync = round_alloc(round, 0, sizeof(*round->group_sync));
+            *round->group_sync = (struct group_sync){.survey = true, .surveyed = planned};
+            group_reader_list(round, SIDE_LOCAL);
+            return;
+        }
+    }
+    round_return(round);
+}
+
+static void read_groups_to_change(struct round *round)
+{
+    struct group_sync *survey = round->group_sync;
+    size_t count = 0;
+
+    for (size_t i = 0; i < survey->count; i++) {
+        const struct followed_group *planned = find_group(survey->surveyed, survey->groups[i].id);
+
+        survey->groups[count] = survey->groups[i];
+        count += planned != NULL && planned->config_changes.count > 0;
+    }
+    survey->count = count;
+    group_reader_read(round, SIDE_LOCAL);
+}
+
+static void change_group_configs(struct round *round)
+{
+    const struct group_sync *survey = round->group_sync;
+
+    round->group_sync = survey->surveyed;
+    for (size_t i = 0; !survey->incomplete && i < round->group_sync->count; i++) {
+        const struct followed_group *group = &round->group_sync->groups[i];
+        const struct followed_group *here = find_group(survey, group->id);
+
+        if (group->config_changes.count == 0 || (here != NULL && here->sides[SIDE_LOCAL].error != ERROR_NONE)) {
+            continue;
+        }
+        if (here != NULL && here->reads_others) {
+            findings_add_loss(&round->findings, configs_loss(group),
+                              "the group's configs are not copied, because it reads topics outside the link here; set "
+                              "them by hand, or use --exclude-group if the source's group is another one");
+        } else if (owner_may_configure(round, group, group->config_changes) && round->task == NULL) {
+            struct mirror_change change = mirror_topic_change(MIRROR_CONFIGURE_GROUP, followed_topic_of(round, group));
+
+            change.group_id = group->id;
+            change.configs = group->config_changes.items;
+            change.configs_count = group->config_changes.count;
+            round_change(round, &change);
+        }
+    }
+    round_send_changes(round);
+}
+
+const round_step GROUP_CONFIG_STEPS[] = {ask_for_group_configs, list_local_groups, read_groups_to_change,
+                                         change_group_configs, NULL};
 
 /* --- the periodic job --- */
 
@@ -186,6 +252,10 @@ static void read_configurable_groups(struct round *round)
     group_reader_read(round, SIDE_SOURCE);
 }
 
-const round_step GROUP_CONFIG_JOB_STEPS[] = {round_keep_followed_topics, round_open_source,  ask_for_source_brokers,
-                                             list_source_groups,         read_configurable_groups,
-                                             ask_for_group_configs,      round_send_changes, NULL};
+static void copy_group_configs(struct round *round)
+{
+    round_push(round, GROUP_CONFIG_STEPS);
+}
+
+const round_step GROUP_CONFIG_JOB_STEPS[] = {round_keep_followed_topics, round_open_source, ask_for_source_brokers,
+                                             list_source_groups, read_configurable_groups, copy_group_configs, NULL};

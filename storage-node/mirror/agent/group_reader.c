@@ -91,7 +91,7 @@ void group_reader_list(struct round *round, enum group_side side)
     }
 }
 
-static int compare_groups(const void *a, const void *b)
+int group_compare_ids(const void *a, const void *b)
 {
     return string_compare(((const struct followed_group *)a)->id, ((const struct followed_group *)b)->id);
 }
@@ -102,7 +102,7 @@ static void merge_groups(struct group_sync *sync)
     size_t count = 0;
 
     if (sync->count > 1) {
-        qsort(sync->groups, sync->count, sizeof(*sync->groups), compare_groups);
+        qsort(sync->groups, sync->count, sizeof(*sync->groups), group_compare_ids);
     }
     for (size_t i = 0; i < sync->count; i++) {
         if (count == 0 || !string_equal(sync->groups[count - 1].id, sync->groups[i].id)) {
@@ -318,7 +318,7 @@ void group_reader_read(struct round *round, enum group_side side)
     for (size_t i = 0; i < sync->count; i++) {
         struct followed_group *group = &sync->groups[i];
 
-        ASSERT(i == 0 || compare_groups(group - 1, group) < 0);
+        ASSERT(i == 0 || group_compare_ids(group - 1, group) < 0);
         if (side == SIDE_LOCAL) {
             locate_group(round, group);
         }

@@ -31,6 +31,7 @@ struct followed_group {
     struct string absent_topic; /* in a task: one of its topics that is neither selected nor here; null: none */
     struct group_presence sides[SIDE_COUNT];
     struct mirror_task_result_groups *row; /* for a task's use */
+    struct copied_settings config_changes; /* for group_config_sync.c */
 };
 
 struct group_sync {
@@ -41,6 +42,7 @@ struct group_sync {
     bool incomplete;       /* a listing has failed, and there is a finding */
     bool survey;           /* set by the caller: takes all groups, and notes only which topics they read */
     uint64_t coordinators; /* for group_sync.c */
+    struct group_sync *surveyed; /* for group_config_sync.c: the groups in whose place this survey stands */
 };
 
 /* Creates round->group_sync if necessary, and adds the side's groups. The source's brokers are round->metadata's. */
@@ -58,6 +60,8 @@ void group_reader_locate(struct round *round, struct followed_group **groups, si
 /* The offset for the same partition as `other`, or NULL. */
 const struct group_offset *group_reader_find(const struct group_presence *presence, const struct group_offset *other);
 int group_offset_compare(const void *a, const void *b);
+/* Orders groups by id. */
+int group_compare_ids(const void *a, const void *b);
 /* Orders a selection by the source's coordinators. */
 int group_compare_at_source(const void *a, const void *b);
 

@@ -23,7 +23,7 @@
 #define PLAN(fixture, ...)                                                                                             \
     plan_rows(fixture, (ROW[]){__VA_ARGS__}, sizeof((ROW[]){__VA_ARGS__}) / sizeof(ROW))
 
-enum { MIRROR_ID = 1, LOCAL_ID = 2, SOURCE_ID = 9 };
+enum { MIRROR_ID = 1, LOCAL_ID = 2, LATER_ID = 3, SOURCE_ID = 9 };
 
 /* A link with the mirror dlq.jobs, and a topic dlq.local of this cluster's own. */
 struct fixture {
@@ -157,8 +157,20 @@ static void dead_letters_go_only_to_topics_of_the_link(void **state)
     fixture->link.topics_count = 1;
     assert_string_equal(PLAN(fixture, SET(DEAD_LETTER_TOPIC_KEY, "dlq.new")), DEAD_LETTER_TOPIC_KEY "=dlq.new ");
     assert_string_equal(PLAN(fixture, SET(DEAD_LETTER_TOPIC_KEY, "dlq.local")), "group_config_lost ");
-    set_here(fixture, DEAD_LETTER_TOPIC_KEY, "dlq.local");
-    assert_string_equal(PLAN(fixture, SET(DEAD_LETTER_TOPIC_KEY, "dlq.local")), "");
+}
+
+static void a_copied_name_that_a_local_topic_takes_is_a_new_loss(void **state)
+{
+    struct fixture *fixture = *state;
+
+    set_here(fixture, DEAD_LETTER_TOPIC_KEY, "dlq.new");
+    assert_string_equal(PLAN(fixture, SET(DEAD_LETTER_TOPIC_KEY, "dlq.new")), "group_config_lost ");
+    const int64_t missing = fixture->findings.items[0].row.identity;
+
+    maker_add_topic(&fixture->maker, "dlq.new", LATER_ID, 1, 1);
+    maker_apply(&fixture->maker);
+    assert_string_equal(PLAN(fixture, SET(DEAD_LETTER_TOPIC_KEY, "dlq.new")), "group_config_lost ");
+    assert_true(fixture->findings.items[0].row.identity != missing);
 }
 
 static void resolved_letters_get_the_id_of_the_mirror(void **state)
@@ -181,6 +193,7 @@ int main(void)
         TEST(configs_are_set_and_removed_as_at_the_source), TEST(a_config_that_the_source_does_not_know_stays),
         TEST(a_group_without_configs_removes_none),         TEST(values_without_their_effect_are_losses),
         TEST(dead_letters_go_only_to_topics_of_the_link),   TEST(resolved_letters_get_the_id_of_the_mirror),
+        TEST(a_copied_name_that_a_local_topic_takes_is_a_new_loss),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
