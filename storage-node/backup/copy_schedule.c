@@ -45,6 +45,7 @@ struct copy_target {
     uint64_t pass;    /* the last one that saw it */
     uint64_t due_ns;
     uint64_t backoff_ns;
+    uint64_t unpruned_ns; /* when the first copy since the last pruning was begun; 0: there is none */
     uint64_t begun_ns; /* of the last attempt */
     uint64_t whole_ns; /* the store has everything that was committed then; at first, when the target was found */
     struct copy_extent extent; /* at the last attempt */
@@ -153,6 +154,27 @@ static void target_note_whole(const struct copy_schedule *schedule, struct copy_
     target_report(schedule, target);
 }
 
+/* Takes the list of copies from a successful upload. One that has not pruned knows only the newest. */
+static void target_note_copies(struct copy_target *target, const struct copy_upload *upload)
+{
+    const struct tier_copy *known = (const void *)target->copies.data;
+    struct copy_list list = upload->kept;
+
+    if (upload->prunes_after) {
+        target->oldest_ms = list.oldest_ms;
+        target->unpruned_ns = 0;
+    } else {
+        for (size_t i = 0; i < target->copies.size / sizeof(*known); i++) {
+            if (known[i].written_ms != upload->kept.oldest_ms) {
+                copy_list_add(&list, known[i]);
+            }
+        }
+        target->unpruned_ns = target->unpruned_ns > 0 ? target->unpruned_ns : target->begun_ns;
+    }
+    buffer_clear(&target->copies);
+    buffer_append(&target->copies, list.copies, (size_t)list.count * sizeof(struct tier_copy));
+}
+
 static void schedule_note_failure(struct copy_upload *upload)
 {
     const struct copy_job *job = CONTAINER_OF(upload, struct copy_job, upload);
@@ -210,15 +232,13 @@ static void schedule_copied(struct copy_upload *upload, enum status status)
             trace_warn("copy_cleanup_failed", T_UUID("topic_id", upload->partition.topic_id),
                        T_INT("partition", upload->partition.index), T_TEXT("why", upload->task.call.problem));
         }
-        target->cleanup_failing = upload->cleanup_failed;
+        target->cleanup_failing = upload->prunes_after ? upload->cleanup_failed : target->cleanup_failing;
         target->loss_accepted = false;
         target->loss_ns = 0;
         target->stored = !target->erase;
         target->skips = 0;
         target->backoff_ns = 0;
-        target->oldest_ms = upload->kept.oldest_ms;
-        buffer_clear(&target->copies);
-        buffer_append(&target->copies, upload->kept.copies, (size_t)upload->kept.count * sizeof(struct tier_copy));
+        target_note_copies(target, upload);
         target_note_whole(schedule, target, target->begun_ns);
     } else if (status != STATUS_CLOSED) {
         schedule_note_failure(upload);
@@ -242,13 +262,19 @@ static bool target_accepts_loss(const struct copy_target *target, const struct s
     return target->loss_accepted || (target->loss_ns > 0 && waited_ms >= topic_config_undelete_ms(sources));
 }
 
-static void job_start(struct copy_job *job, struct copy_target *target, const char *topic)
+/* A copy that a deletion waits for is `urgent`. It leaves the pruning to the next periodic copy, an interval later,
+ * unless the leader has yet to list its copies, or deletions keep postponing that copy. Even then it spares the copies
+ * of the last interval, so that a few trims do not displace the one from before a mistake. */
+static void job_start(struct copy_job *job, struct copy_target *target, const char *topic, bool urgent)
 {
     struct shard *shard = job->schedule->backups->shard;
+    const uint64_t interval_ns = job->schedule->interval_ns;
     const struct topic_config_sources sources = {.image = shard->image,
                                                  .config = shard->service->config,
                                                  .broker_id = shard->node_id,
                                                  .topic = string_of(topic)};
+    const int64_t retention_ms =
+        job->schedule->internal ? 0 : topic_config_integer(&sources, "remote.backup.retention.ms");
 
     ASSERT(!job->upload.running && !target->running); /* two copies would prune each other's objects */
     target->running = true;
@@ -260,7 +286,10 @@ static void job_start(struct copy_job *job, struct copy_target *target, const ch
         .leader_epoch = target->leader_epoch,
         .erase = target->erase,
         .accepts_loss = target_accepts_loss(target, shard, &sources),
-        .retention_ms = job->schedule->internal ? 0 : topic_config_integer(&sources, "remote.backup.retention.ms"),
+        .retention_ms = urgent ? int64_max(retention_ms, (int64_t)(interval_ns / NS_PER_MS)) : retention_ms,
+        .prunes_before = !urgent && !target->finished,
+        .prunes_after = !urgent || !target->stored ||
+                        (target->unpruned_ns > 0 && target->begun_ns - target->unpruned_ns > interval_ns),
         .done = schedule_copied,
         .delayed = schedule_note_failure,
         .advanced = schedule_note_advance};
@@ -274,9 +303,10 @@ static bool schedule_visit(struct copy_job *job, const struct partition *partiti
     struct shard *shard = schedule->backups->shard;
     struct copy_target *target = target_of(schedule, partition, erase);
     const uint64_t now_ns = env_now_ns(shard->env);
-    const int64_t request =
-        int64_max(schedule->request, tier_backup_request_of(shard->image, target->key.topic_id).offset);
+    const int64_t deletion = tier_backup_request_of(shard->image, target->key.topic_id).offset;
+    const int64_t request = int64_max(schedule->request, deletion);
     const bool periodic = job == &schedule->jobs[0];
+    const bool urgent = !erase && (!periodic || deletion > target->request);
 
     ASSERT(partition->role.leader);
     if (target->running) {
@@ -311,7 +341,7 @@ static bool schedule_visit(struct copy_job *job, const struct partition *partiti
     }
     target->extent = extent;
     target->begun_ns = now_ns;
-    job_start(job, target, partition->topic->name);
+    job_start(job, target, partition->topic->name, urgent);
     return true;
 }
 

@@ -53,9 +53,10 @@ static enum status upload_check_epochs(struct copy_upload *upload, const struct 
 }
 
 /* Lists the complete copies that stay, marks their objects, and makes the newest one `previous`. Sets *doubtful if one
- * that would stay for its retention cannot be read now. That ends when the copy after it has expired. */
-static enum status upload_find_copies(struct copy_upload *upload, struct whole_copy_search *search, bool *kept,
-                                      bool *doubtful)
+ * that would stay for its retention cannot be read now. That ends when the copy after it has expired. Without
+ * `all` it stops after the newest. */
+static enum status upload_find_copies(struct copy_upload *upload, struct whole_copy_search *search, bool all,
+                                      bool *kept, bool *doubtful)
 {
     const struct store_inventory *inventory = search->inventory;
     enum status status = STATUS_OK;
@@ -64,7 +65,7 @@ static enum status upload_find_copies(struct copy_upload *upload, struct whole_c
     manifest_deinit(&upload->previous);
     upload->previous_epoch = -1;
     upload->kept = (struct copy_list){0};
-    for (int i = 0; i < COPIES_KEPT || retained; i++) {
+    for (int i = 0; i == 0 || (all && (i < COPIES_KEPT || retained)); i++) {
         const uint32_t skipped = search->skipped;
         struct manifest manifest = {0};
         struct store_key key;
@@ -111,10 +112,11 @@ static enum status upload_erase_inherited(struct copy_upload *upload)
     return status;
 }
 
-/* Removes everything but the copies that stay, which also collects what failed attempts have left. A manifest may
- * have been damaged only on its way here, so nothing is removed after such a read unless the copy that was just
- * written is intact. A failed removal fails only an erasure: copies go on in a store that denies deletions. */
-static enum status upload_prune(struct copy_upload *upload, int64_t *sequence)
+/* Finds the newest copy. With `prune` it removes everything but the copies that stay, which also collects what failed
+ * attempts have left. A manifest may have been damaged only on its way here, so nothing is removed after such a read
+ * unless the copy that was just written is intact. A failed removal fails only an erasure: copies go on in a store that
+ * denies deletions. */
+static enum status upload_survey(struct copy_upload *upload, bool prune, int64_t *sequence)
 {
     struct store_task *task = &upload->task;
     struct store_inventory inventory = {0};
@@ -126,18 +128,18 @@ static enum status upload_prune(struct copy_upload *upload, int64_t *sequence)
 
     status = status == STATUS_OK ? upload_check_epochs(upload, &inventory, sequence) : status;
     if (status == STATUS_OK && !upload->erase) {
-        status = upload_find_copies(upload, &search, kept, &doubtful);
+        status = upload_find_copies(upload, &search, prune, kept, &doubtful);
     }
     if (upload->in_grace) {
         keep_earlier_epochs(&inventory, kept, upload->leader_epoch);
     }
     const struct inventory_item *own = store_inventory_find(&inventory, upload->name.text);
     const bool stored = own != NULL && kept[own - inventory.items];
-    const bool safe = (search.skipped == 0 || stored) && !doubtful && !upload->pinned;
+    const bool safe = prune && (search.skipped == 0 || stored) && !doubtful && !upload->pinned;
     enum status removal =
         status == STATUS_OK && safe ? store_inventory_erase(&inventory, task->store, &task->call, kept) : status;
 
-    if (removal == STATUS_OK && !upload->pinned && (stored || upload->erase)) {
+    if (removal == STATUS_OK && prune && !upload->pinned && (stored || upload->erase)) {
         removal = upload_erase_inherited(upload);
     }
     upload->cleanup_failed = removal != STATUS_OK && removal != STATUS_CLOSED;
@@ -150,7 +152,7 @@ static enum status upload_begin_work(struct store_task *task)
 {
     struct copy_upload *upload = CONTAINER_OF(task, struct copy_upload, task);
 
-    return upload_prune(upload, &upload->next.sequence);
+    return upload_survey(upload, upload->prunes_before, &upload->next.sequence);
 }
 
 /* The previous copy's object with the offsets and the size of `entry`; NULL: it has none. */
@@ -197,7 +199,7 @@ static enum status upload_finish_work(struct store_task *task)
     const enum status status = manifest_save(task->store, &task->call, upload->name.text, &upload->next);
     int64_t sequence = 0;
 
-    return status == STATUS_OK ? upload_prune(upload, &sequence) : status;
+    return status == STATUS_OK ? upload_survey(upload, upload->prunes_after, &sequence) : status;
 }
 
 /* --- on the loop --- */
@@ -495,7 +497,7 @@ static int64_t upload_expired_ms(const struct copy_upload *upload)
 
 void copy_upload_start(struct copy_upload *upload)
 {
-    ASSERT(!upload->running && tier_store(upload->shard) != NULL);
+    ASSERT(!upload->running && tier_store(upload->shard) != NULL && (upload->prunes_before || !upload->erase));
     upload->running = true;
     upload->location = (struct store_location){.cluster = tier_cluster_id(upload->shard),
                                                .topic = upload->partition.topic_id,

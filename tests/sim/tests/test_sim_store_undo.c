@@ -234,6 +234,88 @@ static void routine_trims_cause_few_copies(void **state)
     assert_true(copies < 20);
 }
 
+/* Returns just after a periodic copy, so that the next one is most of an interval away. */
+static void await_periodic_copy(struct rig *rig, const char *topic)
+{
+    const int64_t newest_ms = listed(rig, topic).copies[0].written_ms;
+
+    produce(rig, 0, 1, 0);
+    for (int i = 0; listed(rig, topic).copies[0].written_ms == newest_ms; i++) {
+        assert_true(i < 1000);
+        sim_run_for(rig->scene.world, 10 * NS_PER_MS);
+    }
+}
+
+static void trim_with_copy(struct rig *rig, int64_t before)
+{
+    produce(rig, 0, 1, 0);
+    delete_records(rig, before);
+    assert_true(last_trim(rig)->copied_ms > 0);
+}
+
+static void only_periodic_copies_read_the_retained_manifests(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = &site->old;
+
+    create_topic(rig, "orders", COPIED);
+    configure(rig, CONFIG_TOPIC, "orders", RETENTION, "86400000");
+    grow(rig, 100, 1);
+    await_periodic_copy(rig, "orders"); /* the list may have been behind */
+    uint64_t gets = sim_store_gets(site->store);
+
+    await_periodic_copy(rig, "orders");
+    assert_in_range(sim_store_gets(site->store) - gets, 100, 180); /* each of them once */
+    const struct copy_list before = listed(rig, "orders");
+
+    gets = sim_store_gets(site->store);
+    trim_with_copy(rig, 1);
+    assert_in_range(sim_store_gets(site->store) - gets, 1, 40);
+    sim_run_for(site->world, 200 * NS_PER_MS);
+    const struct copy_list after = listed(rig, "orders");
+
+    assert_int_equal(after.copies[0].written_ms, last_trim(rig)->copied_ms);
+    assert_int_equal(after.copies[1].written_ms, before.copies[0].written_ms);
+    assert_int_equal(after.oldest_ms, before.oldest_ms);
+}
+
+static void trims_do_not_displace_the_last_periodic_copy(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = &site->old;
+
+    create_topic(rig, "orders", COPIED);
+    grow(rig, 2, 5);
+    await_periodic_copy(rig, "orders");
+    for (int64_t before = 1; before <= 3; before++) {
+        trim_with_copy(rig, before);
+    }
+    assert_int_equal(manifests(site, "orders"), 2 + 3);
+    grow(rig, 2, 1);
+    assert_int_equal(manifests(site, "orders"), 2);
+}
+
+/* Each of them postpones the periodic copy. */
+static void the_copies_of_frequent_manual_trims_are_pruned(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = &site->old;
+    struct delete_records_request_topics_partitions row = {.offset = -1};
+    struct delete_records_request_topics topic = {.name = STRING("orders"), .partitions = &row, .partitions_count = 1};
+    const struct delete_records_request request = {
+        .topics = &topic, .topics_count = 1, .timeout_ms = PATIENCE_MS, .manual = true};
+
+    create_topic(rig, "orders", COPIED);
+    grow(rig, 1, 1);
+    for (int i = 0; i < 40; i++) {
+        produce(rig, 0, 1, 0);
+        ask(rig, (struct kafka_route){.kind = KAFKA_TO_LEADER, .name = rig->topic}, API_DELETE_RECORDS, 2, &request,
+            delete_records_error);
+        sim_run_for(site->world, 300 * NS_PER_MS);
+    }
+    assert_in_range(manifests(site, "orders"), 4, 15);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -246,6 +328,9 @@ int main(void)
         TEST(an_old_client_deletes_a_tiered_topic_with_a_lag),
         TEST(a_store_that_is_down_or_full_only_delays_deletions),
         TEST(routine_trims_cause_few_copies),
+        TEST(only_periodic_copies_read_the_retained_manifests),
+        TEST(trims_do_not_displace_the_last_periodic_copy),
+        TEST(the_copies_of_frequent_manual_trims_are_pruned),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
