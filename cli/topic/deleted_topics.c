@@ -2,6 +2,7 @@
 #include "cli/topic/deleted_topics.h"
 
 #include "cli/client/cluster.h"
+#include "cli/client/configs.h"
 #include "cli/client/tier_status.h"
 #include "cli/text/position.h"
 #include "cli/text/times.h"
@@ -165,41 +166,71 @@ static const struct tier_report *await_copies(struct session *session, struct uu
     return NULL;
 }
 
-/* False after an error line, unless every partition is known to have a copy. `state` is a verb for the topic. */
-static bool check_copies(struct string name, const char *state, const struct tier_report *copies)
+/* Prints an error line if there are any partitions. */
+static void complain_of_partitions(struct string name, const char *state, const char *fault, const int32_t *partitions,
+                                   int32_t count)
 {
     struct buffer list = {0};
 
+    for (int32_t i = 0; i < count; i++) {
+        buffer_append_format(&list, "%s%" PRId32, i > 0 ? ", " : "", partitions[i]);
+    }
+    if (count > 0) {
+        cli_error("topic %.*s %s, but these partitions %s: %.*s", STRING_ARGS(name), state, fault, (int)list.size,
+                  (const char *)list.data);
+    }
+    buffer_deinit(&list);
+}
+
+/* False after an error line, unless every partition is known to have the copy that was asked for. `state` is a verb for
+ * the topic. */
+static bool check_copies(struct string name, const char *state, const struct tier_report *copies)
+{
     if (copies == NULL) {
         cli_error("topic %.*s %s, but whether the store has its records is not known yet", STRING_ARGS(name), state);
         cli_hint("the controller keeps looking; see millrace status, and millrace topic describe %.*s --offsets",
                  STRING_ARGS(name));
         return false;
     }
-    if (copies->without_copy_count <= 0) {
-        return true;
-    }
-    for (int32_t i = 0; i < copies->without_copy_count; i++) {
-        buffer_append_format(&list, "%s%" PRId32, i > 0 ? ", " : "", copies->without_copy[i]);
-    }
-    cli_error("topic %.*s %s, but these partitions have no complete copy and are empty: %.*s", STRING_ARGS(name),
-              state, (int)list.size, (const char *)list.data);
-    buffer_deinit(&list);
-    return false;
+    complain_of_partitions(name, state, "have no complete copy and are empty", copies->without_copy,
+                           copies->without_copy_count);
+    complain_of_partitions(name, state, "may lack records, because a newer copy is damaged or incomplete",
+                           copies->with_older_copy, copies->with_older_copy_count);
+    return copies->without_copy_count <= 0 && copies->with_older_copy_count <= 0;
 }
 
-static void without_copy_json(struct json_writer *json, const struct tier_report *copies)
+static void partitions_json(struct json_writer *json, const char *name, const int32_t *partitions, int32_t count)
 {
-    json_name(json, "partitions_without_copy");
-    if (copies == NULL) {
-        json_null(json);
-        return;
-    }
+    json_name(json, name);
     json_begin_array(json);
-    for (int32_t i = 0; i < copies->without_copy_count; i++) {
-        json_number(json, copies->without_copy[i]);
+    for (int32_t i = 0; i < count; i++) {
+        json_number(json, partitions[i]);
     }
     json_end_array(json);
+}
+
+static void copy_faults_json(struct json_writer *json, const struct tier_report *copies)
+{
+    if (copies == NULL) {
+        json_member_text(json, "partitions_without_copy", NULL);
+        json_member_text(json, "partitions_with_older_copy", NULL);
+        return;
+    }
+    partitions_json(json, "partitions_without_copy", copies->without_copy, copies->without_copy_count);
+    partitions_json(json, "partitions_with_older_copy", copies->with_older_copy, copies->with_older_copy_count);
+}
+
+static void print_copy_times(const struct tier_report *copies)
+{
+    const bool span = copies->oldest_copy_ms != copies->newest_copy_ms;
+    char oldest[TIME_TEXT_MAX];
+    char newest[TIME_TEXT_MAX];
+
+    if (copies->oldest_copy_ms > 0) {
+        cli_note("the copies were written %s %s%s%s", span ? "from" : "at",
+                 copy_time_format(copies->oldest_copy_ms, oldest), span ? " to " : "",
+                 span ? copy_time_format(copies->newest_copy_ms, newest) : "");
+    }
 }
 
 /* `copies` is NULL if they are unknown, and for a tiered topic. */
@@ -210,6 +241,10 @@ static void print_undeleted(struct cli *cli, const struct tier_tombstone *topic,
     char text[SIZE_TEXT_MAX];
     char age[DURATION_TEXT_MAX];
 
+    if (topic->backup_incomplete) {
+        cli_note("warning: the backup before the deletion of %.*s was not complete, so its newest records may be lost",
+                 STRING_ARGS(topic->name));
+    }
     if (cli->json) {
         struct json_writer *json = cli_json_begin(cli);
 
@@ -219,7 +254,8 @@ static void print_undeleted(struct cli *cli, const struct tier_tombstone *topic,
         json_member_known(json, "records", topic->records);
         json_member_known(json, "bytes", topic->bytes);
         json_member_known(json, "max_timestamp", topic->max_timestamp);
-        without_copy_json(json, copies);
+        json_member_bool(json, "backup_incomplete", topic->backup_incomplete);
+        copy_faults_json(json, copies);
         cli_json_end(cli);
         return;
     }
@@ -231,6 +267,7 @@ static void print_undeleted(struct cli *cli, const struct tier_tombstone *topic,
                      "a leader when its copy is downloaded",
                      STRING_ARGS(result->name), topic->partition_count - copies->without_copy_count,
                      topic->partition_count);
+            print_copy_times(copies);
             cli_note("records that are newer than the copies are missing, if there were any, and new records take "
                      "their offsets");
         }
@@ -344,7 +381,7 @@ static void print_restored(struct cli *cli, int32_t partitions, const struct tie
         json_member_number(json, "partitions", partitions);
         json_member_known(json, "oldest_copy_ms", restored > 0 ? copies->oldest_copy_ms : -1);
         json_member_known(json, "newest_copy_ms", restored > 0 ? copies->newest_copy_ms : -1);
-        without_copy_json(json, copies);
+        copy_faults_json(json, copies);
         cli_json_end(cli);
     } else if (dry) {
         cli_note("%.*s can be restored; a dry run does not look for the copies", STRING_ARGS(result->name));
@@ -375,8 +412,10 @@ static void explain_not_restored(struct string topic, const struct tier_change_r
         cli_hint("this needs Read on the topic, and Create on the new name");
     } else if (result->error_code == ERROR_INVALID_REPLICATION_FACTOR) {
         cli_hint("ask for fewer replicas with --replicas, or add nodes: millrace node ls");
+    } else if (result->error_code == ERROR_INVALID_REQUEST && result->name.size == 0) {
+        cli_hint("servers of 0.6.0 or earlier cannot restore a topic: upgrade them, and then run millrace upgrade");
     } else if (result->error_code == ERROR_POLICY_VIOLATION) {
-        cli_hint("the copies are listed by: millrace topic describe %.*s", STRING_ARGS(topic));
+        cli_hint("the copies, if there are any, are listed by: millrace topic describe %.*s", STRING_ARGS(topic));
     }
 }
 
@@ -473,6 +512,55 @@ void deleted_topics_warn_of_gap(const struct delete_topics_response_responses *r
     }
 }
 
+static bool has_whole_copies(struct server *node, struct string topic)
+{
+    struct string keys[] = {STRING("remote.backup.enable"), STRING("remote.storage.enable")};
+    struct reply reply;
+    const struct describe_configs_response_results *result =
+        configs_describe(node, RESOURCE_TOPIC, topic, keys, ARRAY_COUNT(keys), &reply);
+    const bool copied = result != NULL && string_is(configs_value(result, keys[0].data), "true") &&
+                        !string_is(configs_value(result, keys[1].data), "true");
+
+    reply_deinit(&reply);
+    return copied;
+}
+
+/* The end of a warning if a deletion is unlikely to copy a backed-up topic, such as this one; NULL: it should. */
+static const char *final_copy_doubt(struct session *session, struct string topic)
+{
+    struct tier_status status = {0};
+    const char *doubt = NULL;
+
+    tier_status_ask_all(session, (struct tier_query){.copies = true, .topics = &topic, .topics_count = 1}, &status);
+    for (size_t i = 0; i < status.call_count; i++) {
+        if (status.reports[i] != NULL && status.reports[i]->copies_failing) {
+            doubt = "may be lost for good, because backups are failing; see millrace doctor";
+        }
+    }
+    /* Copies are listed from the feature level on at which deletions wait. */
+    if (doubt == NULL && status.first != NULL && status.first->backups_count == 0) {
+        doubt = "cannot be undeleted; to include them, first run millrace store backup";
+    }
+    tier_status_deinit(&status);
+    return doubt;
+}
+
+static void warn_of_uncopied(struct server *node, const struct string *topics, int32_t count)
+{
+    const char *doubt = NULL;
+
+    for (int32_t i = 0; i < count && server_is_open(node); i++) {
+        if (!has_whole_copies(node, topics[i])) {
+            continue;
+        }
+        doubt = doubt != NULL ? doubt : final_copy_doubt(node->session, topics[i]);
+        if (doubt == NULL) {
+            return;
+        }
+        cli_note("warning: records written to %.*s since its last backup %s", STRING_ARGS(topics[i]), doubt);
+    }
+}
+
 void deleted_topics_warn_of_pending(struct session *session, const char *const *names, int32_t count)
 {
     struct server *node = session_find_node(session);
@@ -484,6 +572,7 @@ void deleted_topics_warn_of_pending(struct session *session, const char *const *
     }
     if (node != NULL) {
         tier_status_fetch(node, topics, count, &status);
+        warn_of_uncopied(node, topics, count);
     }
     for (size_t i = 0; i < status.view.topic_count; i++) {
         const struct tier_topic_view *topic = &status.view.topics[i];

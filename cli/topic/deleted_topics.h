@@ -11,8 +11,9 @@
 bool deleted_topics_purge(struct server *server, struct delete_topics_response_responses *rows, int32_t count);
 /* After a deletion: warns if the topic can be undeleted, but was not backed up first. */
 void deleted_topics_warn_of_gap(const struct delete_topics_response_responses *row);
-/* Before it: warns of each named topic that is tiered and has records that its deletion is unlikely to upload, because
- * its uploads are disabled, late or failing. Call it only if tier_status_fetch may be called. */
+/* Before it: warns of each named topic whose deletion is unlikely to bring the store up to date: its uploads are
+ * disabled, late or failing, backups are failing, or the feature level is too low. Call it only if tier_status_fetch
+ * may be called. */
 void deleted_topics_warn_of_pending(struct session *session, const char *const *names, int32_t count);
 
 #endif

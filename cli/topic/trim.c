@@ -172,10 +172,11 @@ static void print_backup(const struct trim *trim)
     char before[TIME_TEXT_MAX];
 
     if (trim->gaps > 0) {
-        cli_note("warning: the store may lack the deleted records of %" PRId32 " partition%s: %.*s", trim->gaps,
-                 trim->gaps == 1 ? "" : "s", (int)trim->gap_text.size, (const char *)trim->gap_text.data);
+        cli_note("warning: the deleted records of %" PRId32 " partition%s were not backed up first: %.*s",
+                 trim->gaps, trim->gaps == 1 ? "" : "s", (int)trim->gap_text.size, (const char *)trim->gap_text.data);
     }
     if (trim->copied_ms > 0 && trim->copied_ms < INT64_MAX && !trim->cli->json) {
+        cli_note("the records stay in the store for remote.backup.retention.ms, and until two more backups are made");
         cli_note("to get the records back: millrace topic restore %.*s --before %s --as %.*s-old", STRING_ARGS(topic),
                  copy_time_format(trim->copied_ms + 1, before), STRING_ARGS(topic));
     }

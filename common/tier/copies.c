@@ -41,6 +41,7 @@ enum status whole_copy_next(struct whole_copy_search *search, struct store *stor
 
         if (status == STATUS_OK && search->before_ms > 0 && manifest->written_ms >= search->before_ms) {
             manifest_deinit(manifest);
+            search->skipped = 0; /* those were written later still */
             continue;
         }
         if (status == STATUS_OK && copy_is_complete(search->inventory, manifest)) {

@@ -43,5 +43,7 @@ struct restore_source tier_restore_source(const struct image *image, struct uuid
 bool tier_is_being_restored(const struct image *image, struct uuid topic_id);
 /* When the copy was written from which the partition was undeleted or restored; 0: unknown, or there was none. */
 int64_t tier_undeleted_copy_ms(const struct image *image, struct topic_partition partition);
+/* Whether that copy was chosen because a newer one is damaged or incomplete. */
+bool tier_undeleted_skipped_copy(const struct image *image, struct topic_partition partition);
 
 #endif

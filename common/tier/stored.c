@@ -373,6 +373,16 @@ int64_t tier_undeleted_copy_ms(const struct image *image, struct topic_partition
     return take_number(&value);
 }
 
+bool tier_undeleted_skipped_copy(const struct image *image, struct topic_partition partition)
+{
+    struct string value = get(image, partition_resource(partition), KEY_UNDELETE_COPY);
+
+    (void)take_word(&value); /* the name */
+    (void)take_word(&value); /* the first offset */
+    (void)take_word(&value); /* the time */
+    return take_number(&value) != 0;
+}
+
 struct restored_partition tier_download(const struct image *image, struct topic_partition partition)
 {
     struct restored_partition download = image_restored_partition(image, partition);
@@ -441,6 +451,7 @@ bool tier_tombstone_find(const struct image *image, struct uuid topic_id, struct
     tombstone->bytes = take_number(&value);
     tombstone->records = take_number(&value);
     tombstone->max_timestamp = take_number(&value);
+    tombstone->backup_incomplete = take_number(&value) != 0;
     return true;
 }
 
@@ -575,14 +586,14 @@ void tier_undelete_offset_store(struct record_list *records, const struct image 
 }
 
 void tier_download_store(struct record_list *records, const struct image *image, struct topic_partition partition,
-                         const struct restored_partition *download, int64_t written_ms)
+                         const struct restored_partition *download, int64_t written_ms, bool skipped)
 {
     ASSERT(tier_undelete_offset(image, partition) < 0); /* replicas must not download different copies */
     tier_undelete_offset_store(records, image, partition, download->end_offset);
     if (download->copy.size > 0) {
         put(records, image, partition_resource(partition), KEY_UNDELETE_COPY,
-            arena_format(records->arena, "%.*s %" PRId64 " %" PRId64, STRING_ARGS(download->copy),
-                         download->first_offset, written_ms));
+            arena_format(records->arena, "%.*s %" PRId64 " %" PRId64 " %d", STRING_ARGS(download->copy),
+                         download->first_offset, written_ms, skipped));
     }
 }
 
@@ -614,10 +625,12 @@ void tier_tombstone_store(struct record_list *records, const struct image *image
 {
     put(records, image, topic_resource(CONFIG_TIER_TOMBSTONE, tombstone->topic_id), KEY_TOMBSTONE,
         arena_format(records->arena,
-                     "%.*s %" PRId32 " %d %" PRId32 " %" PRId64 " %" PRId64 " %d %" PRId64 " %" PRId64 " %" PRId64,
+                     "%.*s %" PRId32 " %d %" PRId32 " %" PRId64 " %" PRId64 " %d %" PRId64 " %" PRId64 " %" PRId64
+                     "%s",
                      STRING_ARGS(tombstone->name), tombstone->partition_count, tombstone->replication_factor,
                      tombstone->leader_epoch, tombstone->deleted_ms, tombstone->expires_ms, tombstone->erasing,
-                     tombstone->bytes, tombstone->records, tombstone->max_timestamp));
+                     tombstone->bytes, tombstone->records, tombstone->max_timestamp,
+                     tombstone->backup_incomplete ? " 1" : ""));
 }
 
 void tier_tombstone_config_store(struct record_list *records, const struct image *image, struct uuid topic_id,

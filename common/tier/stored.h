@@ -38,9 +38,9 @@ void tier_former_id_store(struct record_list *records, const struct image *image
                           struct uuid former_id);
 void tier_undelete_offset_store(struct record_list *records, const struct image *image,
                                 struct topic_partition partition, int64_t offset);
-/* For tier_download, tier_undelete_offset and tier_undeleted_copy_ms. */
+/* For tier_download, tier_undelete_offset, tier_undeleted_copy_ms and tier_undeleted_skipped_copy. */
 void tier_download_store(struct record_list *records, const struct image *image, struct topic_partition partition,
-                         const struct restored_partition *download, int64_t written_ms);
+                         const struct restored_partition *download, int64_t written_ms, bool skipped);
 /* It must end no later than the topic. */
 void tier_undeleting_store(struct record_list *records, const struct image *image, struct uuid topic_id,
                            bool undeleting);

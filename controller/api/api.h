@@ -26,6 +26,8 @@ struct api_write {
     void (*applied)(struct machine *machine, struct rpc_request *request, int64_t offset);
     /* For a decision that takes a struct backup_wait: the timeout in the request. May be NULL. */
     int32_t (*timeout_ms)(const struct rpc_request *request);
+    /* For an API that Kafka does not charge to the mutation quota: whether this request is charged. May be NULL. */
+    bool (*is_mutation)(const struct rpc_request *request);
     /* Sent with the error if the write fails as a whole (api_fail). May be NULL. */
     const char *error_message;
     /* If no record was decided and nothing else is on its way, the answer needs no proof that this controller still

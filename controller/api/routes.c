@@ -133,6 +133,13 @@ static void incremental_alter_configs(const struct decision *decision, struct rp
     tier_table_alter(decision, request->body, request->response);
 }
 
+static bool restores_topic(const struct rpc_request *request)
+{
+    const struct incremental_alter_configs_request *body = request->body;
+
+    return body->tier_change_count > 0 && body->tier_change->operation == TIER_RESTORE && !body->validate_only;
+}
+
 static size_t incremental_alter_configs_size(const struct rpc_request *request)
 {
     const struct image *image = api_machine(request)->image;
@@ -266,7 +273,8 @@ static const struct rpc_route routes[] = {
      WRITE(elect_leaders, .size = elect_leaders_size, .by_log_ends = true,
            .error_message = "The controllers could not commit the leader election.")},
     {RPC_SHARED_API(API_INCREMENTAL_ALTER_CONFIGS), change_configs,
-     WRITE(incremental_alter_configs, .prepare = prepare_changes, .size = incremental_alter_configs_size)},
+     WRITE(incremental_alter_configs, .prepare = prepare_changes, .size = incremental_alter_configs_size,
+           .is_mutation = restores_topic)},
     {RPC_SHARED_API(API_ALTER_PARTITION_REASSIGNMENTS), api_write_handle,
      WRITE(alter_partition_reassignments, .prepare = prepare_reassignments, .size = request_size,
            .error_message = "The controllers could not commit the reassignment.")},

@@ -190,7 +190,7 @@ static void begin(struct api_pending *pending)
     pending->decision.principal = request->principal;
     pending->changes = machine->changes;
     pending->losses = machine->losses;
-    if (errors_since > 0) {
+    if (errors_since > 0 || (pending->kind->is_mutation != NULL && pending->kind->is_mutation(request))) {
         pending->mutations =
             (struct mutation_budget){.left = rpc_mutations_left(request), .strict = request->version >= errors_since};
         pending->decision.mutations = &pending->mutations;

@@ -63,7 +63,7 @@ static enum status lookup_fence(const struct copy_lookup *lookup, const struct s
 }
 
 /* The leaders of a restored topic's original go on making copies, so they are not fenced. A restore passes over damaged
- * copies, because it replaces nothing, and reports the times of those that it takes. */
+ * copies, because it replaces nothing, and reports that. */
 static enum status lookup_partition(const struct copy_lookup *lookup, struct store *store, struct store_call *call,
                                     struct found_copy *found)
 {
@@ -124,7 +124,8 @@ static void lookup_record(const struct decision *decision, const struct found_co
     if (start.offset != deleted.offset) {
         record_list_add_log_start(decision->records, decision->arena, found->partition, start);
     }
-    tier_download_store(decision->records, decision->image, found->partition, &download, manifest->written_ms);
+    tier_download_store(decision->records, decision->image, found->partition, &download, manifest->written_ms,
+                        found->copy.skipped > 0);
     trace_info("copy_chosen", T_UUID("topic_id", found->partition.topic_id), T_INT("partition", found->partition.index),
                T_INT("end", manifest->end_offset), T_INT("copied_ms", manifest->written_ms),
                T_UINT("incomplete", found->copy.skipped));

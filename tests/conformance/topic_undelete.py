@@ -118,7 +118,9 @@ class Undelete(LoadedCluster):
         records = self.create_backed_up('invoices')
         done = self.attempt('topic', 'delete', 'invoices', '--yes')
         expect(f'a warning in {done.stderr!r}', (0, False), (done.returncode, 'warning' in done.stderr))
-        self.run('topic', 'undelete', 'invoices')
+        done = self.attempt('topic', 'undelete', 'invoices')
+        expect(f'the notes {done.stderr!r}', (0, False, True),
+               (done.returncode, 'warning' in done.stderr, 'copies were written' in done.stderr))
         await_equal('the records', records, lambda: self.records('invoices'))
         self.run('topic', 'delete', 'invoices', '--purge', '--yes')
 
@@ -150,6 +152,49 @@ class Undelete(LoadedCluster):
             f'*/cluster/copy/{topic_id}/**/*') if path.is_file()])
         expect('the restored records', records, self.records('ledger-old'))
         self.run('topic', 'delete', 'ledger-old', '--purge', '--yes')
+
+    def copy_folder(self, topic):
+        topic_id = self.json('topic', 'describe', topic)['topics'][0]['topic_id']
+        return next(pathlib.Path(self.home, '.local', 'store').glob(f'*/cluster/copy/{topic_id}/0'))
+
+    def a_restore_that_passes_over_a_damaged_copy_says_so(self):
+        self.run('topic', 'create', 'bills', '-p', '1', '-c', 'remote.backup.enable=true',
+                 '-c', 'remote.backup.retention.ms=86400000')
+        for _ in range(3):
+            self.run('produce', 'bills', input='one\n')
+            self.run('store', 'backup')
+
+        def copies():
+            return self.json('topic', 'describe', 'bills')['topics'][0]['backup']['copies']
+        await_equal('the newest listed copy', 3, lambda: copies()[0]['records'])
+        max(self.copy_folder('bills').glob('manifest/*')).write_bytes(b'damaged')
+        done = self.attempt('topic', 'restore', 'bills', '--before', 'now', '--as', 'bills-new', '-o', 'json')
+        expect('the result', (1, [0]), (done.returncode, json.loads(done.stdout)['partitions_with_older_copy']))
+        expect_in('the error', 'damaged or incomplete: 0', done.stderr)
+        self.run('topic', 'restore', 'bills', '--before', str(copies()[2]['before_ms']), '--as', 'bills-old')
+
+    def a_restore_counts_against_the_mutation_quota(self):
+        restore = ('topic', 'restore', 'bills-new', '--before', 'now', '--as')
+        self.run('store', 'backup')
+        self.run('quota', 'set', 'user:*', 'mutations=0.001/s')
+        self.run(*restore, 'first', '--dry-run')
+        self.run(*restore, 'first')
+        expect_in('the refusal', 'quota is exceeded', self.refusal(*restore, 'second'))
+        self.run('quota', 'rm', 'user:*')
+        self.run('topic', 'delete', 'bills-new', 'bills-old', 'first', '--purge', '--yes')
+
+    def a_deletion_warns_first_if_backups_are_failing(self):
+        data = self.copy_folder('bills') / 'data'
+        shutil.rmtree(data)
+        data.touch()
+        self.run('produce', 'bills', input='one\n')
+        expect_in('the trim', 'not backed up',
+                  self.attempt('topic', 'empty', 'bills', '--yes', '--timeout', '2s').stderr)
+        notes = self.attempt('topic', 'delete', 'bills', '--yes', '--timeout', '2s').stderr
+        expect_in('the warning', 'because backups are failing', notes)
+        data.unlink()
+        expect_in('the undelete', 'was not complete', self.attempt('topic', 'undelete', 'bills', '--dry-run').stderr)
+        self.run('topic', 'delete', 'bills', '--purge', '--yes')
 
     def a_deleted_topic_expires(self):
         self.create(1)
@@ -311,6 +356,9 @@ def run(suite):
                      cluster.a_purge_that_must_wait_says_so, cluster.partitions_without_a_whole_copy_are_named,
                      cluster.a_deletion_warns_of_what_is_not_uploaded, cluster.a_deleted_topic_expires,
                      cluster.an_undelete_brings_back_the_last_hour, cluster.an_emptied_topic_is_restored_beside_itself,
+                     cluster.a_restore_that_passes_over_a_damaged_copy_says_so,
+                     cluster.a_restore_counts_against_the_mutation_quota,
+                     cluster.a_deletion_warns_first_if_backups_are_failing,
                      cluster.a_repair_lists_the_missing_records_and_gives_them_up,
                      cluster.a_repair_that_fails_leaves_no_consent_behind,
                      cluster.the_doctor_finds_a_node_that_uses_a_copy_of_the_store,

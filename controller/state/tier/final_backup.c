@@ -43,7 +43,21 @@ static const char *gap_reason(enum backup_outcome outcome, bool has_leader)
     }
 }
 
-struct final_backup final_backup_of(const struct decision *decision, const struct topic_image *topic)
+int64_t final_backup_waited_ms(const struct decision *decision, const struct topic_image *topic)
+{
+    const struct backup_wait *wait = decision->backup_wait;
+    const struct backup_request request = tier_backup_request_of(decision->image, topic_image_id(topic));
+
+    if (wait == NULL || backup_obstacle(decision->image, topic) != NULL) {
+        return 0;
+    }
+    if (wait->held) {
+        return wait->waited_ms;
+    }
+    return request_is_current(decision, request) ? decision->now_ms - request.requested_ms : -1;
+}
+
+struct final_backup final_backup_of(const struct decision *decision, const struct topic_image *topic, int64_t waited_ms)
 {
     const struct image *image = decision->image;
     const struct backup_wait *wait = decision->backup_wait;
@@ -56,7 +70,6 @@ struct final_backup final_backup_of(const struct decision *decision, const struc
     }
     const struct backup_request request = tier_backup_request_of(image, topic_image_id(topic));
     const bool current = request_is_current(decision, request);
-    const int64_t waited_ms = wait->held ? wait->waited_ms : current ? decision->now_ms - request.requested_ms : 0;
     struct topic_partition partition = {topic_image_id(topic), 0};
     struct partition_image row;
     const char *reason = NULL;
@@ -78,14 +91,14 @@ struct final_backup final_backup_of(const struct decision *decision, const struc
                                                                     missing, partition.index, reason)};
 }
 
-void final_backup_request(const struct decision *decision, const struct topic_image *topic)
+void final_backup_request(const struct decision *decision, const struct topic_image *topic, bool renew)
 {
     const struct image *image = decision->image;
     const struct backup_request request = {.offset = image_offset(image) + (int64_t)decision->records->count + 1,
                                            .requested_ms = decision->now_ms};
 
     if (backup_obstacle(image, topic) == NULL &&
-        !request_is_current(decision, tier_backup_request_of(image, topic_image_id(topic)))) {
+        (renew || !request_is_current(decision, tier_backup_request_of(image, topic_image_id(topic))))) {
         tier_backup_request_store(decision->records, image, topic_image_id(topic), request);
     }
 }

@@ -8,6 +8,7 @@
 #include "common/metadata/restore.h"
 #include "common/tier/stored.h"
 #include "controller/state/dead_letter_config.h"
+#include "controller/state/tier/final_backup.h"
 #include "controller/state/topics/topic_table.h"
 
 #include "wire/create_topics.h"
@@ -106,6 +107,7 @@ int64_t tier_table_topic_deleted(const struct decision *decision, const struct t
     tombstone.deleted_ms = decision->now_ms;
     tombstone.erasing = undelete_ms == 0;
     tombstone.expires_ms = expiry_after(decision, undelete_ms);
+    tombstone.backup_incomplete = !tombstone.erasing && final_backup_of(decision, topic, INT64_MAX).gap.data != NULL;
     tier_undeleting_store(decision->records, image, tombstone.topic_id, false);
     tier_backup_request_store(decision->records, image, tombstone.topic_id, (struct backup_request){0});
     for (int32_t i = 0; i < tombstone.partition_count; i++) {

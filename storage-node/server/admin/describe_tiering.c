@@ -137,6 +137,17 @@ static void tiering_plan(struct rpc_request *request, const struct image *image)
 
 /* --- whole copies --- */
 
+static bool copies_are_failing(const struct shard *shard)
+{
+    const struct service *service = shard->service;
+    bool failing = tier_store_problem(shard) != NULL || tier_ownership_of(shard->image).role == TIER_GUEST;
+
+    for (size_t i = 0; i < service->shard_count; i++) {
+        failing |= backups_are_failing(service->shards[i].backups);
+    }
+    return failing;
+}
+
 static void report_copies(struct rpc_request *request, const struct image *image)
 {
     struct tier_report *report = tier_report_in(request);
@@ -176,6 +187,7 @@ static void report_undeleted(struct rpc_request *request, const struct image *im
 
         report->copies_pending = 0;
         report->without_copy = arena_need(&request->arena, (size_t)count, sizeof(*report->without_copy));
+        report->with_older_copy = arena_need(&request->arena, (size_t)count, sizeof(*report->with_older_copy));
         for (struct topic_partition partition = {id, 0}; partition.index < count; partition.index++) {
             if (tier_undelete_offset(image, partition) < 0) {
                 report->copies_pending++;
@@ -183,6 +195,9 @@ static void report_undeleted(struct rpc_request *request, const struct image *im
                 report->without_copy[report->without_copy_count++] = partition.index;
             } else {
                 note_copy_time(report, tier_undeleted_copy_ms(image, partition));
+                if (tier_undeleted_skipped_copy(image, partition)) {
+                    report->with_older_copy[report->with_older_copy_count++] = partition.index;
+                }
             }
         }
     }
@@ -307,6 +322,7 @@ void describe_tiering(struct rpc_request *request)
         rpc_request_hold_back(request);
         rpc_request_look(request, shard->image, image_partition_count(shard->image), report_undeleted);
     } else if (query->copies) {
+        report->copies_failing = copies_are_failing(shard);
         rpc_request_hold_back(request);
         rpc_request_look(request, shard->image, (image_partition_count(shard->image) * COPY_LIST_MAX) + request->named,
                          report_copies);

@@ -622,23 +622,45 @@ static void report_copies(struct fixture *fixture, int32_t index, struct tier_co
                   (struct tier_backup_report){.current_ms = newer.written_ms, .copies = copies, .copies_count = 2});
 }
 
-/* Decides a deletion of "c" that a node has forwarded. Returns whether it waits. */
-static bool deletion_waits(struct fixture *fixture, int64_t now_ms, bool *backed_up)
+/* Decides a deletion that a node has forwarded. Each letter of `names` is a topic. Returns whether it waits. */
+static bool deletion_of_waits(struct fixture *fixture, const char *names, int64_t now_ms, bool *backed_up)
 {
-    struct delete_topics_request_topics topic = {.name = STRING("c")};
+    struct delete_topics_request_topics topics[] = {{.name = {names, 1}}, {.name = {names + 1, 1}}};
+    const struct delete_topics_request request = {.topics_count = (int32_t)strlen(names), .topics = topics};
     struct backup_wait wait = {.limit_ms = BACKUP_WAIT_MS};
     struct delete_topics_response response;
 
     decide(fixture);
     fixture->decision.now_ms = now_ms;
     fixture->decision.backup_wait = &wait;
-    topic_table_delete(&fixture->decision, 6, &(struct delete_topics_request){.topics_count = 1, .topics = &topic},
-                       &response);
+    topic_table_delete(&fixture->decision, 6, &request, &response);
     fixture->decision.backup_wait = NULL;
     *backed_up = response.responses->backed_up;
     commit(fixture);
-    assert_true(wait.waiting == (image_topic_by_name(fixture->image, STRING("c")) != NULL));
+    assert_true(wait.waiting == (image_topic_by_name(fixture->image, topics[0].name) != NULL));
     return wait.waiting;
+}
+
+static bool deletion_waits(struct fixture *fixture, int64_t now_ms, bool *backed_up)
+{
+    return deletion_of_waits(fixture, "c", now_ms, backed_up);
+}
+
+static void the_topics_of_a_deletion_have_one_deadline(void **state)
+{
+    struct fixture *fixture = *state;
+    bool backed_up;
+
+    set_store_level(fixture, STORE_VERSION_WITH_EARLIER_COPIES);
+    (void)create_copied(fixture, "c");
+    (void)create_copied(fixture, "d");
+    (void)create_copied(fixture, "e");
+    assert_true(deletion_of_waits(fixture, "c", 0, &backed_up)); /* it is abandoned */
+    for (int64_t now_ms = 5000; now_ms < 5000 + BACKUP_WAIT_MS; now_ms += 500) {
+        assert_true(deletion_of_waits(fixture, "cd", now_ms, &backed_up));
+        assert_true(now_ms < 10000 || deletion_of_waits(fixture, "ed", now_ms, &backed_up)); /* of another client */
+    }
+    assert_false(deletion_of_waits(fixture, "cd", 5000 + BACKUP_WAIT_MS, &backed_up) || backed_up);
 }
 
 static void a_deletion_waits_for_a_backup_of_its_own(void **state)
@@ -829,6 +851,7 @@ int run_tier_tests(void)
         TEST(whole_copies_are_kept_for_the_capped_time),
         TEST(another_name_needs_the_right_to_read_the_old_one),
         TEST(a_deletion_waits_for_a_backup_of_its_own),
+        TEST(the_topics_of_a_deletion_have_one_deadline),
         TEST(the_copies_of_one_round_make_one_restore_point),
         TEST(a_restore_needs_a_copy_and_the_right_to_read),
         TEST(requests_about_the_store_need_rights_and_the_feature),
