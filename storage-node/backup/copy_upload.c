@@ -193,13 +193,34 @@ static enum status upload_object_work(struct store_task *task)
     return status;
 }
 
+/* Reading the new manifest back may have failed on the way. A trim would then name the previous copy as its undo. */
+static void upload_list_own_copy(struct copy_upload *upload)
+{
+    const struct copy_list found = upload->kept;
+    const struct tier_copy own = {upload->next.written_ms, upload->next.end_offset - upload->next.start_offset};
+
+    if (found.count > 0 && found.copies[0].written_ms == own.written_ms) {
+        return;
+    }
+    upload->kept = (struct copy_list){0};
+    copy_list_add(&upload->kept, own);
+    for (int32_t i = 0; i < found.count; i++) {
+        copy_list_add(&upload->kept, found.copies[i]);
+    }
+    upload->kept.oldest_ms = found.count > 0 ? found.oldest_ms : upload->kept.oldest_ms;
+}
+
 static enum status upload_finish_work(struct store_task *task)
 {
     struct copy_upload *upload = CONTAINER_OF(task, struct copy_upload, task);
-    const enum status status = manifest_save(task->store, &task->call, upload->name.text, &upload->next);
+    enum status status = manifest_save(task->store, &task->call, upload->name.text, &upload->next);
     int64_t sequence = 0;
 
-    return status == STATUS_OK ? upload_survey(upload, upload->prunes_after, &sequence) : status;
+    status = status == STATUS_OK ? upload_survey(upload, upload->prunes_after, &sequence) : status;
+    if (status == STATUS_OK) {
+        upload_list_own_copy(upload);
+    }
+    return status;
 }
 
 /* --- on the loop --- */
