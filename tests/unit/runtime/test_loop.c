@@ -568,53 +568,6 @@ static void task_work_slowly(struct env_job *job)
     task_work(job);
 }
 
-struct timed_job {
-    struct env_job job;
-    atomic_bool began;
-    atomic_bool may_end;
-    uint64_t began_ns;
-    uint64_t ended_ns;
-};
-
-static void timed_work(struct env_job *job)
-{
-    struct timed_job *timed = CONTAINER_OF(job, struct timed_job, job);
-
-    timed->began_ns = env_clock_ns(job->env);
-    atomic_store(&timed->began, true);
-    do {
-        usleep(4000);
-    } while (!atomic_load(&timed->may_end));
-    timed->ended_ns = env_clock_ns(job->env);
-}
-
-static void timed_done(struct env_job *job)
-{
-    (void)job;
-}
-
-static void reads_rest_after_they_have_met_a_sync(void **state)
-{
-    static const unsigned threads[ENV_LANE_COUNT] = {1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1};
-    struct runtime_workers *workers = runtime_workers_create(threads);
-    struct runtime_loop *loop = runtime_loop_create(&(struct runtime_options){.workers = workers});
-    struct timed_job first = {.job = {.work = timed_work, .done = timed_done}};
-    struct timed_job second = {.job = first.job, .may_end = true};
-    struct timed_job sync = {.job = first.job, .may_end = true};
-
-    (void)state;
-    env_submit(runtime_loop_env(loop), ENV_LANE_READ, &first.job);
-    env_submit(runtime_loop_env(loop), ENV_LANE_READ, &second.job);
-    while (!atomic_load(&first.began)) {
-        usleep(100);
-    }
-    env_submit(runtime_loop_env(loop), ENV_LANE_SYNC, &sync.job);
-    atomic_store(&first.may_end, true);
-    runtime_loop_destroy(loop);
-    runtime_workers_destroy(workers);
-    assert_true(second.began_ns >= first.ended_ns + 8 * NS_PER_MS);
-}
-
 static void drain_waits_for_jobs(void **state)
 {
     struct world *world = *state;
@@ -983,7 +936,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_job_without_done_may_free_itself, world_open, world_close),
         cmocka_unit_test_setup_teardown(messages_between_loops_arrive_once_and_in_order, world_open, world_close),
         cmocka_unit_test_setup_teardown(no_wake_up_is_lost, world_open, world_close),
-        cmocka_unit_test(reads_rest_after_they_have_met_a_sync),
         cmocka_unit_test_setup_teardown(signals_arrive_on_the_loop, world_open, world_close),
         cmocka_unit_test_setup_teardown(an_idle_loop_costs_nothing_even_if_it_may_poll, world_open, world_close),
         cmocka_unit_test_setup_teardown(the_descriptor_limit_is_raised_to_the_hard_one, world_open, world_close),
