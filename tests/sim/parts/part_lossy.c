@@ -326,6 +326,9 @@ static void lossy_visit(void *context, const struct batch_header *header, struct
     const int64_t number = header->max_timestamp;
 
     (void)records;
+    if (header->control) {
+        return; /* a leader writes a no-op marker before the offsets that it has lost */
+    }
     /* A follower adopts the log start offset of an unclean leader that has lost its first segments, but may keep the
      * deleted records in a segment that also has later ones. */
     if (header->record_count == 0 || header->base_offset < part->log_start) {
