@@ -456,14 +456,16 @@ static void check_fetch_size(const struct queue_consumer *consumer,
     }
 }
 
-/* Damage can strike after the node has checked the batches and before it sends them (docs/damage.md). The consumer then
- * drops them, and their locks expire. */
+/* Damage can strike after the node has checked the batches and before it sends them. That response brings the damaged
+ * page into the cache, where the node trusts it for up to a minute (docs/damage.md). The consumer drops such batches,
+ * and their locks expire. */
 static bool was_damaged_in_flight(const struct queue_consumer *consumer, const struct records *records)
 {
+    const uint64_t damaged_ns = consumer->queue->scene->ledger.damaged_ns;
     struct bytes rest = bytes_of(records->data, records->size);
     struct bytes batch;
 
-    while (consumer->queue->scene->ledger.damaged_ns >= consumer->request.sent_ns && rest.size > 0) {
+    while (damaged_ns > 0 && damaged_ns + 60 * NS_PER_SECOND >= consumer->request.sent_ns && rest.size > 0) {
         if (batch_next(&rest, &batch) != STATUS_OK || !batch_crc_matches(batch)) {
             return true;
         }
