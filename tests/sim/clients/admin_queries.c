@@ -245,8 +245,10 @@ static int16_t check_cluster(const struct admin *admin, const void *message, con
     for (int32_t i = 0; i < response->problems_count; i++) {
         const struct describe_cluster_response_problems *problem = &response->problems[i];
 
-        /* A node learns of the store's repair only after its back-off. The query is repeated, and must succeed. */
-        if (string_is(problem->name, "remote_unreadable") || string_is(problem->name, "backup_overdue")) {
+        /* A node learns of the store's repair only after its back-off, and looks once a second whether a repaired
+         * replica is in sync. The query is repeated, and must succeed. */
+        if (string_is(problem->name, "remote_unreadable") || string_is(problem->name, "backup_overdue") ||
+            string_is(problem->name, "replica_repairing")) {
             return ERROR_KAFKA_STORAGE_ERROR;
         }
         if (problem->severity == PROBLEM_UNHEALTHY) {
