@@ -3,6 +3,7 @@ bytes that only a write-ahead log had made durable. After the next start every a
 import glob
 import json
 import os
+import pathlib
 import signal
 import struct
 import tempfile
@@ -14,7 +15,7 @@ import wire
 from cluster import Cluster, await_equal, wait_until
 from ports import cluster_port
 from replicas import PARTITIONS, REPLICAS, in_sync, replicas_agree
-from suite import BUILD, HANG_SECONDS, Failure
+from suite import BUILD, HANG_SECONDS
 
 TOPIC = 'power'
 RECORDS = 300  # that each partition acknowledges before the power fails
@@ -43,17 +44,47 @@ def wal_entries(path):
         frame = (end + BLOCK - 1) // BLOCK * BLOCK
 
 
-def lose_page_cache(node):
-    """Cuts each segment back to its last write that had a sync of its own. Returns the bytes lost, by partition."""
-    os.unlink(os.path.join(node, '.millrace_life'))
+def unsynced_tails(node):
+    """The (start, end) of the bytes at the end of each segment that only a write-ahead log has made durable."""
     runs = {}
     for segment, start, end in sorted(entry for path in glob.glob(os.path.join(node, '.millrace_wal.*'))
                                       for entry in wal_entries(path)):
         first, last = runs.get(segment, (start, start))
         runs[segment] = (first if last == start else start, end)
-    for segment, (first, _) in runs.items():
-        os.truncate(segment, first)
-    return {os.path.basename(os.path.dirname(segment)): last - first for segment, (first, last) in runs.items()}
+    return runs
+
+
+def depends_on_wal(node):
+    sizes = {pathlib.Path(path).parent.name: end - start for path, (start, end) in unsynced_tails(node).items()}
+    return min(sizes.get(f'{TOPIC}-{index}', 0) for index in range(PARTITIONS)) >= 10 * batch.OVERHEAD
+
+
+def lose_page_cache(node):
+    """Cuts each segment back to its last write that had a sync of its own."""
+    os.unlink(os.path.join(node, '.millrace_life'))
+    for segment, (start, _) in unsynced_tails(node).items():
+        os.truncate(segment, start)
+
+
+def send_all(pids, number):
+    for pid in pids:
+        os.kill(pid, number)
+
+
+def is_stopped(pid):
+    states = [pathlib.Path(path).read_text().rpartition(') ')[2][0] for path in glob.glob(f'/proc/{pid}/task/*/stat')]
+    return set(states) == {'T'}
+
+
+def freeze_between_checkpoints(cluster, servers):
+    """Freezes all servers, so that none reacts to the end of another. Right after a checkpoint, a power failure would
+    not test the write-ahead log: then the servers continue and the result is False."""
+    send_all(servers, signal.SIGSTOP)
+    wait_until('frozen servers', HANG_SECONDS, lambda: all(map(is_stopped, servers)))
+    if all(map(depends_on_wal, cluster.data)):
+        return True
+    send_all(servers, signal.SIGCONT)
+    return False
 
 
 def produce(address, topic_id, partition, acknowledged):
@@ -95,10 +126,9 @@ def fail_power(cluster):
     for producer in producers:
         producer.start()
     wait_until('acknowledgments', HANG_SECONDS, lambda: min(map(len, acknowledged)) >= RECORDS)
-    # All are frozen first, so that none reacts to the end of another.
-    for number in (signal.SIGSTOP, signal.SIGKILL):
-        for pid in servers:
-            os.kill(pid, number)
+    wait_until('records that depend on the write-ahead logs', HANG_SECONDS,
+               lambda: freeze_between_checkpoints(cluster, servers))
+    send_all(servers, signal.SIGKILL)
     for producer in producers:
         producer.join()
     wait_until('the end of all servers', HANG_SECONDS, lambda: not any(map(has_open_files, servers)))
@@ -115,9 +145,7 @@ def nothing_acknowledged_is_lost(cluster):
                 '--set', 'num.loops=4')
     topic_id, acknowledged = fail_power(cluster)
     for node in cluster.data:
-        lost = lose_page_cache(node)
-        if min(lost.get(f'{TOPIC}-{index}', 0) for index in range(PARTITIONS)) < 10 * batch.OVERHEAD:
-            raise Failure(f'too few bytes depended on the write-ahead log of {node}: {lost}')
+        lose_page_cache(node)
     cluster.dev('up', '--timeout', str(HANG_SECONDS), seconds=2 * HANG_SECONDS)
     wait_until('all replicas in sync', HANG_SECONDS, lambda: in_sync(cluster, TOPIC))
     wait_until('equal replicas', HANG_SECONDS, lambda: replicas_agree(cluster, TOPIC))
