@@ -22,11 +22,11 @@ struct copy_upload {
     int32_t leader_epoch;
     bool erase; /* remove the partition's copies instead */
     bool accepts_loss; /* go on despite `lacks_records` */
-    int64_t retention_ms; /* for how long a copy stays after the next one was written */
     /* Whether to remove what is no longer needed, before and after the copy. That reads every retained manifest, and
      * otherwise only the newest is read. An erasure needs the first. */
     bool prunes_before;
     bool prunes_after;
+    int64_t retention_ms; /* for how long a copy stays after the next one was written */
     /* Called once, never inside copy_upload_start. CLOSED: the shard stops, has lost the leadership, or has truncated
      * the log. Otherwise `task.call.problem` explains a failure. */
     void (*done)(struct copy_upload *upload, enum status status);
@@ -35,8 +35,8 @@ struct copy_upload {
     /* Called when the object that begins at `offset` is in the store. */
     void (*advanced)(struct copy_upload *upload, int64_t offset);
 
-    bool running;
     struct store_task task;
+    bool running;
     bool lacks_records;  /* the newest copy has records that the log has lost */
     bool cleanup_failed; /* the copy is stored, but older ones are not deleted; `task.call.problem` says why */
     struct copy_list kept; /* after a success, without `current_ms`; only the newest copy without `prunes_after` */
