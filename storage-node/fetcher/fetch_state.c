@@ -67,10 +67,11 @@ static bool fetch_state_is_in_sync(const struct fetch_state *follow)
     return ids_have(role->isr, role->isr_count, follow->fetchers->options.node_id);
 }
 
-/* Whether no commit waits for this replica. */
+/* Whether no commit waits for this replica. Reaching the high watermark is not enough: the backlog may not be durable
+ * yet, and its sync would delay those of the partitions that have already joined the ISR. */
 static bool fetch_state_is_behind(const struct fetch_state *follow)
 {
-    return !follow->caught_up && !fetch_state_is_in_sync(follow);
+    return !follow->joining && !fetch_state_is_in_sync(follow);
 }
 
 /* --- throttles (KIP-73) --- */
@@ -705,6 +706,7 @@ void fetch_state_on_response(struct fetch_state *follow, const struct fetch_resp
      * leader. If the leader's log start offset has advanced, the partition is requested again anyway: DeleteRecords
      * waits at the leader until the followers report their new log start offsets. */
     if (partition->state == PARTITION_ONLINE) {
+        follow->joining = result->joining;
         follow->caught_up = !follow->cannot_write &&
                             (result->joining || partition_log_end_offset(partition->log) >= result->high_watermark);
         partition_log_set_behind(partition->log, fetch_state_is_behind(follow));
@@ -811,7 +813,7 @@ void fetch_state_update(struct fetch_state *follow)
     follow->leader_epoch = role->leader_epoch;
     follow->pause_ms = 0;
     follow->rejections = 0;
-    follow->cannot_write = follow->caught_up = false;
+    follow->cannot_write = follow->caught_up = follow->joining = false;
     follow->backfilling = !fetch_state_is_in_sync(follow); /* until a response shows how far behind it is */
     if (partition->log != NULL) {
         partition_log_set_behind(partition->log, false);

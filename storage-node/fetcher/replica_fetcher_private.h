@@ -61,6 +61,7 @@ struct fetch_state {
     int64_t repair_offset;    /* the last request asked the leader to verify its log from here on; -1: it did not */
     bool bad_batch;           /* the leader has sent a damaged batch, and the next request says so */
     bool cannot_write;        /* the last records of this leader epoch could not be stored, and requests say so */
+    bool joining;             /* the last response said that commits wait for the replica, which is outside the ISR */
     bool caught_up;           /* the last response took the log to the high watermark, or said that it is awaited */
     bool rejected_batch;      /* a batch of the response was rejected: back off once the earlier ones are durable */
 };

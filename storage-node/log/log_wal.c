@@ -117,6 +117,9 @@ void log_wal_note_write(struct partition_log *log, const struct bytes *parts, si
     log_active(log)->dirty = segment_dirty_bytes(log_active(log)) + entry.size;
     write_window_note_write(&log->wal.window, entry.size, idle, queue != NULL ? disk_queue_round_ns(queue, now_ns) : 0,
                             now_ns);
+    if (log->sync.behind) {
+        write_window_forget_rate(&log->wal.window);
+    }
     if (queue != NULL && log->wal.window.light && log->config.durability == DURABILITY_FSYNC) {
         disk_queue_note_light_write(queue, now_ns);
     }

@@ -36,6 +36,12 @@ void write_window_note_write(struct write_window *window, uint32_t size, bool id
     window->light = !window->busy && earlier < WINDOW_SYNC_BYTES / 2;
 }
 
+void write_window_forget_rate(struct write_window *window)
+{
+    window->recent = 0;
+    window->light = false;
+}
+
 void write_window_note_gathered(struct write_window *window, uint64_t now_ns)
 {
     window->since_ns = now_ns;

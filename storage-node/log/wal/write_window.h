@@ -27,6 +27,8 @@ struct write_window {
 
 /* `idle`: all earlier writes are durable. */
 void write_window_note_write(struct write_window *window, uint32_t size, bool idle, uint64_t round_ns, uint64_t now_ns);
+/* The last write copied a backlog, which says nothing about the rate of the partition's producers. */
+void write_window_forget_rate(struct write_window *window);
 /* A sync waits for no more writes, and from now on for the disk. */
 void write_window_note_gathered(struct write_window *window, uint64_t now_ns);
 /* A sync or a frame begins that covers all writes so far. */

@@ -3,6 +3,7 @@
 
 #include "common/base/threshold.h"
 #include "storage-node/fetcher/replica_fetcher_private.h"
+#include "storage-node/log/log_state.h"
 
 /* Of other partitions. With the fixture's limits, the fetchers themselves would pause at 40,000 bytes. */
 #define BACKLOG 30000
@@ -56,12 +57,40 @@ static void a_new_leader_ends_the_pause(void **state)
     assert_int_equal(follow->state, FETCH_STATE_IDLE);
 }
 
+/* The syncs of a backlog must not take the turns of those that an acknowledgement waits for. */
+static void a_replica_is_behind_until_commits_wait_for_it(void **state)
+{
+    struct partition_role role = role_under(LEADER_ID, EPOCH);
+    struct buffer records = {0};
+
+    (void)state;
+    role.isr = &MEMBERS[1];
+    role.isr_count = 2;
+    role.partition_epoch++;
+    partition_set_role(follower(), &role);
+    add_batch(&records, 0, EPOCH, 100);
+    tell(&(struct told){.high_watermark = 100, .records = buffer_bytes(&records)});
+    assert_int_equal(partition_kept_end(follower()), 100);
+    assert_true(follower()->log->sync.behind);
+    assert_int_equal(follower()->log->wal.window.recent, 0);
+    while (take()) {
+    }
+    buffer_clear(&records);
+    add_batch(&records, 100, EPOCH, 1);
+    tell(&(struct told){.high_watermark = 100, .joining = true, .records = buffer_bytes(&records)});
+    assert_false(follower()->log->sync.behind);
+    assert_int_equal(follower()->log->wal.window.recent, records.size);
+    buffer_deinit(&records);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(only_a_partition_with_large_responses_pauses, setup_follower,
                                         teardown_follower),
         cmocka_unit_test_setup_teardown(a_new_leader_ends_the_pause, setup_follower, teardown_follower),
+        cmocka_unit_test_setup_teardown(a_replica_is_behind_until_commits_wait_for_it, setup_follower,
+                                        teardown_follower),
     };
 
     threshold_source = small_responses_are_large;
