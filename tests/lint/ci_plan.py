@@ -34,6 +34,7 @@ INPUTS = {
     "recipe": ("docs/installation.md", "deploy/systemd/*", "cli/diagnose/production*", "*/self_report.*",
                "cli/setup/*", "cli/tools/generate_prometheus.c", "tests/install/recipe.*", "tests/install/boot.sh",
                "tests/install/*machines.*"),
+    "runbooks": ("docs/runbooks/*", "tests/runbooks/*", "cli/setup/*", "tests/install/*machines.*"),
     "debian13": (*BUILD, "docs/installation.md", "docs/local-cluster.md", "tests/install/fresh.sh"),
     "arm64": (*BUILD, "tests/install/arm64.sh", "deploy/release/cross_build.sh"),
     "container": ("deploy/container/*", "deploy/compose/*", "cli/server/*", "tests/container/*",
@@ -56,8 +57,8 @@ INPUTS = {
 # Rough seconds of CPU time that each part adds to a run, and how many all occasional parts may add together.
 COST_SECONDS = {"recipe": 30, "archive": 60, "s3": 60, "libraries": 100, "upgrade": 150, "container": 200,
                 "mirroring": 200, "arm64": 250, "debian13": 250, "sweeps": 250, "tools": 300, "install": 350,
-                "release": 450, "clang": 500, "alerts": 60, "tsan": 450}
-BUDGET_SECONDS = 700
+                "release": 450, "clang": 500, "alerts": 60, "tsan": 450, "runbooks": 200}
+BUDGET_SECONDS = 350
 
 
 def git(*words):
@@ -89,10 +90,10 @@ def choose(changed, commit):
 
 
 def affordable(parts: list[str]) -> list[str]:
-    """The cheapest of the parts that fit into the budget together."""
+    """The cheapest of the parts that fit into the budget together, and at least one."""
     ordered = sorted(parts, key=COST_SECONDS.__getitem__)
     totals = itertools.accumulate(COST_SECONDS[part] for part in ordered)
-    return [part for part, total in zip(ordered, totals, strict=True) if total <= BUDGET_SECONDS]
+    return [part for part, total in zip(ordered, totals, strict=True) if total <= BUDGET_SECONDS] or ordered[:1]
 
 
 def main(arguments):

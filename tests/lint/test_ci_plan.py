@@ -22,7 +22,7 @@ class Choice(unittest.TestCase):
         self.assertEqual(chosen, [[part] for part in ci_plan.INPUTS])
 
     def test_the_cheapest_parts_fill_the_budget(self):
-        self.assertEqual(ci_plan.affordable(["clang", "release", "s3"]), ["s3", "release"])
+        self.assertEqual(ci_plan.affordable(["clang", "upgrade", "s3"]), ["s3", "upgrade"])
         for part in ci_plan.INPUTS:
             self.assertEqual(ci_plan.affordable([part]), [part])
 
