@@ -81,13 +81,14 @@ static void demand_remove(struct disk_queue *queue, enum disk_class class)
     atomic_fetch_sub(&queue->device->demands[class], 1);
 }
 
-/* This loop's part of the window for a class, if it had one more request. */
+/* This loop's part of the window for a class, if it had one more request. Commits do not share theirs: their syncs
+ * are small, so half of it would not carry a live load that is a fraction of the bandwidth. */
 static uint64_t share_of(const struct disk_queue *queue, enum disk_class class)
 {
     const struct disk_device *device = queue->device;
     uint64_t classes = 1;
 
-    for (size_t i = 0; i < DISK_CLASS_COUNT; i++) {
+    for (size_t i = 0; i < DISK_CLASS_COUNT && class != DISK_CLASS_COMMIT; i++) {
         classes += i != class && device->demands[i] > 0 ? 1 : 0;
     }
     return device->window * (queue->classes[class].demand + UINT64_C(1)) / (classes * (device->demands[class] + 1));

@@ -6,9 +6,10 @@
  *
  *     disk_queue_wait --> [ in order within each class ] --> `start` --> disk_queue_begin ... disk_queue_end
  *
- * The classes that have work share the window equally, and the loops share a class's part by their numbers of requests.
- * A loop may always have one request of each class in flight. So no class and no loop can starve or block another, and
- * loops need not wake each other. Each loop has its own `struct disk_queue`, whose functions belong to that loop. */
+ * The classes that have work share the window equally, except that commits may use all of it in addition. The loops
+ * share a class's part by their numbers of requests. A loop may always have one request of each class in flight. So no
+ * class and no loop can starve or block another, and loops need not wake each other. Each loop has its own
+ * `struct disk_queue`, whose functions belong to that loop. */
 #ifndef ENV_DISK_QUEUE_H
 #define ENV_DISK_QUEUE_H
 

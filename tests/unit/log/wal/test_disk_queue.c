@@ -143,7 +143,7 @@ static void the_window_follows_a_device_that_changes(void **state)
     finish(&device);
 }
 
-static void classes_share_equally_and_streams_of_a_class_too(void **state)
+static void commits_get_two_thirds_and_streams_of_a_class_equal_parts(void **state)
 {
     struct device device = {.latency_ns = NS_PER_MS, .bytes_per_us = 1000};
     uint64_t committed = 0;
@@ -157,7 +157,7 @@ static void classes_share_equally_and_streams_of_a_class_too(void **state)
     for (size_t i = 0; i < 4; i++) {
         committed += device.streams[i].bytes;
     }
-    assert_in_range(committed * 100 / device.bytes, 35, 65);
+    assert_in_range(committed * 100 / device.bytes, 60, 75);
     assert_in_range(device.streams[4].bytes * 100 / device.streams[53].bytes, 50, 200);
     finish(&device);
 }
@@ -209,7 +209,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_device_is_busy_with_a_short_queue),
         cmocka_unit_test(the_window_follows_a_device_that_changes),
-        cmocka_unit_test(classes_share_equally_and_streams_of_a_class_too),
+        cmocka_unit_test(commits_get_two_thirds_and_streams_of_a_class_equal_parts),
         cmocka_unit_test(a_request_that_hangs_stops_only_its_class_on_its_loop),
         cmocka_unit_test(the_round_and_light_writers_are_shared_and_fade),
     };
