@@ -95,7 +95,8 @@ bool arguments_overrides(const struct arguments *arguments, size_t index, struct
 /* The candidate of `words` (ended by NULL) nearest to `word`, or NULL if none is near enough to be meant. */
 const char *nearest_word(const char *word, const char *const *words);
 
-/* Help for one command, for the commands of a noun, or for all (command and group NULL). */
+/* Help for one command, or for the commands of a noun. If command and group are NULL, the text is an overview of the
+ * nouns, and the JSON has all commands. */
 void help_text(const struct command *table, const struct arguments *arguments, struct buffer *out);
 void help_json(const struct command *table, const struct arguments *arguments, struct buffer *out);
 

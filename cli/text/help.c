@@ -6,6 +6,22 @@
 /* Where the explanations of options begin. */
 #define HELP_INDENT 37
 
+/* The overview. The first word of every command is in exactly one row, which a unit test checks. */
+static const struct {
+    const char *title;
+    const char *families;
+} tasks[] = {
+    {"Write and read records", "topic, produce, consume, schema"},
+    {"Manage consumers and producers", "group, queue, txn, client"},
+    {"Check health and speed", "status, doctor, top, bench"},
+    {"Investigate a problem", "explain, log, log-level, bundle, api, version"},
+    {"Control access", "user, acl, quota, token"},
+    {"Set up a cluster, or choose one", "dev, generate, server, profile"},
+    {"Operate the servers", "node, quorum, disk, config, upgrade"},
+    {"Move partitions and leaders", "move, balance, leader"},
+    {"Back up, migrate and fail over", "store, mirror"},
+};
+
 static bool in_group(const struct command *command, const char *group)
 {
     const size_t size = strlen(group);
@@ -72,61 +88,64 @@ static void command_text(const struct command *command, struct buffer *out)
             buffer_append_format(out, "  millrace %s\n      %s\n", example->line, example->meaning);
         }
     }
-    buffer_append_format(out, "\nGlobal options: millrace --help\n");
 }
 
-static void list_text(const struct command *table, const char *group, struct buffer *out)
+/* Lists the commands whose first word is `family`. Appends nothing if there are none. */
+static void family_text(const struct command *table, const char *family, struct buffer *out)
 {
     size_t width = 0;
 
     for (const struct command *command = table; command->name != NULL; command++) {
-        const size_t size = strlen(command->name);
-
-        width = size > width ? size : width;
-    }
-    for (const struct command *command = table; command->name != NULL; command++) {
-        if (group == NULL || in_group(command, group)) {
-            buffer_append_format(out, "  %-*s %s\n", (int)width, command->name, command->summary);
+        if (in_group(command, family) && strlen(command->name) > width) {
+            width = strlen(command->name);
         }
     }
+    if (width == 0) {
+        return;
+    }
+    buffer_append_format(out, "\nCommands:\n");
+    for (const struct command *command = table; command->name != NULL; command++) {
+        if (in_group(command, family)) {
+            buffer_append_format(out, "  %-*s  %s\n", (int)width, command->name, command->summary);
+        }
+    }
+    buffer_append_format(out, "\nMore: millrace %s COMMAND --help\n", family);
+}
+
+static void overview_text(struct buffer *out)
+{
+    buffer_append_format(out, "millrace administers a Millrace or Kafka cluster, and produces and consumes records.\n\n"
+                              "Usage: millrace COMMAND [OPTIONS] [ARGUMENTS]\n\n"
+                              "Commands (millrace topic --help lists those of topic; man millrace describes all):\n");
+    for (size_t i = 0; i < ARRAY_COUNT(tasks); i++) {
+        buffer_append_format(out, "  %-*s %s\n", HELP_INDENT - 3, tasks[i].title, tasks[i].families);
+    }
+    buffer_append_format(out, "\nFirst steps, with a cluster on this machine:\n"
+                              "  millrace dev up\n"
+                              "  millrace topic create hello --partitions 3\n"
+                              "  echo 'Hello, stream!' | millrace produce hello\n"
+                              "  millrace consume hello --from beginning --exit\n"
+                              "  millrace dev down --purge\n"
+                              "\nGlobal options:\n");
+    options_text(global_options, out);
+    buffer_append_format(
+        out, "\nServers are looked up in this order: options, environment, a local cluster (./.local/profile),\n"
+             "the profile selected by profile use, ~/.config/millrace/profile, localhost:9092 and localhost:9093.\n"
+             "Exit code: 0 success, 1 the command or any item failed, 2 usage error, 130 interrupted.\n");
 }
 
 void help_text(const struct command *table, const struct arguments *arguments, struct buffer *out)
 {
     if (arguments->command != NULL) {
         command_text(arguments->command, out);
-        return;
+        family_text(table, arguments->command->name, out);
+        buffer_append_format(out, "\nGlobal options: millrace --help\n");
+    } else if (arguments->group != NULL) {
+        buffer_append_format(out, "Usage: millrace %s COMMAND [OPTIONS] [ARGUMENTS]\n", arguments->group);
+        family_text(table, arguments->group, out);
+    } else {
+        overview_text(out);
     }
-    if (arguments->group != NULL) {
-        buffer_append_format(out, "Usage: millrace %s COMMAND [OPTIONS] [ARGUMENTS]\n\nCommands:\n", arguments->group);
-        list_text(table, arguments->group, out);
-        buffer_append_format(out, "\nMore: millrace %s COMMAND --help\n", arguments->group);
-        return;
-    }
-    buffer_append_format(out,
-                         "millrace administers a Millrace or Kafka cluster, and produces and consumes records.\n\n"
-                         "Usage: millrace COMMAND [OPTIONS] [ARGUMENTS]\n\nCommands:\n");
-    list_text(table, NULL, out);
-    buffer_append_format(out, "\nGlobal options:\n");
-    options_text(global_options, out);
-    buffer_append_format(
-        out, "\nFirst steps:\n"
-             "  millrace dev up\n"
-             "      start three controllers and three nodes on this machine\n"
-             "  millrace topic create hello --partitions 3\n"
-             "      create a topic\n"
-             "  echo 'Hello, stream!' | millrace produce hello\n"
-             "  millrace consume hello --from beginning --exit\n"
-             "      write a record and read it back\n"
-             "  millrace status\n"
-             "      check the health of the cluster\n"
-             "  millrace dev down --purge\n"
-             "      stop the cluster and remove its data\n"
-             "\nServers are looked up in this order: options, environment, the profile of a local cluster (%s),\n"
-             "the profile selected by profile use, ~/.config/millrace/profile, localhost:9092 and localhost:9093.\n"
-             "Exit code: 0 success, 1 the command or any item failed, 2 usage error, 130 interrupted.\n"
-             "More: millrace COMMAND --help\n",
-        "./.local/profile");
 }
 
 static void options_json(const struct option *options, struct json_writer *json)

@@ -1,5 +1,6 @@
 /* Command lines against the real table, and what help says of it. */
 #include "cli/commands.h"
+#include "common/base/memory.h"
 #include "common/json/json.h"
 #include "tests/unit/cli/tests.h"
 
@@ -237,6 +238,83 @@ static void every_command_is_complete(void **state)
     }
 }
 
+/* The help for a parsed command line, as a C string. The caller frees `out`. */
+static const char *help_of(const struct parsed *parsed, struct buffer *out)
+{
+    buffer_init(out);
+    help_text(command_table, &parsed->arguments, out);
+    buffer_append(out, "", 1);
+    return (const char *)out->data;
+}
+
+static void the_overview_fits_on_a_screen(void **state)
+{
+    struct buffer out;
+    size_t lines = 0;
+
+    parse(*state, "--help", NULL);
+    for (const char *line = help_of(*state, &out); *line != '\0'; line += strcspn(line, "\n") + 1) {
+        assert_in_range(strcspn(line, "\n"), 0, 100);
+        lines++;
+    }
+    assert_in_range(lines, 1, 40);
+    buffer_deinit(&out);
+}
+
+/* The commands of a family are adjacent in the table. */
+static size_t count_families(void)
+{
+    size_t count = 0;
+    struct string last = STRING("");
+
+    for (const struct command *command = command_table; command->name != NULL; command++) {
+        const struct string family = {command->name, strcspn(command->name, " ")};
+
+        count += string_equal(family, last) ? 0 : 1;
+        last = family;
+    }
+    return count;
+}
+
+/* Follows each word of the overview to its own help, as a reader would. */
+static void the_overview_leads_to_every_command(void **state)
+{
+    struct parsed *parsed = *state;
+    struct buffer overview;
+    struct buffer reached;
+    size_t families = 0;
+
+    buffer_init(&reached);
+    parse(parsed, "--help", NULL);
+    const char *row = strchr(strstr(help_of(parsed, &overview), "\nCommands") + 1, '\n') + 1;
+
+    for (; *row != '\n'; row = strchr(row, '\n') + 1) {
+        const char *words = strstr(row + 2, "  ");
+
+        for (bool more = true; more; more = *words++ == ',') {
+            words += strspn(words, " ");
+            const size_t size = strcspn(words, ",\n");
+            char *family = memory_copy_text(words, size);
+
+            parse(parsed, family, "--help", NULL);
+            assert_int_equal(parsed->status, STATUS_OK);
+            help_text(command_table, &parsed->arguments, &reached);
+            memory_free(family);
+            families++;
+            words += size;
+        }
+    }
+    assert_int_equal(families, count_families());
+    buffer_append(&reached, "", 1);
+    for (const struct command *command = command_table; command->name != NULL; command++) {
+        if (strstr((const char *)reached.data, command->summary) == NULL) {
+            fail_msg("no help lists %s", command->name);
+        }
+    }
+    buffer_deinit(&reached);
+    buffer_deinit(&overview);
+}
+
 /* Splits at blanks outside of single quotes, up to a pipe or redirection, as a shell would. */
 static int split(char *line, char **argv, int argc)
 {
@@ -336,6 +414,8 @@ int test_command(void)
         cmocka_unit_test_setup_teardown(help_needs_nothing_else_to_be_right, setup, teardown),
         cmocka_unit_test_setup_teardown(repeated_options_combine_or_are_reported, setup, teardown),
         cmocka_unit_test(every_command_is_complete),
+        cmocka_unit_test_setup_teardown(the_overview_fits_on_a_screen, setup, teardown),
+        cmocka_unit_test_setup_teardown(the_overview_leads_to_every_command, setup, teardown),
         cmocka_unit_test_setup_teardown(every_example_parses, setup, teardown),
         cmocka_unit_test(no_two_options_of_a_command_share_a_name),
         cmocka_unit_test(help_for_programs_is_json),
