@@ -17,6 +17,7 @@
 #include <openssl/x509v3.h>
 
 #include <inttypes.h>
+#include <limits.h>
 #include <time.h>
 
 #define DAY_S INT64_C(86400)
@@ -45,8 +46,24 @@ static STACK_OF(X509) *read_certificates(const char *pem)
     return all;
 }
 
-/* This and the next return a static text, or NULL if nothing is wrong. */
-static const char *chain_problem(STACK_OF(X509) *chain, const char *authority, const char *host)
+/* Lowers *days to the whole days that any issuer has left, if that expires before the chain's first certificate. */
+static void find_early_issuer(STACK_OF(X509) *verified, int *days)
+{
+    const ASN1_TIME *own_end = X509_get0_notAfter(sk_X509_value(verified, 0));
+
+    for (int i = 1; i < sk_X509_num(verified); i++) {
+        const ASN1_TIME *end = X509_get0_notAfter(sk_X509_value(verified, i));
+        int left;
+        int seconds;
+
+        if (ASN1_TIME_compare(end, own_end) < 0 && ASN1_TIME_diff(&left, &seconds, NULL, end) == 1 && left < *days) {
+            *days = left;
+        }
+    }
+}
+
+/* This and the next return a static text, or NULL if nothing is wrong. `issuer_days` is for find_early_issuer. */
+static const char *chain_problem(STACK_OF(X509) *chain, const char *authority, const char *host, int *issuer_days)
 {
     STACK_OF(X509) *trusted = read_certificates(authority);
     X509_STORE_CTX *context = X509_STORE_CTX_new();
@@ -63,12 +80,15 @@ static const char *chain_problem(STACK_OF(X509) *chain, const char *authority, c
                                                      : X509_verify_cert_error_string(X509_STORE_CTX_get_error(context));
         }
     }
+    if (problem == NULL) {
+        find_early_issuer(X509_STORE_CTX_get0_chain(context), issuer_days);
+    }
     X509_STORE_CTX_free(context);
     sk_X509_pop_free(trusted, X509_free);
     return problem;
 }
 
-static const char *identity_problem(const char *pem, const char *authority, const char *host)
+static const char *identity_problem(const char *pem, const char *authority, const char *host, int *issuer_days)
 {
     char no_password[] = ""; /* or OpenSSL would prompt for one */
     STACK_OF(X509) *chain = read_certificates(pem);
@@ -83,7 +103,7 @@ static const char *identity_problem(const char *pem, const char *authority, cons
     } else if (X509_check_private_key(sk_X509_value(chain, 0), key) != 1) {
         problem = "the private key does not belong to the first certificate";
     } else {
-        problem = chain_problem(chain, authority, host);
+        problem = chain_problem(chain, authority, host, issuer_days);
     }
     EVP_PKEY_free(key);
     BIO_free(text);
@@ -130,6 +150,7 @@ struct authorities {
     const char *signer_path; /* for messages */
     const char *trusted;     /* authority.pem after this run */
     const char *retired;     /* the certificates that this run takes out of the hosts' files; may be empty */
+    int days_left;           /* of a CA that expires before a certificate of this run; INT_MAX: there is none */
 };
 
 /* The first certificate in `text`, without the line break after it; null if there is none. */
@@ -265,7 +286,7 @@ static bool find_authorities(struct setup *setup, const char *own, struct author
     return (setup->ca_step == SETUP_CA_NONE && last != SETUP_CA_ISSUE) || use_new_authority(setup, all);
 }
 
-static bool plan_identity(struct setup *setup, const char *own, const struct authorities *all, const char *host)
+static bool plan_identity(struct setup *setup, const char *own, struct authorities *all, const char *host)
 {
     const struct pem_texts authority = all->signer;
     struct pem_texts pair;
@@ -286,7 +307,7 @@ static bool plan_identity(struct setup *setup, const char *own, const struct aut
     }
     buffer_append(&text, pair.certificate, strlen(pair.certificate));
     const char *pem = setup_take_text(setup, &text);
-    const char *problem = identity_problem(pem, authority.certificate, host);
+    const char *problem = identity_problem(pem, authority.certificate, host, &all->days_left);
 
     if (problem != NULL) {
         cli_error("the certificate for %s is not usable: %s", host, problem);
@@ -334,7 +355,7 @@ bool setup_plan_certificates(struct setup *setup)
     const struct arguments *arguments = &setup->cli->arguments;
     const char *own = arguments_value(arguments, "certificates");
     const bool renews = arguments_has(arguments, "renew") || setup->ca_step == SETUP_CA_ISSUE;
-    struct authorities all = {0};
+    struct authorities all = {.days_left = INT_MAX};
     bool done = true;
 
     if (!find_authorities(setup, own, &all)) {
@@ -354,6 +375,10 @@ bool setup_plan_certificates(struct setup *setup)
         if (!host->leaves && (issues || setup->ca_step != SETUP_CA_NONE)) {
             done = (!issues || plan_identity(setup, own, &all, host->name)) && plan_trust(setup, &all, host);
         }
+    }
+    if (done && all.days_left != INT_MAX) {
+        cli_note("warning: the CA expires in %d day%s, and the new certificates are not valid beyond that; replace it "
+                 "in time with --change-ca", all.days_left, all.days_left == 1 ? "" : "s");
     }
     record_step(setup);
     return done;

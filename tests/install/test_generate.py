@@ -170,6 +170,15 @@ class Generate(unittest.TestCase):
         self.assertEqual(self.generate("--certificates own"), set())
         self.assertEqual(self.generate("--certificates own --renew"), {"hosts/b/server.pem"})
 
+    def test_a_renewal_warns_of_a_ca_that_expires_first(self) -> None:
+        self.generate(HOSTS)
+        self.generate("--renew")
+        self.assertNotIn("expires", self.printed.stderr)
+        subprocess.run(["openssl", "x509", "-in", "authority.pem", "-key", "authority.key", "-days", "10", "-out",
+                        "authority.pem"], cwd=self.home / "cluster", timeout=120, check=True)
+        self.generate("--renew")
+        self.assertEqual(len(re.findall("warning: the CA expires in (9|10) days.*--change-ca", self.printed.stderr)), 1)
+
     def test_a_successor_takes_over_everywhere(self) -> None:
         self.generate("a:1 b:2 c:3")
         self.generate("b:1 --dir other --name other")
