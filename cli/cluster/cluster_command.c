@@ -106,6 +106,7 @@ struct quorum_member {
     int64_t log_end_offset;
     int64_t caught_up_ms;
     const char *role;
+    bool is_node; /* a node may have the same id as a controller */
 };
 
 static void quorum_row(struct cli *cli, struct table *table, int64_t leader_end, const struct quorum_member *member)
@@ -129,6 +130,7 @@ static void quorum_row(struct cli *cli, struct table *table, int64_t leader_end,
     table_cell(table, "%" PRId64, member->log_end_offset);
     table_cell(table, lag >= 0 ? "%" PRId64 : "-", lag);
     age_cell(table, member->caught_up_ms);
+    table_cell(table, "%s", member->is_node ? "node" : "controller");
 }
 
 static void quorum_rows(struct cli *cli, const struct describe_quorum_response_topics_partitions *quorum,
@@ -145,13 +147,15 @@ static void quorum_rows(struct cli *cli, const struct describe_quorum_response_t
         const struct quorum_member member = {
             quorum->current_voters[i].replica_id, quorum->current_voters[i].log_end_offset,
             quorum->current_voters[i].last_caught_up_timestamp,
-            quorum->current_voters[i].replica_id == quorum->leader_id ? "leader" : "follower"};
+            quorum->current_voters[i].replica_id == quorum->leader_id ? "leader" : "follower", false};
 
         quorum_row(cli, table, leader_end, &member);
     }
     for (int32_t i = 0; i < quorum->observers_count; i++) {
+        /* Only controllers have a directory id. */
         const struct quorum_member member = {quorum->observers[i].replica_id, quorum->observers[i].log_end_offset,
-                                             quorum->observers[i].last_caught_up_timestamp, "observer"};
+                                             quorum->observers[i].last_caught_up_timestamp, "observer",
+                                             uuid_is_zero(quorum->observers[i].replica_directory_id)};
 
         quorum_row(cli, table, leader_end, &member);
     }
@@ -161,7 +165,7 @@ static void print_quorum(struct cli *cli, const struct describe_quorum_response_
 {
     struct table table;
 
-    table_init(&table, "ID> ROLE LOG-END> LAG> CAUGHT-UP");
+    table_init(&table, "ID> ROLE LOG-END> LAG> CAUGHT-UP SERVER");
     if (cli->json) {
         struct json_writer *json = cli_json_begin(cli);
 
@@ -179,13 +183,6 @@ static void print_quorum(struct cli *cli, const struct describe_quorum_response_
     buffer_append_format(&cli->text, "\nLeader %d since epoch %d, committed up to offset %" PRId64 "\n",
                          quorum->leader_id,
                          quorum->leader_epoch, quorum->high_watermark);
-    /* Only controllers have a directory id, and a node may have the same id as one of them. */
-    for (int32_t i = 0; i < quorum->observers_count; i++) {
-        if (!uuid_is_zero(quorum->observers[i].replica_directory_id)) {
-            buffer_append_format(&cli->text, "Controller %d is an observer; controllers are listed after the nodes\n",
-                                 quorum->observers[i].replica_id);
-        }
-    }
     (void)cli_print(buffer_bytes(&cli->text));
 }
 
