@@ -117,8 +117,8 @@ void problems_add_audit(struct problems *problems, struct audit_log *log)
 static const char *explain_old_cluster(const struct image *image)
 {
     if (image_old_cluster_is_declared_gone(image)) {
-        return RESTORE_GONE_KEY " has no effect until the old cluster has left the store alone for "
-                                "log.remote.undelete.ms, and at least 21 s";
+        return "the old cluster's objects are kept until it has been stopped for log.remote.undelete.ms (by default a "
+               "day), and are then deleted; nothing needs doing";
     }
     if (image_old_cluster_was_found(image, RESTORE_FOUND_RUNNING)) {
         return RESTORE_GONE_KEY " had no effect and was unset, because the old cluster was still running: unless this "
