@@ -21,8 +21,8 @@ the common ones, and how they [find the cluster](tasks.md#profiles).
 '''
 
 
-def output(program: pathlib.Path, option: str) -> str:
-    return subprocess.run([program, option], check=True, stdout=subprocess.PIPE, text=True, timeout=60).stdout
+def output(program: pathlib.Path, *words: str) -> str:
+    return subprocess.run([program, *words], check=True, stdout=subprocess.PIPE, text=True, timeout=60).stdout
 
 
 def escape(text: str) -> str:
