@@ -20,7 +20,7 @@ from cluster import MILLRACE, UP_SECONDS, wait_until
 from ports import cluster_port
 from suite import BUILD, HANG_SECONDS, ROOT, Failure, Skip, command, expect, expect_in
 
-PREVIOUS_RELEASE = '95db52a'  # 0.5.0
+PREVIOUS_RELEASE = 'fbd4d09c'  # 0.6.0
 RELEASE_2 = '5edbf29'
 BUILD_SECONDS = 3000
 AUTHORIZER = ('authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n'
@@ -131,12 +131,8 @@ class LoadedCluster:
 
 class FromPrevious(LoadedCluster):
     STEPS = ('start', 'there_and_back', 'mixed_releases', 'new_records_wait', 'nothing_is_lost')
-    FEATURES = ('millrace.access.version', 'millrace.integrity.version', 'millrace.registry.version',
-                'millrace.store.version')
-    NEW = (('config', 'set', 'cluster', 'topic.policy.replicas.min=2'),
-           ('config', 'set', 'topic', '_schemas', 'schema.registry.managed=true', 'durability=fsync',
-            'unclean.leader.election.enable=false'),
-           ('config', 'set', 'group', 'jobs', 'share.record.lock.duration.ms=3600000'))
+    FEATURES = ('millrace.store.version',)
+    NEW = (('topic', 'restore', 'saved', '--before', 'now', '--as', 'restored'),)
     previous = None
 
     def roll(self, program):
@@ -145,8 +141,10 @@ class FromPrevious(LoadedCluster):
 
     def start(self):
         self.previous = os.environ.get('MILLRACE_PREVIOUS') or previous_release()
-        self.up(self.previous, '--secure')
-        self.run('topic', 'create', '_schemas', '-p', '1', '-c', 'cleanup.policy=compact', program=self.previous)
+        self.up(self.previous, '--secure', '--tiered')
+        self.run('topic', 'create', 'saved', '-p', '1', '-c', 'remote.backup.enable=true', program=self.previous)
+        self.run('produce', 'saved', input='backed up\n', program=self.previous)
+        self.run('store', 'backup', program=self.previous)
         self.begin_load()
 
     def there_and_back(self):
@@ -173,6 +171,7 @@ class FromPrevious(LoadedCluster):
         for words in self.NEW:
             self.run(*words)
         self.restart_all()
+        expect('the restored record', 'backed up', self.run('consume', 'restored', '--exit').strip())
 
 
 class FromRelease2(LoadedCluster):

@@ -25,8 +25,7 @@ PAGE = 'Page'
 INTERVAL = '1s'
 MINUTE_MS = 1000  # in a range
 INSTALL_SECONDS = 900
-# On some machines, the start time that a server of 0.5.0 reports alternates between two values.
-FALSE_IN_PREVIOUS_RELEASE = {'MillraceRestarts'}
+FALSE_IN_PREVIOUS_RELEASE = set()  # the alerts that a known fault of that release raises
 
 Problem = collections.namedtuple('Problem', 'name unhealthy during_restart exporter sentence remedy')
 
