@@ -19,13 +19,13 @@ jobs:
           apt-get upgrade -y -q
           apt-get install -y -q --no-install-recommends ca-certificates git
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: The tag is the version in common/base/version.h
         run: grep -xF "#define MILLRACE_VERSION \"${GITHUB_REF_NAME#v}\"" common/base/version.h
       - run: deploy/release.sh build/files
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: millrace-${{ github.ref_name }}
           path: build/files
