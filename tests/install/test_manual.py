@@ -163,7 +163,7 @@ class Unit(unittest.TestCase):
         with open(os.path.join(ROOT, "deploy/systemd/server.service.in"), encoding="utf-8") as file:
             names = re.search(r"(?m)^SystemCallFilter=(.*)$", file.read())[1].split()
         forbidden = expand("@known") - {call for name in names for call in expand(name)}
-        forbidden -= {"gethostname", "syscall"}  # system calls on other architectures only
+        forbidden -= {"gethostname", "getpagesize", "syscall"}  # system calls on other architectures only
         for server in ("millrace-node", "millrace-controller"):
             imported = set(re.findall(r" U (\w+)", run("nm", "-D", os.path.join(BIN, server))))
             self.assertIn("fdatasync", imported)
