@@ -7,7 +7,7 @@
 #   deploy/packages.sh check        what ./check core needs beside those: more clients and their toolchains
 #   deploy/packages.sh extended     what ./check extended needs beside those: other compilers, linters, packaging tools
 #   deploy/packages.sh container    what ./check container needs: Podman, Docker, and conda-forge's Compose
-#   deploy/packages.sh kubernetes   what ./check kubernetes needs, with conda-forge's Kubernetes
+#   deploy/packages.sh kubernetes   what ./check kubernetes needs: containerd, and conda-forge's Kubernetes
 #   deploy/packages.sh release      what deploy/release.sh needs; `deb` and `bundle` are parts of it
 #   deploy/packages.sh list WHAT    only names those that are missing
 #   deploy/packages.sh count WHAT   only says how many are needed
@@ -48,7 +48,7 @@ extended="$extended clang-tidy shellcheck node-typescript"
 # The browser of tests/console, and the fonts of its screenshots.
 extended="$extended chromium fonts-inter fonts-dejavu-core"
 # What builds the container image without a daemon, and runs it.
-container="buildah umoci runc"
+container="buildah runc"
 extended="$extended $container"
 
 . /etc/os-release
@@ -62,7 +62,7 @@ basics) wanted="$build $basics" ;;
 check) wanted="$build $check" ;;
 extended) wanted="$build $check $extended" ;;
 container) wanted="$build $check $container mmdebstrap podman iptables" ;;
-kubernetes) wanted="$build $check $container mmdebstrap" ;;
+kubernetes) wanted="$build $check $container mmdebstrap nftables" ;;
 deb) wanted="$build $deb" ;;
 bundle) wanted="$build $bundle" ;;
 release) wanted="$build $release" ;;
@@ -115,26 +115,35 @@ workflow_tools() {
     [ "$what" != extended ] || deploy/conda_forge.sh build/actionlint actionlint=1.7
 }
 
+# unpack FOLDER PACKAGE...: for container engines. Installing one would start a daemon, change the firewall, and
+# replace another edition.
+unpack() (
+    [ ! -f "$1/.installed" ] || exit 0
+    mkdir -p "$1"
+    cd "$1"
+    shift
+    apt-get download -qq "$@"
+    for archive in *.deb; do dpkg-deb --extract "$archive" .; done
+    rm ./*.deb
+    touch .installed
+)
+
 # Debian has no packages of Helm and of Kubernetes' servers.
 kubernetes_tools() {
     [ "$what" = kubernetes ] || return 0
-    deploy/conda_forge.sh build/kubernetes kubernetes-server=1.34 kubernetes-client=1.34 kubernetes-helm=4 etcd
+    deploy/conda_forge.sh build/kubernetes kubernetes-server=1.34 kubernetes-node=1.34 kubernetes-client=1.34 \
+        kubernetes-helm=4 etcd coredns minio-server=2025.01.20
+    unpack build/containerd containerd containernetworking-plugins
 }
 
-# Docker is only unpacked: installing it would start a daemon, change the firewall, and replace another edition.
 container_tools() {
     [ "$what" = container ] || return 0
     deploy/conda_forge.sh build/compose docker-compose=2
-    [ ! -f build/docker/.installed ] || return 0
-    mkdir -p build/docker
-    (
-        cd build/docker
-        apt-get download -qq docker.io containerd
-        [ "${VERSION_CODENAME:-}" = bookworm ] || apt-get download -qq docker-cli
-        for archive in *.deb; do dpkg-deb --extract "$archive" .; done
-        rm ./*.deb
-        touch .installed
-    )
+    if [ "${VERSION_CODENAME:-}" = bookworm ]; then
+        unpack build/docker docker.io containerd
+    else
+        unpack build/docker docker.io containerd docker-cli
+    fi
 }
 
 missing=

@@ -4,7 +4,6 @@
 #   tests/container/run.sh BUILD SUITE[/TEST]...
 #
 #   image         the image in Docker, Podman, Compose and Testcontainers; needs deploy/packages.sh container
-#   kubernetes    the Helm chart with its pods on a real API server; needs deploy/packages.sh kubernetes
 #
 # These need no image and no pods:
 #
@@ -50,14 +49,10 @@ tests/harness/install.sh # the suites have no route to PyPI
 for name in "$@"; do
     suite=${name%%/*} step=
     [ "$name" = "$suite" ] || step=${name#*/}
-    case $suite in
-    launcher | hooks | chart) ;;
-    *) [ -d "$work/image" ] || build_image ;;
-    esac
-    case $suite in
-    image) PYTHONPATH=tests/conformance python3 -B -c 'import clients; clients.java_jars("testcontainers")' ;;
-    kubernetes) umoci unpack --image "$work/image:millrace" "$work/bundle" ;;
-    esac
+    if [ "$suite" = image ] && [ ! -f "$work/image.tar" ]; then
+        build_image
+        PYTHONPATH=tests/conformance python3 -B -c 'import clients; clients.java_jars("testcontainers")'
+    fi
     TEST_WORK=$work unshare --net --mount --pid --fork --kill-child --mount-proc \
         tests/harness/pytest.sh "tests/container/$suite.py" --step ${step:+"$step"}
 done
