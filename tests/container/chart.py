@@ -1,9 +1,16 @@
-"""What the Helm chart renders and refuses, on a real API server. Its StatefulSets create claims, but no pod runs."""
+"""What the Helm chart renders and refuses, on a real API server. Its StatefulSets create claims, but no pod runs.
+
+The hooks run here as plain processes. The tests report the pods' states, and a script gives the verdicts of millrace.
+"""
+import contextlib
+import os
 import re
+import subprocess
+import time
 
 import yaml
-from control_plane import BASE, CHART, ControlPlane
-from host import ROOT, WORK, Host, as_steps, read, wait_for
+from control_plane import BASE, CHART, TOKEN, ControlPlane
+from host import ROOT, WORK, Host, as_steps, read, wait_for, write
 
 host = Host(WORK)
 plane = ControlPlane(host)
@@ -12,6 +19,17 @@ helm = plane.helm
 
 def zones(**first_ids):
     return {"nodes": {"zones": [{"name": name, "replicas": 2, "firstId": first} for name, first in first_ids.items()]}}
+
+
+def render(values):
+    """By kind and name."""
+    items = filter(None, yaml.safe_load_all(helm("template", "kafka", values=values).stdout))
+    return {(item["kind"], item["metadata"]["name"]): item for item in items}
+
+
+def pod_templates(values):
+    return {name: item["spec"]["template"] for (kind, name), item in render(values).items()
+            if kind in ("StatefulSet", "Job")}
 
 
 class Release:
@@ -49,6 +67,76 @@ class Release:
         self.kubectl("delete", "pvc", *(selection or ["--all"]))
 
 
+class Servers(Release):
+    """A release with one controller, and nodes in the zones a and b, whose pods are all reported as ready."""
+
+    CONTROLLER, A, B = "kafka-controller-0", "kafka-node-a-0", "kafka-node-b-0"
+    LONG_AGO = "2020-01-01T00:00:00Z"
+
+    def __init__(self, namespace):
+        super().__init__(namespace, self.values())
+        self.path = f"/api/v1/namespaces/{namespace}/pods"
+        self.folder = host.folder(namespace)
+        write(f"{self.folder}/token", TOKEN)
+        write(f"{self.folder}/ca.crt", read(f"{plane.folder}/tls.crt"))
+        write(f"{self.folder}/sleep", "#!/bin/sh\nexec /bin/sleep 0.1\n", 0o755)
+        self.respond("")
+        wait_for("the pods", lambda: len(self.uids()) == 3)
+        self.known = self.uids()
+        for pod in self.known:
+            self.report(pod)
+
+    @staticmethod
+    def values(count=1, **nodes):
+        listed = [{"name": name, "replicas": 1, "firstId": first} for name, first in (("a", 100), ("b", 200))]
+        listed[1]["replicas"] = count
+        return {"controllers": {"replicas": 1}, "nodes": {"zones": listed} | nodes}
+
+    def respond(self, cases):
+        """`cases` of the shell for the arguments of millrace. It succeeds for all others."""
+        write(f"{self.folder}/new", f'#!/bin/sh\ncase "$*" in {cases} esac\n', 0o755)
+        os.replace(f"{self.folder}/new", f"{self.folder}/millrace")
+
+    def uids(self):
+        return {pod["metadata"]["name"]: pod["metadata"]["uid"] for pod in plane.call("GET", self.path)["items"]}
+
+    def report(self, pod, running=True, ready=True, since=LONG_AGO):
+        state = {"running": {"startedAt": since}, "waiting": None} if running else {"running": None, "waiting": {}}
+        plane.call("PATCH", f"{self.path}/{pod}/status", {"status": {
+            "phase": "Running", "conditions": [{"type": "Ready", "status": str(ready), "lastTransitionTime": since}],
+            "containerStatuses": [{"name": "millrace", "state": state}]}})
+
+    def wait_for_replacement(self, pod):
+        """No other pod may have been replaced."""
+        uids = wait_for(pod, lambda: (now := self.uids()).get(pod, self.known[pod]) != self.known[pod] and now)
+        self.known[pod] = uids[pod]
+        assert uids == self.known, pod
+
+    @contextlib.contextmanager
+    def hook(self, step, values):
+        """Runs the command of the Job, and ends it with the block."""
+        container = render(values)["Job", f"kafka-{step}"]["spec"]["template"]["spec"]["containers"][0]
+        variables = {each["name"]: each["value"] for each in container["env"]} | {
+            "NAMESPACE": self.namespace, "HOME": self.folder, "ACCOUNT": self.folder, "PATH": f"{self.folder}:/usr/bin",
+            "KUBERNETES_SERVICE_HOST": "localhost", "KUBERNETES_SERVICE_PORT": "6443"}
+        with open(f"{self.folder}/log", "w", encoding="utf-8") as log:
+            process = subprocess.Popen([word.replace("$$", "$") for word in container["command"]] + container["args"],
+                                       env=variables, stdout=log, stderr=log)
+        try:
+            yield process
+        finally:
+            process.kill()
+            process.wait()
+            print(self.log())
+
+    def log(self):
+        return read(f"{self.folder}/log")
+
+    def waits_because(self, text):
+        wait_for(text, lambda: re.search(f"waiting: .*{text}.*\n$", self.log()))
+        assert self.uids() == self.known
+
+
 def names_the_release_of_the_programs():
     plane.tool("helm", "lint", "--strict", CHART, f"--set=clusterId={BASE['clusterId']},image.repository=millrace")
     version = re.search(r'MILLRACE_VERSION "(.*)"', read(f"{ROOT}/common/base/version.h"))[1]
@@ -71,7 +159,11 @@ def refuses_values_that_cannot_work():
                          ({"store": {"url": "s3://a"}, "config": {"remote.storage.url": "s3://b"}}, "remove it"),
                          ({"nodes": {"config": {"remote.storage.url": "s3://b"}}}, "the same store"),
                          ({"nodes": {"updateZone": "a"}}, "updateZone"),
+                         ({"auth": {"alternateSecret": "new"}}, "needs auth.secret"),
+                         ({"fullnameOverride": "a" * 42}, "52 characters"),
                          ({"external": {"type": "NodePort"}}, "auth.secret"),
+                         ({"external": {"type": "NodePort", "allowAnonymous": True,
+                                        "loadBalancerSourceRanges": ["10.0.0.0/8"]}}, "would not restrict"),
                          ({"external": {"type": "LoadBalancer", "allowAnonymous": True}}, "external.host")]:
         done = helm("template", "kafka", values=values, check=False)
         assert done.returncode != 0 and text in done.stderr, (values, done.stderr)
@@ -79,11 +171,11 @@ def refuses_values_that_cannot_work():
 
 def gives_each_node_a_load_balancer():
     external = {"type": "LoadBalancer", "allowAnonymous": True, "host": "n{id}.example.com",
-                "annotations": {"name": "n{id}"}}
+                "annotations": {"name": "n{id}"}, "loadBalancerSourceRanges": ["10.0.0.0/8"]}
     manifests = helm("template", "kafka", values={"external": external}).stdout
     plane.tool("kubectl", "create", "--dry-run=server", "-f", "-", input=manifests)
     assert [item["metadata"]["annotations"]["name"] for item in yaml.safe_load_all(manifests)
-            if item and item.get("spec", {}).get("type") == "LoadBalancer"] == ["n100", "n101", "n102"]
+            if item and item.get("spec", {}).get("loadBalancerSourceRanges")] == ["n100", "n101", "n102"]
 
 
 def gives_link_files_to_the_nodes_only():
@@ -116,8 +208,9 @@ def serves_the_registry_on_the_nodes_only():
 
     on = {"schemaRegistry": {"enabled": True}}
     assert rendered({}) == {}
-    assert rendered(on) == {"kafka": [8081], "kafka-node": ["http://:8081", 8081]}
+    assert rendered(on) == {"kafka": [8081], "kafka-registry": [8081], "kafka-node": ["http://:8081", 8081]}
     assert rendered(on | {"tls": {"secret": "tls"}})["kafka-node"] == ["https://:8081", 8081]
+    assert "publishNotReadyAddresses" not in render(on)["Service", "kafka-registry"]["spec"]
 
 
 def names_the_cluster_in_a_way_that_older_images_ignore():
@@ -162,6 +255,7 @@ def keeps_each_id_on_its_claim():
     release.refuses(zones(a=100, b=200), "id 100 has its data on the claim data-kafka-node-0")
     release.refuses(zones(a=102, b=200), "id 102 has its data on the claim data-kafka-node-2")
     release.refuses({"controllers": {"replicas": 5}}, "fixed at installation")
+    release.refuses({"fullnameOverride": "events"}, "the claims belong to the name kafka")
     for values in [{"nodes": {"config": {"log.dirs": "/var/lib/kafka/data/new"}}},
                    {"controllers": {"config": {"metadata.log.dir": "/tmp"}}},
                    {"extraEnv": [{"name": "KAFKA_LOG_DIR", "value": "/tmp"}]}]:
@@ -207,9 +301,156 @@ def keeps_the_stages_of_a_restore_in_order():
     release.refuses(begun, "is finished")
 
 
+def gives_every_pod_the_values_of_its_role():
+    def role(name):
+        return {"podLabels": {"role": name, "app.kubernetes.io/name": "ignored"}, "podAnnotations": {"role": name},
+                "priorityClassName": name, "serviceAccountName": name, "resources": {"limits": {"memory": "1Gi"}},
+                "nodeSelector": {"pool": name}, "extraVolumes": [{"name": name, "emptyDir": {}}],
+                "extraVolumeMounts": [{"name": name, "mountPath": "/extra"}]}
+
+    roles = {"controller": "controllers", "node": "nodes", "drain": "hooks", "remove": "hooks", "roll": "hooks"}
+    values = {name: role(name) for name in roles.values()} | {"commonLabels": {"team": "shop"}, "nameOverride": "mr"}
+    items = render(values)
+    plane.tool("kubectl", "create", "--dry-run=server", "-f", "-", input=yaml.safe_dump_all(items.values()))
+    assert not [kind for kind, _ in items if kind in ("ServiceAccount", "Role", "RoleBinding")]
+    for (_, name), item in items.items():
+        assert name.startswith("kafka-mr") and item["metadata"]["labels"]["team"] == "shop", name
+    for suffix, name in roles.items():
+        kind = "Job" if name == "hooks" else "StatefulSet"
+        template = items[kind, f"kafka-mr-{suffix}"]["spec"]["template"]
+        labels, pod = template["metadata"]["labels"], template["spec"]
+        assert labels["team"] == "shop" and labels["app.kubernetes.io/name"].startswith("millrace")
+        assert {labels["role"], template["metadata"]["annotations"]["role"], pod["priorityClassName"],
+                pod["serviceAccountName"], pod["nodeSelector"]["pool"], pod["volumes"][-1]["name"]} == {name}
+        assert pod["containers"][0]["resources"]["limits"] == {"memory": "1Gi"}
+        assert {"name": name, "mountPath": "/extra"} in pod["containers"][0]["volumeMounts"]
+
+
+def scaling_changes_no_pod():
+    before, after = (pod_templates({"nodes": {"replicas": count}}) for count in (3, 70))
+    assert all(before[name] == after[name] for name in ("kafka-controller", "kafka-node"))
+    assert render({"nodes": {"replicas": 70}})["ConfigMap", "kafka-nodes"]["data"]["addresses"].count(":9092") == 63
+
+
+def lowers_the_replication_factor_to_the_number_of_nodes():
+    for count, factor in ((1, 1), (2, 2), (4, 3)):
+        arguments = pod_templates({"nodes": {"replicas": count}})["kafka-controller"]["spec"]["containers"][0]["args"]
+        assert f"--set=default.replication.factor={factor}" in arguments
+
+
+def separates_the_machines_of_all_zones():
+    required = "requiredDuringSchedulingIgnoredDuringExecution"
+    own = {"topologyKey": "rack", "labelSelector": {"matchLabels": {"app": "database"}}}
+    values = zones(a=100, b=200) | {"separateMachines": True}
+    values["nodes"]["affinity"] = {"podAntiAffinity": {required: [own]}}
+    pods = pod_templates(values)
+    first, second = pods["kafka-node-a"]["spec"]["affinity"]["podAntiAffinity"][required]
+    assert first == own and second["topologyKey"] == "kubernetes.io/hostname"
+    assert [name for name, pod in pods.items()
+            if second["labelSelector"]["matchLabels"].items() <= pod["metadata"]["labels"].items()] == [
+                "kafka-node-a", "kafka-node-b"]
+    assert len(pods["kafka-controller"]["spec"]["affinity"]["podAntiAffinity"][required]) == 1
+
+
+def has_the_alerts_of_the_programs():
+    on = {"enabled": True, "labels": {"release": "prometheus"}}
+    items = render({"metrics": {"rules": on, "podMonitor": on | {"partitions": True, "endpoint": {"interval": "5s"}}}})
+    assert items["PrometheusRule", "kafka"]["spec"] == yaml.safe_load(host.millrace("generate", "alerts").stdout), (
+        "run: millrace generate alerts > deploy/helm/millrace/files/alerts.yml")
+    monitor = items["PodMonitor", "kafka"]
+    assert monitor["metadata"]["labels"]["release"] == "prometheus"
+    assert [(each["path"], each["interval"]) for each in monitor["spec"]["podMetricsEndpoints"]] == [
+        ("/metrics", "5s"), ("/metrics/partitions", "5s")]
+
+
+def renders_without_the_values_that_are_newer_than_0_6():
+    """--reuse-values takes the defaults of the installed chart. A null removes a default likewise."""
+    newer = dict.fromkeys(["podLabels", "priorityClassName", "serviceAccountName", "extraVolumes", "extraVolumeMounts"])
+    values = dict.fromkeys(["nameOverride", "fullnameOverride", "commonLabels", "dnsCacheSeconds", "separateMachines",
+                            "hooks", "metrics"]) | {"controllers": newer, "nodes": newer}
+    assert render(values | {"auth": {"alternateSecret": None}}) == render({})
+
+
+def rolls_only_what_the_cluster_can_spare():
+    release = Servers("roll")
+    values = release.values(config={"num.loops": 1})
+    release.apply(values)
+    release.respond("*restart-check*) echo 2 partitions need it; exit 3 ;;")
+    with release.hook("roll", values) as hook:
+        release.waits_because("2 partitions need it")
+        # As when a drain has taken the budget, but its pod still counts as ready.
+        budget = "/apis/policy/v1/namespaces/roll/poddisruptionbudgets/kafka-node"
+        plane.call("PATCH", budget, {"spec": {"maxUnavailable": 0}})
+        release.respond("")
+        release.waits_because("disruption budget")
+        plane.call("PATCH", budget, {"spec": {"maxUnavailable": 1}})
+        release.wait_for_replacement(release.A)
+        release.waits_because(f"{release.A} is down")
+        release.report(release.A, since=time.strftime("%FT%TZ", time.gmtime()))
+        release.waits_because(f"{release.A} is fresh")
+        release.report(release.A)
+        release.wait_for_replacement(release.B)
+        release.report(release.B)
+        assert hook.wait(60) == 0
+
+
+def repairs_broken_pods_in_any_zone():
+    release = Servers("repair")
+    release.report(release.A, running=False, ready=False)
+    release.report(release.B, ready=False)
+    values = release.values(config={"num.loops": 1}, updateZone="b")
+    release.apply(values)
+    release.respond("*restart-check*) echo 2 partitions need it; exit 3 ;;")
+    with release.hook("roll", values) as hook:
+        release.wait_for_replacement(release.A)
+        release.waits_because("2 partitions need it")
+        release.respond("")
+        release.wait_for_replacement(release.B)
+        release.report(release.A)
+        release.report(release.B)
+        assert hook.wait(60) == 0
+
+    values = release.values(config={"num.loops": 2}, updateZone="b")
+    release.apply(values)
+    with release.hook("roll", values) as hook:
+        release.wait_for_replacement(release.B)
+        release.report(release.B)
+        assert hook.wait(60) == 0 and release.uids() == release.known
+
+
+def checks_the_cluster_before_a_change():
+    def refusal(values):
+        with release.hook("drain", values) as hook:
+            return release.log() if hook.wait(60) else None
+
+    release = Servers("check")
+    same = release.values()
+    assert refusal(same) is None
+    assert "fixed at installation" in refusal(same | {"controllers": {"replicas": 3}})
+    release.respond("'upgrade --check'*) exit 3 ;;")
+    assert "cannot read this cluster's data" in refusal(same)
+    for level in (2, 3):
+        release.respond(f"'upgrade --check'*) exit 2 ;; upgrade*) echo millrace.store.version {level} 3 ;;")
+        assert bool(refusal(same)) == (level == 3)
+
+    release.respond("*) exit 1 ;;")
+    assert "auth.alternateSecret" in refusal(same)
+    for pod in (release.A, release.B):
+        release.report(pod, running=False, ready=False)
+    assert refusal(same) is None
+    assert "remove no node" in refusal(release.values(count=0))
+    release.uninstall()
+    assert refusal(release.values(count=0)) is None
+    write(f"{release.folder}/token", "expired")
+    assert "Unauthorized" in refusal(same)
+
+
 test_all = as_steps(host, [
     names_the_release_of_the_programs, refuses_values_that_cannot_work, gives_each_node_a_load_balancer,
     gives_link_files_to_the_nodes_only, gives_all_servers_the_same_store, keeps_each_id_on_its_claim,
     frees_the_ids_of_a_zone_only_with_its_claims, serves_the_registry_on_the_nodes_only,
     guards_the_claims_of_an_uninstalled_release, keeps_the_stages_of_a_restore_in_order,
-    names_the_cluster_in_a_way_that_older_images_ignore])
+    names_the_cluster_in_a_way_that_older_images_ignore, gives_every_pod_the_values_of_its_role, scaling_changes_no_pod,
+    lowers_the_replication_factor_to_the_number_of_nodes, separates_the_machines_of_all_zones,
+    has_the_alerts_of_the_programs, renders_without_the_values_that_are_newer_than_0_6,
+    rolls_only_what_the_cluster_can_spare, repairs_broken_pods_in_any_zone, checks_the_cluster_before_a_change])

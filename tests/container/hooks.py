@@ -2,7 +2,7 @@
 import json
 
 from control_plane import CHART
-from host import WORK, Host, Process, as_steps, run
+from host import WORK, Host, Process, as_steps, read, run
 
 IDS = (1, 2, 3, 4)
 
@@ -26,7 +26,8 @@ def start_cluster():
 def hook(step, ids, pod="node", check=True):
     variables = {"POD_DOMAIN": "pods", "NODE_IDS": " ".join(map(str, ids)),
                  "NODE_PODS": " ".join(f"{number}={pod}-{number}" for number in ids)}
-    return run("sh", "-eu", f"{CHART}/files/scale.sh", step, env=host.environment | variables, check=check)
+    script = read(f"{CHART}/files/kubernetes.sh") + read(f"{CHART}/files/scale.sh")
+    return run("sh", "-euc", script, "sh", step, env=host.environment | variables, check=check)
 
 
 def cordoned():

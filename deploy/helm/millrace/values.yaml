@@ -12,20 +12,33 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
+# Objects are named after the release: with nameOverride, RELEASE-NAME; with fullnameOverride, that name alone. Fixed at
+# installation.
+nameOverride: ""
+fullnameOverride: ""
+# Of all objects and pods.
+commonLabels: {}
+
 clusterDomain: cluster.local
+# How long the cluster's DNS may cache a name. A server in a new pod waits that long, and 5 seconds more, before it is
+# ready and leads partitions: until then others may get its old address.
+dnsCacheSeconds: 30
+
+# Requires a machine of its own for each controller, and for each node. A controller and a node may share one.
+separateMachines: false
 
 # Settings of all servers (docs/settings.md). They are visible in the pods' arguments: pass secrets in extraEnv.
 # cluster.name is RELEASE.NAMESPACE unless it is set here.
 config:
+  # The chart lowers it to the number of nodes.
   default.replication.factor: 3
   min.insync.replicas: 2
 
 # More variables for all servers, such as a KAFKA_* setting with a secretKeyRef.
 extraEnv: []
 
-# How long a restarted server must have been ready before a rolling update takes down the next. Until the
-# cluster's DNS has forgotten its old address, commonly after 30 seconds, some servers and clients cannot reach it.
-minReadySeconds: 40
+# How long a restarted server must have been ready before a rolling update takes down the next.
+minReadySeconds: 5
 
 podSecurityContext:
   runAsNonRoot: true
@@ -49,6 +62,11 @@ controllers:
   tolerations: []
   affinity: {}
   podAnnotations: {}
+  podLabels: {}
+  priorityClassName: ""
+  serviceAccountName: ""
+  extraVolumes: []
+  extraVolumeMounts: []
 
 nodes:
   # Without zones. The nodes have the ids 100, 101, ...
@@ -57,7 +75,7 @@ nodes:
   #   - {name: eu-west-1a, replicas: 2, firstId: 100}
   #   - {name: eu-west-1b, replicas: 2, firstId: 200}
   zones: []
-  # With several zones, only the pods of this one are replaced after a change.
+  # If set, an upgrade replaces the working nodes of this zone only, for example to try a change there.
   updateZone: ""
   config: {}
   storage:
@@ -70,6 +88,41 @@ nodes:
   tolerations: []
   affinity: {}
   podAnnotations: {}
+  podLabels: {}
+  priorityClassName: ""
+  serviceAccountName: ""
+  extraVolumes: []
+  extraVolumeMounts: []
+
+# The Jobs that drain nodes and replace pods in an upgrade or rollback.
+hooks:
+  # If empty, they request 10m of a processor and 64Mi.
+  resources: {}
+  # If empty, these two are those of the controllers.
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  podAnnotations: {}
+  podLabels: {}
+  priorityClassName: ""
+  # An existing ServiceAccount with the rights in templates/hooks.yaml. The chart then creates no accounts and roles.
+  serviceAccountName: ""
+  extraVolumes: []
+  extraVolumeMounts: []
+
+# Objects for the Prometheus Operator (docs/monitoring.md). Its selectors may require labels.
+metrics:
+  podMonitor:
+    enabled: false
+    labels: {}
+    # Also scrapes the nodes' series for each partition.
+    partitions: false
+    # More fields of each endpoint, such as interval, scheme, tlsConfig and basicAuth.
+    endpoint: {}
+  # The rules of millrace generate alerts. They cover all clusters: enable them in one release for each Prometheus.
+  rules:
+    enabled: false
+    labels: {}
 
 # For the loss of half of the controllers or more. docs/kubernetes.md has the procedure.
 restore:
@@ -86,9 +139,11 @@ auth:
   # A Secret with the key password. If set, all Kafka listeners require SASL, and the servers authenticate as this user.
   secret: ""
   username: member
+  # A second Secret whose password the servers accept too, while you change the password.
+  alternateSecret: ""
 
 schemaRegistry:
-  # The nodes serve a schema registry (docs/schema-registry.md) on port 8081 of the clients' Service, with HTTPS if
+  # The nodes serve a schema registry (docs/schema-registry.md) on port 8081 of the Service RELEASE-registry, with HTTPS if
   # tls.secret is set.
   enabled: false
 
@@ -122,6 +177,8 @@ external:
   host: ""
   # With LoadBalancer, the port of each Service.
   port: 9094
+  # With LoadBalancer, the networks that may connect, such as [10.0.0.0/8].
+  loadBalancerSourceRanges: []
   # With NodePort, a node's port is this plus its id.
   nodePortBase: 30000
   # Of each Service; {id} is replaced.

@@ -1,11 +1,12 @@
 # Begins the script of every pod. Writes the profile with which the millrace command reaches the cluster from the pod.
+# It lists each node, because the Service also leads to dead ones. The Service finds those that were added since.
 # shellcheck shell=sh
 set -eu
 mkdir -p "$HOME/.config/millrace"
 (
     umask 077
     {
-        echo "bootstrap=$BOOTSTRAP"
+        echo "bootstrap=${NODE_ADDRESSES:+$NODE_ADDRESSES,}$BOOTSTRAP"
         echo "controllers=$CONTROLLERS"
         echo "security.protocol=$PROTOCOL"
         if [ -f /etc/millrace/tls/tls.key ]; then

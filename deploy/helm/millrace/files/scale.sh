@@ -3,24 +3,8 @@
 # lists ID=POD for each of NODE_IDS.
 # shellcheck shell=sh
 
-# A hook that Helm has given up on must not begin another drain while the next hook undrains.
-trap 'exit 143' TERM
-
 # The cluster setting MARK.ID records that this release has drained node ID. Servers store internal.* and ignore it.
 MARK=internal.helm.drained
-
-# retry TIMES COMMAND...: a server may be restarting.
-retry() {
-    left=$1
-    shift
-    until "$@"; do
-        [ $((left -= 1)) -gt 0 ] || return 1
-        sleep 2
-    done
-}
-
-# has WORD LIST
-has() { case " $2 " in *" $1 "*) ;; *) return 1 ;; esac; }
 
 has_stopped() { millrace node ls | grep -qE "^ *$1 +[^ ]+ +fenced "; }
 

@@ -3,6 +3,9 @@
 id=$((FIRST_ID + ${POD_NAME##*-}))
 export KAFKA_NODE_ID="$id"
 
+# /tmp outlives a restart of the container, and so does the pod's address.
+[ -s "/tmp/address-$POD_IP" ] || date +%s >"/tmp/address-$POD_IP"
+
 if [ "$KAFKA_PROCESS_ROLES" = broker ]; then
     export KAFKA_ADVERTISED_LISTENERS="INTERNAL://$POD_NAME.$POD_DOMAIN:9092"
 fi
@@ -15,6 +18,10 @@ if [ -f /etc/millrace/auth/password ]; then
     password=$(sed 's/[\\"]/\\&/g' /etc/millrace/auth/password)
     module=org.apache.kafka.common.security.scram.ScramLoginModule
     export KAFKA_SASL_JAAS_CONFIG="$module required username=\"$MEMBER\" password=\"$password\";"
+fi
+if [ -f /etc/millrace/auth-alternate/password ]; then
+    KAFKA_SASL_MEMBER_ALTERNATE_PASSWORD=$(cat /etc/millrace/auth-alternate/password)
+    export KAFKA_SASL_MEMBER_ALTERNATE_PASSWORD
 fi
 
 # A server reads its key and certificate from one file, and reloads that file when it changes.
@@ -56,6 +63,12 @@ if [ -n "${RESTORE_NAME:-}" ]; then
     is_released || echo "restore $RESTORE_NAME: the server waits for: kubectl exec $POD_NAME -- sh /tmp/restore STEP"
     trap 'exit 0' TERM
     until is_released; do sleep 1; done
+fi
+
+# Until DNS caches have forgotten the previous pod's address, the server is not ready and leads nothing.
+age=$(($(date +%s) - $(cat "/tmp/address-$POD_IP")))
+if [ "$age" -ge 0 ] && [ "$age" -lt "$ADDRESS_DELAY" ]; then
+    export KAFKA_ADVERTISED_LISTENERS_DELAY_MS=$(((ADDRESS_DELAY - age) * 1000))
 fi
 
 exec /etc/kafka/docker/run "$@"

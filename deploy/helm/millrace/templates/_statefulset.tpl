@@ -1,14 +1,19 @@
-{{- /* A StatefulSet of servers. Takes root, component (controller or node), role (its values), set (name, replicas,
-firstId and perhaps zone) and rolls (whether Kubernetes replaces outdated pods). */}}
+{{- /* A StatefulSet of servers. Takes root, component (controller or node), role (its values) and set (name,
+replicas, firstId and perhaps zone). */}}
 {{- define "millrace.statefulSet" -}}
 {{- $root := .root }}
 {{- $values := $root.Values }}
+{{- $name := include "millrace.name" $root }}
 {{- $node := eq .component "node" }}
 {{- $external := and $node $values.external.type }}
 {{- $links := and $node ($values.mirror | default dict).secret }}
 {{- $registry := and $node ($values.schemaRegistry | default dict).enabled }}
 {{- $protocol := include "millrace.protocol" $root }}
 {{- $config := mergeOverwrite (deepCopy $values.config) .role.config (include "millrace.storeConfig" $root | fromYaml) }}
+{{- $nodeCount := include "millrace.nodeIds" $root | splitList " " | len }}
+{{- if gt (int (get $config "default.replication.factor")) $nodeCount }}
+{{- $_ := set $config "default.replication.factor" $nodeCount }}
+{{- end }}
 {{- $scheme := ternary "HTTPS" "HTTP" (eq (toString (index $config "http.ssl.enable")) "true") }}
 {{- $restoring := include "millrace.restoring" $root }}
 {{- $labels := include "millrace.selector" $root | fromYaml }}
@@ -16,48 +21,47 @@ firstId and perhaps zone) and rolls (whether Kubernetes replaces outdated pods).
 {{- $selector := merge (dict "millrace/set" .set.name) $labels }}
 {{- $machines := deepCopy .role.nodeSelector }}
 {{- with .set.zone }}{{ $_ := set $machines "topology.kubernetes.io/zone" . }}{{ end }}
+{{- $affinity := deepCopy .role.affinity }}
+{{- if $values.separateMachines }}
+{{- $required := "requiredDuringSchedulingIgnoredDuringExecution" }}
+{{- $apart := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" $labels) }}
+{{- $terms := append (dig "podAntiAffinity" $required list $affinity) $apart }}
+{{- $affinity = mergeOverwrite $affinity (dict "podAntiAffinity" (dict $required $terms)) }}
+{{- end }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ .set.name }}
-  labels: {{ toJson $labels }}
+  labels: {{ merge dict $labels (include "millrace.labels" $root | fromJson) | toJson }}
   annotations:
     millrace/first-id: {{ .set.firstId | quote }}
     millrace/cluster-id: {{ $values.clusterId | quote }}
 spec:
-  serviceName: {{ $root.Release.Name }}-pods
+  serviceName: {{ $name }}-pods
   replicas: {{ int .set.replicas }}
   # No controller is ready before a majority runs.
   podManagementPolicy: Parallel
   minReadySeconds: {{ int $values.minReadySeconds }}
+  # The Job {{ $name }}-roll replaces outdated pods. Kubernetes would do so in all zones at once, and beside a server that is down.
   updateStrategy:
-    {{- if and .rolls (not $restoring) }}
-    type: RollingUpdate
-    rollingUpdate: {partition: 0}
-    {{- else }}
     type: OnDelete
-    {{- end }}
   selector:
     matchLabels: {{ toJson $selector }}
   template:
-    metadata:
-      labels: {{ toJson $selector }}
-      annotations: {{ toJson .role.podAnnotations }}
-    spec:
-      {{- include "millrace.pod" . | nindent 6 }}
+    {{- include "millrace.pod" (dict "root" $root "role" .role "labels" $selector) | nindent 4 }}
         {{- with $links }}
         # Optional, so that nodes still start when the Secret has been deleted after a migration.
         - name: links
           secret: {secretName: {{ quote . }}, defaultMode: 288, optional: true}
         {{- end }}
         {{- include "millrace.storeVolumes" $root | indent 8 }}
-      {{- with ($values.store | default dict).serviceAccount }}
+      {{- with .role.serviceAccountName | default ($values.store | default dict).serviceAccount }}
       serviceAccountName: {{ quote . }}
       {{- end }}
       terminationGracePeriodSeconds: 120
       nodeSelector: {{ toJson $machines }}
-      affinity: {{ toJson .role.affinity }}
+      affinity: {{ toJson $affinity }}
       topologySpreadConstraints:
         {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
         - topologyKey: {{ . }}
@@ -67,7 +71,12 @@ spec:
             matchLabels: {{ toJson $selector }}
         {{- end }}
       containers:
-        - {{ include "millrace.container" (dict "root" $root "script" "files/start.sh") | indent 10 | trim }}
+        - {{ include "millrace.container" (dict "root" $root "role" .role "scripts" (list "start")) | indent 10 | trim }}
+            - {name: data, mountPath: /var/lib/kafka/data}
+            {{- if $links }}
+            - {name: links, mountPath: /etc/millrace/links, readOnly: true}
+            {{- end }}
+            {{- include "millrace.storeMounts" $root | indent 12 }}
           args:
             {{- range $key, $value := $config }}
             {{- $text := ternary $value (toJson $value) (kindIs "string" $value) }}
@@ -78,10 +87,17 @@ spec:
             {{- include "millrace.environment" $root | nindent 12 }}
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: POD_IP
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: NODE_ADDRESSES
+              valueFrom: {configMapKeyRef: {name: {{ $name }}-nodes, key: addresses, optional: true}}
+            - {name: ADDRESS_DELAY, value: {{ include "millrace.addressDelay" $root | quote }}}
             - {name: FIRST_ID, value: {{ .set.firstId | quote }}}
             - {name: CLUSTER_ID, value: {{ $values.clusterId | quote }}}
-            {{- /* Not an argument: an image of 0.6.0 ignores an unknown variable, but refuses an unknown key. */}}
-            - {name: KAFKA_CLUSTER_NAME, value: {{ printf "%s.%s" $root.Release.Name $root.Release.Namespace | quote }}}
+            {{- /* Not arguments: an image of 0.6.0 ignores an unknown variable, but refuses an unknown key. */}}
+            - {name: KAFKA_CLUSTER_NAME, value: {{ printf "%s.%s" $name $root.Release.Namespace | quote }}}
+            - name: KAFKA_MACHINE_NAME
+              valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
             - {name: KAFKA_PROCESS_ROLES, value: {{ ternary "broker" "controller" $node }}}
             - {name: KAFKA_CONTROLLER_QUORUM_VOTERS, value: {{ include "millrace.voters" $root | quote }}}
             - name: KAFKA_LISTENER_SECURITY_PROTOCOL_MAP
@@ -151,14 +167,6 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2
-          resources: {{ toJson .role.resources }}
-          volumeMounts:
-            - {name: data, mountPath: /var/lib/kafka/data}
-            {{- include "millrace.mounts" $root | nindent 12 }}
-            {{- if $links }}
-            - {name: links, mountPath: /etc/millrace/links, readOnly: true}
-            {{- end }}
-            {{- include "millrace.storeMounts" $root | indent 12 }}
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim

@@ -1,4 +1,4 @@
-{{- /* The object store. With --reuse-values, a release of an earlier chart has no key store. */}}
+{{- /* The object store. */}}
 
 {{- /* The servers' settings for it, as YAML. */}}
 {{- define "millrace.storeConfig" -}}

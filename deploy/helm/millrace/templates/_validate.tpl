@@ -2,7 +2,6 @@
 the cluster. */}}
 {{- define "millrace.validate" -}}
 {{- $values := .Values }}
-{{- /* With --reuse-values, a release of an earlier chart has no defaults for this key. */}}
 {{- $_ := set $values "restore" (merge (default dict $values.restore) (dict "name" "" "finished" false)) }}
 {{- if not (regexMatch "^[A-Za-z0-9_-]{22}$" $values.clusterId) }}
 {{- fail "clusterId must be 22 characters of URL-safe base64: head -c 16 /dev/urandom | basenc --base64url | cut -c 1-22" }}
@@ -21,7 +20,14 @@ the cluster. */}}
 {{- fail "nodes.zones must have different names, and nodes.updateZone must be one of them or empty" }}
 {{- end }}
 
+{{- if and $values.auth.alternateSecret (not $values.auth.secret) }}
+{{- fail "auth.alternateSecret needs auth.secret" }}
+{{- end }}
+
 {{- with $values.external }}
+{{- if and .loadBalancerSourceRanges (eq .type "NodePort") }}
+{{- fail "external.loadBalancerSourceRanges would not restrict the type NodePort" }}
+{{- end }}
 {{- if and .type (not $values.auth.secret) (not .allowAnonymous) }}
 {{- fail "external.type would let anybody use the cluster: set auth.secret, or external.allowAnonymous=true" }}
 {{- end }}
@@ -31,9 +37,10 @@ the cluster. */}}
 {{- end }}
 
 {{- $names := list }}
-{{- range $set := include "millrace.nodeSets" . | fromYamlArray }}
+{{- $controllers := dict "name" (print (include "millrace.name" .) "-controller") }}
+{{- range $set := append (include "millrace.nodeSets" . | fromYamlArray) $controllers }}
 {{- if gt (len $set.name) 52 }}
-{{- fail (printf "%s is longer than the 52 characters of a StatefulSet's name: shorten the release's" $set.name) }}
+{{- fail (printf "%s is longer than the 52 characters of a StatefulSet's name: shorten the release's, or set fullnameOverride" $set.name) }}
 {{- end }}
 {{- if has $set.name $names }}
 {{- fail (printf "nodes.zones: two zones would share the StatefulSet %s and its volumes" $set.name) }}

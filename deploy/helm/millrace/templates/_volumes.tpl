@@ -6,17 +6,21 @@ refuse values that would separate an id from its data. lookup finds nothing for 
   record   the data of the ConfigMap millrace.volumeRecord; empty if no set is left */}}
 {{- define "millrace.existing" -}}
 {{- $release := .Release }}
-{{- $record := (lookup "v1" "ConfigMap" $release.Namespace (print $release.Name "-volumes")).data | default dict }}
+{{- $prefix := include "millrace.name" . }}
+{{- $record := (lookup "v1" "ConfigMap" $release.Namespace (print $prefix "-volumes")).data | default dict }}
 {{- $firstIds := fromJson ($record.firstIds | default "{}") }}
-{{- $_ := set $firstIds (print $release.Name "-controller") 0 }}
-{{- $_ := set $firstIds (print $release.Name "-node") 100 }}
+{{- $_ := set $firstIds (print $prefix "-controller") 0 }}
+{{- $_ := set $firstIds (print $prefix "-node") 100 }}
 {{- $selector := include "millrace.selector" . | fromYaml }}
 {{- $sets := dict }}
 {{- range (lookup "apps/v1" "StatefulSet" $release.Namespace "").items }}
-{{- $labels := .metadata.labels | default dict }}
+{{- $labels := .spec.selector.matchLabels | default dict }}
+{{- $annotations := .metadata.annotations | default dict }}
 {{- if deepEqual $selector (pick $labels "app.kubernetes.io/name" "app.kubernetes.io/instance") }}
 {{- $firstId := int (index .metadata.annotations "millrace/first-id") }}
 {{- $_ := set $sets .metadata.name (dict "firstId" $firstId "indexes" (until (int .spec.replicas)) "live" .) }}
+{{- else if and (eq (get $annotations "meta.helm.sh/release-name") $release.Name) (eq (get $annotations "millrace/cluster-id") $.Values.clusterId) }}
+{{- fail (printf "nameOverride and fullnameOverride are fixed at installation; the claims belong to the name %s" (get $labels "app.kubernetes.io/instance")) }}
 {{- end }}
 {{- end }}
 {{- range (lookup "v1" "PersistentVolumeClaim" $release.Namespace "").items }}
@@ -80,7 +84,7 @@ refuse values that would separate an id from its data. lookup finds nothing for 
 {{- end }}
 
 {{- $fixed := deepCopy $existing.record }}
-{{- with (get $existing.sets (print .root.Release.Name "-controller") | default dict).live }}
+{{- with (get $existing.sets (print (include "millrace.name" .root) "-controller") | default dict).live }}
 {{- $_ := set $fixed "clusterId" (index .metadata.annotations "millrace/cluster-id") }}
 {{- $_ := set $fixed "controllers" ($fixed.controllers | default (toString (int .spec.replicas))) }}
 {{- end }}
@@ -113,9 +117,8 @@ refuse values that would separate an id from its data. lookup finds nothing for 
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ .root.Release.Name }}-volumes
-  labels:
-    {{- include "millrace.selector" .root | nindent 4 }}
+  name: {{ include "millrace.name" .root }}-volumes
+  labels: {{ include "millrace.labels" .root }}
   annotations:
     helm.sh/resource-policy: keep
 data:

@@ -1,16 +1,11 @@
 {{- include "millrace.validate" . }}
-{{- $controllers := dict "name" (print .Release.Name "-controller") "replicas" .Values.controllers.replicas }}
+{{- $controllers := dict "name" (print (include "millrace.name" .) "-controller") "replicas" .Values.controllers.replicas }}
 {{- $_ := set $controllers "firstId" 0 }}
 {{- $manifests := list (include "millrace.statefulSet"
-    (dict "root" . "component" "controller" "role" .Values.controllers "set" $controllers "rolls" true)) }}
-
-{{- /* Kubernetes updates StatefulSets at the same time and without regard to disruption budgets. That would take down
-a replica in every zone at once, so only one zone may roll. */}}
-{{- $sets := include "millrace.nodeSets" . | fromYamlArray }}
-{{- range $sets }}
-{{- $rolls := or (eq (len $sets) 1) (eq .zone $.Values.nodes.updateZone) }}
+    (dict "root" . "component" "controller" "role" .Values.controllers "set" $controllers)) }}
+{{- range include "millrace.nodeSets" . | fromYamlArray }}
 {{- $manifests = append $manifests (include "millrace.statefulSet"
-    (dict "root" $ "component" "node" "role" $.Values.nodes "set" . "rolls" $rolls)) }}
+    (dict "root" $ "component" "node" "role" $.Values.nodes "set" .)) }}
 {{- end }}
 
 {{- $wanted := list }}
@@ -27,9 +22,8 @@ a replica in every zone at once, so only one zone may roll. */}}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ $.Release.Name }}-{{ . }}
-  labels:
-    {{- include "millrace.selector" $ | nindent 4 }}
+  name: {{ include "millrace.name" $ }}-{{ . }}
+  labels: {{ include "millrace.labels" $ }}
 spec:
   maxUnavailable: 1
   selector:

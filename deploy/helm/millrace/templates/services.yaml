@@ -2,9 +2,8 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}-pods
-  labels:
-    {{- include "millrace.selector" . | nindent 4 }}
+  name: {{ include "millrace.name" . }}-pods
+  labels: {{ include "millrace.labels" . }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -17,9 +16,8 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}
-  labels:
-    {{- include "millrace.selector" . | nindent 4 }}
+  name: {{ include "millrace.name" . }}
+  labels: {{ include "millrace.labels" . }}
 spec:
   publishNotReadyAddresses: true
   selector:
@@ -29,7 +27,29 @@ spec:
     - {name: kafka, port: 9092, targetPort: kafka}
     {{- if (.Values.schemaRegistry | default dict).enabled }}
     - {name: registry, port: 8081, targetPort: registry}
+---
+# HTTP clients do not try another node after a failure, as Kafka's do, so this Service has only the nodes that are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "millrace.name" . }}-registry
+  labels: {{ include "millrace.labels" . }}
+spec:
+  selector:
+    {{- include "millrace.selector" . | nindent 4 }}
+    app.kubernetes.io/component: node
+  ports:
+    - {name: registry, port: 8081, targetPort: registry}
     {{- end }}
+---
+# For the millrace command in the servers' pods. In their template, this list would replace every pod when a node is added.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "millrace.name" . }}-nodes
+  labels: {{ include "millrace.labels" . }}
+data:
+  addresses: {{ include "millrace.nodeAddresses" . | quote }}
 
 {{- $external := .Values.external }}
 {{- if $external.type }}
@@ -40,12 +60,14 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ $.Release.Name }}-external-{{ $id }}
-  labels:
-    {{- include "millrace.selector" $ | nindent 4 }}
+  name: {{ include "millrace.name" $ }}-external-{{ $id }}
+  labels: {{ include "millrace.labels" $ }}
   annotations: {{ toJson $external.annotations | replace "{id}" (toString $id) }}
 spec:
   type: {{ $external.type }}
+  {{- with $external.loadBalancerSourceRanges }}
+  loadBalancerSourceRanges: {{ toJson . }}
+  {{- end }}
   publishNotReadyAddresses: true
   selector:
     statefulset.kubernetes.io/pod-name: {{ $set.name }}-{{ $index }}

@@ -1,0 +1,51 @@
+# Precedes scale.sh. It refuses a change that the cluster would not survive, and ends the hook if there is no cluster
+# to ask. It runs in the image, and with the Secrets, that the servers are about to get.
+# shellcheck shell=sh
+
+refuse() {
+    echo "$1" >&2
+    exit 1
+}
+
+# If no server responds, this remains unknown. A server then refuses such data itself, and the roll stops at it.
+can_read_data() {
+    code=0
+    said=$(millrace upgrade --check --timeout 10 2>&1) || code=$?
+    if [ "$code" = 2 ]; then
+        # 0.6.0 lacks that option, and this level.
+        said=$(millrace upgrade --dry-run --timeout 10 2>/dev/null |
+            awk '$1 == "millrace.store.version" && $2 > 2 { print "it does not support " $1, $2 }')
+        [ -z "$said" ]
+    else
+        [ "$code" != 3 ]
+    fi
+}
+
+servers=$(retry 10 list_servers)
+[ -n "$servers" ] || exit 0 # Argo CD runs this hook before its first sync too.
+
+# The templates check this too, but Argo CD renders them without the cluster.
+controllers=$(echo "$servers" | awk '$2 == "controller"' | wc -l)
+has "$controllers" "0 $(echo "$CONTROLLERS" | tr , '\n' | wc -l)" ||
+    refuse "controllers.replicas is fixed at installation; it is $controllers"
+
+if [ "$1" = drain ] && ! can_read_data; then
+    refuse "this image cannot read this cluster's data: $said. See docs/upgrades.md"
+fi
+
+needed=
+while read -r pod role id _ _ _ state; do
+    [ "$role" = node ] || continue
+    if has "$state" "fresh settled" || ! has "$id=$pod" "$NODE_PODS"; then needed=yes; fi
+done <<END
+$servers
+END
+if [ -z "$needed" ]; then
+    echo "no node is ready and none leaves, so this change may be a repair"
+    exit 0
+fi
+
+retry 3 millrace node ls --timeout 10 >/dev/null ||
+    refuse "no node can be reached with these values; see docs/kubernetes.md.
+To change the password, use auth.alternateSecret. If you have changed it in its Secret, put the old one back first.
+To repair a cluster that is down, remove no node."

@@ -1,0 +1,79 @@
+# The hook after an installation, upgrade or rollback. It replaces outdated pods, and ends when all servers are ready.
+# Each round reads the state anew and stops one pod at most, so the hook may be interrupted and repeated at any time.
+# shellcheck shell=sh
+
+# matching ROLE REVISION STATE: the lines of the servers for which these three expressions hold.
+matching() { echo "$servers" | grep -E "^[^ ]+ ($1) .* ($2) ($3)\$" || true; }
+count() { matching "$@" | wc -l; }
+
+# The outdated servers of ROLE in STATE, unless nodes.updateZone holds them back.
+due() { matching "$1" outdated "$2" | awk -v zone="$UPDATE_ZONE" '$2 != "node" || zone == "" || $4 == zone'; }
+
+# restart_check ROLE ID: 0 if the cluster can spare this server, 3 if it cannot, 1 if that is unknown.
+restart_check() {
+    code=0
+    if [ "$1" = node ]; then command=node; else command=quorum; fi
+    said=$(millrace "$command" restart-check "$2" --ignore-unavoidable --timeout 10 2>&1) || code=$?
+    # 0.6.0 has no check for controllers. Their readiness says the same, a few seconds later.
+    [ "$code" != 2 ] || return 0
+    [ "$code" = 0 ] || waits="$waits; $(echo "$said" | head -n 1)"
+    return "$code"
+}
+
+# Deletes an outdated pod that does not work. No budget applies: the other servers may be broken too.
+repair() {
+    while read -r pod role id _ uid _ state; do
+        [ -n "$pod" ] || continue
+        # A node that is not ready may still hold the last replicas that are in sync.
+        if [ "$role $state" = "node stuck" ]; then restart_check node "$id" || [ $? != 3 ] || continue; fi
+        request DELETE "/api/v1/namespaces/$NAMESPACE/pods/$pod" "" \
+            "{\"preconditions\": {\"uid\": \"$uid\"}}" >/dev/null || continue
+        echo "replacing $pod, which is $state"
+        return 0
+    done <<END
+$(matching '[a-z]+' outdated "$1")
+END
+    return 1
+}
+
+# Evicts an outdated pod of ROLE. Through the disruption budget, this and a drain of a machine exclude each other.
+evict() {
+    [ "$(count "$1" '[a-z]+' settled)" = "$(count "$1" '[a-z]+' '[a-z]+')" ] || return 1
+    while read -r pod role id _ uid _; do
+        if [ -z "$pod" ] || ! restart_check "$role" "$id"; then continue; fi
+        if said=$(request POST "/api/v1/namespaces/$NAMESPACE/pods/$pod/eviction" "" "{\"apiVersion\": \"policy/v1\",
+            \"kind\": \"Eviction\", \"metadata\": {\"name\": \"$pod\"},
+            \"deleteOptions\": {\"preconditions\": {\"uid\": \"$uid\"}}}" 2>&1); then
+            echo "replacing $pod"
+            return 0
+        fi
+        waits="$waits; $said"
+        return 1
+    done <<END
+$(due "$1" settled)
+END
+    return 1
+}
+
+replace_one() {
+    ! repair down || return 0
+    # A server that is stopping hands over its partitions, or the quorum. That needs the others.
+    [ "$(count '[a-z]+' '[a-z]+' stopping)" = 0 ] || return 1
+    repair stuck || evict controller ||
+        { [ $((2 * $(count controller '[a-z]+' settled))) -gt "$(count controller '[a-z]+' '[a-z]+')" ] && evict node; }
+}
+
+reported=
+while :; do
+    # This also ends a Job that was left over when its account was deleted with the release.
+    servers=$(retry 60 list_servers)
+    waits=$(echo "$servers" |
+        awk 'NF && ($7 != "settled" || $6 == "unknown") { printf "%s%s is %s", n++ ? ", " : "", $1, $7 }')
+    [ -n "$waits$(due '[a-z]+' settled)" ] || break
+    if ! replace_one && [ "$waits" != "$reported" ]; then
+        echo "waiting: ${waits#; }"
+        reported=$waits
+    fi
+    sleep 2
+done
+echo "all servers are ready"
