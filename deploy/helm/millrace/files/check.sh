@@ -25,9 +25,9 @@ servers=$(retry 10 list_servers)
 [ -n "$servers" ] || exit 0 # Argo CD runs this hook before its first sync too.
 
 # The templates check this too, but Argo CD renders them without the cluster.
-controllers=$(echo "$servers" | awk '$2 == "controller"' | wc -l)
-has "$controllers" "0 $(echo "$CONTROLLERS" | tr , '\n' | wc -l)" ||
-    refuse "controllers.replicas is fixed at installation; it is $controllers"
+voters=$(echo "$servers" | awk '$2 == "controller"' | wc -l)
+has "$voters" "0 $(echo "$CONTROLLERS" | tr , '\n' | wc -l)" ||
+    refuse "controllers.replicas is fixed at installation; it is $voters"
 
 if [ "$1" = drain ] && ! can_read_data; then
     refuse "this image cannot read this cluster's data: $said. See docs/upgrades.md"
