@@ -313,6 +313,11 @@ static const struct example restart_check_examples[] = {
     {"node restart-check 2 --wait --timeout 10m", "in a rolling restart: wait until node 2 may stop"},
     NO_EXAMPLE,
 };
+static const struct option quorum_restart_check_options[] = {
+    {"wait", 'w', NULL, "wait until the controller may stop, for at most --timeout"},
+    {"ignore-unavoidable", 0, NULL, "allow it if all others are in sync, although there are only one or two voters"},
+    NO_OPTION,
+};
 static const struct option yes_only_options[] = {
     YES_OPTION,
     NO_OPTION,
@@ -378,6 +383,7 @@ static const struct option store_repair_options[] = {
 
 static const struct option upgrade_options[] = {
     {"dry-run", 0, NULL, "show the available feature levels without changing anything"},
+    {"check", 0, NULL, "only check that this command's release can read the cluster's data; exit with 3 if it cannot"},
     NO_OPTION,
 };
 static const struct example upgrade_examples[] = {
@@ -752,7 +758,7 @@ const struct command command_table[] = {
      consume_options, consume_examples, consume_command},
     {"status", "", 0, 0, "Show the health of the cluster", NULL, status_options, status_examples, status_command},
     {"quorum", "", 0, 0, "Show the controller quorum: its leader and each voter's progress",
-     "Subcommands: add, remove, unregister, transfer, backup.", NULL, NULL, quorum_command},
+     "Subcommands: add, remove, unregister, transfer, restart-check, backup.", NULL, NULL, quorum_command},
     {"quorum add", "ID", 1, 1, "Make a controller a voter, once it has caught up",
      "First start it with an empty directory, cluster.id and controller.quorum.bootstrap.servers.", NULL, NULL,
      quorum_add_command},
@@ -764,6 +770,10 @@ const struct command command_table[] = {
      quorum_unregister_command},
     {"quorum transfer", "[ID]", 0, 1, "Make another voter the active controller", NULL, NULL, NULL,
      quorum_transfer_command},
+    {"quorum restart-check", "ID", 1, 1, "Show whether a controller may stop now",
+     "It may if a majority of the voters remains in sync.\n"
+     "The exit code is 0 if it may stop, 3 if it may not, and 1 if the check failed.",
+     quorum_restart_check_options, NULL, quorum_restart_check_command},
     {"quorum backup", "FILE", 1, 1, "Save the cluster's metadata to a file",
      "The file includes the users' credentials, so the command needs those of a cluster member.\n"
      "To restore it: millrace-controller --config FILE --restore BACKUP",

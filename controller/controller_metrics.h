@@ -19,6 +19,7 @@ struct controller_metrics {
     struct machine_tally tally;
     struct balancer_metrics balancer;
     struct problem_set problems; /* those that the loop finds */
+    struct shared_machines shared_machines;
     bool has_store;
     int64_t backup_age_ms; /* of the metadata's backup to the store; -1: this controller makes none */
     uint64_t backup_failures;

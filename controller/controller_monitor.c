@@ -32,6 +32,7 @@ struct probe_state {
     struct handoffs handoffs;
     struct handoff handoff;
     struct quorum_status quorum; /* belongs to the loop while it is requested */
+    bool address_pending;        /* likewise; advertised.listeners.delay.ms has not passed */
     bool started;                /* the loop has responded once */
 };
 
@@ -40,6 +41,7 @@ struct controller_monitor {
     const struct config *config;
     const char *cluster_id;
     const char *directory; /* of the metadata */
+    uint64_t address_delay_end_ns;
     struct rates rates;
     struct controller *controller;
     struct monitor *pages;
@@ -72,6 +74,7 @@ static void monitor_gather(struct handoff *handoff)
     metrics->balancer = balancer_measure(controller_machine(monitor->controller)->balancer);
     api_note_problems(controller_machine(monitor->controller), controller_audit(monitor->controller),
                       &metrics->problems);
+    machine_names_share(controller_machine(monitor->controller), &metrics->shared_machines);
     metrics->has_store = keeper != NULL;
     metrics->backup_age_ms = store.backup_age_ms;
     metrics->backup_failures = store.backup_failures;
@@ -104,6 +107,7 @@ static void probe_gather(struct handoff *handoff)
     struct controller_monitor *monitor = CONTAINER_OF(handoff, struct controller_monitor, probe.handoff);
 
     controller_quorum_status(monitor->controller, &monitor->probe.quorum);
+    monitor->probe.address_pending = env_now_ns(monitor->env) < monitor->address_delay_end_ns;
     handoff_give(handoff);
 }
 
@@ -133,6 +137,9 @@ static void controller_health(void *context, enum health_question question, stru
         health_add(health, "metadata", caught_up, "%s",
                    caught_up ? "the controller has all committed metadata"
                              : "the controller has not caught up with the active controller");
+        if (probe->address_pending) {
+            health_add(health, "address", false, MONITOR_ADDRESS_PENDING);
+        }
     }
 }
 
@@ -170,6 +177,8 @@ static void monitor_write_problems(const struct controller_monitor *monitor, con
     }
     if (metrics->active) {
         problems_add_metadata(&problems, metrics->image, monitor->config);
+        set.has[PROBLEM_MACHINE_HOLDS_MAJORITY] =
+            shared_machines_hold_majority(&metrics->shared_machines, metrics->image);
     }
     problem_set_write_metric(&set, out);
 }
@@ -230,6 +239,8 @@ struct controller_monitor *controller_monitor_start(struct env *env, struct cont
     monitor->config = config;
     monitor->cluster_id = machine->options.cluster_id;
     monitor->directory = controller_config_directory(config);
+    monitor->address_delay_end_ns =
+        env_now_ns(env) + (uint64_t)config_int32(config, "advertised.listeners.delay.ms") * NS_PER_MS;
     monitor->controller = controller;
     monitor->handoff = (struct handoff){.env = env, .gather = monitor_gather};
     for (int i = 0; i < 2; i++) {

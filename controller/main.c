@@ -274,12 +274,14 @@ static struct trace *start_log(const struct config *config, char *from, size_t f
 
 static int start(struct program *program, const struct arguments *arguments)
 {
+    char host_name[RUNTIME_HOST_MAX];
     const struct config_inputs inputs = {.disk = runtime_loop_env(program->loop)->disk,
                                          .path = arguments->config,
                                          .environment = environ,
                                          .settings = arguments->settings,
                                          .setting_count = arguments->setting_count,
                                          .open_keys = arguments->check,
+                                         .machine = {runtime_host_name(host_name), runtime_memory_limit()},
                                          .report = report_problem};
     struct controller_options options = {0};
     struct config_problem problem;

@@ -101,7 +101,8 @@ static bool may_change_cluster(const struct arguments *arguments)
         }
     }
     for (size_t i = 0; i < arguments->option_count; i++) {
-        if (strcmp(arguments->options[i].option->name, "dry-run") == 0) {
+        if (strcmp(arguments->options[i].option->name, "dry-run") == 0 ||
+            strcmp(arguments->options[i].option->name, "check") == 0) {
             return false;
         }
     }

@@ -15,6 +15,7 @@ int quorum_remove_command(struct cli *cli);
 int quorum_unregister_command(struct cli *cli);
 int quorum_transfer_command(struct cli *cli);
 int quorum_backup_command(struct cli *cli);
+int quorum_restart_check_command(struct cli *cli);
 int node_ls_command(struct cli *cli);
 int node_drain_command(struct cli *cli);
 int node_undrain_command(struct cli *cli);

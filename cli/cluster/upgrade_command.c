@@ -4,11 +4,13 @@
 #include "cli/client/cluster.h"
 #include "cli/cluster/cluster_commands.h"
 #include "common/base/version.h"
+#include "common/metadata/feature_support.h"
 #include "common/wire/error.h"
 #include "wire/api_versions.h"
 #include "wire/update_features.h"
 
 #define FEATURES_MAX 16
+#define EXIT_UNREADABLE 3
 
 /* One feature: where it is, and how far it can go. */
 struct feature {
@@ -273,8 +275,81 @@ static int raise_levels(struct cli *cli, struct server *server, struct features 
     return code;
 }
 
+/* Prints the verdict, and returns the exit code. */
+static int judge_levels(struct cli *cli, const struct api_versions_response *body)
+{
+    struct table table;
+    int unsupported = 0;
+
+    cli_rows_begin(cli, "unsupported", "FEATURE LEVEL> SUPPORTED>", &table);
+    for (int32_t i = 0; i < body->finalized_features_count; i++) {
+        const struct string name = body->finalized_features[i].name;
+        const int16_t level = body->finalized_features[i].max_version_level;
+        const struct feature_support *known = feature_support_find(name);
+        const struct feature_support support = known != NULL ? *known : (struct feature_support){0};
+
+        if (level >= support.level_min && level <= support.level_max) {
+            continue;
+        }
+        unsupported++;
+        if (cli->json) {
+            json_begin_object(&cli->writer);
+            json_member_string(&cli->writer, "name", name);
+            json_member_number(&cli->writer, "level", level);
+            json_member_number(&cli->writer, "supported_min", support.level_min);
+            json_member_number(&cli->writer, "supported_max", support.level_max);
+            json_end_object(&cli->writer);
+        }
+        table_string(&table, name);
+        table_cell(&table, "%d", level);
+        table_cell(&table, "%d to %d", support.level_min, support.level_max);
+    }
+    cli_rows_end(cli, &table, cli->json || unsupported > 0);
+    if (unsupported > 0) {
+        cli_error("release " MILLRACE_VERSION " cannot read this cluster's data");
+        cli_hint("use a release that supports these levels, or lower them first: kafka-features.sh downgrade");
+        return EXIT_UNREADABLE;
+    }
+    cli_note("release " MILLRACE_VERSION " supports the cluster's feature levels");
+    return EXIT_DONE;
+}
+
+/* Any server knows the levels, so this also works while the quorum is lost. */
+static int check_release(struct cli *cli)
+{
+    struct session *session = cli_session(cli);
+    struct reply reply = {.done = false};
+    int code = EXIT_FAILED;
+
+    if (session == NULL) {
+        return EXIT_FAILED;
+    }
+    session_check_default_controller(session);
+    struct server *server = session_first_open(session, &cli->controllers);
+    const struct api_versions_response *body = server != NULL ? get_versions(server, &reply) : NULL;
+
+    /* A controller that has lost its volume, or has just started, knows no levels. */
+    if (body == NULL || body->finalized_features_count == 0) {
+        reply_deinit(&reply);
+        reply = (struct reply){.done = false};
+        server = session_node(session);
+        body = server != NULL ? get_versions(server, &reply) : NULL;
+    }
+    if (body != NULL && body->finalized_features_count > 0) {
+        code = judge_levels(cli, body);
+    } else if (server != NULL) {
+        cli_error("%s did not report the cluster's feature levels", server->name);
+        cli_hint("check the cluster: millrace status");
+    }
+    reply_deinit(&reply);
+    return code;
+}
+
 int upgrade_command(struct cli *cli)
 {
+    if (arguments_has(&cli->arguments, "check")) {
+        return check_release(cli);
+    }
     struct server *server = cli_admin(cli);
     struct features features = {.count = 0};
     struct reply reply = {.done = false};

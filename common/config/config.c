@@ -97,8 +97,9 @@ static void config_fill_defaults(struct config *config)
             enum status status;
 
             entry->definition = &table->rows[k];
-            status = config_value_parse(entry->definition, string_of(entry->definition->standard), &config->arena,
-                                        &entry->standard, &problem);
+            status = config_value_parse(entry->definition,
+                                        machine_default(&config->inputs->machine, entry->definition, &config->arena),
+                                        &config->arena, &entry->standard, &problem);
             ASSERT(status == STATUS_OK);
             entry->value = entry->standard;
         }

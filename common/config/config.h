@@ -12,6 +12,7 @@
 
 #include "common/config/addresses.h"
 #include "common/config/config_definition.h"
+#include "common/config/machine_defaults.h"
 
 struct buffer;
 struct config;
@@ -60,6 +61,7 @@ struct config_inputs {
     const char *const *settings;  /* "key=value" of --set flags */
     size_t setting_count;
     bool open_keys;               /* also check the files of keys and certificates, on `disk` */
+    struct machine_facts machine; /* what some defaults depend on */
     /* Called with each problem, in the order in which they are found. May be NULL. */
     void (*report)(void *context, const char *problem);
     void *context;

@@ -62,7 +62,8 @@ static const struct config_definition rows[] = {
     CONFIG_INT32("mirror.groups.interval.ms", MS, OWN, "5000", 100, 3600000,
                  "Interval at which a link copies group offsets from its source."),
     CONFIG_INT32("num.loops", PLAIN, OWN, "0", 0, 64,
-                 "Number of event loops, each on its own thread; 0 means one per CPU available to the node."),
+                 "Number of event loops, each on its own thread; 0 means one per CPU available to the node, but at "
+                 "most one per 64 MiB of its memory."),
     CONFIG_INT32("busy.poll.us", US, OWN, "0", 0, 1000,
                  "Time that an event loop polls for work before it sleeps. Lowers latency at the cost of CPU time."),
     CONFIG_INT32("fetch.max.bytes", BYTES, NONE, "57671680", 1024, INT32_MAX, "Maximum size of a fetch response."),
@@ -90,7 +91,7 @@ static const struct config_definition rows[] = {
                  "set, it grows with the round trip to the leader, up to replica.fetch.response.max.bytes."),
     CONFIG_INT32("replica.fetch.response.max.bytes", BYTES, NONE, "10485760", 1, 1 << 30,
                  "Maximum bytes in a replica fetch response, over all its partitions. Each event loop fetches "
-                 "separately."),
+                 "separately. The default is at most 1/64 of the node's memory."),
     CONFIG_INT32("replica.fetch.wait.max.ms", MS, NONE, "500", 1, 30000,
                  "Maximum time that a replica fetch waits at the leader for new records. If not set, an idle follower "
                  "waits for half of replica.socket.timeout.ms."),

@@ -44,6 +44,12 @@ static const struct config_definition identity_rows[] = {
                  "Timeout of a request to a controller, after which another controller is tried."),
     CONFIG_INT32("controller.quorum.retry.backoff.ms", MS, NONE, "20", 1, 60000,
                  "Backoff before a failed request to a controller is retried."),
+    CONFIG_TEXT(MACHINE_NAME_KEY, OWN, NULL, machine_name_check,
+                "Name of the machine that runs this server, by which the cluster notices servers that would fail "
+                "together. If not set, it is the host name."),
+    CONFIG_INT32("advertised.listeners.delay.ms", MS, OWN, "0", 0, 600000,
+                 "Time after the start during which DNS may still give this server's earlier address. The server is "
+                 "not ready meanwhile, and a node stays fenced unless a partition needs it."),
     CONFIG_WORD("log.format", OWN, "logfmt", log_formats,
                 "Format of the server log, which is written to standard error."),
     CONFIG_WORD("log.level", OWN, "info", log_levels, "Minimum severity of the lines written to the server log."),
@@ -63,7 +69,8 @@ static const struct config_definition network_rows[] = {
                  "SO_RCVBUF of connections; -1 uses the operating system's default."),
     /* At most 1 GiB: what begins a connection between controllers would be a larger size (decision 2). */
     CONFIG_INT32("socket.request.max.bytes", BYTES, NONE, "104857600", 1024, 1073741824,
-                 "Maximum size of a request. A connection that announces a larger request is closed."),
+                 "Maximum size of a request. A connection that announces a larger request is closed. The default is "
+                 "at most a quarter of the server's memory."),
     CONFIG_INT32("socket.listen.backlog.size", PLAIN, NONE, "4096", 1, 65535,
                  "Maximum number of connections waiting to be accepted."),
     CONFIG_INT64("connections.max.idle.ms", MS, NONE, "600000", -1, INT64_MAX / 1000000,
@@ -78,7 +85,7 @@ static const struct config_definition network_rows[] = {
     /* Kafka's default is -1, no limit: then requests in memory are bounded by nothing. */
     CONFIG_INT64("queued.max.request.bytes", BYTES, NONE, "268435456", 1048576, INT64_MAX,
                  "Maximum memory for requests that are being read or processed. At the limit the server stops reading "
-                 "from sockets."),
+                 "from sockets. The default is at most an eighth of the server's memory."),
     CONFIG_INT32("request.timeout.ms", MS, NONE, "30000", 1, INT32_MAX,
                  "Timeout of a request to another server, after which the connection is closed."),
     CONFIG_INT32("http.port", PLAIN, OWN, "9644", 0, 65535,
@@ -157,7 +164,7 @@ static const struct config_definition topic_rows[] = {
     /* Kafka's default is 134217728. A map that is too small for a log's new keys costs more rounds, no record. */
     CONFIG_INT64("log.cleaner.dedupe.buffer.size", BYTES, DYNAMIC, "33554432", 1048576, INT64_MAX,
                  "Memory for key deduplication during compaction, in total for all event loops. Each key takes 21 "
-                 "bytes."),
+                 "bytes. The default is at most 1/16 of the node's memory."),
     CONFIG_INT64("log.cleaner.backoff.ms", MS, DYNAMIC, "15000", 0, INT32_MAX,
                  "Minimum interval between two compactions of a log."),
     CONFIG_DOUBLE("log.cleaner.io.max.bytes.per.second", DYNAMIC, "1.7976931348623157E308", 0, INT64_MAX,

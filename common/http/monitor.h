@@ -30,6 +30,8 @@ struct keystore;
 #define MONITOR_PROBE_WAIT_NS NS_PER_SECOND
 /* A loop that has not responded for this long is considered hung. */
 #define MONITOR_HANGS_NS (30 * NS_PER_SECOND)
+/* Why a server that has just started is not ready. */
+#define MONITOR_ADDRESS_PENDING "advertised.listeners.delay.ms has not passed, so DNS may still give an earlier address"
 
 enum health_question { HEALTH_LIVE, HEALTH_STARTED, HEALTH_READY };
 

@@ -13,6 +13,8 @@
 #include <inttypes.h>
 
 #define MIN_ISR "min.insync.replicas"
+/* Stricter than VOTER_LAG_MAX_MS, because a voter that has just died must not justify stopping another. */
+#define VOTER_RESTART_LAG_MS 1000
 
 enum partition_health partition_health_of(const struct partition_image *partition, int32_t min_isr)
 {
@@ -215,4 +217,36 @@ void problems_add_quorum(struct problems *problems, const struct describe_quorum
 
         problems_add_voter(problems, &voter);
     }
+}
+
+static bool voter_is_in_sync(const struct voter_progress *voter)
+{
+    const int64_t age_ms = voter->lacks_entries ? voter->caught_up_age_ms : voter->contact_age_ms;
+
+    return age_ms >= 0 && age_ms <= VOTER_RESTART_LAG_MS;
+}
+
+struct voter_restart voter_restart_of(const struct describe_quorum_response_topics_partitions *quorum, int32_t id)
+{
+    struct voter_restart restart = {.verdict = VOTER_RESTART_NO_LEADER};
+    bool votes = false;
+
+    if (quorum == NULL || quorum->error_code != ERROR_NONE || quorum_time_ms(quorum) < 0) {
+        return restart;
+    }
+    restart.voters = quorum->current_voters_count;
+    for (int32_t i = 0; i < restart.voters; i++) {
+        const struct voter_progress voter = voter_progress_at(quorum, i);
+
+        votes = votes || voter.id == id;
+        restart.remaining += voter.id != id && voter_is_in_sync(&voter);
+    }
+    if (!votes) {
+        restart.verdict = VOTER_RESTART_UNKNOWN_ID;
+    } else if (restart.remaining > restart.voters / 2) {
+        restart.verdict = VOTER_RESTART_SAFE;
+    } else {
+        restart.verdict = restart.remaining == restart.voters - 1 ? VOTER_RESTART_UNAVOIDABLE : VOTER_RESTART_UNSAFE;
+    }
+    return restart;
 }

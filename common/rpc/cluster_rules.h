@@ -65,4 +65,20 @@ struct voter_progress voter_progress_at(const struct describe_quorum_response_to
 /* What such a response shows: that no controller is active, or voters that are silent or behind. */
 void problems_add_quorum(struct problems *problems, const struct describe_quorum_response *response);
 
+/* Whether the quorum can spare a voter. */
+struct voter_restart {
+    enum voter_restart_verdict {
+        VOTER_RESTART_SAFE,        /* a majority remains in sync */
+        VOTER_RESTART_UNSAFE,      /* it would not, until another voter returns or catches up */
+        VOTER_RESTART_UNAVOIDABLE, /* all voters are in sync, but there are only one or two */
+        VOTER_RESTART_NO_LEADER,
+        VOTER_RESTART_UNKNOWN_ID
+    } verdict;
+    int32_t voters;
+    int32_t remaining; /* the others that are in sync */
+};
+
+/* `quorum` is NULL if no server has described it. */
+struct voter_restart voter_restart_of(const struct describe_quorum_response_topics_partitions *quorum, int32_t id);
+
 #endif

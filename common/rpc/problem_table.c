@@ -198,6 +198,11 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "Replicas of a partition share a rack, so the loss of that rack costs more than one of them.",
         "see what the balancer can do: millrace balance status",
         "balancing.md#racks"},
+    [PROBLEM_MACHINE_HOLDS_MAJORITY] = {
+        "machine_holds_majority", PROBLEM_NOTICE, PROBLEM_OF_CLUSTER, PROBLEM_NAMES_SUBJECT,
+        "One of several machines holds a majority of the controllers, or of the replicas of a partition.",
+        "move a server to another machine; millrace status names the shared one",
+        "replication.md#servers-that-share-a-machine"},
     [PROBLEM_RECORDS_SET_ASIDE] = {
         "records_set_aside", PROBLEM_NOTICE, PROBLEM_OF_SERVER, 0,
         "Records that may have been acknowledged are not served, and were set aside.",

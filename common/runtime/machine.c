@@ -149,17 +149,23 @@ static void machine_route(char interface[IF_NAMESIZE])
     }
 }
 
+const char *runtime_host_name(char name[RUNTIME_HOST_MAX])
+{
+    name[RUNTIME_HOST_MAX - 1] = '\0';
+    return gethostname(name, RUNTIME_HOST_MAX - 1) == 0 && name[0] != '\0' ? name : NULL;
+}
+
 bool runtime_reachable_host(char *host)
 {
     struct machine_address addresses[ADDRESSES_MAX];
     struct address named[ADDRESSES_MAX];
-    char name[HOST_NAME_MAX + 1] = "";
+    char name[RUNTIME_HOST_MAX] = "";
     char route[IF_NAMESIZE];
     struct machine machine = {.name = name, .named = named, .addresses = addresses, .route = route};
 
     machine.address_count = machine_addresses(addresses);
     machine_route(route);
-    if (gethostname(name, sizeof(name) - 1) != 0 || name[0] == '\0' ||
+    if (runtime_host_name(name) == NULL ||
         address_resolve(name, 0, named, ADDRESSES_MAX, &machine.named_count) != STATUS_OK) {
         machine.named_count = 0;
     }

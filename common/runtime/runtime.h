@@ -86,6 +86,8 @@ uint64_t runtime_raise_descriptor_limit(void);
 uint64_t runtime_memory_limit(void);
 
 #define RUNTIME_HOST_MAX 256
+/* Writes the host name to `name` and returns it; NULL: it is unknown. */
+const char *runtime_host_name(char name[RUNTIME_HOST_MAX]);
 /* What other machines reach this one by: its name if that leads to one of its addresses, else the address of the
  * default route. False: nothing but its own loopback. Blocks while the name is looked up. `host` has room for
  * RUNTIME_HOST_MAX. */

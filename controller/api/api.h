@@ -72,7 +72,8 @@ static inline struct machine *api_machine(const struct rpc_request *request)
 
 /* Adds what this controller finds wrong, for `millrace status`. */
 void api_find_problems(const struct machine *machine, struct problems *problems);
-/* The same for a scrape, without what costs the loop too much: api_check_disk_space and problems_add_metadata. */
+/* The same for a scrape, without what costs the loop too much: api_check_disk_space, problems_add_metadata and the
+ * shared machines. */
 void api_note_problems(const struct machine *machine, struct audit_log *audit, struct problem_set *set);
 /* On the active controller. */
 struct voter_progress api_voter_progress(const struct machine *machine, const struct quorum_voter_status *voter);

@@ -8,7 +8,7 @@ void api_api_versions(struct rpc_request *request)
 {
     const struct machine *machine = api_machine(request);
     size_t feature_count;
-    const struct feature_support *supported = feature_table_supported(&feature_count);
+    const struct feature_support *supported = features_supported(&feature_count);
     struct rpc_feature *features = arena_need(&request->arena, feature_count, sizeof(*features));
     size_t count;
     const struct rpc_route *routes = api_routes(&count);

@@ -73,6 +73,9 @@ void api_decide_heartbeat(const struct decision *decision, struct rpc_request *r
         }
         adopt_strays(machine, decision, body);
         note_disks(machine, decision, body);
+        if (!body->brief) {
+            machine_names_refresh(machine);
+        }
         response->records_disks = true;
         API_LIST_CONTROLLERS(request, response);
     }

@@ -116,7 +116,9 @@ void api_describe_cluster(struct rpc_request *request)
     }
     if (body->include_problems) {
         struct problems problems = {.arena = &request->arena, .response = response};
+        const char *machine_name = config_string(machine->options.config, MACHINE_NAME_KEY);
 
+        response->machine_name = string_of(machine_name != NULL ? machine_name : "");
         api_find_problems(machine, &problems);
         rpc_audit_find_problems(request, &problems);
     }

@@ -222,6 +222,7 @@ void api_find_problems(const struct machine *machine, struct problems *problems)
     check_disk_space(machine, problems);
     if (machine->active) {
         problems_add_offline_partitions(problems, machine->image);
+        machine_names_find_problems(machine, problems);
     }
 }
 

@@ -157,6 +157,8 @@ static void sweep_step(struct machine *machine, enum election_sweep_kind kind)
     } else if (kind == SWEEP_IMPAIRED) {
         resign_impaired(&decision, &sweep->walk);
     } else {
+        decision.pending_addresses =
+            heartbeat_table_pending_addresses(&machine->heartbeats, &arena, &decision.pending_address_count);
         elect_preferred(&decision, &sweep->walk);
     }
     if (records.count > 0) {

@@ -24,6 +24,7 @@
 #include "common/metadata/records.h"
 #include "common/sasl/scram.h"
 #include "controller/machine/forwarder.h"
+#include "controller/machine/machine_names.h"
 #include "controller/machine/metadata_log.h"
 #include "controller/machine/observers.h"
 #include "controller/machine/peer_reports.h"
@@ -156,6 +157,7 @@ struct machine {
     } foreign_node;
     struct forwarder forwarder;
     struct peer_reports peer_reports;
+    struct machine_names names;
     void (*closed)(void *context); /* of machine_close */
     void *closed_context;
     struct list watches;      /* of struct machine_watch */

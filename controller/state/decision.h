@@ -56,6 +56,9 @@ struct decision {
     bool mirroring;
     int32_t source_epoch;
     bool undeleting; /* the topic that it creates has existed before */
+    /* For preferred elections: the nodes that others may be unable to reach yet. */
+    const int32_t *pending_addresses;
+    int32_t pending_address_count;
     /* For unclean elections, which nobody has asked for. */
     bool unclean_later;          /* they are not this decision's: first the replicas tell how long their logs are */
     struct log_ends *log_ends;   /* what they have told; NULL: nothing */

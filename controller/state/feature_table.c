@@ -22,26 +22,6 @@ enum upgrade_type { UPGRADE_TYPE_UPGRADE = 1, UPGRADE_TYPE_SAFE_DOWNGRADE = 2, U
 /* The first version with one result for all. */
 #define VERSION_WITHOUT_ROWS 2
 
-static const struct feature_support supported[] = {
-    {FEATURE_METADATA_VERSION, METADATA_VERSION_MIN, METADATA_VERSION_MAX},
-    {FEATURE_ELIGIBLE_LEADERS, 0, 1},
-    {FEATURE_CONSUMER_GROUPS, 0, 1},
-    {FEATURE_SHARE_GROUPS, 0, SHARE_VERSION_WITH_DEAD_LETTERS},
-    {FEATURE_STREAMS_GROUPS, 0, 1},
-    {FEATURE_TRANSACTIONS, 0, 2},
-    {FEATURE_DYNAMIC_QUORUM, 0, 1},
-    {FEATURE_INTEGRITY, 0, INTEGRITY_VERSION_MAX},
-    {FEATURE_STORE, 0, STORE_VERSION_WITH_EARLIER_COPIES},
-    {FEATURE_ACCESS, 0, 1},
-    {FEATURE_REGISTRY, 0, 1},
-};
-
-const struct feature_support *feature_table_supported(size_t *count)
-{
-    *count = ARRAY_COUNT(supported);
-    return supported;
-}
-
 static void finalize(const struct decision *decision, const char *name, int16_t level)
 {
     struct feature_level_record *record = record_list_add(decision->records, METADATA_FEATURE_LEVEL_RECORD);
@@ -55,7 +35,10 @@ void feature_table_bootstrap(const struct decision *decision)
     if (image_feature_count(decision->image) > 0) {
         return;
     }
-    for (size_t i = 0; i < ARRAY_COUNT(supported); i++) {
+    size_t count;
+    const struct feature_support *supported = features_supported(&count);
+
+    for (size_t i = 0; i < count; i++) {
         finalize(decision, supported[i].name, supported[i].level_max);
     }
     eligible_leaders_begin(decision);
@@ -70,16 +53,6 @@ struct update {
     bool downgrade; /* it may sink */
     const struct feature_support *support;
 };
-
-static const struct feature_support *find_support(struct string name)
-{
-    for (size_t i = 0; i < ARRAY_COUNT(supported); i++) {
-        if (string_is(name, supported[i].name)) {
-            return &supported[i];
-        }
-    }
-    return NULL;
-}
 
 /* The id of a registered node that cannot work with the level; -1: none. */
 static int32_t find_incapable(const struct update *update)
@@ -232,7 +205,7 @@ static struct string judge(struct update *update, const struct update_features_r
     update->name = wanted->feature;
     update->level = wanted->max_version_level;
     update->downgrade = version > 0 ? wanted->upgrade_type != UPGRADE_TYPE_UPGRADE : wanted->allow_downgrade;
-    update->support = find_support(wanted->feature);
+    update->support = feature_support_find(wanted->feature);
     const struct string problem = update_problem(update);
 
     if (problem.data == NULL && string_is(update->name, FEATURE_REGISTRY) && update->level == 0 &&

@@ -696,7 +696,6 @@ static void link_heartbeat(struct controller_link *link)
     request.brief = link->brief;
     request.silent_nodes = silent;
     request.silent_nodes_count = link_probe_suspects(link, silent);
-    request.want_fence = false;
     request.want_shut_down = link->want_stop;
     if (version >= 1) {
         request.offline_log_dirs_count = (int32_t)link->offline_dir_count;
@@ -716,6 +715,9 @@ static void link_heartbeat(struct controller_link *link)
     log_end_reports_fill(&link->ends, &arena, &request);
     if (link->handler->report != NULL && !link->brief) {
         link->handler->report(link->context, &request);
+    }
+    if (link->handler->report_address != NULL) {
+        link->handler->report_address(link->context, &request);
     }
     if (link->handler->report_disks != NULL) {
         link->handler->report_disks(link->context, &arena, &request);

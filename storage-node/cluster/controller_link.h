@@ -87,6 +87,8 @@ struct controller_link_handler {
     void (*report)(void *context, struct broker_heartbeat_request *request);
     /* Adds the state of the disks to a heartbeat of any kind, with memory from `arena`. May be NULL. */
     void (*report_disks)(void *context, struct arena *arena, struct broker_heartbeat_request *request);
+    /* Sets `want_fence`, `address_pending` and `machine_name` in a heartbeat of any kind. May be NULL. */
+    void (*report_address)(void *context, struct broker_heartbeat_request *request);
     /* The controller has accepted a heartbeat that `report` was called for. May be NULL. */
     void (*accepted)(void *context, const struct broker_heartbeat_response *response);
     /* Whether another node, which the controller misses, is silent. Called for each heartbeat while that lasts. */

@@ -56,6 +56,7 @@ struct node_metrics {
     bool fenced;
     bool unheard; /* no heartbeat was accepted for so long that the node may be fenced without knowing it */
     bool stopping;
+    bool address_pending; /* advertised.listeners.delay.ms has not passed */
     uint64_t failed; /* a bit for each log directory that is out of service */
     struct scrub_status scrubs[REPLICA_DIRECTORIES_MAX];
 };

@@ -5,6 +5,8 @@
 _Static_assert(NODE_LOOPS_MAX <= REPLICA_LOOPS_MAX, "every loop must be able to wait for a compaction permit");
 
 #define HELD_BYTES_MIN (INT64_C(64) << 20)
+/* With little memory, that minimum is one part in so many of it. */
+#define HELD_MEMORY_DIVISOR 8
 #define SESSION_PARTITIONS_MAX 1000000
 /* Segment files have 40 %. The rest is for outgoing connections, directories, and files that are open for a moment. */
 #define DESCRIPTORS_FOR_CLIENTS_PERCENT 50
@@ -12,6 +14,20 @@ _Static_assert(NODE_LOOPS_MAX <= REPLICA_LOOPS_MAX, "every loop must be able to 
 /* What a loop of another node may open beside its replica fetchers: for probes, transaction markers and verification,
  * relayed records, share groups' state and dead letters. */
 #define PEER_CONNECTIONS_PER_LOOP 6
+
+/* Waiting requests may take as much as incoming ones, but at least `minimum` if the memory allows it. */
+static int64_t held_bytes(const struct node *node, int64_t minimum)
+{
+    return int64_max(config_int64(node->options.config, "queued.max.request.bytes"),
+                     machine_memory_share(node->options.memory_limit, minimum, HELD_MEMORY_DIVISOR));
+}
+
+size_t node_held_bytes_per_loop(const struct node *node)
+{
+    const uint32_t loops = node->service.shard_count;
+
+    return (size_t)held_bytes(node, HELD_BYTES_MIN / 2 * loops) / loops;
+}
 
 void node_init_budgets(struct node *node)
 {
@@ -21,7 +37,7 @@ void node_init_budgets(struct node *node)
     struct service_budgets *budgets = &node->service.budgets;
 
     loop_budget_init(&budgets->received, (size_t)queued, loops);
-    loop_budget_init(&budgets->held, (size_t)int64_max(queued, HELD_BYTES_MIN), loops);
+    loop_budget_init(&budgets->held, (size_t)held_bytes(node, HELD_BYTES_MIN), loops);
     loop_budget_init(&budgets->session_slots, (size_t)config_int64(config, "max.incremental.fetch.session.cache.slots"),
                      loops);
     loop_budget_init(&budgets->session_partitions, SESSION_PARTITIONS_MAX, loops);

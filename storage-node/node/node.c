@@ -117,12 +117,14 @@ static void node_accepted(void *context, struct net_accepted *accepted)
     node->waiting_count++;
 }
 
-/* An earlier registration of the node may be in the metadata, too. */
-static bool node_is_in(const struct node *node, const struct image *image)
+/* An earlier registration of the node may be in the metadata, too. A node that keeps itself fenced serves connections
+ * as soon as the controller would unfence it, because a load balancer may send clients there to bootstrap. */
+static bool node_is_in(struct node *node, const struct image *image)
 {
     const struct broker_image *self = image_broker(image, node->id);
 
-    return self != NULL && !self->fenced && self->epoch == controller_link_broker_epoch(node->service.link);
+    return self != NULL && self->epoch == controller_link_broker_epoch(node->service.link) &&
+           (!self->fenced || (image_holdings(image, node->id)->leading == 0 && node_is_held(node, image)));
 }
 
 void node_published(struct node *node, const struct image *image)
@@ -192,6 +194,11 @@ static void node_registered(void *context, int64_t broker_epoch)
         return;
     }
     trace_info("node_registered", T_INT("node", node->id), T_INT("broker_epoch", broker_epoch));
+    /* The image with the registration may have come first, and no other follows while the node keeps itself fenced. */
+    if (node->address_delay.held && node->state == NODE_STARTING && node->next_image == NULL &&
+        node_is_in(node, node->image)) {
+        node_publish(node, node->image);
+    }
 }
 
 static void node_fenced(void *context, bool fenced)
@@ -232,6 +239,7 @@ static const struct controller_link_handler NODE_LINK_HANDLER = {
     .refused = node_refused,
     .report = node_report_load,
     .report_disks = node_report_disks,
+    .report_address = node_report_address,
     .accepted = node_follow_balancer,
     .is_silent = node_probe,
     .heard = node_heard_controller,
@@ -379,6 +387,7 @@ static struct rpc_server *node_create_server(struct node *node, struct shard *sh
         .frame_size_max = (uint32_t)config_int64(config, "socket.request.max.bytes"),
         .requests_in_flight_max = NODE_REQUESTS_IN_FLIGHT,
         .receive_bytes_max = (size_t)config_int64(config, "queued.max.request.bytes") / shard->count,
+        .held_bytes_max = node_held_bytes_per_loop(node),
         .receive_budget = &node->service.budgets.received,
         .held_budget = &node->service.budgets.held,
         .idle_ns_max = idle_ms > 0 ? (uint64_t)idle_ms * NS_PER_MS : 0,
@@ -667,6 +676,7 @@ enum status node_start(struct node *node, char problem[NODE_PROBLEM_MAX])
     env_timer_start(node->env, &node->registration_timer,
                     (uint64_t)config_int64(config, "initial.broker.registration.timeout.ms") * NS_PER_MS);
     node_create_watch(node);
+    address_delay_init(&node->address_delay, config, env_now_ns(node->env));
     node->service.link = controller_link_create(&node->link_options, &NODE_LINK_HANDLER, node);
     node->alter_partition_sender =
         alter_partition_sender_create(node->env, node->id, node->service.link, node->link_options.request_timeout_ms);

@@ -62,6 +62,7 @@ static void node_snapshot(void *context, struct node_metrics *state)
     state->ready = node->ready;
     state->fenced = node->fenced;
     state->unheard = node->ready && node_is_unheard(node, env_now_ns(node->env));
+    state->address_pending = address_delay_is_pending(&node->address_delay, env_now_ns(node->env));
     state->stopping = node->state >= NODE_STOPPING;
     for (size_t i = 0; i < directories_count(node->service.directories); i++) {
         state->failed |= (uint64_t)directories_failed(node->service.directories, i) << i;
@@ -182,6 +183,10 @@ static void node_health(void *context, enum health_question question, struct hea
     }
     if (!current) {
         health_add(health, "serving", false, "the first event loop is not responding");
+        return;
+    }
+    if (state->address_pending) {
+        health_add(health, "address", false, MONITOR_ADDRESS_PENDING);
         return;
     }
     health_add(health, "serving", state->ready && !state->stopping && !state->fenced && !state->unheard, "%s",

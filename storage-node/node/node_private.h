@@ -9,6 +9,7 @@
 #include "storage-node/cluster/controller_link.h"
 #include "storage-node/cluster/incarnation.h"
 #include "storage-node/log_dirs/directories.h"
+#include "storage-node/node/address_delay.h"
 #include "storage-node/node/node.h"
 #include "storage-node/server/shard/broadcast.h"
 #include "storage-node/server/shard/service.h"
@@ -71,6 +72,7 @@ struct node {
     uint32_t next_shard; /* for the next connection */
     bool ready;
     bool fenced;                 /* as the last heartbeat said */
+    struct address_delay address_delay;
     struct env_timer registration_timer;         /* runs until the node is registered */
     struct list waiting_connections; /* accepted before the node was ready */
     size_t waiting_count;
@@ -119,6 +121,8 @@ void node_published(struct node *node, const struct image *image);
 void node_tune_gate(struct node *node, int64_t connections, int64_t connections_per_address);
 /* After that: reserves as many connections as the other nodes of `image` can open, as far as descriptors allow. */
 void node_reserve_connections(struct node *node, const struct image *image);
+/* The bound of a loop's waiting requests, if the node has so few loops that its budget lends nothing. */
+size_t node_held_bytes_per_loop(const struct node *node);
 /* Before the shards are created. */
 void node_init_budgets(struct node *node);
 
@@ -192,6 +196,10 @@ bool node_handle_restore(struct node *node, const struct image *image);
 /* readiness.c: whether no controller has accepted a heartbeat for about a session. A node that is cut off is
  * fenced and never told. After the node has started. */
 bool node_is_unheard(const struct node *node, uint64_t now_ns);
+/* Whether the node is to stay fenced for now, judging by `image` (address_delay.h). */
+bool node_is_held(struct node *node, const struct image *image);
+/* `report_address` of struct controller_link_handler. */
+void node_report_address(void *context, struct broker_heartbeat_request *request);
 /* The node's replicas that are outside the ISR and that it could bring back by catching up. On any thread. */
 size_t node_replicas_out_of_sync(const struct image *image, int32_t node_id);
 

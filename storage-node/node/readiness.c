@@ -1,6 +1,7 @@
 /* The conditions of /readyz beyond having started. They tell a rolling restart whether it may stop the next node. */
 #include "common/base/ids.h"
 #include "storage-node/node/node_private.h"
+#include "wire/broker_heartbeat.h"
 
 /* The node does not know the session timeout, a setting of the controllers. The default is 4.5 heartbeat intervals. */
 #define UNHEARD_HEARTBEATS 4
@@ -12,6 +13,29 @@ bool node_is_unheard(const struct node *node, uint64_t now_ns)
     const uint64_t silent_ns = now_ns - controller_link_heard_ns(node->service.link);
 
     return silent_ns > UNHEARD_MIN_NS && silent_ns > node->link_options.heartbeat_ms * NS_PER_MS * UNHEARD_HEARTBEATS;
+}
+
+bool node_is_held(struct node *node, const struct image *image)
+{
+    const struct address_delay_view view = {.image = image,
+                                            .config = node->options.config,
+                                            .node_id = node->id,
+                                            .broker_epoch = controller_link_broker_epoch(node->service.link),
+                                            .now_ns = env_now_ns(node->env)};
+
+    return address_delay_holds(&node->address_delay, &view);
+}
+
+void node_report_address(void *context, struct broker_heartbeat_request *request)
+{
+    struct node *node = context;
+    const char *machine = config_string(node->options.config, MACHINE_NAME_KEY);
+
+    request->want_fence = node_is_held(node, node->image);
+    request->address_pending = address_delay_is_pending(&node->address_delay, env_now_ns(node->env));
+    if (machine != NULL && !request->brief) {
+        request->machine_name = string_of(machine);
+    }
 }
 
 size_t node_replicas_out_of_sync(const struct image *image, int32_t node_id)

@@ -164,6 +164,7 @@ void broker_table_heartbeat(const struct decision *decision, struct heartbeat_ta
     heartbeat_table_touch(heartbeats, broker->id, broker->epoch,
                           request->current_metadata_offset < end ? request->current_metadata_offset : end, now_ns);
     heartbeat_table_expect(heartbeats, broker->id, request->interval_ms);
+    heartbeat_table_note_address(heartbeats, request);
     if (broker->in_controlled_shutdown && !leads(decision->image, broker->id)) {
         /* After a change of the active controller the row is new: wait for what is known now. */
         heartbeat_table_leave(heartbeats, broker->id, end);

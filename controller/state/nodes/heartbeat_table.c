@@ -114,6 +114,32 @@ void heartbeat_table_touch(struct heartbeat_table *table, int32_t broker_id, int
     }
 }
 
+void heartbeat_table_note_address(struct heartbeat_table *table, const struct broker_heartbeat_request *request)
+{
+    struct heartbeat *row = row_find(table, request->broker_id);
+
+    ASSERT(row != NULL);
+    row->address_pending = request->address_pending;
+    if (machine_name_is_valid(request->machine_name)) {
+        memcpy(row->machine_name, request->machine_name.data, request->machine_name.size);
+        row->machine_name[request->machine_name.size] = '\0';
+    }
+}
+
+const int32_t *heartbeat_table_pending_addresses(const struct heartbeat_table *table, struct arena *arena,
+                                                 int32_t *count)
+{
+    int32_t *ids = arena_need(arena, table->count + 1, sizeof(*ids));
+
+    *count = 0;
+    for (size_t i = 0; i < table->count; i++) {
+        if (table->rows[i].address_pending) {
+            ids[(*count)++] = table->rows[i].broker_id;
+        }
+    }
+    return ids;
+}
+
 void heartbeat_table_note_stall(struct heartbeat_table *table, int32_t broker_id, int64_t epoch, uint64_t now_ns)
 {
     struct heartbeat *row = row_find(table, broker_id);

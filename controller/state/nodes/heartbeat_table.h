@@ -3,6 +3,7 @@
 #ifndef STATE_HEARTBEAT_TABLE_H
 #define STATE_HEARTBEAT_TABLE_H
 
+#include "common/config/machine_defaults.h"
 #include "common/metadata/directory_states.h"
 #include "common/metadata/image.h"
 
@@ -55,6 +56,8 @@ struct heartbeat {
     bool assumed;             /* it was there when this controller became active, which has not heard of it yet */
     bool paced;               /* it was asked to keep HEARTBEAT_PACE_MS */
     bool silent;              /* the controller and all witnesses have lost it, which has ended its session */
+    bool address_pending;     /* its last heartbeat said that others may be unable to reach it yet */
+    char machine_name[MACHINE_NAME_MAX + 1]; /* empty: unknown */
     int32_t missed_count;
     int32_t missed[HEARTBEAT_SUSPECTS_MAX]; /* the nodes that its last heartbeat reported as silent, ascending */
     int32_t disk_count;
@@ -83,6 +86,8 @@ void heartbeat_table_touch(struct heartbeat_table *table, int32_t broker_id, int
                            uint64_t now_ns);
 /* The node promises a heartbeat at least every `interval_ms`; 0 or less: it does not say. The row must exist. */
 void heartbeat_table_expect(struct heartbeat_table *table, int32_t broker_id, int32_t interval_ms);
+/* Keeps `address_pending` and a valid `machine_name` of a heartbeat. The row must exist. */
+void heartbeat_table_note_address(struct heartbeat_table *table, const struct broker_heartbeat_request *request);
 /* The node reports that it is running, although one of its loops stands still. That ends its silence, but does not
  * renew its session. Ignored unless this registration has a row. */
 void heartbeat_table_note_stall(struct heartbeat_table *table, int32_t broker_id, int64_t epoch, uint64_t now_ns);
@@ -107,6 +112,9 @@ void heartbeat_table_remove(struct heartbeat_table *table, int32_t broker_id);
 
 /* NULL: not heard of. */
 const struct heartbeat *heartbeat_table_find(const struct heartbeat_table *table, int32_t broker_id);
+/* The nodes with `address_pending`, in `arena`. */
+const int32_t *heartbeat_table_pending_addresses(const struct heartbeat_table *table, struct arena *arena,
+                                                 int32_t *count);
 /* True if this registration is alive and its connection stands: nobody else may have its id. */
 bool heartbeat_table_holds(const struct heartbeat_table *table, int32_t broker_id, int64_t epoch, uint64_t now_ns);
 /* True if this registration's session has not ended: heard of within the session timeout, not gone for longer than the

@@ -1,6 +1,7 @@
 /* Decides ElectLeaders requests and the periodic election of preferred leaders; see partition_table.h. */
 #include "controller/state/partitions/partition_table.h"
 
+#include "common/base/ids.h"
 #include "common/metadata/directory_states.h"
 #include "common/metadata/log_starts.h"
 #include "common/metadata/restore.h"
@@ -80,7 +81,8 @@ static enum kafka_error elect_one(const struct electing *electing, const struct 
     }
     partition_next_init(&next, &partition);
     if (preferred && partition.leader >= 0 &&
-        image_directory_state(decision->image, next.replicas[0], next.directories[0]) != DIRECTORY_HEALTHY) {
+        (image_directory_state(decision->image, next.replicas[0], next.directories[0]) != DIRECTORY_HEALTHY ||
+         ids_have(decision->pending_addresses, decision->pending_address_count, next.replicas[0]))) {
         return ERROR_PREFERRED_LEADER_NOT_AVAILABLE;
     }
     rules.active = election_active(decision->image, NULL, &next);

@@ -339,7 +339,7 @@ void replica_set_end_care(struct replica_set *set)
 size_t replica_producers_max(uint64_t memory, uint32_t loops)
 {
     const uint64_t count = memory / 100 * PRODUCERS_MEMORY_PERCENT / PRODUCER_SIZE;
-    const uint64_t least = (uint64_t)REPLICA_PRODUCERS_MAX * (loops > 1 ? 2 : 1);
+    const uint64_t assumed = (uint64_t)REPLICA_PRODUCERS_MAX * (loops > 1 ? 2 : 1);
 
-    return (size_t)(count > least ? count : least) / loops;
+    return (size_t)(memory > 0 ? count : assumed) / loops;
 }

@@ -20,8 +20,8 @@
 
 #define REPLICA_DIRECTORIES_MAX 64
 #define REPLICA_LOOPS_MAX 64
-/* Idempotent producers that a node with one loop remembers at least, one that writes to several partitions counted in
- * each: some 60 MB. A node with more loops remembers twice as many. */
+/* Idempotent producers that a node with one loop remembers if its memory is unknown, one that writes to several
+ * partitions counted in each: some 60 MB. A node with more loops remembers twice as many. */
 #define REPLICA_PRODUCERS_MAX (1U << 18)
 /* After so long a partition waits `late` for the name of its directory. */
 #define REPLICA_NAME_LATE_NS (5 * NS_PER_SECOND)

@@ -430,7 +430,7 @@ int64_t register_broker(struct client *client, int32_t id)
     struct broker_registration_request_listeners listener;
     struct broker_registration_request_features features[16];
     size_t feature_count;
-    const struct feature_support *supported = feature_table_supported(&feature_count);
+    const struct feature_support *supported = features_supported(&feature_count);
     struct broker_registration_request request;
     const struct broker_registration_response *response;
     char cluster_id[UUID_TEXT_SIZE + 1];

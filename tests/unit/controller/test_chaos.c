@@ -253,7 +253,7 @@ static void admin_register(struct admin *admin)
     struct broker_registration_request_listeners listener;
     struct broker_registration_request_features features[16];
     size_t feature_count;
-    const struct feature_support *supported = feature_table_supported(&feature_count);
+    const struct feature_support *supported = features_supported(&feature_count);
     struct broker_registration_request request;
     char cluster_id[UUID_TEXT_SIZE + 1];
     struct uuid dir = {{0, 0, 0, 0, 0, 0, 0x40, 0, 0x80, 0, 0, 0, 0, 0, 1, (uint8_t)admin->broker}};

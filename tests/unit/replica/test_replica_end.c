@@ -835,6 +835,8 @@ static void a_machine_with_memory_remembers_more_producers(void **state)
     assert_int_equal(64 * replica_producers_max(0, 64), 2 * REPLICA_PRODUCERS_MAX);
     /* A thousand that write to 600 partitions each. */
     assert_true(2 * replica_producers_max(UINT64_C(1) << 30, 2) > 1000 * 600);
+    /* At 256 bytes each, a small container keeps four fifths of its memory for other uses. */
+    assert_true(2 * replica_producers_max(UINT64_C(256) << 20, 2) * 256 <= (UINT64_C(256) << 20) / 5);
 }
 
 static void a_full_disk_that_refuses_records_is_noticed(void **state)

@@ -170,6 +170,41 @@ static void silent_and_lagging_voters_are_reasons(void **state)
     assert_string_equal(reasons(SIZE_MAX), "no active controller responds (NOT_CONTROLLER)");
 }
 
+/* Voter 1 leads at time 10000. The others, from id 2 on, were last heard and in sync so many milliseconds ago. */
+static enum voter_restart_verdict restart_verdict(int32_t id, const int64_t *ages_ms, int32_t count, bool lacking)
+{
+    struct describe_quorum_response_topics_partitions_current_voters voters[5];
+    const struct describe_quorum_response_topics_partitions quorum = {
+        .leader_id = 1, .high_watermark = 7, .current_voters = voters, .current_voters_count = count + 1};
+
+    for (int32_t i = 0; i <= count; i++) {
+        const int64_t then_ms = 10000 - (i > 0 ? ages_ms[i - 1] : 0);
+
+        voters[i] = (struct describe_quorum_response_topics_partitions_current_voters){
+            .replica_id = i + 1,
+            .log_end_offset = lacking && i > 0 ? 6 : 7,
+            .last_fetch_timestamp = lacking ? 10000 : then_ms,
+            .last_caught_up_timestamp = then_ms};
+    }
+    return voter_restart_of(&quorum, id).verdict;
+}
+
+static void a_voter_may_stop_if_a_majority_remains_in_sync(void **state)
+{
+    (void)state;
+    for (int lacking = 0; lacking < 2; lacking++) {
+        assert_int_equal(restart_verdict(1, (int64_t[]){50, 50}, 2, lacking), VOTER_RESTART_SAFE);
+        assert_int_equal(restart_verdict(2, (int64_t[]){50, 1500}, 2, lacking), VOTER_RESTART_UNSAFE);
+        assert_int_equal(restart_verdict(3, (int64_t[]){50, 1500}, 2, lacking), VOTER_RESTART_SAFE);
+        assert_int_equal(restart_verdict(2, (int64_t[]){50, 50, 50, 9000}, 4, lacking), VOTER_RESTART_SAFE);
+        assert_int_equal(restart_verdict(2, (int64_t[]){50, 50, 9000, 9000}, 4, lacking), VOTER_RESTART_UNSAFE);
+    }
+    assert_int_equal(restart_verdict(1, NULL, 0, false), VOTER_RESTART_UNAVOIDABLE);
+    assert_int_equal(restart_verdict(2, (int64_t[]){50}, 1, false), VOTER_RESTART_UNAVOIDABLE);
+    assert_int_equal(restart_verdict(9, (int64_t[]){50, 50}, 2, false), VOTER_RESTART_UNKNOWN_ID);
+    assert_int_equal(voter_restart_of(NULL, 1).verdict, VOTER_RESTART_NO_LEADER);
+}
+
 #define LIST_TEST(test) cmocka_unit_test_setup_teardown(test, begin_list, end_list)
 
 int main(void)
@@ -181,6 +216,7 @@ int main(void)
         LIST_TEST(replicas_that_are_being_added_need_not_be_in_sync),
         cmocka_unit_test(a_list_full_of_notices_still_takes_an_unhealthy_problem),
         LIST_TEST(silent_and_lagging_voters_are_reasons),
+        cmocka_unit_test(a_voter_may_stop_if_a_majority_remains_in_sync),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

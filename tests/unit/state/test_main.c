@@ -93,7 +93,7 @@ struct uuid uuid_of(uint8_t number)
 static void add_features(struct fixture *fixture, struct broker_registration_request *request)
 {
     size_t count;
-    const struct feature_support *supported = feature_table_supported(&count);
+    const struct feature_support *supported = features_supported(&count);
 
     request->features_count = (int32_t)count;
     request->features = arena_need(&fixture->arena, count, sizeof(*request->features));
