@@ -4,7 +4,7 @@
 #include "cli/client/cluster.h"
 #include "cli/cluster/cluster_commands.h"
 #include "common/base/version.h"
-#include "common/metadata/feature_support.h"
+#include "common/config/cluster/feature_support.h"
 #include "common/wire/error.h"
 #include "wire/api_versions.h"
 #include "wire/update_features.h"

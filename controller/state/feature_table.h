@@ -2,7 +2,7 @@
 #ifndef STATE_FEATURE_TABLE_H
 #define STATE_FEATURE_TABLE_H
 
-#include "common/metadata/feature_support.h"
+#include "common/config/cluster/feature_support.h"
 #include "controller/state/decision.h"
 
 struct update_features_request;

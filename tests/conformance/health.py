@@ -116,6 +116,25 @@ def nodes_at_one_address_are_unhealthy():
             cluster.dev('down')
 
 
+def a_server_is_not_ready_before_its_address_has_spread():
+    delay = 'advertised.listeners.delay.ms=600000'
+    with tempfile.TemporaryDirectory(prefix='health-', dir=BUILD) as folder:
+        cluster = Cluster(directory=os.path.join(folder, 'cluster'))
+        try:
+            command([MILLRACE, 'dev', 'up', '--dir', cluster.directory, '--nodes', '1', '--controllers', '1',
+                     '--port', str(cluster_port()), '--set', delay, '--set-controller', delay], UP_SECONDS)
+            for file in pathlib.Path(cluster.directory).glob('*.properties'):
+                port = re.search(r'^http\.port=(\d+)', file.read_text(), re.MULTILINE)[1]
+                with contextlib.closing(http.client.HTTPConnection('127.0.0.1', int(port), timeout=SECONDS)) as probe:
+                    probe.request('GET', '/readyz')
+                    response = probe.getresponse()
+                    expect(f'the readiness of {file.stem}', http.client.SERVICE_UNAVAILABLE, response.status)
+                    expect_in('the reason', 'advertised.listeners.delay.ms', response.read().decode())
+            command([MILLRACE, '-b', cluster.bootstrap, 'topic', 'create', 'served'], SECONDS)
+        finally:
+            cluster.dev('down')
+
+
 def await_voters(cluster, online):
     """With the address of one controller, and with that of a node only."""
     def ask(*words):
@@ -276,6 +295,7 @@ def run(suite):
     for test in (check_reports_all_problems, check_names_keys_without_effect, check_opens_key_files,
                  loops_fit_the_open_file_limit, default_http_ports_do_not_collide, quorum_asks_for_a_majority,
                  nodes_at_one_address_are_unhealthy, commands_ask_the_servers_side_by_side,
+                 a_server_is_not_ready_before_its_address_has_spread,
                  unclean_election.records_lost_to_an_election_can_be_produced_again,
                  unclean_election.records_set_aside_need_no_transaction_index):
         suite.test(test.__name__, test)

@@ -311,6 +311,10 @@ def restart_check_names_the_partitions(folder):
         blockers = json.loads(done.stdout or '{}').get('blockers', [])
         return done.returncode, sorted((blocker['topic'], blocker['unavoidable']) for blocker in blockers)
 
+    def exit_code(*words):
+        return subprocess.run([MILLRACE, *words, '-b', cluster.bootstrap], check=False, capture_output=True,
+                              timeout=2 * HANG_SECONDS).returncode
+
     command([MILLRACE, 'dev', 'up', '--dir', cluster.directory, '--controllers', '1',
              '--port', str(cluster_port())], UP_SECONDS)
     try:
@@ -331,7 +335,13 @@ def restart_check_names_the_partitions(folder):
         waited = check(1, '--ignore-unavoidable', *patiently)
         restart.join()
         expect('after waiting', (0, []), waited)
-        cluster.kill('controller', cluster.members('controller')[0])
+        controller = cluster.members('controller')[0]
+        spare = ('quorum', 'restart-check', str(controller))
+        expect('the only controller', EXIT_UNSAFE, exit_code(*spare, '--wait', '--timeout', '1h'))
+        expect('the only controller, with its outage accepted', 0, exit_code(*spare, '--ignore-unavoidable'))
+        expect('an unknown controller', 1, exit_code('quorum', 'restart-check', '9'))
+        cluster.kill('controller', controller)
+        expect('this release, without a controller', 0, exit_code('upgrade', '--check'))
         expect('without a controller', (EXIT_UNSAFE, []), check(1, '--ignore-unavoidable', '--timeout', '5'))
     finally:
         for node in cluster.members('node'):

@@ -31,6 +31,10 @@ millrace_test(test_sim_deletions SOURCES tests/test_sim_deletions.c
     LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 millrace_test(test_sim_problems SOURCES tests/test_sim_problems.c
     LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
+foreach(name address_delay machines)
+    millrace_test(test_sim_${name} SOURCES tests/placement/test_sim_${name}.c
+        LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
+endforeach()
 millrace_test(test_sim_scale SOURCES tests/test_sim_scale.c LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 millrace_test(test_sim_schemas SOURCES tests/test_sim_schemas.c LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 millrace_test(test_sim_store_trouble SOURCES tests/test_sim_store_trouble.c

@@ -34,6 +34,7 @@ struct member {
     struct bytes backup;
     bool from_store;     /* cluster_restore_from_store */
     char new_host[32];   /* cluster_move_controller; empty: it has not moved */
+    const char *machine; /* cluster_set_machine */
 };
 
 /* To a loop: stop. */
@@ -158,7 +159,8 @@ static enum status member_configure(struct member_run *run)
 {
     const struct member *member = run->member;
     struct settings *settings = settings_create(member);
-    const struct config_inputs inputs = {.settings = settings->pointers, .setting_count = settings->count};
+    const struct config_inputs inputs = {
+        .settings = settings->pointers, .setting_count = settings->count, .machine.host_name = member->machine};
     struct config_problem problem;
     const enum status status = config_read(member->controls ? controller_config_schema() : node_config_schema(),
                                            &inputs, &run->config, &problem);
@@ -223,6 +225,11 @@ void cluster_move_controller(struct cluster *cluster, unsigned index)
 
     snprintf(member->new_host, sizeof(member->new_host), "moved-%s%u", cluster->options.mark, member->number);
     member->process->alias = member->new_host;
+}
+
+void cluster_set_machine(struct sim_process *member, const char *name)
+{
+    ((struct member *)member->program->context)->machine = name;
 }
 
 void cluster_set_damage(struct cluster *cluster, const struct damage *damage)

@@ -68,6 +68,9 @@ void cluster_restore_from_store(struct cluster *cluster, const char *id);
 /* Gives a controller that does not run another host name, and bootstrap servers in place of the list of voters. */
 void cluster_move_controller(struct cluster *cluster, unsigned index);
 
+/* The host name that a member has from its next start on; `name` is static. At first members know none. */
+void cluster_set_machine(struct sim_process *member, const char *name);
+
 /* What checkers know of the uploaded records (tier/archive.h); NULL without tiered storage. */
 void cluster_set_archive(struct cluster *cluster, const struct archive *archive);
 const struct archive *cluster_archive(const struct cluster *cluster);

@@ -60,6 +60,7 @@ struct sim_process {
     const char *address; /* as servers see it */
     bool isolated;       /* it reaches only other isolated processes */
     const char *alias;   /* its host name among those, borrowed; NULL: `name` */
+    uint64_t stale_until_ns; /* until then its name leads others to an address that does not answer */
     const struct sim_program *program;
     enum process_state state;
     bool paused;

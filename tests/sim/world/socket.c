@@ -502,7 +502,8 @@ static void connection_handshake(struct sim_event *event)
     }
     if (target == NULL) {
         socket_fail(client, STATUS_UNREACHABLE);
-    } else if (!cable_open(client->host, target) || !cable_open(target, client->host)) {
+    } else if (!cable_open(client->host, target) || !cable_open(target, client->host) ||
+               connection->world->now_ns < target->stale_until_ns) {
         handshake_retry(connection);
     } else if (connection->greeted) {
         stream_connected(client->stream);

@@ -3,6 +3,7 @@
 #include "cli/client/session.h"
 #include "cli/commands.h"
 #include "common/batch/batch_builder.h"
+#include "common/config/cluster/feature_support.h"
 #include "common/rpc/server/apis/api_versions.h"
 #include "common/rpc/server/auth/access.h"
 #include "common/rpc/server/server.h"
@@ -53,6 +54,7 @@ struct strange {
     atomic_int starts_told; /* by ListOffsets; the first time it is 0 */
     atomic_int joins;
     atomic_int commits;
+    struct rpc_feature feature; /* the only one, unless it has no name */
 };
 
 static void handle_metadata(struct rpc_request *request)
@@ -242,7 +244,8 @@ static void handle_api_versions(struct rpc_request *request)
     size_t count;
     const struct rpc_route *routes = rpc_server_routes(strange->server, &count);
 
-    rpc_answer_api_versions(request, routes, count, NULL, 0, -1, STRING("cluster"), SERVER_ID);
+    rpc_answer_api_versions(request, routes, count, &strange->feature, strange->feature.name != NULL,
+                            strange->feature.name != NULL ? 1 : -1, STRING("cluster"), SERVER_ID);
     rpc_request_complete(request);
 }
 
@@ -661,6 +664,31 @@ static void a_misspelt_property_of_the_connection_is_reported(void **state)
     assert_null(strstr(errors.text, "keystore"));
 }
 
+/* The exit code of `upgrade --check` in a cluster that has finalized this level. */
+static int check_level(const char *name, int level)
+{
+    void *state;
+
+    assert_int_equal(setup(&state), 0);
+    ((struct strange *)state)->feature = (struct rpc_feature){name, 0, INT16_MAX, (int16_t)level};
+    const int code = run(state, (const char *const[]){"upgrade", "--check", NULL});
+
+    assert_int_equal(teardown(&state), 0);
+    return code;
+}
+
+static void a_release_knows_whether_it_can_read_a_cluster(void **state UNUSED)
+{
+    const int unreadable = 3;
+    const struct feature_support *store = feature_support_find(STRING(FEATURE_STORE));
+
+    assert_int_equal(check_level(FEATURE_STORE, store->level_max), EXIT_DONE);
+    assert_int_equal(check_level(FEATURE_STORE, store->level_max + 1), unreadable);
+    assert_int_equal(check_level(FEATURE_METADATA_VERSION, METADATA_VERSION_MIN - 1), unreadable);
+    assert_int_equal(check_level("millrace.future.version", 1), unreadable);
+    assert_int_equal(check_level(NULL, 0), EXIT_FAILED);
+}
+
 int test_strange_server(void)
 {
     const struct CMUnitTest tests[] = {
@@ -680,6 +708,7 @@ int test_strange_server(void)
         cmocka_unit_test_setup_teardown(a_leader_without_fetch_is_told, setup_without_records, teardown),
         cmocka_unit_test_setup_teardown(a_node_with_the_number_of_nobody_leads_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(a_misspelt_property_of_the_connection_is_reported, setup, teardown),
+        cmocka_unit_test(a_release_knows_whether_it_can_read_a_cluster),
         cmocka_unit_test(a_longer_timeout_is_advised_only_after_a_timeout),
     };
 

@@ -1,6 +1,6 @@
 /* The feature levels (KIP-584) at which this release can read a cluster's data. */
-#ifndef METADATA_FEATURE_SUPPORT_H
-#define METADATA_FEATURE_SUPPORT_H
+#ifndef CONFIG_FEATURE_SUPPORT_H
+#define CONFIG_FEATURE_SUPPORT_H
 
 #include "common/base/bytes.h"
 #include "common/metadata/features.h"

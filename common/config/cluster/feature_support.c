@@ -1,5 +1,5 @@
 /* See feature_support.h. */
-#include "common/metadata/feature_support.h"
+#include "common/config/cluster/feature_support.h"
 
 #include "common/base/attributes.h"
 
