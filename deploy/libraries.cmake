@@ -66,6 +66,7 @@ need(ZSTD libzstd zstd.h zstd libzstd-dev)
 need(SNAPPY snappy snappy-c.h snappy libsnappy-dev)
 need(ISAL libisal isa-l/crc.h isal libisal-dev)
 need(MICROHTTPD libmicrohttpd microhttpd.h microhttpd libmicrohttpd-dev)
+need(GNUTLS GnuTLS gnutls/gnutls.h gnutls libgnutls28-dev)
 need(CURL libcurl curl/curl.h curl libcurl4-openssl-dev) # loaded at run time: common/runtime/libcurl.c
 need(EXPAT expat expat.h expat libexpat1-dev) # likewise: common/runtime/store/xml.c
 need(RAFT raft>=0.22 raft.h raft libraft-dev)

@@ -24,7 +24,7 @@ list | count) only=$1; shift ;;
 esac
 what=${1:-build}
 build="gcc g++ make cmake ninja-build pkg-config python3 libuv1-dev libraft-dev libisal-dev zlib1g-dev liblz4-dev"
-build="$build libzstd-dev libsnappy-dev libssl-dev libmicrohttpd-dev libre2-dev rapidjson-dev"
+build="$build libzstd-dev libsnappy-dev libssl-dev libmicrohttpd-dev libgnutls28-dev libre2-dev rapidjson-dev"
 build="$build libcurl4-openssl-dev libexpat1-dev libprotobuf-dev libprotoc-dev"
 # mold links the tests.
 basics="libcmocka-dev ca-certificates python3-venv mold"

@@ -22,7 +22,7 @@ static bool check(const struct server *server, int16_t code)
     if (code == ERROR_CLUSTER_AUTHORIZATION_FAILED) {
         cli_error("cannot " WHAT ": it includes the users' credentials, so %s gives it to cluster members only",
                   server->name);
-        cli_hint("use a server's credentials, such as -X sasl.username=NAME -X sasl.password=PASSWORD");
+        cli_hint("use a server's credentials, such as -X @cluster/member.conf");
         return false;
     }
     return server_check(server, WHAT, code, STRING_NULL);

@@ -135,6 +135,19 @@ bool user_set_random_password(struct server *server, const char *name, char pass
     return store_password(server, name, uuid_format(random, password), BOTH_SCRAMS) == EXIT_DONE;
 }
 
+/* A server cannot tell whether two credentials have the same password, and may not drop one that clients still use. */
+static void warn_of_other_mechanism(struct server *server, const char *name, enum sasl_mechanism changed)
+{
+    const enum sasl_mechanism other[] = {changed == SASL_SCRAM_SHA_256 ? SASL_SCRAM_SHA_512 : SASL_SCRAM_SHA_256,
+                                         SASL_PLAIN};
+
+    if (has_password(server, name, other)) {
+        cli_note("warning: user %s keeps its previous password for %s%s; to change both, leave out --mechanism", name,
+                 sasl_mechanism_name(other[0]),
+                 other[0] == SASL_SCRAM_SHA_512 ? ", which PLAIN, the console and the registry use too" : "");
+    }
+}
+
 static int create(struct cli *cli, struct server *server, const char *name, const char *password,
                   const enum sasl_mechanism *mechanisms)
 {
@@ -143,6 +156,9 @@ static int create(struct cli *cli, struct server *server, const char *name, cons
 
     if (code == EXIT_DONE && replaces) {
         cli_note("warning: user %s already existed, and its password was replaced; its clients need the new one", name);
+    }
+    if (code == EXIT_DONE && mechanisms[1] == SASL_PLAIN) {
+        warn_of_other_mechanism(server, name, mechanisms[0]);
     }
     if (code == EXIT_DONE && cli->json) {
         json_member_text(cli_json_begin(cli), "user", name);

@@ -43,8 +43,8 @@ static const struct json_value *source_get(struct source_reader *reader, struct 
         (void)schema_fail(&problem, STATUS_INVALID, "unexpected response with the HTTP status %d", status);
     }
     cli_error("cannot read %s from the source: %s", target.data, problem.text);
-    cli_hint("check the URL; credentials go into -X basic.auth.user.info=USER:PASSWORD, and a CA into "
-             "-X schema.registry.ssl.ca.location=FILE");
+    cli_hint("check the URL; for a login, put basic.auth.user.info=USER:PASSWORD in a file and pass -X @FILE; "
+             "a CA goes into -X schema.registry.ssl.ca.location=FILE");
     reader->failed = true;
     return NULL;
 }

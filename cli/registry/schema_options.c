@@ -53,6 +53,6 @@ const struct option schema_adopt_options[] = {
     NO_OPTION,
 };
 const struct example schema_import_examples[] = {
-    {"schema import https://old:8081 -X basic.auth.user.info=USER:PASSWORD", "copy a registry that needs a login"},
+    {"schema import https://old:8081 -X @old.conf", "log in with the basic.auth.user.info in that file"},
     NO_EXAMPLE,
 };

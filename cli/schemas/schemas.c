@@ -139,7 +139,8 @@ void cli_schemas_expire(struct cli_schemas *schemas)
 void cli_schemas_hint(const struct cli_schemas *schemas)
 {
     if (schemas->registry != NULL) {
-        cli_hint("check the registry's URL; credentials go into -X basic.auth.user.info=USER:PASSWORD");
+        cli_hint("check the registry's URL; for a login, put basic.auth.user.info=USER:PASSWORD in a file and pass "
+                 "-X @FILE");
     } else if (schemas->topic.failure == STATUS_UNREACHABLE || schemas->own_status == STATUS_UNREACHABLE) {
         cli_hint("check the topic: millrace topic describe " SCHEMAS_TOPIC "; or ask a registry: --registry URL");
     } else if (schemas->topic.failure == STATUS_DENIED && schemas->own_status == STATUS_DENIED) {

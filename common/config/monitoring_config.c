@@ -110,14 +110,12 @@ static enum status check_audit_directory(const struct config *config, struct are
 
 enum status monitoring_config_check(const struct config *config, struct arena *arena, struct config_problem *problem)
 {
-    static const char *const unsupported[] = {"ssl.client.auth", "ssl.cipher.suites"};
+    static const char unsupported[] = "ssl.client.auth";
 
-    for (size_t i = 0; i < ARRAY_COUNT(unsupported) && monitoring_config_http_tls(config); i++) {
-        if (config_of_listener(config, HTTP_LISTENER_NAME, unsupported[i]) !=
-            config_find(config, string_of(unsupported[i]))) {
-            return config_invalid(problem, "listener.name.http.%s: the HTTP listener does not support this setting",
-                                  unsupported[i]);
-        }
+    if (monitoring_config_http_tls(config) &&
+        config_of_listener(config, HTTP_LISTENER_NAME, unsupported) != config_find(config, string_of(unsupported))) {
+        return config_invalid(problem, "listener.name.http.%s: the HTTP listener does not support this setting",
+                              unsupported);
     }
     return check_audit_directory(config, arena, problem);
 }

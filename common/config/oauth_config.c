@@ -11,6 +11,7 @@
 #define KEY(name) "sasl.oauthbearer." name
 #define JAAS_KEY "oauthbearer.sasl.jaas.config"
 #define PACKAGE "org.apache.kafka.common.security.oauthbearer."
+#define PREFIX_MAX 64
 #define YEAR_MS INT64_C(31536000000)
 
 static const char *const handlers[] = {PACKAGE "OAuthBearerValidatorCallbackHandler",
@@ -61,10 +62,26 @@ static enum status check_url(const struct config_value *value, struct arena *are
     return config_invalid(problem, "expected https://HOST/PATH, http://HOST/PATH or file:/PATH, without credentials");
 }
 
+/* Lists of principals, such as super.users, must be able to hold the names. */
+static enum status check_prefix(const struct config_value *value, struct arena *arena, struct config_problem *problem)
+{
+    static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.:/@";
+
+    (void)arena;
+    if (value->text.size == 0 ||
+        (value->text.size <= PREFIX_MAX && strspn(value->text.data, allowed) == value->text.size)) {
+        return STATUS_OK;
+    }
+    return config_invalid(problem, "expected at most %d letters, digits and characters of -_.:/@", PREFIX_MAX);
+}
+
 static const struct config_definition rows[] = {
     CONFIG_TEXT(KEY("jwks.endpoint.url"), LISTENER, NULL, check_url,
                 "Location of the token issuer's JSON Web Key Set, as an https, http or file URL. Required for "
                 "OAUTHBEARER."),
+    CONFIG_TEXT(KEY("jwks.endpoint.token.file"), LISTENER | CONFIG_FLAG_OWN, NULL, NULL,
+                "File with a bearer token for an https key set URL that requires one, as Kubernetes' does. It is read "
+                "for each download."),
     CONFIG_INT64(KEY("jwks.endpoint.refresh.ms"), CONFIG_UNIT_MS, LISTENER, "3600000", 100, YEAR_MS,
                  "Interval at which the key set is loaded again. A token with an unknown key id causes an earlier "
                  "load."),
@@ -85,6 +102,9 @@ static const struct config_definition rows[] = {
     CONFIG_INT32(KEY("clock.skew.seconds"), CONFIG_UNIT_NONE, LISTENER, "30", 0, INT32_MAX,
                  "Tolerance in seconds for the exp and nbf claims of a token."),
     CONFIG_TEXT(KEY("sub.claim.name"), LISTENER, "sub", NULL, "Claim of a token that holds the user name."),
+    CONFIG_TEXT(KEY("user.prefix"), LISTENER | CONFIG_FLAG_OWN, NULL, check_prefix,
+                "Text that is put before the user name of each token, such as oauth-, so that no token has the name "
+                "of a user with a password or a certificate. Use the same on every server."),
     CONFIG_WORD(KEY("jwt.validator.class"), LISTENER, PACKAGE "DefaultJwtValidator", validators,
                 "Accepted for compatibility with Kafka. Tokens are always validated against the key set."),
     CONFIG_WORD("sasl.server.callback.handler.class", LISTENER, "", handlers,
@@ -109,6 +129,11 @@ static uint64_t nanoseconds(const struct config *config, struct string listener,
 bool oauth_config_is_enabled(const struct config *config, struct string listener)
 {
     return config_value_has(value_of(config, listener, "sasl.enabled.mechanisms"), STRING("OAUTHBEARER"));
+}
+
+bool oauth_config_lacks_prefix(const struct config *config, struct string listener)
+{
+    return oauth_config_is_enabled(config, listener) && value_of(config, listener, KEY("user.prefix"))->text.size == 0;
 }
 
 struct string oauth_config_of_http(const struct config *config, struct arena *arena)
@@ -143,6 +168,7 @@ static enum status read_rules(const struct config *config, struct string listene
                                 .audiences = audience->items,
                                 .audience_count = audience->item_count,
                                 .subject_claim = claim.size > 0 ? claim.data : "sub",
+                                .prefix = value_of(config, listener, KEY("user.prefix"))->text,
                                 .skew_ms = value_of(config, listener, KEY("clock.skew.seconds"))->integer * 1000};
     /* Providers sign the tokens of many tenants and applications with the same keys. */
     if (issuer.size == 0 && value_of(config, listener, KEY("allow.unverified.issuer"))->integer == 0) {
@@ -162,12 +188,17 @@ enum status oauth_config_read(const struct config *config, struct string listene
                               struct oauth_settings *settings, struct config_problem *problem)
 {
     const struct string url = value_of(config, listener, KEY("jwks.endpoint.url"))->text;
+    const struct string token_path = value_of(config, listener, KEY("jwks.endpoint.token.file"))->text;
     const struct config_value *module = value_of(config, listener, JAAS_KEY);
     struct jaas jaas = {0};
     const char *why;
 
     if (url.size == 0) {
         return config_invalid(problem, KEY("jwks.endpoint.url (listener %.*s): required for OAUTHBEARER"),
+                              STRING_ARGS(listener));
+    }
+    if (token_path.size > 0 && after(url.data, "https://") == NULL) {
+        return config_invalid(problem, KEY("jwks.endpoint.token.file (listener %.*s): the key set's URL must be https"),
                               STRING_ARGS(listener));
     }
     if (!module->null && jaas_read(module->text, arena, &jaas, &why) != STATUS_OK) {
@@ -178,6 +209,7 @@ enum status oauth_config_read(const struct config *config, struct string listene
         .path = decode_path(path_of(url.data), arena),
         .url = url.data,
         .authorities = arena_copy_string(arena, jaas.truststore).data,
+        .token_path = token_path.size > 0 ? token_path.data : NULL,
         .refresh_ns = nanoseconds(config, listener, KEY("jwks.endpoint.refresh.ms")),
         .backoff_ns = nanoseconds(config, listener, KEY("jwks.endpoint.retry.backoff.ms")),
         .backoff_max_ns = nanoseconds(config, listener, KEY("jwks.endpoint.retry.backoff.max.ms")),

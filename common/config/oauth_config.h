@@ -13,6 +13,8 @@ struct oauth_settings {
 
 /* Whether sasl.enabled.mechanisms of the listener has OAUTHBEARER. */
 bool oauth_config_is_enabled(const struct config *config, struct string listener);
+/* Whether it has, and the names of tokens get no prefix there. */
+bool oauth_config_lacks_prefix(const struct config *config, struct string listener);
 /* The listener whose settings apply to tokens on a controller's HTTP listener; null: it accepts none. That is HTTP
  * itself if listener.name.http.sasl.enabled.mechanisms has OAUTHBEARER. Without that key it is the first SASL listener
  * that offers OAUTHBEARER. The result borrows `config` or `arena`. */

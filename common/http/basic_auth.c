@@ -72,24 +72,63 @@ static bool is_remembered(const struct basic_auth *auth, const struct scram_key 
     return false;
 }
 
+static bool address_must_wait(const struct basic_auth *auth, const struct basic_auth_request *request, uint64_t user)
+{
+    unsigned failures = 0;
+
+    for (size_t i = 0; i < BASIC_AUTH_PENALTIES; i++) {
+        const struct basic_auth_penalty *penalty = &auth->penalties[i];
+
+        if (penalty->until_ns > request->now_ns && strcmp(penalty->address, request->address) == 0 &&
+            (penalty->user == user || ++failures > auth->failures_tolerated)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The entry of an earlier failure with the same digest, or NULL. */
+static struct basic_auth_penalty *find_failure(struct basic_auth *auth, const struct scram_key *digest)
+{
+    for (size_t i = 0; i < BASIC_AUTH_PENALTIES; i++) {
+        if (scram_equal(&auth->penalties[i].digest, digest, sizeof(*digest))) {
+            return &auth->penalties[i];
+        }
+    }
+    return NULL;
+}
+
+/* The entry for a new failure: the oldest that does not count toward the limits on hashing. NULL: one is reached. */
+static struct basic_auth_penalty *admit_hash(struct basic_auth *auth, uint64_t user, uint64_t now_ns)
+{
+    struct basic_auth_penalty *oldest = NULL;
+    unsigned hashes = 0;
+    unsigned user_hashes = 0;
+
+    for (size_t i = 0; i < BASIC_AUTH_PENALTIES; i++) {
+        struct basic_auth_penalty *penalty = &auth->penalties[i];
+
+        if (penalty->hashed && penalty->until_ns > now_ns) {
+            hashes++;
+            user_hashes += penalty->user == user;
+        } else if (oldest == NULL || penalty->until_ns < oldest->until_ns) {
+            oldest = penalty;
+        }
+    }
+    return hashes < BASIC_AUTH_HASHES_MAX && user_hashes < BASIC_AUTH_USER_HASHES_MAX ? oldest : NULL;
+}
+
 static enum basic_auth_result authenticate(struct basic_auth *auth, const struct basic_auth_request *request,
                                            struct string principal, struct string plain, bool begins_session)
 {
     struct audit_authentication login = {.actor = {principal, string_of(request->address), STRING_NULL},
                                          .mechanism = MECHANISM};
-    struct basic_auth_penalty *unused = NULL;
     struct scram_key digest;
     const bool exists = make_digest(auth, request, plain, &digest);
     const uint64_t user = hash_keyed(principal.data, principal.size);
-    unsigned failures = 0;
 
-    for (size_t i = 0; i < BASIC_AUTH_PENALTIES; i++) {
-        if (auth->penalties[i].until_ns <= request->now_ns) {
-            unused = &auth->penalties[i];
-        } else if (strcmp(auth->penalties[i].address, request->address) == 0 &&
-                   (auth->penalties[i].user == user || ++failures > auth->failures_tolerated)) {
-            return BASIC_AUTH_TOO_SOON;
-        }
+    if (address_must_wait(auth, request, user)) {
+        return BASIC_AUTH_TOO_SOON;
     }
     if (is_remembered(auth, &digest)) {
         if (begins_session) {
@@ -97,18 +136,23 @@ static enum basic_auth_result authenticate(struct basic_auth *auth, const struct
         }
         return BASIC_AUTH_ALLOWED;
     }
-    if (unused == NULL) {
+    struct basic_auth_penalty *const repeated = find_failure(auth, &digest);
+    struct basic_auth_penalty *const penalty = repeated != NULL ? repeated : admit_hash(auth, user, request->now_ns);
+
+    if (penalty == NULL) {
         return BASIC_AUTH_TOO_SOON;
     }
-    if (password_is_right(auth, request->image, plain)) {
+    if (repeated == NULL && password_is_right(auth, request->image, plain)) {
         struct scram_key *set = auth->remembered[digest.data[0] % BASIC_AUTH_SETS];
 
         memmove(set + 1, set, (BASIC_AUTH_SET_SIZE - 1) * sizeof(*set));
         *set = digest;
     } else {
-        (void)snprintf(unused->address, sizeof(unused->address), "%s", request->address);
-        unused->user = user;
-        unused->until_ns = request->now_ns + BASIC_AUTH_PENALTY_NS;
+        *penalty = (struct basic_auth_penalty){.user = user,
+                                               .until_ns = request->now_ns + BASIC_AUTH_PENALTY_NS,
+                                               .digest = digest,
+                                               .hashed = repeated == NULL};
+        (void)snprintf(penalty->address, sizeof(penalty->address), "%s", request->address);
         /* An unknown name may be a password that was typed into the wrong field. */
         login.actor.principal = exists ? principal : STRING_NULL;
         login.failure = "invalid credentials";

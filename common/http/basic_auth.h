@@ -3,7 +3,8 @@
  *
  * A password is hashed once for each address that presents it. The result is remembered together with the stored
  * credential, so a changed password or a deleted user takes effect at once. After a failure, the address must wait
- * before any password of it is examined again, including remembered ones, which would otherwise allow fast guessing. */
+ * before any password of it is examined again, including remembered ones, which would otherwise allow fast guessing.
+ * A wrong password is remembered too, so clients that repeat a former one take no time from other logins. */
 #ifndef HTTP_BASIC_AUTH_H
 #define HTTP_BASIC_AUTH_H
 
@@ -14,8 +15,12 @@
 #include "common/sasl/server.h"
 
 #define BASIC_AUTH_PENALTY_NS NS_PER_SECOND
-/* While so many addresses wait, no further password is hashed. This bounds the thread's time for failures. */
-#define BASIC_AUTH_PENALTIES 16
+/* Within that time, no further password is hashed once so many have been hashed in vain, in all or for its user name.
+ * This bounds the thread's time for failures. */
+#define BASIC_AUTH_HASHES_MAX 48
+#define BASIC_AUTH_USER_HASHES_MAX 16
+/* The most recent failures that are remembered. More than BASIC_AUTH_HASHES_MAX. */
+#define BASIC_AUTH_PENALTIES 256
 /* Passwords are remembered in sets, by their digest. */
 #define BASIC_AUTH_SETS 256
 #define BASIC_AUTH_SET_SIZE 8
@@ -46,6 +51,8 @@ struct basic_auth {
         char address[IP_ADDRESS_TEXT_MAX];
         uint64_t user; /* a hash of the name */
         uint64_t until_ns;
+        struct scram_key digest; /* of the wrong password */
+        bool hashed;             /* false: it was a repetition */
     } penalties[BASIC_AUTH_PENALTIES];
     struct scram_key remembered[BASIC_AUTH_SETS][BASIC_AUTH_SET_SIZE]; /* the newest first */
 };

@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/base/fair_limit.h"
 #include "common/base/memory.h"
+#include "common/http/https.h"
 #include "common/http/slots.h"
 #include "common/http/workers.h"
 #include "common/tls/identity.h"
@@ -48,6 +49,7 @@ struct http_server {
     size_t held; /* by the bodies of requests and responses; of the listener's thread */
     /* With TLS: */
     char *identity; /* PEM, which `daemon` borrows */
+    struct buffer priorities;
     pthread_t renewer;
     sem_t stopping;
 };
@@ -231,6 +233,12 @@ static void exchange_destroy(void *context, struct MHD_Connection *connection, v
     }
 }
 
+/* Only with TLS. */
+static void *session_of(struct MHD_Connection *connection)
+{
+    return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION)->tls_session;
+}
+
 static void count_connection(void *context, struct MHD_Connection *connection, void **state,
                              enum MHD_ConnectionNotificationCode code)
 {
@@ -242,6 +250,9 @@ static void count_connection(void *context, struct MHD_Connection *connection, v
 
         if (server->options.tls != NULL) {
             http_slots_shed_if_late(server->slots, descriptor);
+        }
+        if (server->options.asks_for_certificates) {
+            https_request_certificate(session_of(connection));
         }
         *state = http_slot_take(server->slots, descriptor, string_of(client_address(connection, address)));
     } else {
@@ -436,6 +447,13 @@ const char *http_request_cookie(const struct http_request *request, const char *
     return MHD_lookup_connection_value(request->connection, MHD_COOKIE_KIND, name);
 }
 
+size_t http_request_certificates(const struct http_request *request, struct bytes chain[HTTP_CERTIFICATES_MAX])
+{
+    return request->server->options.asks_for_certificates
+               ? https_peer_certificates(session_of(request->connection), chain)
+               : 0;
+}
+
 bool http_request_is_cancelled(const struct http_request *request)
 {
     struct pollfd watched = {
@@ -513,7 +531,6 @@ static struct MHD_Daemon *daemon_start(struct http_server *server, char *identit
 {
     const struct http_options *options = &server->options;
     const int descriptor = fcntl(server->descriptor, F_DUPFD_CLOEXEC, 0);
-    char priorities[64];
     struct MHD_OptionItem items[] = {
         {MHD_OPTION_LISTEN_SOCKET, descriptor, NULL},
         {MHD_OPTION_CONNECTION_LIMIT, (intptr_t)options->connections_max, NULL},
@@ -522,15 +539,13 @@ static struct MHD_Daemon *daemon_start(struct http_server *server, char *identit
          server->workers != NULL && !server->exclusive ? APPLICATION_HEAD_BYTES : DEFAULT_HEAD_BYTES, NULL},
         {identity != NULL ? MHD_OPTION_HTTPS_MEM_KEY : MHD_OPTION_END, 0, identity},
         {MHD_OPTION_HTTPS_MEM_CERT, 0, identity},
-        {MHD_OPTION_HTTPS_PRIORITIES, 0, priorities},
+        {MHD_OPTION_HTTPS_PRIORITIES, 0, server->priorities.data},
         {MHD_OPTION_END, 0, NULL},
     };
 
     if (descriptor < 0) {
         return NULL;
     }
-    (void)snprintf(priorities, sizeof(priorities), "NORMAL:-RSA:-VERS-ALL%s%s", options->tls_1_3 ? ":+VERS-TLS1.3" : "",
-                   options->tls_1_2 ? ":+VERS-TLS1.2" : "");
     /* Without MHD_USE_ITC the library wakes its thread for a stop through the listening socket, which the thread does
      * not watch while it is at the connection limit. After a failure the library may or may not have closed the
      * duplicate. It is left alone, because its number may already belong to another thread's file. */
@@ -604,6 +619,7 @@ static void *renewer_run(void *context)
 
 static enum status start_with_tls(struct http_server *server)
 {
+    https_write_priorities(&server->options, &server->priorities);
     server->identity = tls_identity_pem(server->options.tls);
     server->daemon = server->identity != NULL ? daemon_start(server, server->identity) : NULL;
     if (server->daemon == NULL) {
@@ -620,6 +636,7 @@ static void server_free(struct http_server *server)
     http_slots_destroy(server->slots);
     close(server->descriptor);
     tls_identity_free(server->identity);
+    buffer_deinit(&server->priorities);
     sem_destroy(&server->stopping);
     memory_free(server);
 }
@@ -636,6 +653,7 @@ enum status http_server_start(const struct http_options *options, struct http_se
     server = memory_alloc_zero(1, sizeof(*server));
     server->options = *options;
     server->options.host = NULL;
+    ASSERT(options->tls != NULL || !options->asks_for_certificates);
     server->descriptor = descriptor;
     server->port = port_of(descriptor);
     server->pages = http_workers_create(1, (options->connections_max + 3) / 4);

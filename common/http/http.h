@@ -8,6 +8,8 @@
 #include "common/base/buffer.h"
 #include "common/base/status.h"
 
+#define HTTP_CERTIFICATES_MAX 16
+
 struct http_server;
 struct tls;
 
@@ -60,6 +62,8 @@ struct http_options {
     struct tls *tls;
     bool tls_1_2; /* the version is allowed */
     bool tls_1_3;
+    bool tls_suites_listed;     /* only the cipher suites of `tls` are allowed, instead of the library's defaults */
+    bool asks_for_certificates; /* of clients, which may decline */
     /* On the server's thread, one request at a time. */
     void (*handle)(void *context, const struct http_request *request, struct http_response *answer);
     void *context;
@@ -83,6 +87,9 @@ struct string http_request_argument_bytes(const struct http_request *request, co
 /* NULL if absent. Borrowed for the request. */
 const char *http_request_header(const struct http_request *request, const char *name);
 const char *http_request_cookie(const struct http_request *request, const char *name);
+/* Returns how many certificates the client has sent, its own first, in DER. It has the key of that one, but nothing
+ * else is verified. Borrowed for the request. */
+size_t http_request_certificates(const struct http_request *request, struct bytes chain[HTTP_CERTIFICATES_MAX]);
 /* Whether the client has closed its connection or the listener is stopping. Makes a system call. */
 bool http_request_is_cancelled(const struct http_request *request);
 /* For an application's `handle`: frees the worker, but holds the response back until http_request_finish, which any

@@ -251,6 +251,8 @@ void monitor_use_tls(const struct monitor_server *server, struct http_options *o
     options->tls = keystore_of_listener(server->keystore, HTTP_LISTENER_NAME);
     options->tls_1_2 = versions->item_count == 0 || config_value_has(versions, STRING("TLSv1.2"));
     options->tls_1_3 = versions->item_count == 0 || config_value_has(versions, STRING("TLSv1.3"));
+    options->tls_suites_listed =
+        config_of_listener(server->config, HTTP_LISTENER_NAME, "ssl.cipher.suites")->value.item_count > 0;
     ASSERT(options->tls != NULL);
 }
 

@@ -137,7 +137,11 @@ struct jwt_verdict bearer_judge(const struct bearer_rules *rules, const struct j
     if (verdict.why != NULL) {
         return verdict;
     }
-    if (first.authorization.size > 0 && !string_equal(first.authorization, scram_escape(verdict.subject, arena))) {
+    /* A client knows only the name in its token. */
+    const size_t prefix = rules->jwt.prefix.size;
+    const struct string claimed = {verdict.subject.data + prefix, verdict.subject.size - prefix};
+
+    if (first.authorization.size > 0 && !string_equal(first.authorization, scram_escape(claimed, arena))) {
         return (struct jwt_verdict){.why = "the authorization id is not the token's subject"};
     }
     return verdict;

@@ -9,6 +9,7 @@
 #define SCRATCH_MAX ((size_t)1024 * 1024)
 /* Later times count as this one, the end of the year 9999, so that no arithmetic overflows. */
 #define SECONDS_MAX INT64_C(253402300799)
+#define BAD_GROUP "a group of the token is not a string, is too long, or has control characters"
 
 /* Takes the text before the next dot off `rest`; null if there is no dot. */
 static struct string take_part(struct string *rest)
@@ -103,7 +104,7 @@ static const char *check_claims(const struct jwt_rules *rules, const struct json
         return "the token's audience is not in sasl.oauthbearer.expected.audience";
     }
     verdict->subject = jose_string(claims, rules->subject_claim);
-    if (!is_name(verdict->subject)) {
+    if (!is_name(verdict->subject) || rules->prefix.size + verdict->subject.size > JWT_SUBJECT_MAX) {
         return "the token's subject is missing, too long, or has control characters";
     }
     return check_times(rules, claims, now_ms, &verdict->expires_ms);
@@ -153,9 +154,18 @@ struct jwt_verdict jwt_validate(const struct jwt_rules *rules, const struct jwks
         verdict.payload = payload;
         verdict.why = check_claims(rules, jose_object(jose_decode(payload, &scratch), &scratch), now_ms, &verdict);
     }
-    verdict.subject = verdict.why == NULL ? arena_copy_string(arena, verdict.subject) : STRING_NULL;
+    if (verdict.why == NULL && rules->prefix.size > 0) {
+        verdict.subject = arena_format(arena, "%.*s%.*s", STRING_ARGS(rules->prefix), STRING_ARGS(verdict.subject));
+    } else {
+        verdict.subject = verdict.why == NULL ? arena_copy_string(arena, verdict.subject) : STRING_NULL;
+    }
     arena_deinit(&scratch);
     return verdict;
+}
+
+static bool path_begins_with(struct string path, struct string name)
+{
+    return string_starts_with(path, name) && (name.size == path.size || path.data[name.size] == '.');
 }
 
 /* A dot leads into an object, unless a member has the dot in its name, as one that is named by a URL has. */
@@ -165,9 +175,7 @@ static const struct json_value *find_claim(const struct json_value *object, stru
         const struct json_value *longest = NULL;
 
         for (const struct json_value *member = object->first; member != NULL; member = member->next) {
-            if (string_starts_with(path, member->name) &&
-                (member->name.size == path.size || path.data[member->name.size] == '.') &&
-                (longest == NULL || member->name.size >= longest->name.size)) {
+            if (path_begins_with(path, member->name) && (longest == NULL || member->name.size >= longest->name.size)) {
                 longest = member;
             }
         }
@@ -180,30 +188,65 @@ static const struct json_value *find_claim(const struct json_value *object, stru
     return NULL;
 }
 
-static const char *list_groups(const struct json_value *claims, struct string name, struct buffer *list)
+/* Entra ID leaves out the groups of a user who has very many. It then sends a distributed claim (OpenID Connect Core,
+ * 5.6.2), or `hasgroups` in place of `groups`. */
+static bool groups_are_left_out(const struct json_value *claims, struct string name, bool lists_some)
 {
-    const struct json_value *claim = find_claim(claims, name);
-    size_t count = 0;
+    const struct json_value *distributed = json_find(claims, "_claim_names");
+    const struct json_value *marker = json_find(claims, "hasgroups");
 
-    if (claim == NULL || claim->kind == JSON_NULL) {
-        /* A distributed claim (OpenID Connect Core, 5.6.2), which Entra ID sends for a user with very many groups. */
-        return find_claim(json_find(claims, "_claim_names"), name) != NULL
-                   ? "the token refers to its groups instead of listing them"
-                   : NULL;
+    if (distributed != NULL && distributed->kind == JSON_OBJECT) {
+        for (const struct json_value *member = distributed->first; member != NULL; member = member->next) {
+            if (path_begins_with(name, member->name)) {
+                return true;
+            }
+        }
     }
-    for (const struct json_value *group = claim->kind == JSON_ARRAY ? claim->first : claim; group != NULL;
-         group = group != claim ? group->next : NULL) {
-        if (group->kind != JSON_STRING || (group->text.size > 0 && !is_name(group->text))) {
-            return "a group of the token is not a string, is too long, or has control characters";
+    return !lists_some && string_is(name, "groups") && marker != NULL &&
+           string_is(marker->kind == JSON_STRING ? marker->text : marker->source, "true");
+}
+
+/* Adds the group that `text` names, or with `split` those between its spaces. Returns why it cannot, or NULL. */
+static const char *add_groups(struct string text, bool split, struct buffer *list, size_t *count)
+{
+    while (text.size > 0) {
+        const char *space = split ? memchr(text.data, ' ', text.size) : NULL;
+        const struct string group = {text.data, space != NULL ? (size_t)(space - text.data) : text.size};
+        const size_t used = group.size + (space != NULL ? 1 : 0);
+
+        text = (struct string){text.data + used, text.size - used};
+        if (group.size == 0) {
+            continue;
         }
-        if (group->text.size > 0) {
-            buffer_append_format(list, GROUP_PRINCIPAL_PREFIX "%.*s\n", STRING_ARGS(group->text));
+        if (!is_name(group)) {
+            return BAD_GROUP;
         }
-        if (++count > ACL_GROUPS_MAX || list->size > ACL_GROUPS_BYTES_MAX) {
+        buffer_append_format(list, GROUP_PRINCIPAL_PREFIX "%.*s\n", STRING_ARGS(group));
+        if (++*count > ACL_GROUPS_MAX || list->size > ACL_GROUPS_BYTES_MAX) {
             return "the token has more than 256 groups, or more than 16 KiB of them";
         }
     }
     return NULL;
+}
+
+static const char *list_groups(const struct json_value *claims, struct string name, struct buffer *list)
+{
+    const struct json_value *claim = find_claim(claims, name);
+    /* Scopes come as one string (RFC 8693, 4.2), which Entra ID calls scp. Other groups' names may have spaces. */
+    const bool split = string_is(name, "scope") || string_is(name, "scp");
+    const char *why = NULL;
+    size_t count = 0;
+
+    if (claim != NULL && claim->kind != JSON_NULL) {
+        for (const struct json_value *group = claim->kind == JSON_ARRAY ? claim->first : claim;
+             group != NULL && why == NULL; group = group != claim ? group->next : NULL) {
+            why = group->kind == JSON_STRING ? add_groups(group->text, split && group == claim, list, &count)
+                                             : BAD_GROUP;
+        }
+    }
+    return why == NULL && groups_are_left_out(claims, name, count > 0)
+               ? "the token refers to its groups instead of listing them"
+               : why;
 }
 
 void jwt_read_groups(struct jwt_verdict *verdict, struct string claim, struct arena *arena)

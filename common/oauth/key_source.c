@@ -96,16 +96,50 @@ bool key_source_check_file(struct disk *disk, const char *path, char problem[DOW
     return usable && why == NULL;
 }
 
+/* Leaves the file's one word in `token`, zero-terminated. Anything else could add a header to the request. */
+static bool read_token(struct key_source *source, struct buffer *token)
+{
+    const char *path = source->options.token_path;
+    size_t size = 0;
+
+    if (!read_file(source->env->disk, path, token, source->problem)) {
+        return false;
+    }
+    while (token->size > 0 && token->data[token->size - 1] <= ' ') {
+        token->size--;
+    }
+    while (size < token->size && token->data[size] > ' ' && token->data[size] <= '~') {
+        size++;
+    }
+    if (size == 0 || size < token->size) {
+        snprintf(source->problem, sizeof(source->problem), "%.200s: expected one token and nothing else", path);
+        return false;
+    }
+    buffer_append(token, "", 1);
+    return true;
+}
+
 static bool fetch(struct key_source *source, struct buffer *text)
 {
-    const struct download download = {.url = source->options.url,
-                                      .authorities = source->options.authorities,
-                                      .size_max = JWKS_SIZE_MAX,
-                                      .timeout_ms = KEY_SOURCE_INTERVAL_NS / NS_PER_MS,
-                                      .cancelled = &source->stopped};
+    struct buffer token;
+    bool fetched = false;
 
-    return source->options.path != NULL ? read_file(source->env->disk, source->options.path, text, source->problem)
-                                        : source->download(&download, text, source->problem);
+    if (source->options.path != NULL) {
+        return read_file(source->env->disk, source->options.path, text, source->problem);
+    }
+    buffer_init(&token);
+    if (source->options.token_path == NULL || read_token(source, &token)) {
+        const struct download download = {.url = source->options.url,
+                                          .authorities = source->options.authorities,
+                                          .token = token.size > 0 ? (const char *)token.data : NULL,
+                                          .size_max = JWKS_SIZE_MAX,
+                                          .timeout_ms = KEY_SOURCE_INTERVAL_NS / NS_PER_MS,
+                                          .cancelled = &source->stopped};
+
+        fetched = source->download(&download, text, source->problem);
+    }
+    buffer_deinit(&token);
+    return fetched;
 }
 
 static void load(struct env_job *job)

@@ -21,6 +21,7 @@ struct key_source_options {
     const char *path;        /* of the file; NULL: `url` applies */
     const char *url;
     const char *authorities; /* as in struct download */
+    const char *token_path;  /* of the file with a bearer token for `url`, read for each download; NULL: none */
     uint64_t refresh_ns;
     uint64_t backoff_ns;     /* after a failure; doubles with each further one */
     uint64_t backoff_max_ns;

@@ -28,6 +28,12 @@ static size_t receive(char *data, size_t one, size_t size, void *context)
     return size;
 }
 
+static bool set_token(const struct libcurl *curl, CURL *handle, const char *token)
+{
+    return token == NULL || (curl->set(handle, CURLOPT_HTTPAUTH, CURLAUTH_BEARER) == CURLE_OK &&
+                             curl->set(handle, CURLOPT_XOAUTH2_BEARER, token) == CURLE_OK);
+}
+
 bool runtime_download(const struct download *download, struct buffer *body, char problem[DOWNLOAD_PROBLEM_MAX])
 {
     struct transfer transfer = {.download = download, .body = body};
@@ -48,7 +54,7 @@ bool runtime_download(const struct download *download, struct buffer *body, char
     }
     problem[0] = '\0';
     handle = curl.init();
-    if (handle != NULL && libcurl_prepare(&curl, handle, &common) &&
+    if (handle != NULL && libcurl_prepare(&curl, handle, &common) && set_token(&curl, handle, download->token) &&
         curl.set(handle, CURLOPT_TIMEOUT_MS, (long)download->timeout_ms) == CURLE_OK) {
         code = curl.perform(handle);
         (void)curl.get(handle, CURLINFO_RESPONSE_CODE, &response);

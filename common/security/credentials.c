@@ -90,6 +90,7 @@ static struct key_source *keys_for(struct credentials *credentials, const struct
         const struct key_source_options *other = &credentials->issuers[i].options;
 
         if (strcmp(other->url, options->url) == 0 && string_is(string_of(other->authorities), options->authorities) &&
+            string_equal(string_of(other->token_path), string_of(options->token_path)) &&
             other->refresh_ns == options->refresh_ns && other->backoff_ns == options->backoff_ns &&
             other->backoff_max_ns == options->backoff_max_ns) {
             return credentials->issuers[i].keys;

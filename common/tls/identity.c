@@ -3,6 +3,7 @@
 
 #include "common/base/memory.h"
 #include "common/tls/context.h"
+#include "common/tls/principal.h"
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -43,4 +44,68 @@ void tls_identity_free(char *pem)
         OPENSSL_cleanse(pem, strlen(pem));
         memory_free(pem);
     }
+}
+
+bool tls_allows_suite(struct tls *tls, uint16_t number)
+{
+    SSL *ssl = tls_new_session(tls, true);
+    const STACK_OF(SSL_CIPHER) *suites = ssl != NULL ? SSL_get_ciphers(ssl) : NULL;
+    bool allowed = false;
+
+    for (int i = 0; i < sk_SSL_CIPHER_num(suites); i++) {
+        const SSL_CIPHER *suite = sk_SSL_CIPHER_value(suites, i);
+
+        /* The list keeps the defaults of a version that is switched off. Suites of TLS 1.3 name no key exchange. */
+        if (SSL_CIPHER_get_protocol_id(suite) == number) {
+            allowed = SSL_CIPHER_get_kx_nid(suite) == NID_kx_any ? SSL_get_max_proto_version(ssl) == TLS1_3_VERSION
+                                                                 : SSL_get_min_proto_version(ssl) == TLS1_2_VERSION;
+        }
+    }
+    SSL_free(ssl);
+    return allowed;
+}
+
+/* NULL if a certificate is malformed. */
+static STACK_OF(X509) *read_chain(const struct bytes *chain, size_t count)
+{
+    STACK_OF(X509) *certificates = sk_X509_new_null();
+
+    for (size_t i = 0; i < count && certificates != NULL; i++) {
+        const unsigned char *data = chain[i].data;
+        X509 *certificate = d2i_X509(NULL, &data, (long)chain[i].size);
+
+        if (certificate == NULL || sk_X509_push(certificates, certificate) <= 0) {
+            X509_free(certificate);
+            sk_X509_pop_free(certificates, X509_free);
+            certificates = NULL;
+        }
+    }
+    return certificates;
+}
+
+char *tls_verify_client(struct tls *tls, const struct bytes *chain, size_t count, const char **why)
+{
+    SSL *ssl = tls_new_session(tls, true);
+    STACK_OF(X509) *certificates = read_chain(chain, count);
+    X509 *own = sk_X509_value(certificates, 0);
+    X509_STORE_CTX *search = X509_STORE_CTX_new();
+    char *subject = NULL;
+
+    *why = "the certificate cannot be read";
+    if (ssl != NULL && own != NULL && search != NULL &&
+        X509_STORE_CTX_init(search, SSL_CTX_get_cert_store(SSL_get_SSL_CTX(ssl)), own, certificates) == 1 &&
+        X509_STORE_CTX_set_default(search, "ssl_client") == 1 &&
+        X509_VERIFY_PARAM_set1(X509_STORE_CTX_get0_param(search), SSL_get0_param(ssl)) == 1) {
+        X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(search), SSL_get_security_level(ssl));
+        if (X509_verify_cert(search) == 1) {
+            subject = tls_principal_of(own);
+        } else {
+            *why = X509_verify_cert_error_string(X509_STORE_CTX_get_error(search));
+        }
+    }
+    X509_STORE_CTX_free(search);
+    sk_X509_pop_free(certificates, X509_free);
+    SSL_free(ssl);
+    ERR_clear_error();
+    return subject;
 }

@@ -236,6 +236,8 @@ def replaced_password(teams):
         done = teams.run(f'user create rita -o json {options}', text='secret\n')
         expect('the result', 'rita', json.loads(done.stdout)['user'])
         expect('the warning', replaced, 'password was replaced' in done.stderr)
+        expect('the warning about the other mechanism', options.endswith('512'),
+               'keeps its previous password for SCRAM-SHA-256' in done.stderr)
 
 
 def quotas(teams):

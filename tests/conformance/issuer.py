@@ -1,6 +1,7 @@
 """An OAuth issuer on loopback. It serves its key set over HTTP and HTTPS, and signs tokens with the openssl command.
 
     GET /keys                   the key set
+    GET /guarded                the same, only for the bearer token `reader_token`, as Kubernetes serves it
     POST /token/KIND/SUBJECT    a token response; KIND is valid, short, expired, forged or none
 """
 import base64
@@ -87,6 +88,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         issuer.requests[self.path] += 1
         if self.path == '/silent':
             issuer.stopping.wait(HANG_SECONDS)
+        elif self.path == '/guarded' and self.headers.get('Authorization') != f'Bearer {issuer.reader_token}':
+            self.answer(401, b'{}')
         elif self.path == '/large':
             self.answer(200, issuer.key_set() + b' ' * 2**20)
         else:
@@ -107,6 +110,7 @@ class Issuer:
         self.keys = [Key(directory, 'first')]  # those that are published; the first one signs
         self.stranger = Key(directory, 'stranger')
         self.status = 200
+        self.reader_token = 'hidden-reader'
         self.requests = collections.Counter()
         self.issued = []
         self.stopping = threading.Event()

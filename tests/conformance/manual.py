@@ -55,7 +55,7 @@ def with_ports(text, port):
 def check_page(text, port):
     text = with_ports(text, port)
     steps = STEP.findall(''.join(BLOCK.findall(text)))
-    up = steps.pop(0)[0] if steps[0][0].startswith(UP) else UP
+    up = steps.pop(0)[0] if UP in steps[0][0] else UP
     script = ''.join(f'{line}\nprintf "\\f%d\\f" $?\n' for line, _ in steps)
     if TOKEN_TOOL in script:
         script = script.replace(TOKEN_TOOL, shlex.join([*clients.java('tools'), TOKEN_COMMAND]))

@@ -259,10 +259,10 @@ def no_token_is_logged(cluster):
 class Controller:
     """A controller by itself, with the key set at `url`. It must stop cleanly, whatever it is loading."""
 
-    def __init__(self, directory, url):
+    def __init__(self, directory, url, *more):
         folder = tempfile.mkdtemp(dir=directory)
         self.address, self.log = f'127.0.0.1:{free_port()}', os.path.join(folder, 'log')
-        settings = (*SETTINGS, 'node.id=1', f'controller.quorum.voters=1@{self.address}', 'http.port=0',
+        settings = (*SETTINGS, *more, 'node.id=1', f'controller.quorum.voters=1@{self.address}', 'http.port=0',
                     f'listeners=CONTROLLER://{self.address}', f'metadata.log.dir={folder}/data',
                     f'listener.name.controller.oauthbearer.sasl.oauthbearer.jwks.endpoint.url={url}')
         with open(self.log, 'w', encoding='utf-8') as log:
@@ -352,6 +352,21 @@ def a_lost_key_set_is_reported(issuer, directory):
         cluster.stop()
 
 
+def a_key_set_needs_a_token(issuer, directory):
+    path = os.path.join(directory, 'reader-token')
+    with Controller(directory, issuer.https + '/guarded', f'sasl.oauthbearer.jwks.endpoint.token.file={path}',
+                    'sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms=100',
+                    f'oauthbearer.sasl.jaas.config={SECURITY}oauthbearer.OAuthBearerLoginModule required '
+                    f'ssl.truststore.location="{issuer.certificate}";') as server:
+        server.wait_for(path)
+        for text, logged in (('two\nlines', 'expected one token'), ('hidden-former', 'HTTP status 401'),
+                             (issuer.reader_token + '\n', 'jwks_loaded')):
+            write(path, text)
+            server.wait_for(logged)
+        expect('a token', True, is_accepted(server.address, issuer.token()))
+        expect('a secret is in the log', False, 'hidden-' in read(server.log))
+
+
 def bearer_programs():
     # Java's login handler needs Jackson and jose4j, which come with Kafka's tools but not with the client alone.
     found = {**dict(programs()), 'java': lambda: [*clients.java('tools'), 'SignIn']}
@@ -366,6 +381,7 @@ def run(suite):
         stack.callback(issuer.stop)
         suite.test('algorithms and claims', algorithms_and_claims, issuer, directory)
         suite.test('issuers that fail', issuers_fail, issuer, directory)
+        suite.test('a key set needs a token', a_key_set_needs_a_token, issuer, directory)
         suite.test('a lost key set is reported', a_lost_key_set_is_reported, issuer, directory)
         cluster = Cluster(directory, issuer)
         stack.callback(cluster.stop)

@@ -2,12 +2,15 @@
 import json
 import os
 import pathlib
+import re
 import shutil
+import ssl
 
 import access_groups
 import clients
 from cluster import await_equal
-from issuer import Key, token
+from issuer import Key, openssl, token
+from ports import free_port
 from registry_cluster import PASSWORD, Error, RegistryCluster, record, referring
 from serializers import FOLDER, go_client, python_client
 from suite import BUILD, HANG_SECONDS, command, expect
@@ -170,6 +173,58 @@ class Secured(RegistryCluster):
                 expect(f'what {name} reads', [f'by-{author}-{kind} 4' for kind in FORMATS],
                        call(name, 'read', new, author))
         self.restart('node', victim)
+
+    def restart_with_certificates_suites_and_a_prefix(self):
+        path = self.local / 'node-3.properties'
+        text = path.read_text().replace('protocol.map=', 'protocol.map=MUTUAL:SSL,')
+        path.write_text(re.sub(r'(?m)^(advertised\.)?listeners=.*', rf'\g<0>,MUTUAL://127.0.0.1:{free_port()}', text))
+        self.restart_with(3, 'listener.name.mutual.ssl.client.auth=required\n'
+                             'ssl.principal.mapping.rules=RULE:^CN=(.*),O=Shop$/$1/\n'
+                             'ssl.cipher.suites=TLS_AES_256_GCM_SHA384,TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384\n'
+                             'sasl.oauthbearer.user.prefix=oauth-')
+
+    def certificates_log_in(self):
+        def client(subject, *options, user=None):
+            pair = os.path.join(self.home, 'client.pem')
+            openssl('req', '-x509', '-key', self.key.path, '-subj', subject, '-out', pair, *options)
+            api = self.client(3, user)
+            api.context = ssl.create_default_context(cafile=self.local / 'tls/authority.pem')
+            api.context.load_cert_chain(pair, self.key.path)
+            return api
+
+        signed = ('-CA', str(self.local / 'tls/authority.pem'), '-CAkey', str(self.local / 'tls/authority.key'))
+        read = 'GET /subjects/orders-value/versions/1'
+        client('/O=Shop/CN=Describe', *signed).check((read, {'id': 1}), ('DELETE /subjects/orders-value', DENIED))
+        client('/O=Shop/CN=member', *signed).check((read, DENIED))
+        client('/O=Other/CN=Describe', *signed).check((read, Error(40101, 'certificate')))
+        client('/O=Shop/CN=Describe').check((read, Error(40101, 'self-signed')))
+        client('/O=Shop/CN=Describe', *signed, '-addext', 'extendedKeyUsage=serverAuth').check(
+            (read, Error(40101, 'purpose')))
+        client('/O=Shop/CN=nobody', user='Describe').check((read, {'id': 1}))
+        self.client(3).check((read, Error(40101, 'log in')))
+
+    def only_listed_cipher_suites_work(self):
+        for suite, expected in (('ECDHE-ECDSA-AES256-GCM-SHA384', True), ('ECDHE-ECDSA-AES128-GCM-SHA256', False),
+                                ('ECDHE-ECDSA-AES256-SHA', False)):
+            api = self.client(3, 'Describe')
+            api.context = ssl.create_default_context(cafile=self.local / 'tls/authority.pem')
+            api.context.maximum_version = ssl.TLSVersion.TLSv1_2
+            api.context.set_ciphers(suite)
+            try:
+                accepted = api.status('GET /subjects') == 200
+            except (ssl.SSLError, ConnectionError):
+                accepted = False
+            expect(suite, expected, accepted)
+
+    def a_prefix_separates_tokens_from_users(self):
+        read = 'GET /subjects/orders-value/versions/1'
+        self.run('acl', 'add', 'oauth-ana', 'Describe', 'topic:orders')
+        await_equal('the prefixed name', 200, lambda: self.client(3, token=token(self.key, subject='ana')).status(read))
+        for node, expected in ((1, {'id': 1}), (3, DENIED)):
+            self.client(node, token=token(self.key, subject='client')).check((read, expected))
+        findings = json.loads(self.run('doctor', '-o', 'json'))['findings']
+        expect('the warnings of doctor', ['node 1', 'node 2'],
+               sorted(each['subject'] for each in findings if each['check'] == 'oauth_prefix'))
 
     def a_setting_requires_alter(self):
         add = 'POST /subjects/orders-value/versions'

@@ -19,7 +19,7 @@ deploy/conda_forge.sh "$work/compiler" "gxx_impl_$platform" "sysroot_$platform=2
 # By itself, because libcurl's package may ask for an earlier one.
 deploy/conda_forge.sh "$work/openssl" openssl
 deploy/conda_forge.sh "$work/others" libprotobuf libcurl re2 expat zlib lz4-c zstd snappy isa-l libuv libmicrohttpd \
-    rapidjson cmake
+    gnutls rapidjson cmake
 mkdir -p "$work/debian/include" "$work/debian/lib"
 for name in raft cmocka; do
     cp -p "/usr/include/$name.h" "$work/debian/include"

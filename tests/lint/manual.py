@@ -7,6 +7,7 @@
 - The README stays within its limit of words, which are counted like `wc -w`.
 - Every relative link leads to a file, and its anchor to a heading.
 - The commands, their long options and the metrics in the pages for users exist in the generated references.
+- No example, there or in the commands' help, puts a password on a command line.
 """
 import functools
 import pathlib
@@ -22,6 +23,10 @@ SPAN = re.compile(r'`([^`]+)`')
 OPTION = re.compile(r'(?<![\w-])--[a-z][a-z0-9-]*')
 # A call begins a command line or follows `kubectl exec POD --`, and ends before the next command or a comment.
 CALL = re.compile(r'(?m)(?:^|[|;&$(]|--) *millrace +(?:-\S+ \S+ )*([a-z][^|;&#\n]*)')
+
+PASSWORD_ARGUMENT = re.compile(r'(?:-X ?|--set[\w-]* |--from-literal=)'
+                               r'[\w.]*(?:password|secret\.key|user\.info|jaas\.config)='
+                               r'|(?<![\w-])-u \w+:\w|echo [^$"|]+\| millrace user create')
 
 
 @functools.cache
@@ -93,6 +98,9 @@ def violations(root: pathlib.Path) -> Iterator[str]:
     commands, metrics = sections(read(root / 'docs/commands.md')), read(root / 'docs/metrics.md')
     for page in [readme, *for_users]:
         yield from (f'{page.relative_to(root)}: {problem}' for problem in unknown_names(read(page), commands, metrics))
+    for page in [readme, root / 'docs/commands.md', *for_users]:
+        yield from (f'{page.relative_to(root)}: a password on a command line: {found}'
+                    for found in PASSWORD_ARGUMENT.findall(read(page)))
 
 
 def main() -> int:

@@ -152,6 +152,7 @@ LIBRARY_HEADERS = {
     "backtrace.h": ("common/crash",),
     "curl/curl.h": ("common/runtime",),
     "expat.h": ("common/runtime",),
+    "gnutls/gnutls.h": ("common/http",),
     "microhttpd.h": ("common/http",),
     "raft.h": ("controller/quorum",),
 }

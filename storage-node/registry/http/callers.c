@@ -3,10 +3,10 @@
 
 #include "common/base/memory.h"
 #include "common/config/server_config.h"
-#include "common/config/tls_config.h"
 #include "common/http/basic_auth.h"
 #include "common/http/bearer_logins.h"
 #include "common/security/credentials.h"
+#include "storage-node/registry/http/certificates.h"
 
 #include <pthread.h>
 #include <time.h>
@@ -19,6 +19,7 @@ struct registry_callers {
     pthread_mutex_t lock; /* of `auth` */
     struct basic_auth *auth;
     struct bearer_logins *bearer; /* NULL: tokens are not accepted */
+    struct certificate_logins *certificates; /* NULL: likewise */
     bool need_login;
 };
 
@@ -34,14 +35,14 @@ struct registry_callers *registry_callers_create(const struct monitor_server *se
     callers->auth->failures_tolerated = FAILURES_TOLERATED;
     monitor_accept_plain_users(server, callers->auth);
     callers->bearer = bearer != NULL ? bearer_logins_create(bearer, env, server->audit) : NULL;
-    callers->need_login = bearer != NULL || strcmp(config_string(server->config, "http.authentication"), "basic") == 0;
+    callers->certificates = certificate_logins_create(server);
+    callers->need_login = bearer != NULL || callers->certificates != NULL ||
+                          strcmp(config_string(server->config, "http.authentication"), "basic") == 0;
     arena_init(&arena, SIZE_MAX / 2);
     const struct config_listener *listeners = server_config_listeners(server->config, &arena, &count);
 
     for (size_t i = 0; i < count; i++) {
-        callers->need_login |= security_needs_sasl(listeners[i].protocol) ||
-                               (listeners[i].protocol == SECURITY_SSL &&
-                                tls_config_client_auth(server->config, &listeners[i]) != TLS_CLIENT_AUTH_NONE);
+        callers->need_login |= security_needs_sasl(listeners[i].protocol);
     }
     arena_deinit(&arena);
     return callers;
@@ -51,6 +52,7 @@ void registry_callers_destroy(struct registry_callers *callers)
 {
     pthread_mutex_destroy(&callers->lock);
     bearer_logins_destroy(callers->bearer);
+    certificate_logins_destroy(callers->certificates);
     memory_free(callers->auth);
     memory_free(callers);
 }
@@ -58,6 +60,11 @@ void registry_callers_destroy(struct registry_callers *callers)
 bool registry_callers_need_login(const struct registry_callers *callers)
 {
     return callers->need_login;
+}
+
+bool registry_callers_take_certificates(const struct registry_callers *callers)
+{
+    return callers->certificates != NULL;
 }
 
 static bool caller_refuse(struct http_call *call, enum registry_error error, const char *message)
@@ -96,10 +103,22 @@ static bool caller_check_password(struct registry_callers *callers, struct http_
 bool registry_callers_identify(struct registry_callers *callers, struct http_call *call)
 {
     const struct string token = bearer_logins_token(callers->bearer, call->request);
-    const bool by_password = callers->need_login && token.data == NULL;
+    const char *refusal = NULL;
+    const struct string certified =
+        token.data == NULL && call->request->user == NULL
+            ? certificate_logins_check(callers->certificates, call->request, &call->arena, &refusal)
+            : STRING_NULL;
+    const bool by_password = callers->need_login && token.data == NULL && certified.data == NULL;
     struct jwt_verdict user = {.subject = by_password ? string_of(call->request->user) : STRING("ANONYMOUS")};
     struct audit_actor *actor = &call->call.actor;
 
+    if (refusal != NULL) {
+        return caller_refuse(call, REGISTRY_UNAUTHORIZED,
+                             arena_format(&call->arena, "Unauthorized: the certificate is refused: %s.", refusal).data);
+    }
+    if (certified.data != NULL) {
+        user.subject = certified;
+    }
     if (by_password && !caller_check_password(callers, call)) {
         return false;
     }
@@ -116,7 +135,11 @@ bool registry_callers_identify(struct registry_callers *callers, struct http_cal
     }
     actor->principal = arena_format(&call->arena, PRINCIPAL_PREFIX "%.*s", STRING_ARGS(user.subject));
     actor->address = string_of(call->request->address);
-    const struct acl_settings settings = basic_auth_acls_for(callers->auth, call->image, actor->principal, by_password);
+    /* A certificate is a member's only if it is listed, not because it maps to the name of the members' user. */
+    const bool may_be_member =
+        by_password || (certified.data != NULL && principal_list_has(callers->auth->members, actor->principal));
+    const struct acl_settings settings =
+        basic_auth_acls_for(callers->auth, call->image, actor->principal, may_be_member);
 
     if (settings.enabled) {
         call->acls = acl_view_of(image_acls(call->image), actor->principal, actor->address, settings.allow_if_no_acl);

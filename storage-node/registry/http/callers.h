@@ -1,5 +1,6 @@
-/* Who calls the registry's listener, and with which rights. A password or an OAuth token is required if any listener of
- * the node authenticates; otherwise callers are User:ANONYMOUS, as on those listeners. Thread-safe. */
+/* Who calls the registry's listener, and with which rights. A password, an OAuth token or, without either, a client
+ * certificate is required if any listener of the node authenticates; otherwise callers are User:ANONYMOUS, as on those
+ * listeners. Thread-safe. */
 #ifndef REGISTRY_HTTP_CALLERS_H
 #define REGISTRY_HTTP_CALLERS_H
 
@@ -24,6 +25,7 @@ struct registry_callers *registry_callers_create(const struct monitor_server *se
 /* After that loop has been drained. */
 void registry_callers_destroy(struct registry_callers *callers);
 bool registry_callers_need_login(const struct registry_callers *callers);
+bool registry_callers_take_certificates(const struct registry_callers *callers);
 /* Sets the call's actor and ACLs. May block. False: the call has its response. */
 bool registry_callers_identify(struct registry_callers *callers, struct http_call *call);
 

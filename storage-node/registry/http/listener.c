@@ -143,6 +143,7 @@ enum status registry_listener_start(struct registry_service *service, const stru
     registry_service_set_analyzer(service, made->parsers);
     if (wanted->protocol == SECURITY_SSL) {
         monitor_use_tls(server, &options);
+        options.asks_for_certificates = registry_callers_take_certificates(made->callers);
     } else if (registry_callers_need_login(made->callers)) {
         trace_warn("http_passwords_in_plaintext", T_TEXT("to_do", "use https:// in " REGISTRY_LISTENER));
     }

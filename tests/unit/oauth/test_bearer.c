@@ -185,6 +185,50 @@ static void messages_follow_the_grammar(void **state)
     expect("long", judge_message((struct string){arena_need(&arena, 65537, 1), 65537}).why, "longer than");
 }
 
+static void a_prefix_separates_the_names_of_tokens(void **state)
+{
+    struct bearer_rules prefixed = rules;
+    const char *token = sign(HEADER, CLAIMS(",\"sub\":\"node\""));
+    const struct bytes message = bytes_of_string(arena_format(&arena, "n,a=node,\1auth=Bearer %s\1\1", token));
+    const char *longest = sign(HEADER, arena_format(&arena, CLAIMS(",\"sub\":\"%0*d\""), JWT_SUBJECT_MAX, 0).data);
+
+    (void)state;
+    prefixed.jwt.prefix = STRING("oauth-");
+    assert_true(string_is(bearer_judge(&prefixed, keys, message, NOW_MS, &arena).subject, "oauth-node"));
+    expect("too long", bearer_judge_token(&prefixed, keys, string_of(longest), NOW_MS, &arena).why, "too long");
+    prefixed.jwt.prefix = STRING("no");
+    token = sign(HEADER, CLAIMS(",\"sub\":\"de\""));
+    expect("a member", bearer_judge_token(&prefixed, keys, string_of(token), NOW_MS, &arena).why, "cluster member");
+}
+
+static void groups_are_complete_or_the_token_is_refused(void **state)
+{
+    /* The claim's name, the token's claims, and its groups. NULL: it is refused. */
+    static const char *const rows[][3] = {
+        {"scope", CLAIMS(",\"scope\":\" a  b/c \""), "Group:a\nGroup:b/c\n"},
+        {"scp", CLAIMS(",\"scp\":\"a b\""), "Group:a\nGroup:b\n"},
+        {"scp", CLAIMS(",\"scp\":[\"a\",\"b\"]"), "Group:a\nGroup:b\n"},
+        {"groups", CLAIMS(",\"groups\":\"a b\""), "Group:a b\n"},
+        {"groups", CLAIMS(",\"hasgroups\":true"), NULL},
+        {"groups", CLAIMS(",\"hasgroups\":\"true\",\"groups\":[]"), NULL},
+        {"groups", CLAIMS(",\"hasgroups\":false"), ""},
+        {"roles", CLAIMS(",\"hasgroups\":true,\"_claim_names\":{\"groups\":\"src1\"}"), ""},
+        {"groups", CLAIMS(",\"groups\":[\"a\"],\"_claim_names\":{\"groups\":\"src1\"}"), NULL},
+        {"realm.roles", CLAIMS(",\"_claim_names\":{\"realm\":\"src1\"}"), NULL},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        struct jwt_verdict verdict = judge(sign(HEADER, rows[i][1]));
+
+        jwt_read_groups(&verdict, string_of(rows[i][0]), &arena);
+        expect(rows[i][1], verdict.why, rows[i][2] == NULL ? "refers to its groups" : NULL);
+        if (rows[i][2] != NULL) {
+            assert_string_equal(verdict.groups.size > 0 ? verdict.groups.data : "", rows[i][2]);
+        }
+    }
+}
+
 static const char *read_set(struct string text)
 {
     const char *why;
@@ -289,6 +333,8 @@ int main(void)
         cmocka_unit_test(the_subject_claim_is_configurable),
         cmocka_unit_test(headers_and_signatures_are_checked),
         cmocka_unit_test(messages_follow_the_grammar),
+        cmocka_unit_test(a_prefix_separates_the_names_of_tokens),
+        cmocka_unit_test(groups_are_complete_or_the_token_is_refused),
         cmocka_unit_test(unfit_keys_are_skipped),
         cmocka_unit_test(numbers_of_keys_may_be_in_standard_base64),
         cmocka_unit_test(sessions_end_with_the_token),

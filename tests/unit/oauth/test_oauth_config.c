@@ -80,6 +80,8 @@ static void incomplete_or_unsafe_settings_are_refused(void **state)
         {COMPLETE "sasl.mechanism.inter.broker.protocol=OAUTHBEARER\n", "sasl.mechanism.inter.broker.protocol"},
         {COMPLETE "sasl.server.callback.handler.class=com.example.Handler\n", "callback.handler.class"},
         {COMPLETE "sasl.oauthbearer.token.endpoint.url=file:/token\n", "only validate"},
+        {COMPLETE "sasl.oauthbearer.user.prefix=a;b\n", "at most 64 letters"},
+        {EXPECTED URL "http://127.0.0.1/keys\nsasl.oauthbearer.jwks.endpoint.token.file=/token\n", "must be https"},
         {COMPLETE "oauthbearer.sasl.jaas.config=x\n", "must begin with"},
     };
 

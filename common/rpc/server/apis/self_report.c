@@ -8,6 +8,7 @@
 #include "common/config/cluster/topic_config.h"
 #include "common/config/members.h"
 #include "common/config/monitoring_config.h"
+#include "common/config/oauth_config.h"
 #include "common/config/server_config.h"
 #include "common/config/store_config.h"
 #include "common/config/tls_config.h"
@@ -62,6 +63,8 @@ static void report_listeners(const struct self_facts *facts, struct arena *arena
             .anonymous = membership.presumes == PRESUME_EVERYBODY ||
                          (!security_needs_sasl(listener->protocol) && !membership.refuses_anonymous &&
                           tls_config_client_auth(config, listener) != TLS_CLIENT_AUTH_REQUIRED),
+            .unprefixed_tokens =
+                security_needs_sasl(listener->protocol) && oauth_config_lacks_prefix(config, listener->name),
             .presumes_members = membership.presumes != PRESUME_NOBODY,
             .certificate_expiry_ms = certificate_expiry_ms(keystore_of_listener(facts->keystore, listener->name))};
     }
@@ -69,6 +72,8 @@ static void report_listeners(const struct self_facts *facts, struct arena *arena
         .name = HTTP_LISTENER_NAME,
         .loopback = members_host_is_loopback(string_of(config_string(config, "http.host"))),
         .encrypted = monitoring_config_http_tls(config),
+        .unprefixed_tokens = string_equal(oauth_config_of_http(config, arena), HTTP_LISTENER_NAME) &&
+                             oauth_config_lacks_prefix(config, HTTP_LISTENER_NAME),
         .anonymous = strcmp(config_string(config, "http.authentication"), "basic") != 0,
         .certificate_expiry_ms = certificate_expiry_ms(keystore_of_listener(facts->keystore, HTTP_LISTENER_NAME))};
 }
