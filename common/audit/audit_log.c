@@ -4,8 +4,10 @@
  */
 #include "common/audit/audit_log.h"
 
+#include "common/acl/groups.h"
 #include "common/audit/audit_budget.h"
 #include "common/audit/audit_file.h"
+#include "common/audit/audit_recent.h"
 #include "common/base/assert.h"
 #include "common/base/map.h"
 #include "common/base/memory.h"
@@ -64,11 +66,13 @@ struct audit_log {
     struct fair_limit source_parts; /* the same sources, by user */
     struct audit_budget change_budget;
     struct audit_budget event_budget;
+    struct audit_budget access_budget;
+    struct audit_recent accesses;
     uint64_t others[AUDIT_EVENTS]; /* suppressed events that have no source */
     struct counters counters;
     struct env_message wake;
     bool waking;      /* `wake` is on its way */
-    bool window_open; /* events have been counted since the last summary, or a budget is being restored */
+    bool window_open; /* events have been counted since the last summary, or a budget or `accesses` is aging */
 
     /* The loop's. While `busy`, the worker reads `writing` and sets the two results. */
     struct list queued;
@@ -477,6 +481,8 @@ static void window_ended(void *context)
     }
     log->window_open |= audit_budget_restore(&log->change_budget, AUDIT_WINDOW_NS / NS_PER_SECOND);
     log->window_open |= audit_budget_restore(&log->event_budget, AUDIT_WINDOW_NS / NS_PER_SECOND);
+    log->window_open |= audit_budget_restore(&log->access_budget, AUDIT_WINDOW_NS / NS_PER_SECOND);
+    log->window_open |= audit_recent_age(&log->accesses, AUDIT_WINDOW_NS, AUDIT_REPEAT_NS);
     unlock_and_wake(log);
 }
 
@@ -495,6 +501,14 @@ void audit_log_authentication(struct audit_log *log, const struct audit_authenti
     json_member_text(&record.json, "mechanism", authentication->mechanism);
     if (authentication->by_token) {
         json_member_bool(&record.json, "delegation_token", true);
+    }
+    if (authentication->groups.size > 0) {
+        json_name(&record.json, "groups");
+        json_begin_array(&record.json);
+        for (struct string rest = authentication->groups; rest.size > 0;) {
+            json_string(&record.json, acl_groups_take(&rest));
+        }
+        json_end_array(&record.json);
     }
     if (authentication->failure != NULL) {
         json_member_text(&record.json, "reason", authentication->failure);
@@ -518,6 +532,67 @@ void audit_log_denial(struct audit_log *log, const struct audit_denial *denial)
         audit_record_string(&record, "resource", denial->resource);
     }
     audit_log_submit(log, AUDIT_DENIAL, &record);
+}
+
+static uint64_t access_key(const struct audit_access *access)
+{
+    const struct string parts[] = {access->actor.principal, access->actor.address, string_of(access->action),
+                                   access->topic, access->queue};
+    uint64_t key = 0;
+
+    for (size_t i = 0; i < ARRAY_COUNT(parts); i++) {
+        key = hash_u64(key) ^ fair_user_id(parts[i]);
+    }
+    return key;
+}
+
+static void describe_access(const struct audit_access *access, struct audit_record *record)
+{
+    audit_record_begin(record, &access->actor);
+    json_member_text(&record->json, "action", access->action);
+    audit_record_string(record, "topic", access->topic);
+    if (access->queue.data != NULL) {
+        audit_record_string(record, "queue", access->queue);
+    }
+    if (access->writes) {
+        json_member_number(&record->json, "partition", access->partition);
+        json_member_known(&record->json, "offset", access->offset);
+        json_member_number(&record->json, "count", access->count);
+        json_member_text(&record->json, "outcome", access->offset >= 0 ? "success" : "unknown");
+    }
+}
+
+void audit_log_access(struct audit_log *log, const struct audit_access *access)
+{
+    const enum audit_event event = access->writes ? AUDIT_RECORDS_WRITTEN : AUDIT_RECORDS_READ;
+    struct audit_record record;
+
+    if (log == NULL) {
+        return;
+    }
+    const uint64_t key = access_key(access);
+
+    describe_access(access, &record);
+    lock(log);
+    const bool repeated = audit_recent_has(&log->accesses, key);
+
+    /* Apart from the limits of other events, which a user could use up in order to read or write unnoticed. */
+    if (!repeated && log->counters.pending_bytes < PENDING_BYTES_FOR_FLOODS &&
+        audit_budget_allows(&log->access_budget, record.user)) {
+        audit_recent_add(&log->accesses, key);
+        audit_budget_charge(&log->access_budget, record.user, record.text.size + LINE_PREFIX_BYTES);
+        log->counters.events[event]++;
+        log->window_open = true;
+        (void)add_entry(log, audit_event_name(event), &record);
+        unlock_and_wake(log);
+        return;
+    }
+    unlock(log);
+    if ((access->writes || !repeated) && audit_log_wants(log, event, &access->actor)) {
+        audit_log_submit(log, event, &record);
+    } else {
+        buffer_deinit(&record.text);
+    }
 }
 
 /* --- metrics --- */
@@ -617,6 +692,7 @@ static void free_log(struct audit_log *log)
     fair_limit_deinit(&log->source_parts);
     audit_budget_deinit(&log->change_budget);
     audit_budget_deinit(&log->event_budget);
+    audit_budget_deinit(&log->access_budget);
     file_unref(log->lock);
     (void)pthread_mutex_destroy(&log->mutex);
     memory_free(log);
@@ -642,6 +718,7 @@ enum status audit_log_create(struct env *env, const struct audit_options *option
     fair_limit_init(&created->source_parts);
     audit_budget_init(&created->change_budget, options->file_bytes_max, options->backups);
     audit_budget_init(&created->event_budget, options->file_bytes_max, options->backups);
+    audit_budget_init(&created->access_budget, options->file_bytes_max, options->backups);
     list_init(&created->submitted);
     list_init(&created->queued);
     list_init(&created->writing);

@@ -3,8 +3,8 @@
  *
  * Records of changes are never dropped while the process lives. If the file does not take them, the log is stalled and
  * the server refuses further changes, which bounds the queue. All other events are limited for each principal and
- * address, and counted beyond that. A principal has one part of the files (audit_budget.h) for its changes, and one for
- * its other events.
+ * address, and counted beyond that. A principal has one part of the files (audit_budget.h) for its changes, one for
+ * its first accesses to topics, and one for its other events.
  *
  * Like the process's log it has a lock, because events arise on loops, workers and the HTTP thread. The lock is never
  * held during I/O. */
@@ -22,6 +22,8 @@
 /* So many such combinations are told apart in a window. Beyond that the principal with the most gives way, and its
  * further events are counted together. */
 #define AUDIT_SOURCES_MAX 500
+/* An access to records counts as a repetition for at most this long after its line. */
+#define AUDIT_REPEAT_NS (30 * AUDIT_WINDOW_NS)
 
 struct audit_log;
 struct exposition;
@@ -65,6 +67,7 @@ struct audit_authentication {
     const char *mechanism; /* a SASL mechanism, "certificate" or "HTTP Basic"; NULL: none was agreed on */
     const char *failure;   /* the reason; NULL: it has succeeded */
     bool by_token;
+    struct string groups; /* of an OAuth token, as in common/acl/groups.h */
 };
 void audit_log_authentication(struct audit_log *log, const struct audit_authentication *authentication);
 
@@ -77,5 +80,20 @@ struct audit_denial {
     struct string resource;
 };
 void audit_log_denial(struct audit_log *log, const struct audit_denial *denial);
+
+/* Likewise for records that a user has read or written through the console. The first access of an actor with an action
+ * to a topic is written even in a flood of other events. Its repetitions are left out if they read, and are limited
+ * like other events if they write. Never waits for the disk. */
+struct audit_access {
+    struct audit_actor actor;
+    const char *action;
+    struct string topic;
+    struct string queue; /* whose dead letters are handled; may be null */
+    bool writes;         /* only then is the rest used */
+    int32_t partition;
+    int32_t count;
+    int64_t offset; /* of the first record; negative: the write may or may not have happened */
+};
+void audit_log_access(struct audit_log *log, const struct audit_access *access);
 
 #endif

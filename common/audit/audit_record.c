@@ -51,6 +51,8 @@ const char *audit_event_name(enum audit_event event)
         [AUDIT_DENIAL] = "denial",
         [AUDIT_CHANGE_FAILURE] = "change_failure",
         [AUDIT_CHANGE] = "change",
+        [AUDIT_RECORDS_READ] = "records_read",
+        [AUDIT_RECORDS_WRITTEN] = "records_written",
     };
 
     return names[event];

@@ -13,6 +13,8 @@ enum audit_event {
     AUDIT_DENIAL,
     AUDIT_CHANGE_FAILURE, /* an administrative request that has certainly changed nothing */
     AUDIT_CHANGE,
+    AUDIT_RECORDS_READ,
+    AUDIT_RECORDS_WRITTEN,
     AUDIT_EVENTS
 };
 

@@ -121,6 +121,7 @@ struct jwt_verdict bearer_logins_check(struct bearer_logins *logins, const struc
         audit_log_authentication(logins->audit, &login);
     } else if (is_new_token(logins, token, address) || begins_session) {
         login.actor.principal = arena_format(arena, PRINCIPAL_PREFIX "%.*s", STRING_ARGS(verdict.subject));
+        login.groups = verdict.groups;
         audit_log_authentication(logins->audit, &login);
     }
     return verdict;

@@ -6,7 +6,7 @@ import shutil
 
 import access_groups
 import clients
-from cluster import await_equal
+from cluster import MILLRACE, await_equal
 from issuer import Key, token
 from registry_cluster import PASSWORD, Error, RegistryCluster, record, referring
 from serializers import FOLDER, go_client, python_client
@@ -141,6 +141,13 @@ class Secured(RegistryCluster):
         expect('changes that are missing', set(), wanted - {(each['principal'], each['api']) for each in changes})
         await_equal('a denial', True, lambda: any(
             {'principal': 'User:stranger', 'api': 'GetSchema'}.items() <= each.items() for each in entries()))
+        command([MILLRACE, 'topic', 'ls', '-b', self.profile('bootstrap').split(',')[0],
+                 *(f'-X{each}' for each in ('security.protocol=SASL_SSL', 'sasl.mechanism=OAUTHBEARER',
+                                            f'ssl.ca.location={self.local}/tls/authority.pem',
+                                            'sasl.oauthbearer.token=' + token(self.key, groups=['sales'])))],
+                HANG_SECONDS)
+        await_equal('logins with a group', {'HTTP Bearer', 'OAUTHBEARER'},
+                    lambda: {each['mechanism'] for each in entries() if each.get('groups') == ['Group:sales']})
         expect('a password is in the logs', False, PASSWORD in str(entries()) + self.log(1))
 
     def serializers_work_through_a_killed_node(self, full):

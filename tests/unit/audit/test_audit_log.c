@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "common/audit/audit_log.h"
+#include "common/audit/audit_recent.h"
 #include "common/base/memory.h"
 #include "tests/support/memory_disk.h"
 #include "tests/unit/rpc/world.h"
@@ -282,6 +283,78 @@ static void a_slow_disk_delays_a_response_only_for_a_while(void **state)
     assert_int_equal(f->released, 2);
 }
 
+static void read_topic(struct fixture *f, const char *principal, const char *action, int number)
+{
+    char topic[32];
+
+    (void)snprintf(topic, sizeof(topic), "t%d", number);
+    audit_log_access(f->log, &(struct audit_access){.actor = {string_of(principal), STRING("10.0.0.1"), STRING_NULL},
+                                                    .action = action, .topic = string_of(topic)});
+}
+
+static void polling_is_written_once_in_a_period(void **state)
+{
+    struct fixture *f = *state;
+
+    for (uint64_t now = 0; now < 3 * AUDIT_REPEAT_NS - AUDIT_WINDOW_NS; now += NS_PER_SECOND) {
+        read_topic(f, "User:ana", "view", 1);
+        world_sleep(&f->world, NS_PER_SECOND);
+    }
+    assert_int_equal(occurrences(f, PATH, "\"action\":\"view\",\"topic\":\"t1\"}"), 3);
+    assert_int_equal(occurrences(f, PATH, "suppressed"), 0);
+    read_topic(f, "User:ana", "search", 1);
+    read_topic(f, "User:ana", "view", 2);
+    read_topic(f, "User:bob", "view", 1);
+    world_run(&f->world);
+    assert_int_equal(occurrences(f, PATH, "\"event\":\"records_read\""), 6);
+}
+
+static void reading_many_topics_hides_none(void **state)
+{
+    struct fixture *f = *state;
+
+    for (int number = 0; number < 2 * AUDIT_RECENT_MAX + 1; number++) {
+        read_topic(f, "User:mallory", "view", number);
+    }
+    world_run(&f->world);
+    assert_int_equal(occurrences(f, PATH, "\"event\":\"records_read\""), 2 * AUDIT_RECENT_MAX + 1);
+}
+
+static void reads_beyond_a_users_part_are_counted(void **state)
+{
+    struct fixture *f = *state;
+
+    f->options.file_bytes_max = 1 << 18; /* so a part is 128 KiB, and nothing is rotated */
+    reopen(f);
+    for (int number = 0; number < 2000; number++) {
+        read_topic(f, "User:mallory", "view", number);
+    }
+    read_topic(f, "User:ana", "search", 0);
+    world_sleep(&f->world, AUDIT_WINDOW_NS);
+    assert_in_range(occurrences(f, PATH, "\"action\":\"view\""), 500, 1000);
+    assert_int_equal(occurrences(f, PATH, "\"suppressed_event\":\"records_read\""), 1);
+    assert_int_equal(occurrences(f, PATH, "\"action\":\"search\""), 1);
+}
+
+static void a_flood_of_writes_hides_no_topic(void **state)
+{
+    struct fixture *f = *state;
+    struct audit_access access = {
+        .actor = {.principal = STRING("User:ana")}, .action = "produce", .topic = STRING("a"), .writes = true};
+
+    for (; access.offset < 1 + AUDIT_BURST + 50; access.offset++) {
+        audit_log_access(f->log, &access);
+    }
+    access.topic = STRING("b");
+    access.offset = -1;
+    audit_log_access(f->log, &access);
+    world_sleep(&f->world, AUDIT_WINDOW_NS);
+    assert_int_equal(occurrences(f, PATH, "\"outcome\":\"success\""), 1 + AUDIT_BURST);
+    assert_int_equal(occurrences(f, PATH, "\"suppressed_event\":\"records_written\",\"count\":50}"), 1);
+    assert_int_equal(occurrences(f, PATH, "\"b\",\"partition\":0,\"offset\":null,"), 1);
+    assert_int_equal(occurrences(f, PATH, "\"outcome\":\"unknown\""), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -295,6 +368,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_full_disk_refuses_changes_and_loses_none, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_start_on_a_full_disk_refuses_changes_until_there_is_space, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_slow_disk_delays_a_response_only_for_a_while, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(polling_is_written_once_in_a_period, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(reading_many_topics_hides_none, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(reads_beyond_a_users_part_are_counted, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_flood_of_writes_hides_no_topic, set_up, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -67,10 +67,10 @@ void rpc_audit_role_denial(const struct rpc_request *request)
 
 /* --- authentications --- */
 
-void rpc_audit_login(const struct rpc_request *request, const char *mechanism)
+void rpc_audit_login(const struct rpc_request *request, const char *mechanism, struct string groups)
 {
-    const struct audit_authentication login = {
-        .actor = actor_of(request), .mechanism = mechanism, .by_token = request->connection->by_token};
+    const struct audit_authentication login = {.actor = actor_of(request), .mechanism = mechanism,
+                                               .by_token = request->connection->by_token, .groups = groups};
 
     audit_log_authentication(log_of(request->connection), &login);
 }

@@ -28,8 +28,8 @@ void rpc_audit_user_denial(const struct rpc_server *server, const struct audit_a
                            const struct rpc_need *need);
 /* The caller is not a cluster member, or has not authenticated. */
 void rpc_audit_role_denial(const struct rpc_request *request);
-/* The request has ended a SASL exchange. `mechanism` is NULL if none was agreed on. */
-void rpc_audit_login(const struct rpc_request *request, const char *mechanism);
+/* The request has ended a SASL exchange. `mechanism` is NULL if none was agreed on. `groups` are a token's. */
+void rpc_audit_login(const struct rpc_request *request, const char *mechanism, struct string groups);
 /* `user` must be null unless it is known to exist: an unknown name may be a password typed into the wrong field. */
 void rpc_audit_login_failure(struct rpc_request *request, const char *mechanism, struct string user);
 /* The client has presented a certificate. `failure` is NULL if the connection has its principal from it. */

@@ -259,7 +259,7 @@ static void succeed(struct rpc_request *request, struct string user, uint64_t va
     if (login->mechanism == SASL_OAUTHBEARER) {
         rpc_login_session_watch_claim(request->connection, image_groups_claim(login->image));
     }
-    rpc_audit_login(request, sasl_mechanism_name(login->mechanism));
+    rpc_audit_login(request, sasl_mechanism_name(login->mechanism), login->bearer.verdict.groups);
     end_exchange(login);
     login->state = LOGIN_DONE;
     /* A member's password is in its configuration for good. */
