@@ -2,7 +2,7 @@
 millrace_library(console
     SOURCES admission.c assets.c console.c logins.c routes.c sessions.c
         api/acls.c api/balancer.c api/calls.c api/cluster.c api/group_offsets.c api/groups.c
-        api/hot_keys.c api/input.c
+        api/hot_keys.c api/input.c api/record_audit.c
         api/messages.c api/overview.c api/produce.c api/quotas.c api/request.c api/scan.c api/settings.c
         api/topics.c api/users.c
         api/queue/dead_letters.c api/queue/queue.c api/queue/resolve.c

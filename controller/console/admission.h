@@ -14,6 +14,7 @@ struct caller {
     struct string user; /* null: anonymous */
     struct string groups; /* as in common/acl/groups.h */
     bool login_required;
+    bool has_session; /* which logging out ends; otherwise every request brings its credentials */
     bool token_login; /* the listener accepts OAuth tokens */
 };
 

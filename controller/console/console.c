@@ -102,8 +102,10 @@ static struct caller identify(struct console *console, struct request *request, 
         request_act_as(request, PRINCIPAL_ANONYMOUS, STRING_NULL);
     } else {
         logins_warn_of_plaintext(console->logins);
-        caller.user = route->action == LOG_IN ? logins_log_in(console->logins, request, &caller.groups)
-                                              : logins_identify(console->logins, request, &caller.groups);
+        caller.has_session = route->action == LOG_IN;
+        caller.user = route->action == LOG_IN
+                          ? logins_log_in(console->logins, request, &caller.groups)
+                          : logins_identify(console->logins, request, &caller.groups, &caller.has_session);
     }
     if (caller.user.data != NULL) {
         request_act_as(request, arena_format(request->arena, PRINCIPAL_PREFIX "%.*s", STRING_ARGS(caller.user)),
@@ -126,6 +128,7 @@ static void write_session(struct request *request, const struct caller *caller)
     json_member_bool(json, "login_required", caller->login_required);
     json_member_bool(json, "token_login", caller->token_login);
     json_member_string(json, "user", caller->user);
+    json_member_bool(json, "has_session", caller->has_session);
     json_name(json, "groups");
     json_begin_array(json);
     for (struct string rest = caller->groups; rest.size > 0;) {

@@ -160,13 +160,14 @@ uint64_t logins_caller(struct logins *logins, const struct http_request *http)
     return caller == 0 && bearer.data != NULL ? fair_user_id(bearer) : caller;
 }
 
-struct string logins_identify(struct logins *logins, struct request *request, struct string *groups)
+struct string logins_identify(struct logins *logins, struct request *request, struct string *groups, bool *by_session)
 {
     const struct string bearer = bearer_logins_token(logins->bearer, request->http);
     const struct console_session session = console_session_find(logins->sessions, request);
     const struct string user = session.user;
 
     *groups = session.groups;
+    *by_session = user.data != NULL;
     if (user.data == NULL && request->http->user != NULL) {
         return check_password(logins, request, string_of(request->http->user), string_of(request->http->password),
                               false);

@@ -28,7 +28,8 @@ void logins_warn_of_plaintext(struct logins *logins);
 
 /* The fair_user_id of the request's user, or 0 if it names none. Checks no password, and so does not block. */
 uint64_t logins_caller(struct logins *logins, const struct http_request *http);
-struct string logins_identify(struct logins *logins, struct request *request, struct string *groups);
+/* Sets `*by_session` if the user is that of a session, and not of an Authorization header. */
+struct string logins_identify(struct logins *logins, struct request *request, struct string *groups, bool *by_session);
 /* Checks the body's user and password, or its token, and sets the cookie of a new session. */
 struct string logins_log_in(struct logins *logins, struct request *request, struct string *groups);
 void logins_log_out(struct logins *logins, struct request *request);

@@ -57,6 +57,16 @@ async function tokenLogin(tab) {
     await tab.see("Log in to Millrace");
 }
 
+async function proxyLogin(tab) {
+    await tab.page.setExtraHTTPHeaders({ Authorization: `Bearer ${token("victor")}` });
+    await tab.go("topics");
+    await tab.see("Logged in as victor");
+    assert.equal(await tab.page.getByRole("button", { name: "Log out" }).count(), 0);
+    tab.expected = /status of 401/;
+    await tab.page.route("**/api/**", (route) => route.fulfill({ status: 401, json: {} }));
+    await tab.see("Reload the page to log in again");
+}
+
 async function chooseFile(tab, text) {
     const file = { name: "acls.json", mimeType: "application/json", buffer: Buffer.from(text) };
     await tab.dialog.getByLabel("File", { exact: true }).setInputFiles(file);
@@ -136,6 +146,7 @@ async function balancer(tab, cluster) {
 
 export const administrationTests = {
     "log in with an OAuth token": inTab(administered, tokenLogin),
+    "a login by a proxy offers no logout": inTab(administered, proxyLogin),
     "export and import ACLs": inTab(administered, aclFiles),
     "the cluster's own connections are hidden": inTab(administered, clients),
     "the balancer names what it cannot heal, and pauses": inTab(administered, balancer),

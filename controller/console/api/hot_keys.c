@@ -1,6 +1,7 @@
 /* A topic's busiest partitions, with the keys and clients that write most to them. Keys are the users' data, so the
  * leaders are asked as the caller, and nothing is kept in the sample. */
 #include "controller/console/api/handlers.h"
+#include "controller/console/api/record_audit.h"
 #include "wire/describe_cluster.h"
 
 #include <stdlib.h>
@@ -77,6 +78,7 @@ void list_hot_keys(struct request *request)
             rows[count++] = &response->hot_partitions[k];
         }
     }
+    request_audit_read(request, "keys");
     qsort(rows, count, sizeof(struct hot_partition *), compare_busiest);
     json_begin_object(request->json);
     json_member_bool(request->json, "incomplete", incomplete);

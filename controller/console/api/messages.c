@@ -6,6 +6,7 @@
 #include "controller/console/api/decoding.h"
 #include "controller/console/api/fetch.h"
 #include "controller/console/api/handlers.h"
+#include "controller/console/api/record_audit.h"
 #include "controller/console/api/scan.h"
 #include "controller/console/sample/clock.h"
 
@@ -463,6 +464,8 @@ static void write_page(struct reading *reading)
 
 void read_messages(struct request *request)
 {
+    static const char *const truths[] = {"false", "true", NULL};
+    const bool exports = query_word(request, "export", truths) == 1;
     struct reading reading = {.request = request};
 
     read_options(&reading);
@@ -472,6 +475,9 @@ void read_messages(struct request *request)
         if (!request->failed) {
             write_page(&reading);
         }
+        const char *action = reading.options.search != NULL ? "search" : "view";
+
+        request_audit_read(request, exports ? "export" : action);
         scan_deinit(&reading.scan);
     }
     decoding_deinit(&reading.decoding);

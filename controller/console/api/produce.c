@@ -10,6 +10,7 @@
 #include "common/wire/error.h"
 #include "controller/console/api/decoding.h"
 #include "controller/console/api/handlers.h"
+#include "controller/console/api/record_audit.h"
 #include "controller/console/sample/clock.h"
 #include "wire/produce.h"
 
@@ -120,10 +121,12 @@ static bool check_key(struct request *request, const struct topic_image *topic, 
     return !unlike || request_fail(request, 409, "UNUSUAL_KEY", "Not sent: %s.", warning);
 }
 
-/* NULL if the request has failed. */
+/* NULL if the request has failed. `queue` is that of a dead letter which the batch replaces, or null. */
 static const struct produce_response_responses_partition_responses *send_batch(struct request *request, int32_t index,
-                                                                               struct space batch)
+                                                                               struct space batch, struct string queue)
 {
+    const struct audit_access access = {.action = queue.size > 0 ? "return" : "produce", .topic = request->name,
+                                        .queue = queue, .partition = index, .count = 1};
     struct produce_request_topic_data_partition_data data = {.index = index,
                                                              .records = {.data = batch.data, .size = batch.size}};
     struct produce_request_topic_data topic = {
@@ -148,6 +151,7 @@ static const struct produce_response_responses_partition_responses *send_batch(s
                 result = response->responses->partition_responses;
                 outcome = (struct outcome){result->error_code, result->error_message};
             }
+            request_audit_produce(request, access, outcome.code, response);
         }
     } while ((outcome.code == ERROR_LEADER_NOT_AVAILABLE || outcome.code == ERROR_UNKNOWN_TOPIC_OR_PARTITION) &&
              request_retry(request));
@@ -223,7 +227,8 @@ void produce_in_place_of(struct request *request, const struct record *letter)
     } else if (batch_builder_append(&builder, &draft) != STATUS_OK) {
         (void)request_check(request, ERROR_MESSAGE_TOO_LARGE, STRING_NULL);
     } else if (!checks_key || check_key(request, topic, draft.key, index, given != UNKNOWN)) {
-        result = send_batch(request, index, batch_builder_finish(&builder));
+        result = send_batch(request, index, batch_builder_finish(&builder),
+                            letter != NULL ? dead_letter_header(letter, DEAD_LETTER_HEADER_GROUP) : STRING_NULL);
     }
     batch_builder_deinit(&builder);
     if (result != NULL) {

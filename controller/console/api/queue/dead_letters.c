@@ -1,11 +1,15 @@
 /* A queue's dead letters: why they failed, and their return by common/client/redrive.h. */
+#include "common/base/assert.h"
+#include "common/batch/record_batch.h"
 #include "common/client/redrive.h"
 #include "common/wire/error.h"
 #include "controller/console/api/groups.h"
 #include "controller/console/api/handlers.h"
+#include "controller/console/api/record_audit.h"
 #include "controller/console/sample/clock.h"
 #include "controller/console/sample/queue_counts.h"
 #include "wire/describe_configs.h"
+#include "wire/produce.h"
 
 #include <inttypes.h>
 
@@ -152,6 +156,32 @@ void get_dead_letters(struct request *request)
 }
 
 /* --- redrive --- */
+
+static void audit_redriven_batch(const struct redrive_request *run, const struct kafka_call *call)
+{
+    const struct produce_request *body = call->request;
+    const struct produce_request_topic_data_partition_data *sent = body->topic_data->partition_data;
+    struct batch_header header;
+    const enum status status = batch_header_read(bytes_of(sent->records.data, sent->records.size), &header);
+
+    ASSERT(status == STATUS_OK);
+    const struct audit_access access = {.action = "redrive", .topic = call->route.name, .queue = run->redrive.group,
+                                        .partition = sent->index, .count = header.record_count};
+
+    request_audit_produce(run->request, access, kafka_call_error(call), call->response);
+}
+
+static void redrive_call(void *context, struct kafka_call *calls, size_t count)
+{
+    const struct redrive_request *run = context;
+
+    letters_call(run->request, calls, count);
+    for (const struct kafka_call *call = calls; call < calls + count; call++) {
+        if (call->key == API_PRODUCE) {
+            audit_redriven_batch(run, call);
+        }
+    }
+}
 
 static void letters_failed(void *context, const char *action, const struct kafka_call *call)
 {
@@ -313,7 +343,7 @@ void redrive_dead_letters(struct request *request)
     const struct string topics = body_text(request, "topics", REDRIVE_TOPICS_SIZE_MAX, OPTIONAL);
     struct redrive_request run = {
         .request = request,
-        .redrive = {.runner = {.call = letters_call, .context = request},
+        .redrive = {.runner = {.call = redrive_call, .context = &run},
                     .producer = producer_options_default(),
                     .ops = &OPS,
                     .context = &run,

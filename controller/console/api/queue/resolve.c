@@ -7,6 +7,7 @@
 #include "controller/console/api/fetch.h"
 #include "controller/console/api/groups.h"
 #include "controller/console/api/handlers.h"
+#include "controller/console/api/record_audit.h"
 #include "controller/console/sample/queue_counts.h"
 #include "wire/incremental_alter_configs.h"
 
@@ -15,6 +16,7 @@ enum list_operation { LIST_APPEND = 2, LIST_SUBTRACT = 3 };
 struct chosen_letter {
     struct request *request;
     struct string group;
+    struct string topic; /* that holds the letter */
     struct resolved_letters resolved;
     struct letters_claim claim;
     int32_t partition;
@@ -147,6 +149,7 @@ static bool choose_letter(struct request *request, struct chosen_letter *letter)
         !request_within_quota(request, API_FETCH) || !queue_claim_letters(request, &letter->claim)) {
         return false;
     }
+    letter->topic = rows->topic;
     letter->resolved = queue_resolved_letters(request->loop.image, letter->group);
     if ((size_t)letter->partition < count && letter->offset >= rows[letter->partition].start &&
         letter->offset < rows[letter->partition].end) {
@@ -186,6 +189,9 @@ void discard_dead_letter(struct request *request)
     struct chosen_letter letter;
 
     if (choose_letter(request, &letter) && resolve_letter(&letter)) {
+        request_audit(request, (struct audit_access){.action = "discard", .topic = letter.topic, .queue = letter.group,
+                                                     .writes = true, .partition = letter.partition, .count = 1,
+                                                     .offset = letter.offset});
         respond_done(request);
     }
     queue_release_letters(request, &letter.claim);

@@ -47,9 +47,12 @@ async function exchange(address: string, init: RequestInit): Promise<unknown> {
         throw new ApiError(0, "", `The controller ${problem}.`);
     }
     if (response.ok) return body;
-    const { error = "", message = `The request failed with status ${response.status}.` } = (body ?? {}) as Partial<
-        Schema<"Error">
-    >;
+    // The controller explains every error, so these texts are for those of a proxy.
+    const unexplained =
+        response.status === 401
+            ? "Your login has ended. Reload the page to log in again."
+            : `The request failed with status ${response.status}.`;
+    const { error = "", message = unexplained } = (body ?? {}) as Partial<Schema<"Error">>;
     if (error === "LOGIN_REQUIRED") loggedOut.emit();
     throw new ApiError(response.status, error, message);
 }

@@ -66,6 +66,8 @@ function About() {
     const session = useSession();
     // Behind a balancer, a controller of an earlier release may respond, which sends no groups.
     const groups = session.groups?.map((group) => group.slice("Group:".length)).join(", ");
+    // A proxy that sends the credentials with every request would undo a logout at once.
+    const byHeader = session.has_session === false;
     return (
         <div class="about">
             {session.access !== "write" && (
@@ -78,7 +80,12 @@ function About() {
                 <Icon name="theme" />
                 Switch theme
             </button>
-            {session.user !== null && (
+            {session.user !== null && byHeader && (
+                <p class="clip" title={visible(session.user)}>
+                    Logged in as <Text value={session.user} />
+                </p>
+            )}
+            {session.user !== null && !byHeader && (
                 <button type="button" class="quiet" onClick={logOut}>
                     <Icon name="logout" />
                     <span class="clip">

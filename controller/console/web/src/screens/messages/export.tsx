@@ -20,7 +20,8 @@ async function* wholePages(reader: Reader, query: ScanQuery, wanted: number, sig
     let cursor: string | undefined;
     for (let left = wanted, room = FIRST_BYTES; left > 0; ) {
         const limit = Math.min(left, PAGE_MESSAGES);
-        const page = await readPage(reader, { ...continued(query, cursor), limit, max_bytes: room }, signal);
+        const next = { ...continued(query, cursor), limit, max_bytes: room, export: true };
+        const page = await readPage(reader, next, signal);
         const partial = page.items.find((message) => !isWhole(message));
         if (partial && room === BYTES_MAX) {
             const position = `partition ${partial.partition}, offset ${partial.offset}`;
