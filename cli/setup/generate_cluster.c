@@ -24,6 +24,7 @@ const struct option generate_cluster_options[] = {
     {"registry", 0, NULL, "turn on the schema registry, at port 8081 of every node"},
     {"alertmanager", 0, "HOST:PORT,...", "let Prometheus send its alerts there"},
     {"no-auto-create", 0, NULL, "do not create a topic just because a client uses its name"},
+    {"audit-log", 0, NULL, "turn on the audit log of every server, in /var/log/millrace"},
     NO_OPTION,
 };
 const struct example generate_cluster_examples[] = {

@@ -362,6 +362,12 @@ static bool plan_server(struct setup *setup, struct setup_host *host, enum setup
     if (role == SETUP_NODE) {
         add_node_options(setup, text);
     }
+    /* A team's own path stays. A host's two servers need different files. */
+    if (arguments_has(&setup->cli->arguments, "audit-log") &&
+        string_of(setup_property(setup, *text, "audit.log.file")).size == 0) {
+        setup_set_property(setup, text, "audit.log.file",
+                           SETUP_TEXT(setup, "/var/log/millrace/%s-audit.log", SETUP_ROLE_NAMES[role]));
+    }
     host->restarts[role] |= *text != without_options;
     if (cluster_id != NULL) {
         setup_set_property(setup, text, "cluster.id", cluster_id);

@@ -320,6 +320,20 @@ class Generate(unittest.TestCase):
             file.write("        - targets: ['four:9093']\n")
         self.generate("--alertmanager five", "no single list of targets")
 
+    def test_each_server_gets_an_audit_log_of_its_own(self) -> None:
+        self.generate("a:1 b:2 c:3")
+        with (self.hosts / "b/node.properties").open("a") as file:
+            file.write("audit.log.file=/audit/own.log\n")
+        self.assertEqual(len(self.generate("--audit-log")), 5)
+        self.assertEqual(set(re.findall(r"systemctl restart (\S+)", self.printed.stderr)),
+                         {"millrace-controller", "millrace-node"})
+        self.assertEqual(self.generate("--audit-log"), set())
+        self.generate("d:1")
+        self.assertIn("audit.log.file=/audit/own.log\n", (self.hosts / "b/node.properties").read_text())
+        for host, role in (("a", "controller"), ("a", "node"), ("d", "node")):
+            self.assertIn(f"audit.log.file=/var/log/millrace/{role}-audit.log\n",
+                          (self.hosts / host / f"{role}.properties").read_text())
+
     def test_wrong_changes_write_nothing(self) -> None:
         for line in ("a:1 --restore", "--remove a", "a:1 --replace b"):
             self.generate(line, "no cluster")
