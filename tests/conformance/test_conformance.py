@@ -15,7 +15,7 @@ PARTS = ('schemas', 'roundtrip', 'tools', 'traps', 'changes', 'groups', 'group_t
          'access', 'tokens', 'quotas', 'audit', 'https', 'http_api', 'http_api_access', 'http_api_schema', 'upgrade',
          'quorum', 'restores', 'serializers', 'mirror_commands', 'mirror_switch', 'tiering',
          'operations', 'balance', 'mirror_kafka', 'mirror_old_kafka', 'tiering_s3', 'examples', 'manual',
-         'principals', 'power_failure', 'dump')
+         'principals', 'sso', 'power_failure', 'dump')
 # The steps that make a server exit with an error.
 ERROR_EXITS = {'commands': ['errors_name_their_cause'], 'oauth': ['algorithms and claims']}
 
