@@ -835,7 +835,7 @@ const struct command command_table[] = {
      "DescribeTokens, TwoPhaseCommit. It may also be a preset: producer (takes topics), consumer (topics and\n"
      "groups), transactional (transactional ids, topics to write, groups whose offsets it commits),\n"
      "streams (the application.id as a group, with --from and --to), or team (a prefix of topics, which also\n"
-     "covers groups, transactional ids and dead letters).",
+     "covers groups, transactional ids, dead letters and imported schemas).",
      acl_add_options, acl_add_examples, acl_add_command},
     {"acl rm", "USER [OPERATION] [RESOURCE...]", 1, ARGUMENTS_ANY, "Remove ACLs",
      "Takes the arguments of acl add and shows the ACLs before it removes them. USER and OPERATION may be\n"

@@ -2,6 +2,7 @@
 #include "cli/access/access_commands.h"
 #include "cli/access/acl_requests.h"
 #include "cli/access/acl_rules.h"
+#include "cli/access/queue_owners.h"
 #include "cli/client/confirm.h"
 #include "cli/text/acl_text.h"
 
@@ -88,6 +89,7 @@ static int add_acls(struct cli *cli, const struct acl_list *rules, struct acl_li
         return EXIT_FAILED;
     }
     acls_warn_of_principal(server, &rules->items[0]);
+    queue_owners_warn_of_acls(server, acl_list_array(rules), (struct acl_array){0});
     acl_list_sort(existing);
     for (size_t i = 0; i < rules->count; i++) {
         if (!acl_list_has(existing, &rules->items[i])) {
@@ -148,6 +150,7 @@ static int remove_acls(struct cli *cli, const struct acl_list *filters, struct a
     if (asks) {
         show_before_question(found);
     }
+    queue_owners_warn_of_acls(server, (struct acl_array){0}, acl_list_array(found));
     if (!dry) {
         if (!confirm(cli, "remove %zu ACL%s", found->count, plural(found->count)) ||
             !acls_delete(server, "remove ACLs", acl_list_array(found))) {

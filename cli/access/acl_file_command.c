@@ -1,6 +1,7 @@
 /* millrace acl export and acl import. */
 #include "cli/access/access_commands.h"
 #include "cli/access/acl_requests.h"
+#include "cli/access/queue_owners.h"
 #include "cli/client/confirm.h"
 #include "cli/text/acl_text.h"
 #include "cli/text/text_file.h"
@@ -95,6 +96,7 @@ static int import_wanted(struct cli *cli, struct acl_array wanted, struct acl_li
     }
     show_changes("+ ", plan.added, true, has_groups && acls_groups_on(server));
     show_changes("- ", plan.removed, false, false);
+    queue_owners_warn_of_acls(server, plan.added, plan.removed);
     if (!dry && !apply_import(cli, server, &plan)) {
         return EXIT_FAILED;
     }

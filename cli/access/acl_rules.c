@@ -183,7 +183,24 @@ static bool add_streams(const struct reader *reader, struct acl group)
            add_topics(reader, group, "from", ACL_READ) && add_topics(reader, group, "to", ACL_WRITE);
 }
 
-/* The groups and transactional ids with the prefix of a team's topics, and the dead-letter topics of its queues. */
+/* Serializers register an imported file under its path, so the prefix acme.shop. also gets acme/shop/. No topic can
+ * have such a name. */
+static bool add_import_paths(const struct reader *reader, struct acl paths)
+{
+    const size_t size = paths.name.size;
+    char *path = memcpy(arena_need(&reader->rules->arena, size + 1, 1), paths.name.data, size);
+
+    for (size_t i = 0; i < size; i++) {
+        if (path[i] == '.' || (i == size - 1 && (path[i] == '-' || path[i] == '_'))) {
+            path[i] = '/';
+        }
+    }
+    paths.name.data = path;
+    return memchr(path, '/', size) == NULL || add(reader, paths, ACL_ALL);
+}
+
+/* The groups and transactional ids with the prefix of a team's topics, the dead-letter topics of its queues, and the
+ * schemas that it imports. */
 static bool add_team(const struct reader *reader, struct acl topics)
 {
     struct acl groups = topics;
@@ -193,7 +210,8 @@ static bool add_team(const struct reader *reader, struct acl topics)
     groups.resource_type = ACL_GROUP;
     ids.resource_type = ACL_TRANSACTIONAL_ID;
     letters.name = arena_format(&reader->rules->arena, "dlq.%.*s", STRING_ARGS(topics.name));
-    return add(reader, groups, ACL_ALL) && add(reader, ids, ACL_ALL) && add(reader, letters, ACL_ALL);
+    return add(reader, groups, ACL_ALL) && add(reader, ids, ACL_ALL) && add(reader, letters, ACL_ALL) &&
+           add_import_paths(reader, topics);
 }
 
 static bool add_preset(const struct reader *reader, struct acl acl, const struct preset *preset)

@@ -1,4 +1,5 @@
 /* millrace user create, ls, delete: manages the SCRAM credentials with which users authenticate. */
+#include "cli/access/queue_owners.h"
 #include "cli/client/confirm.h"
 #include "cli/client/password.h"
 #include "cli/client/session.h"
@@ -299,6 +300,9 @@ int user_delete_command(struct cli *cli)
     struct reply reply;
     int code = EXIT_FAILED;
 
+    if (server != NULL) {
+        queue_owners_warn_of_users(server, cli->arguments.values, count);
+    }
     if (server == NULL || !confirm(cli, "delete %d user%s", count, count == 1 ? "" : "s")) {
         return EXIT_FAILED;
     }

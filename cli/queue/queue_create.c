@@ -18,6 +18,7 @@
 #define REPLICAS_MAX 1000
 #define CONFIGS_MAX 10
 #define OFFSET_RESET_KEY "share.auto.offset.reset"
+#define LETTER_BYTES "8388608"
 #define DEAD_LETTERS_LEVEL 2 /* of share.version */
 
 enum { OWN_TOPIC, DEAD_TOPIC, TOPICS };
@@ -37,6 +38,7 @@ struct creation {
     int32_t config_count;
     struct create_topics_request_topics_configs *given; /* by --config */
     int32_t given_count;
+    struct string letter_bytes; /* max.message.bytes of the dead-letter topic */
     bool group_exists;
     bool group_is_share;
     /* What is to be done, besides setting `configs`. */
@@ -88,6 +90,7 @@ static bool take_options(struct creation *creation)
     int64_t attempts;
 
     creation->keep = arguments_has(&cli->arguments, "if-not-exists");
+    creation->letter_bytes = STRING(LETTER_BYTES);
     creation->name = string_of(cli->arguments.values[0]);
     creation->topics[OWN_TOPIC] = cli->arguments.values[0];
     creation->topics[DEAD_TOPIC] =
@@ -212,6 +215,29 @@ static void add_given_configs(struct creation *creation, struct create_topics_re
     }
 }
 
+/* Adopts the bound from a policy's refusal of the dead-letter topic's size limit, once. Reading the policy itself would
+ * need a right on the cluster. */
+static bool adopt_size_bound(struct creation *creation, const struct create_topics_response_topics *refusal)
+{
+    static const char RULE[] = "requires max.message.bytes";
+
+    if (refusal->error_code != ERROR_POLICY_VIOLATION || refusal->error_message.size == 0 ||
+        !string_is(creation->letter_bytes, LETTER_BYTES)) {
+        return false;
+    }
+    const char *rule = strstr(arena_copy_string(&creation->arena, refusal->error_message).data, RULE);
+
+    if (rule == NULL) {
+        return false;
+    }
+    const char *bound = rule + strlen(RULE) + strspn(rule + strlen(RULE), " <>=");
+
+    creation->letter_bytes = (struct string){bound, strcspn(bound, ",")};
+    cli_note("the topic policy sets max.message.bytes of %s to %.*s; a larger dead letter has no copy of its record",
+             creation->topics[DEAD_TOPIC], STRING_ARGS(creation->letter_bytes));
+    return !string_is(creation->letter_bytes, LETTER_BYTES);
+}
+
 static bool create_topics(struct creation *creation, bool validate_only)
 {
     /* With a cleanup.policy of its own, the topic's retention holds whatever the cluster's default becomes. */
@@ -223,7 +249,7 @@ static bool create_topics(struct creation *creation, bool validate_only)
         {STRING(DEAD_LETTER_OPT_IN_KEY), STRING("true")},
         {STRING("cleanup.policy"), STRING("delete")},
         {STRING("retention.ms"), STRING("-1")},
-        {STRING("max.message.bytes"), STRING("8388608")}};
+        {STRING("max.message.bytes"), creation->letter_bytes}};
     struct create_topics_request_topics topics[] = {{.configs = own, .configs_count = ARRAY_COUNT(own)},
                                                     {.configs = dead, .configs_count = ARRAY_COUNT(dead)}};
     struct server *server = cli_admin(creation->cli);
@@ -257,13 +283,21 @@ static bool create_topics(struct creation *creation, bool validate_only)
             cli_hint("add --if-not-exists to make it part of the queue, with the records that it has");
             done = false;
         } else if (done && body->topics->error_code != ERROR_NONE) {
-            cli_topic_error("create", topics[i].name, server->name, body->topics->error_code,
-                            body->topics->error_message);
+            if (!validate_only || i != DEAD_TOPIC || !adopt_size_bound(creation, body->topics)) {
+                cli_topic_error("create", topics[i].name, server->name, body->topics->error_code,
+                                body->topics->error_message);
+            }
             done = false;
         }
         reply_deinit(&reply);
     }
     return done;
+}
+
+static bool validate_topics(struct creation *creation)
+{
+    return create_topics(creation, true) ||
+           (!string_is(creation->letter_bytes, LETTER_BYTES) && create_topics(creation, true));
 }
 
 static bool has_parts(const void *context, struct server *node)
@@ -446,7 +480,7 @@ static bool create(struct creation *creation)
         return false;
     }
     add_pacing(creation, node);
-    if (!plan(creation) || (has_work(creation) && (!create_topics(creation, true) || !alter_group(creation, true)))) {
+    if (!plan(creation) || (has_work(creation) && (!validate_topics(creation) || !alter_group(creation, true)))) {
         return false;
     }
     if (has_work(creation) && !dry_run && !add_parts(creation)) {

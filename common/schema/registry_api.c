@@ -101,6 +101,13 @@ enum status registry_response_read(const struct schema_key *key, int http_status
     if (http_status == 404 && is_json && schema_member_int32(object, "error_code") / 100 == 404) {
         return schema_fail(problem, STATUS_NOT_FOUND, "%s is not in the registry", name.text);
     }
+    /* The message names the missing right. */
+    if (http_status == 403 && is_json && schema_member_text(object, "message").size > 0) {
+        const struct string message = schema_member_text(object, "message");
+
+        return schema_fail(problem, STATUS_DENIED, "the registry denied access to %s (HTTP status 403): %.*s",
+                           name.text, (int)(message.size - (message.data[message.size - 1] == '.')), message.data);
+    }
     if (http_status == 401 || http_status == 403) {
         return schema_fail(problem, STATUS_DENIED, "the registry denied access to %s (HTTP status %d)", name.text,
                            http_status);

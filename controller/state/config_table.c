@@ -186,10 +186,10 @@ static bool add_value(struct alteration *alteration, const struct config_definit
     if (status != STATUS_OK) {
         return fail(alteration, ERROR_INVALID_CONFIG, arena_copy_string(arena, string_of(problem.text)));
     }
-    /* Nodes write dead letters for the user that names the target, and check this right again for each batch. */
+    /* For the group's own dead-letter topic this is the only check. For another, nodes repeat it for each batch. */
     if (alteration->type == CONFIG_GROUP && string_is(change->name, "errors.deadletterqueue.topic.name") &&
         change->value.size > 0) {
-        const struct string denial = dead_letter_config_denial(alteration->decision, change->value);
+        const struct string denial = dead_letter_config_denial(alteration->decision, alteration->name, change->value);
 
         if (denial.data != NULL) {
             return fail(alteration, ERROR_TOPIC_AUTHORIZATION_FAILED, denial);

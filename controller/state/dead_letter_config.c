@@ -5,12 +5,13 @@
 #include "common/config/cluster/dead_letter_owner.h"
 #include "common/metadata/features.h"
 
-struct string dead_letter_config_denial(const struct decision *decision, struct string topic)
+struct string dead_letter_config_denial(const struct decision *decision, struct string group_id, struct string topic)
 {
     const struct string denial = decision_denial(decision, ACL_WRITE, ACL_TOPIC, topic);
     const struct acl_view *rights = decision->rights;
 
-    if (denial.data != NULL || rights == NULL || rights->groups.size == 0) {
+    if (denial.data != NULL || rights == NULL || rights->groups.size == 0 ||
+        dead_letter_topic_is_own(group_id, topic)) {
         return denial;
     }
     const struct acl_view own = acl_view_of(rights->set, rights->principal, rights->address, rights->allow_if_no_acl);
@@ -25,24 +26,35 @@ struct string dead_letter_config_denial(const struct decision *decision, struct 
                         STRING_ARGS(lacking));
 }
 
+static void store_if_changed(const struct decision *decision, struct string group_id, struct string key,
+                             struct string value)
+{
+    if (!string_equal(image_config(decision->image, CONFIG_GROUP, group_id, key), value)) {
+        decision_set_config(decision, CONFIG_GROUP, group_id, key, value);
+    }
+}
+
 bool dead_letter_config_change(const struct decision *decision, struct string group_id,
                                const struct config_image *change)
 {
     const struct string key = STRING(GROUP_CONFIG_DEAD_LETTER_OWNER);
+    const struct string verified_key = STRING(GROUP_CONFIG_DEAD_LETTER_VERIFIED);
     const struct acl_view *rights = decision->rights;
     struct string value = STRING_NULL;
 
     if (!string_is(change->name, GROUP_CONFIG_DEAD_LETTER_TOPIC)) {
-        return !string_equal(change->name, key);
+        return !string_equal(change->name, key) && !string_equal(change->name, verified_key);
     }
     if (change->value.size > 0 && rights != NULL) {
         const struct dead_letter_owner owner = {change->value, rights->address, rights->principal};
 
         value = dead_letter_owner_format(&owner, decision->arena);
     }
-    if (!string_equal(image_config(decision->image, CONFIG_GROUP, group_id, key), value)) {
-        decision_set_config(decision, CONFIG_GROUP, group_id, key, value);
-    }
+    const bool verified = value.data != NULL && dead_letter_topic_is_own(group_id, change->value) &&
+                          acl_view_allows(rights, ACL_DESCRIBE, ACL_TOPIC, group_id);
+
+    store_if_changed(decision, group_id, key, value);
+    store_if_changed(decision, group_id, verified_key, verified ? value : STRING_NULL);
     return true;
 }
 

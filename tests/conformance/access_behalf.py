@@ -12,7 +12,7 @@ from suite import HANG_SECONDS, expect
 GROUP_AUTHORIZATION_FAILED, UNKNOWN_TOPIC = 30, 3
 GROUP_RESOURCE, SET, DELETE = 32, 0, 1
 REJECT = 3
-NOTICE = 'User:exact may no longer write to dlq.m-revoked'
+NOTICE = 'User:exact may no longer write to dlq.shared'
 TOPIC_KEY = 'errors.deadletterqueue.topic.name'
 
 
@@ -97,8 +97,8 @@ def automatic_topics_are_charged(world: World) -> None:
 class Queue:
     """A share group, a topic of the same name, and a dead-letter topic that the user `exact` has named."""
 
-    def __init__(self, world: World, name: str) -> None:
-        self.world, self.name, self.target, self.epoch = world, name, f'dlq.{name}', 0
+    def __init__(self, world: World, name: str, target: str = '') -> None:
+        self.world, self.name, self.target, self.epoch = world, name, target or f'dlq.{name}', 0
         self.member = {'group_id': name, 'member_id': 'AAAAAAAAAAAAAAAAAAAABw'}
         self.may_configure = acl('exact', 'AlterConfigs Group', name)
         self.may_write = acl('exact', 'Write Topic', self.target)
@@ -140,22 +140,26 @@ class Queue:
         poll(f'{count} dead letters', lambda: self.world.offset(self.target) == count)
 
 
-def status(world: World) -> str:
+def millrace(world: World, line: str) -> str:
     with tempfile.NamedTemporaryFile('w', encoding='utf-8') as login:
         login.write('security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username=super\n'
                     f'sasl.password={PASSWORD}\n')
         login.flush()
-        return subprocess.run([MILLRACE, 'status', '--bootstrap', world.servers['node'], '-X',
+        return subprocess.run([MILLRACE, *line.split(), '--bootstrap', world.servers['node'], '-X',
                                '@' + login.name], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                              timeout=HANG_SECONDS, check=False).stdout
+                              stdin=subprocess.DEVNULL, timeout=HANG_SECONDS, check=False).stdout
 
 
 def dead_letters_wait_for_their_owners_right(world: World) -> None:
-    queue = Queue(world, 'm-revoked')
+    queue = Queue(world, 'm-revoked', 'dlq.shared')
+    for line, warns in (('acl rm exact --dry-run', True), ('acl add * Write topic:dlq.* --deny --dry-run', True),
+                        ('user delete exact', True), ('user delete other', False),
+                        ('acl add exact Read topic:dlq.* --deny --dry-run', False)):
+        expect(f'{line} warns', warns, 'queue m-revoked writes dead letters to dlq.shared' in millrace(world, line))
     world.set_acls([queue.may_configure])
     queue.configure('exact', {'errors.deadletterqueue.topic.owner': None})
     queue.reject(b'first')
-    expect('status names the cause', True, NOTICE in status(world))
+    expect('status names the cause', True, NOTICE in millrace(world, 'status'))
     expect('dead letters without the right', 0, world.offset(queue.target))
     world.set_acls([queue.may_write])
     queue.await_letters(1)
@@ -163,7 +167,16 @@ def dead_letters_wait_for_their_owners_right(world: World) -> None:
     queue.reject(b'second')
     queue.configure('super', {TOPIC_KEY: queue.target})
     queue.await_letters(2)
-    expect('status names the cause', False, NOTICE in status(world))
+    expect('status names the cause', False, NOTICE in millrace(world, 'status'))
+
+
+def a_queue_outlives_its_creator(world: World) -> None:
+    queue = Queue(world, 'm-left')
+    expect('a warning', False, 'm-left writes' in millrace(world, 'acl rm exact --dry-run'))
+    world.set_acls([])
+    queue.reject(b'first')
+    queue.await_letters(1)
+    expect('status names the queue', False, 'm-left' in millrace(world, 'status'))
 
 
 def dead_letters_are_charged(world: World) -> None:
@@ -189,5 +202,5 @@ def run(suite: Any, world: World) -> None:
         suite.test(f'a waiting fetch of {partitions} partitions runs into debt', a_waiting_fetch_runs_into_debt,
                    world, partitions)
     for test in (a_waiting_join_loses_its_right, automatic_topics_are_charged,
-                 dead_letters_wait_for_their_owners_right, dead_letters_are_charged):
+                 dead_letters_wait_for_their_owners_right, a_queue_outlives_its_creator, dead_letters_are_charged):
         suite.test(test.__name__.replace('_', ' '), test, world)

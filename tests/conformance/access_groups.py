@@ -97,11 +97,11 @@ def a_team_works_under_its_prefix(world, key):
     run_as(admin, 'acl test ana Write topic:pay.eu --member-of pay')
     run_as(admin, 'acl test ana Write topic:pay.eu --member-of pay --member-of interns', 3)
     run_as(ana, 'topic create other', 1)
-    expect_in('the refusal', 'The ACL of a group is not enough', run_as(ana, 'queue create pay.jobs', 1))
-    run_as(admin, 'acl add ana Write topic:dlq.pay.*')
     for line in ('queue create pay.jobs', 'produce pay.jobs', 'consume pay.jobs --queue --ack reject -c 1',
                  'consume dlq.pay.jobs -c 1', 'queue redrive pay.jobs'):
         run_as(ana, line)
+    expect_in('the refusal', 'The ACL of a group is not enough',
+              run_as(ana, 'config set group pay.jobs errors.deadletterqueue.topic.name=dlq.pay.all', 1))
 
 
 def the_console_applies_groups(world, key, ports):

@@ -249,7 +249,8 @@ def run(suite):
             cluster.start_with_users()
             for step in (cluster.each_route_needs_its_right, cluster.lists_are_filtered_and_imports_shared,
                          cluster.tokens_and_their_groups, cluster.a_wrong_password_does_not_hinder_another_user,
-                         cluster.changes_and_denials_are_audited):
+                         cluster.changes_and_denials_are_audited, cluster.teams_keep_their_subjects,
+                         cluster.only_readers_of_real_dead_letters_get_their_schemas):
                 test(step)
             test(cluster.serializers_work_through_a_killed_node, suite.full)
             test(cluster.a_setting_requires_alter)

@@ -3,14 +3,15 @@ import json
 import os
 import pathlib
 import shutil
+import subprocess
 
 import access_groups
 import clients
-from cluster import await_equal
+from cluster import MILLRACE, await_equal
 from issuer import Key, token
 from registry_cluster import PASSWORD, Error, RegistryCluster, record, referring
 from serializers import FOLDER, go_client, python_client
-from suite import BUILD, HANG_SECONDS, command, expect
+from suite import BUILD, HANG_SECONDS, command, expect, expect_in
 
 DENIED = Error(40301)
 FORMATS = ('avro', 'protobuf', 'json')
@@ -142,6 +143,83 @@ class Secured(RegistryCluster):
         await_equal('a denial', True, lambda: any(
             {'principal': 'User:stranger', 'api': 'GetSchema'}.items() <= each.items() for each in entries()))
         expect('a password is in the logs', False, PASSWORD in str(entries()) + self.log(1))
+
+    def run_as(self, user, line, code=0, given=''):
+        done = subprocess.run([MILLRACE, *line.split(), '-Xsasl.mechanism=SCRAM-SHA-512', f'-Xsasl.username={user}',
+                               f'-Xsasl.password={PASSWORD}'], input=given, capture_output=True, text=True, check=False,
+                              timeout=HANG_SECONDS, cwd=self.home, env=self.environment)
+        expect(f'the exit code of {line} ({done.stderr})', code, done.returncode)
+        return done.stdout + done.stderr
+
+    def teams_keep_their_subjects(self):
+        def add(subject, *fields):
+            return f'POST /subjects/{subject.replace("/", "%2F")}/versions', record('Shared', *fields)
+
+        self.add_user('old', 'All topic:old.*', 'Write topic:c*')  # the first as the preset of 0.6.0 granted it
+        for team in ('web', 'pay'):
+            self.add_user(team, f'team topic:{team}.*')
+        self.client(1, 'web').check(
+            (*add('web/price.proto'), {'version': 1}), (*add('web/price.proto', 'a?'), {'version': 2}),
+            (*add('com.example.Free'), {'version': 1}), (*add('payroll.Slip'), {'version': 1}),
+            *((*add(subject), Error(40301, f'Write on topic:{subject}'))
+              for subject in ('pay.Refund', 'pay/refund.proto', 'old.Item', 'old/item.proto')))
+        self.client(1, 'pay').check((*add('pay.Refund'), {'version': 1}), (*add('web/price.proto', 'b?'), DENIED),
+                                    ('DELETE /subjects/web%2Fprice.proto', DENIED))
+        self.client(1, 'old').check((*add('old/item.proto'), {'version': 1}))
+
+    def only_readers_of_real_dead_letters_get_their_schemas(self):
+        def statuses(user, topic):
+            schema, subject = schemas[topic], f'/subjects/{topic}-value'
+            return {self.client(1, user).status(*request) for request in (
+                *((f'GET /schemas/ids/{schema["id"]}{tail}',)
+                  for tail in ('', '/schema', '/subjects', '/versions', f'?subject=dlq.{topic}-value')),
+                *((f'GET /schemas/guids/{schema["guid"]}{tail}',) for tail in ('', '/ids')),
+                *((f'GET {subject}/versions{tail}',) for tail in ('', '/1', '/1/schema', '/1/referencedby')),
+                *((f'GET /{name}/{topic}-value?defaultToGlobal=true',) for name in ('config', 'mode')),
+                (f'POST {subject}', bodies[topic]), (f'POST /compatibility{subject}/versions', bodies[topic]))}
+
+        def direct(group, topic, code=0):
+            self.run_as('nosy', f'config set group {group} errors.deadletterqueue.topic.name={topic} '
+                        'errors.deadletterqueue.copy.record.enable=true', code)
+
+        bodies = {f'pay.{name}': record(name.title(), 'cents') for name in ('jobs', 'named', 'created', 'other')}
+        schemas = {topic: self.client(1, 'pay').ask(f'POST /subjects/{topic}-value/versions', body)
+                   for topic, body in bodies.items()}
+        self.add_user('nosy', 'All group:*', 'All topic:dlq.mine topic:dlq.pay.named topic:dlq.pay.created')
+        self.add_user('support', 'Read topic:dlq.*')
+        self.add_user('barred', 'Read topic:dlq.*', 'Describe topic:pay.* --deny')
+        self.add_user('watcher', 'Describe,Write topic:dlq.*')
+        self.run_as('nosy', 'topic create dlq.mine dlq.pay.named dlq.pay.created -p 1 '
+                    '--config errors.deadletterqueue.group.enable=true')
+        direct('pay.named', 'dlq.pay.named')
+        direct('pay.other', 'dlq.mine')
+        direct('pay.jobs', 'dlq.pay.jobs', 1)
+        direct('mine', 'dlq.pay.jobs', 1)
+        self.run_as('nosy', 'config set group pay.named errors.deadletterqueue.topic.verified=true', 1)
+
+        self.run('config', 'set', 'cluster', 'topic.policy.configs=max.message.bytes<=2MiB')
+        expect_in('the note', 'of dlq.pay.jobs to 2MiB', self.run_as('pay', 'queue create pay.jobs -p 1'))
+        self.run('config', 'unset', 'cluster', 'topic.policy.configs')
+        self.run_as('pay', 'produce pay.jobs --encode', given='{"cents": 5}')
+        self.run_as('pay', 'consume pay.jobs --queue --ack reject -c 1')
+        self.run('acl', 'rm', 'pay', '--yes')
+        expect_in('the dead letter', '{"cents":5}', self.run_as('support', 'consume dlq.pay.jobs --decode -c 1'))
+        for user in ('support', 'nosy', 'barred', 'watcher', 'web'):
+            for topic in schemas:
+                expect(f'{user} asks for the schema of {topic}',
+                       {200 if (user, topic) == ('support', 'pay.jobs') else 403}, statuses(user, topic))
+        self.client(1, 'support').check(
+            ('GET /subjects?subjectPrefix=pay.', ['pay.Refund', 'pay.jobs-value']),
+            ('POST /subjects/pay.jobs-value/versions', record('Jobs', 'cents', 'a?'), DENIED),
+            ('DELETE /subjects/pay.jobs-value', DENIED),
+            ('PUT /config/pay.jobs-value', {'compatibility': 'NONE'}, DENIED))
+        for user, topic in (('support', 'pay.jobs'), ('nosy', 'dlq.pay.jobs')):
+            self.run_as(user, f'consume {topic} --exit', 1)
+        expect_in('the denial', 'needs Describe on a topic that uses it',
+                  self.run_as('barred', 'consume dlq.pay.jobs --decode -c 1', 1))
+        # Like a queue of 0.6.0, this one has an owner whose right on the topic was not verified.
+        self.run('acl', 'add', 'nosy', 'Describe', 'topic:pay.named')
+        await_equal('once the owner has that right', {200}, lambda: statuses('support', 'pay.named'))
 
     def serializers_work_through_a_killed_node(self, full):
         programs = {'python': python_client()} | ({'go': go_client(), 'js': javascript_client()} if full else {})

@@ -27,11 +27,49 @@ static bool take_word(struct string *rest, struct string *word)
     return true;
 }
 
+bool dead_letter_owner_parse(struct string value, struct dead_letter_owner *owner)
+{
+    owner->principal = value;
+    return take_word(&owner->principal, &owner->topic) && take_word(&owner->principal, &owner->address) &&
+           string_starts_with(owner->principal, STRING(PRINCIPAL_PREFIX));
+}
+
+static struct string group_setting(const struct image *image, struct string group_id, const char *key)
+{
+    return image_config(image, CONFIG_GROUP, group_id, string_of(key));
+}
+
 bool dead_letter_owner_find(const struct image *image, struct string group_id, struct dead_letter_owner *owner)
 {
-    owner->principal = image_config(image, CONFIG_GROUP, group_id, STRING(GROUP_CONFIG_DEAD_LETTER_OWNER));
-    return take_word(&owner->principal, &owner->topic) && take_word(&owner->principal, &owner->address) &&
-           string_starts_with(owner->principal, STRING(PRINCIPAL_PREFIX)) &&
-           string_equal(owner->topic,
-                        image_config(image, CONFIG_GROUP, group_id, STRING(GROUP_CONFIG_DEAD_LETTER_TOPIC)));
+    return dead_letter_owner_parse(group_setting(image, group_id, GROUP_CONFIG_DEAD_LETTER_OWNER), owner) &&
+           string_equal(owner->topic, group_setting(image, group_id, GROUP_CONFIG_DEAD_LETTER_TOPIC));
+}
+
+bool dead_letter_topic_is_own(struct string group_id, struct string topic)
+{
+    const struct string prefix = STRING("dlq.");
+
+    return string_starts_with(topic, prefix) &&
+           string_equal(group_id, (struct string){topic.data + prefix.size, topic.size - prefix.size});
+}
+
+bool dead_letters_are_readable(const struct image *image, const struct acl_view *reader, struct string topic)
+{
+    const struct string letters = group_setting(image, topic, GROUP_CONFIG_DEAD_LETTER_TOPIC);
+    struct dead_letter_owner owner;
+
+    if (letters.size == 0 || !dead_letter_topic_is_own(topic, letters) ||
+        !string_is(group_setting(image, topic, "errors.deadletterqueue.copy.record.enable"), "true") ||
+        !acl_view_allows(reader, ACL_READ, ACL_TOPIC, letters)) {
+        return false;
+    }
+    if (!dead_letter_owner_find(image, topic, &owner) ||
+        string_equal(group_setting(image, topic, GROUP_CONFIG_DEAD_LETTER_VERIFIED),
+                     group_setting(image, topic, GROUP_CONFIG_DEAD_LETTER_OWNER))) {
+        return true;
+    }
+    /* Controllers before 0.7.0 did not check this right at the set-up, so the owner must have it now. */
+    const struct acl_view rights = acl_view_of(reader->set, owner.principal, owner.address, reader->allow_if_no_acl);
+
+    return acl_view_allows(&rights, ACL_DESCRIBE, ACL_TOPIC, topic);
 }

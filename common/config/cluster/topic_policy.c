@@ -248,6 +248,7 @@ static struct string config_violation(const struct topic_policy *policy, const s
 
         if (value.data != NULL && is_beyond(bound, value, bound->limit, &scratch) &&
             (former.data == NULL || is_beyond(bound, value, former, &scratch))) {
+            /* `queue create` reads the bound of max.message.bytes from this text. */
             text = arena_format(arena, TOPIC_POLICY_PREFIX "configs requires %s, not %.*s%s.", bound->text.data,
                                 STRING_ARGS(value), isinf(bounded_number(bound, value, &scratch)) ? " (no limit)" : "");
         }

@@ -1,7 +1,9 @@
 /* Who may do what with a subject. A subject that names a topic follows that topic's ACLs. Any other is shared:
- * everybody reads it, any producer may create it, and changing it needs a topic ACL that covers its name. */
+ * everybody reads it, any producer may create it outside the prefixes of others, and changing it needs a topic ACL that
+ * covers its name. See docs/decisions/0102-teams.md. */
 #include "common/schema/registry/pass.h"
 
+#include "common/config/cluster/dead_letter_owner.h"
 #include "common/metadata/image.h"
 #include "common/metadata/topic_name.h"
 
@@ -49,7 +51,9 @@ bool pass_may_read(const struct pass *pass, struct string subject)
     const struct acl_view *acls = pass->exchange->request.acls;
     const struct string topic = acls != NULL && subject.data != NULL ? access_topic_of(pass, subject) : STRING_NULL;
 
-    return topic.data == NULL || acl_view_allows(acls, ACL_DESCRIBE, ACL_TOPIC, topic);
+    return topic.data == NULL || acl_view_allows(acls, ACL_DESCRIBE, ACL_TOPIC, topic) ||
+           (pass->state->image != NULL && dead_letters_are_readable(pass->state->image, acls, topic) &&
+            !acl_view_denies(acls, ACL_DESCRIBE, ACL_TOPIC, topic));
 }
 
 /* What the operation on a subject needs. The name is in the pass's arena. */
@@ -145,6 +149,48 @@ bool pass_authorize_version(struct pass *pass, struct string subject, const stru
            pass_authorize(pass, ACL_DESCRIBE, subject);
 }
 
+static bool access_find_writer(void *found, const struct stored_acl *stored)
+{
+    *(bool *)found = (acl_operations(&stored->acl) & ACL_BIT(ACL_WRITE)) != 0;
+    return !*(bool *)found;
+}
+
+/* Whether somebody may write to a prefix of `name`, but the caller may not write to `name`. A prefix that ends within
+ * a word does not count: topic:c* must not reserve com.example.Order. */
+static bool access_is_reserved(const struct acl_view *acls, struct string name)
+{
+    struct acl filter = {.name = {name.data, 0},
+                         .resource_type = ACL_TOPIC,
+                         .pattern_type = ACL_PREFIXED,
+                         .operation = ACL_OPERATION_ANY,
+                         .permission = ACL_ALLOW};
+    bool found = false;
+
+    for (size_t size = 1; size <= name.size && !found; size++) {
+        if (size == name.size || !isalnum((uint8_t)name.data[size - 1]) || !isalnum((uint8_t)name.data[size])) {
+            filter.name.size = size;
+            (void)acl_set_select(acls->set, &filter, access_find_writer, &found);
+        }
+    }
+    return found && !acl_view_allows(acls, ACL_WRITE, ACL_TOPIC, name);
+}
+
+/* Whether the caller may create the pass's shared subject without an ACL that covers it. */
+static bool access_may_create(const struct pass *pass, const struct acl_view *acls)
+{
+    const struct string subject = pass->subject;
+    char *dotted = arena_need(pass->arena, subject.size + 1, 1);
+
+    /* The prefix pay. also reserves pay/refund.proto, for a team whose grant has no ACL for paths. */
+    memcpy(dotted, subject.data, subject.size);
+    for (char *slash; (slash = memchr(dotted, '/', subject.size)) != NULL;) {
+        *slash = '.';
+    }
+    return schema_table_newest(pass->table, subject) == NULL && acl_view_allows_some(acls, ACL_WRITE, ACL_TOPIC) &&
+           !acl_view_denies(acls, ACL_WRITE, ACL_TOPIC, subject) && !access_is_reserved(acls, subject) &&
+           !access_is_reserved(acls, (struct string){dotted, subject.size});
+}
+
 bool pass_authorize_registration(struct pass *pass, bool adds)
 {
     const struct acl_view *acls = pass->exchange->request.acls;
@@ -152,10 +198,7 @@ bool pass_authorize_registration(struct pass *pass, bool adds)
     if (pass->state->registration_needs_alter) {
         return pass_authorize(pass, adds ? ACL_ALTER : ACL_DESCRIBE, pass->subject);
     }
-    if (acls != NULL && access_topic_of(pass, pass->subject).data == NULL &&
-        (!adds || (schema_table_newest(pass->table, pass->subject) == NULL &&
-                   acl_view_allows_some(acls, ACL_WRITE, ACL_TOPIC) &&
-                   !acl_view_denies(acls, ACL_WRITE, ACL_TOPIC, pass->subject)))) {
+    if (acls != NULL && access_topic_of(pass, pass->subject).data == NULL && (!adds || access_may_create(pass, acls))) {
         return true;
     }
     return pass_authorize(pass, ACL_WRITE, pass->subject);

@@ -201,6 +201,13 @@ static bool owner_find(const struct shard *shard, struct string group_id, struct
     return true;
 }
 
+/* The right to write to the group's own dead-letter topic was checked at the set-up, and outlives the owner. */
+static bool owner_may_write(const struct shard *shard, struct string group_id, const struct audit_actor *user,
+                            const struct rpc_need *need)
+{
+    return dead_letter_topic_is_own(group_id, need->name) || rpc_user_is_allowed(shard->server, user, need);
+}
+
 /* Returns NULL, or why the owner's rights keep the letters waiting, in `reason`. */
 static const char *owner_denial(const struct share_partition *share, int16_t api_key, const struct audit_actor *user,
                                 const struct rpc_need *need, char reason[REASON_SIZE])
@@ -271,7 +278,8 @@ static const char *target_find(const struct share_partition *share, struct targe
     if (string_starts_with(name, STRING("__")) || string_is(name, share->partition->topic->name)) {
         return "it is the source topic or an internal topic";
     }
-    if (user != NULL && owner_denial(share, API_PRODUCE, user, &need, reason) != NULL) {
+    if (user != NULL && !owner_may_write(shard, share->key.group_id, user, &need) &&
+        owner_denial(share, API_PRODUCE, user, &need, reason) != NULL) {
         return reason;
     }
     if (topic == NULL) {
@@ -375,7 +383,7 @@ static void letters_send(struct share_partition *share)
     const bool owned = owner_find(share->shard, share->key.group_id, &user, &need);
 
     if (named == NULL || !uuid_equal(topic_image_id(named), job->target.topic_id) ||
-        (owned && !rpc_user_is_allowed(share->shard->server, &user, &need))) {
+        (owned && !owner_may_write(share->shard, share->key.group_id, &user, &need))) {
         job_free(job); /* the next attempt reports the reason */
         return;
     }
@@ -534,7 +542,7 @@ void dead_letters_find_problems(const struct shard *shard, struct problems *prob
         struct audit_actor user;
         struct rpc_need need;
 
-        if (owner_find(shard, group_id, &user, &need) && !rpc_user_is_allowed(shard->server, &user, &need) &&
+        if (owner_find(shard, group_id, &user, &need) && !owner_may_write(shard, group_id, &user, &need) &&
             reported++ < PROBLEM_GROUPS_MAX) {
             problems_add(problems, PROBLEM_DEAD_LETTERS_DENIED,
                          "dead letters of group %.*s wait, because %.*s may no longer write to %.*s: allow that, or "

@@ -67,7 +67,11 @@ static void command_lines_become_acls(void **state)
         {"acl add * alter-configs,DESCRIBE cluster --deny --host 0:0:0:0:0:0:0:1",
          "Deny User:* Describe on cluster from ::1;Deny User:* AlterConfigs on cluster from ::1;"},
         {"acl add Group:g team topic:p.*", "Allow Group:g All on topic:dlq.p.*;Allow Group:g All on topic:p.*;"
+                                           "Allow Group:g All on topic:p/*;"
                                            "Allow Group:g All on group:p.*;Allow Group:g All on transactional-id:p.*;"},
+        {"acl add a team topic:o.p-q-*", "Allow User:a All on topic:dlq.o.p-q-*;Allow User:a All on topic:o.p-q-*;"
+                                         "Allow User:a All on topic:o/p-q/*;Allow User:a All on group:o.p-q-*;"
+                                         "Allow User:a All on transactional-id:o.p-q-*;"},
         {"acl add a CreateTokens user:b user:User:b user:*",
          "Allow User:a CreateTokens on user:*;Allow User:a CreateTokens on user:User:b;"},
         {"acl add CN=a:b Read group:a:\\*\\\\", "Allow User:CN=a:b Read on group:a:\\*\\\\;"},
