@@ -3,7 +3,7 @@
 
 #include "cli/access/acl_requests.h"
 #include "cli/client/configs.h"
-#include "common/config/cluster/dead_letter_owner.h"
+#include "common/metadata/dead_letter_owner.h"
 #include "common/sasl/membership.h"
 #include "common/security/acl_verdict.h"
 #include "wire/list_config_resources.h"

@@ -1,5 +1,5 @@
 /* Warns before a change of users or ACLs stops the dead letters of a queue. That can happen only to a queue with
- * another dead-letter topic than its own (common/config/cluster/dead_letter_owner.h).
+ * another dead-letter topic than its own (common/metadata/dead_letter_owner.h).
  *
  * The check needs DescribeConfigs on the cluster and on the groups. Without that right, or with a server that does not
  * report owners, nothing is printed. */

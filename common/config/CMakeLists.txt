@@ -7,7 +7,7 @@ millrace_library(config
 
 # Configs of topics and groups, whose values come from the metadata image too.
 millrace_library(topic_config
-    SOURCES cluster/broker_logger.c cluster/cluster_acls.c cluster/config_describe.c cluster/dead_letter_owner.c
+    SOURCES cluster/broker_logger.c cluster/cluster_acls.c cluster/config_describe.c
         cluster/group_config.c cluster/internal_topics.c cluster/reported_settings.c cluster/share_config.c
         cluster/topic_config.c cluster/topic_config_values.c cluster/topic_policy.c
     LINK config metadata pattern wire)

@@ -3,6 +3,6 @@ millrace_library(metadata
     SOURCES acl_view.c acls.c apply.c broker_partitions.c brokers.c compare.c configs.c image.c move_marks.c
         ordered.c partitions.c quotas.c records.c removals.c replay.c snapshot.c tokens.c topic_name.c topics.c users.c
         log_starts.c restore.c
-        directory_states.c seek_guard.c
+        dead_letter_owner.c directory_states.c seek_guard.c
         restored_partitions.c
     LINK acl wire batch base)

@@ -4,7 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/client/resolved_letters.h"
-#include "common/config/cluster/dead_letter_owner.h"
+#include "common/metadata/dead_letter_owner.h"
 #include "common/config/cluster/group_config.h"
 #include "common/config/cluster/reported_settings.h"
 #include "common/config/cluster/topic_config.h"

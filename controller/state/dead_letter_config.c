@@ -2,7 +2,7 @@
 #include "controller/state/dead_letter_config.h"
 
 #include "common/client/resolved_letters.h"
-#include "common/config/cluster/dead_letter_owner.h"
+#include "common/metadata/dead_letter_owner.h"
 #include "common/metadata/features.h"
 
 struct string dead_letter_config_denial(const struct decision *decision, struct string group_id, struct string topic)

@@ -1,4 +1,4 @@
-/* Keeps a share group's dead-letter owner (common/config/cluster/dead_letter_owner.h) and its resolved letters
+/* Keeps a share group's dead-letter owner (common/metadata/dead_letter_owner.h) and its resolved letters
  * (common/client/resolved_letters.h) in step with its dead-letter topic. */
 #ifndef STATE_DEAD_LETTER_CONFIG_H
 #define STATE_DEAD_LETTER_CONFIG_H

@@ -118,7 +118,7 @@ LAYERS = {
     "cli/reassignment": 10,
     "cli/schemas": 10,
     "cli/access": 11,
-    "cli/cluster": 11,
+    "cli/cluster": 12,
     "cli/consume": 11,
     "cli/dev": 11,
     "cli/diagnose": 11,

@@ -3,7 +3,7 @@
  * covers its name. See docs/decisions/0102-teams.md. */
 #include "common/schema/registry/pass.h"
 
-#include "common/config/cluster/dead_letter_owner.h"
+#include "common/metadata/dead_letter_owner.h"
 #include "common/metadata/image.h"
 #include "common/metadata/topic_name.h"
 

@@ -5,7 +5,7 @@
 #include "common/base/memory.h"
 #include "common/batch/batch_builder.h"
 #include "common/batch/dead_letter.h"
-#include "common/config/cluster/dead_letter_owner.h"
+#include "common/metadata/dead_letter_owner.h"
 #include "common/mirror/mirror.h"
 #include "common/rpc/client_ids.h"
 #include "common/rpc/problems.h"

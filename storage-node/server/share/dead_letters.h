@@ -4,7 +4,7 @@
  * crash or a timeout in between may duplicate a letter, but never loses one. While the target refuses them, the records
  * stay in the window. One batch per share-partition is under way at a time.
  *
- * The node produces as a cluster member, on behalf of the group's owner (common/config/cluster/dead_letter_owner.h).
+ * The node produces as a cluster member, on behalf of the group's owner (common/metadata/dead_letter_owner.h).
  * Before it sends a batch, it checks that user's right to write and charges its quota. With or without an owner, it
  * writes only to a topic that has the configured prefix and has opted in, and never to the source topic or an internal
  * one. */

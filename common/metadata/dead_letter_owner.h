@@ -4,8 +4,8 @@
  * group has no owner if its topic was named by a client that the ACLs do not restrict, or under a release that stored
  * none. The value includes the topic, so an owner does not count for a topic that a controller of such a release has
  * named since. Every release that stores an owner has checked its Write on that topic in the same decision. */
-#ifndef CONFIG_DEAD_LETTER_OWNER_H
-#define CONFIG_DEAD_LETTER_OWNER_H
+#ifndef METADATA_DEAD_LETTER_OWNER_H
+#define METADATA_DEAD_LETTER_OWNER_H
 
 #include "common/base/arena.h"
 #include "common/metadata/acls.h"

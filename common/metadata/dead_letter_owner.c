@@ -1,5 +1,5 @@
 /* See dead_letter_owner.h. The value is "TOPIC ADDRESS PRINCIPAL"; only the principal may contain a space. */
-#include "common/config/cluster/dead_letter_owner.h"
+#include "common/metadata/dead_letter_owner.h"
 
 #include "common/sasl/membership.h"
 
