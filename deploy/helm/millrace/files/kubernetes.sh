@@ -27,13 +27,13 @@ request() (
     response=$(printf '%s\r\n' "$1 $2?pretty=true&$3 HTTP/1.0" "Host: $address" "Content-Type: application/json" \
         "Authorization: Bearer $(cat "$ACCOUNT/token")" "Content-Length: $((${#body} + 2))" "" "$body" |
         timeout 30 openssl s_client -quiet -verify_quiet -verify_return_error -CAfile "$ACCOUNT/ca.crt" \
-            "$verify" "$host" -connect "$address:$KUBERNETES_SERVICE_PORT") || true
+            "$verify" "$host" -connect "$address:$KUBERNETES_SERVICE_PORT" 2>"$HOME/openssl.log") || true
     case $response in
     "HTTP/1."?" 2"*"
 }") printf '%s\n' "$response" ;;
     *)
         reason=$(printf '%s\n' "$response" | sed -n 's/^  "message": "\(.*\)",$/\1/p')
-        echo "Kubernetes: ${reason:-no complete response to $1 $2}" >&2
+        echo "Kubernetes: ${reason:-no complete response to $1 $2: $(tail -n 2 "$HOME/openssl.log")}" >&2
         exit 1
         ;;
     esac
@@ -77,7 +77,8 @@ list_servers() (
             started = field[pod, "millrace", "state.running.startedAt"]
             since = field[pod, "Ready", "lastTransitionTime"]
             if (started == "") return "down"
-            if (field[pod, "Ready", "status"] != "True") return since < overdue ? "stuck" : "unready"
+            if (field[pod, "Ready", "status"] != "True")
+                return since < overdue && started < overdue ? "stuck" : "unready"
             return since <= readied && started <= published ? "settled" : "fresh"
         }
         function revision(set, pod, own) {

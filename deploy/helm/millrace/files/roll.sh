@@ -74,6 +74,6 @@ while :; do
         echo "waiting: ${waits#; }"
         reported=$waits
     fi
-    sleep 2
+    sleep 5
 done
 echo "all servers are ready"
