@@ -427,8 +427,8 @@ def checks_the_cluster_before_a_change():
     same = release.values()
     assert refusal(same) is None
     assert "fixed at installation" in refusal(same | {"controllers": {"replicas": 3}})
-    release.respond("'upgrade --check'*) exit 3 ;;")
-    assert "cannot read this cluster's data" in refusal(same)
+    release.respond("'upgrade --check'*) echo this release cannot read it; exit 3 ;;")
+    assert "cannot read it" in refusal(same)
     for level in (2, 3):
         release.respond(f"'upgrade --check'*) exit 2 ;; upgrade*) echo millrace.store.version {level} 3 ;;")
         assert bool(refusal(same)) == (level == 3)

@@ -13,9 +13,9 @@ can_read_data() {
     said=$(millrace upgrade --check --timeout 10 2>&1) || code=$?
     if [ "$code" = 2 ]; then
         # 0.6.0 lacks that option, and this level.
-        said=$(millrace upgrade --dry-run --timeout 10 2>/dev/null |
-            awk '$1 == "millrace.store.version" && $2 > 2 { print "it does not support " $1, $2 }')
-        [ -z "$said" ]
+        level=$(millrace upgrade --dry-run --timeout 10 2>/dev/null | awk '$1 == "millrace.store.version" { print $2 }')
+        said="this image cannot read this cluster's data: it does not support millrace.store.version $level"
+        [ "${level:-0}" -le 2 ]
     else
         [ "$code" != 3 ]
     fi
@@ -29,9 +29,7 @@ voters=$(echo "$servers" | awk '$2 == "controller"' | wc -l)
 has "$voters" "0 $(echo "$CONTROLLERS" | tr , '\n' | wc -l)" ||
     refuse "controllers.replicas is fixed at installation; it is $voters"
 
-if [ "$1" = drain ] && ! can_read_data; then
-    refuse "this image cannot read this cluster's data: $said. See docs/upgrades.md"
-fi
+[ "$1" != drain ] || can_read_data || refuse "$said"
 
 needed=
 while read -r pod role id _ _ _ state; do
