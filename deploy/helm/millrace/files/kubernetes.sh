@@ -1,9 +1,6 @@
 # What the hooks know of Kubernetes. The image has no kubectl, so they send their few requests with openssl.
 # shellcheck shell=sh
 
-# A hook that Helm has given up on must end before the next one begins.
-trap 'exit 143' TERM
-
 ACCOUNT=${ACCOUNT:-/var/run/secrets/kubernetes.io/serviceaccount}
 
 # retry TIMES COMMAND...: a server may be restarting.

@@ -2,6 +2,8 @@
 # It lists each node, because the Service also leads to dead ones. The Service finds those that were added since.
 # shellcheck shell=sh
 set -eu
+# Process 1 ignores a signal that it does not handle, so a pod that is deleted now would use up its grace period.
+trap 'exit 143' TERM
 mkdir -p "$HOME/.config/millrace"
 (
     umask 077

@@ -61,7 +61,6 @@ if [ -n "${RESTORE_NAME:-}" ]; then
     )
     is_released() { [ "$(cat "$RESTORE_MARK" 2>/dev/null)" = "$RESTORE_NAME" ]; }
     is_released || echo "restore $RESTORE_NAME: the server waits for: kubectl exec $POD_NAME -- sh /tmp/restore STEP"
-    trap 'exit 0' TERM
     until is_released; do sleep 1; done
 fi
 
