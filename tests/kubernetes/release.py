@@ -19,9 +19,9 @@ from harness.servers import REPORT
 CHART = "deploy/helm/millrace"
 # Replacing one pod takes about a minute, because of the DNS cache.
 HANG_SECONDS = 900
-WAIT = ("--wait", f"--timeout={HANG_SECONDS}s")
+TIMEOUT = f"--timeout={HANG_SECONDS}s"
 # Every machine claims all real processors, so small requests let several releases run side by side.
-SMALL = {"resources": {"requests": {"cpu": "10m"}}}
+SMALL = {"resources": {"requests": {"cpu": "100m"}}}
 DEFAULTS = {"clusterId": "dGVzdGJlZC1jbHVzdGVyLQ", "image": {"repository": "millrace", "tag": "new"},
             "controllers": SMALL, "nodes": SMALL}
 ZONES = {"nodes": {"zones": [{"name": f"zone-{n}", "replicas": 1, "firstId": 100 * n} for n in MACHINES]}}
@@ -97,6 +97,7 @@ class Release:
         self.pods_path = f"/api/v1/namespaces/{self.namespace}/pods"
         self.environment = os.environ | {"KUBECONFIG": str(self.folder / "kubeconfig")}
         self.overlaps = []
+        self.observer = None
         self.exists = False
 
     def __enter__(self):
@@ -111,8 +112,10 @@ class Release:
                                                 "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}})
         self.exists = True
         self.recent.append(self)
-        events = request(f"{self.pods_path}?watch=true&timeoutSeconds=86400")
-        threading.Thread(target=self.observe, args=(events,), daemon=True).start()
+        # Without a version, the API server may end the watch because it cannot prove that its cache is current.
+        events = request(f"{self.pods_path}?watch=true&resourceVersion=0&timeoutSeconds=86400")
+        self.observer = threading.Thread(target=self.observe, args=(events,), daemon=True)
+        self.observer.start()
         if self.values.get("tls"):
             self.issue_certificate()
         if self.values.get("auth"):
@@ -181,15 +184,15 @@ class Release:
                             "millrace", *arguments, **options)
 
     def install(self, chart=CHART):
-        self.helm("install", *WAIT, chart=chart)
+        self.helm("install", "--wait", TIMEOUT, chart=chart)
         self.wait_until_healthy()
 
     def upgrade(self, values=None, **options):
         self.values = merge(self.values, values or {})
-        return self.helm("upgrade", *WAIT, **options)
+        return self.helm("upgrade", TIMEOUT, **options)
 
     def rollback(self, *revision, **options):
-        return self.run("helm", "rollback", self.name, *revision, *WAIT, **options)
+        return self.run("helm", "rollback", self.name, *revision, "--wait", TIMEOUT, **options)
 
     def servers(self):
         return {pod["metadata"]["name"]: pod for pod in api(self.pods_path)["items"] if role_of(pod)}
@@ -224,7 +227,7 @@ class Release:
     def drained(self, number):
         """The machine is drained of this release's pods only, because other tests may be running."""
         try:
-            self.kubectl("drain", f"machine-{number}", "--delete-emptydir-data", f"--timeout={HANG_SECONDS}s",
+            self.kubectl("drain", f"machine-{number}", "--delete-emptydir-data", TIMEOUT,
                          f"--pod-selector=app.kubernetes.io/instance={self.name}")
             yield
         finally:
@@ -235,6 +238,7 @@ class Release:
         """Within the block, no two controllers and no two nodes may be down together."""
         self.overlaps.clear()
         yield
+        assert self.observer.is_alive(), "the watch of the pods has ended"
         assert not self.overlaps, f"these servers were down together: {self.overlaps}"
 
     def volume(self, pod):

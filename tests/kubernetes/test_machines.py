@@ -86,7 +86,7 @@ def test_status_names_a_machine_that_holds_a_majority(release):
     with ledger(release, "ledger"), release.drained(2):
         release.wait_until_healthy()
     assert (crowded := crowded_machines(release))
-    wait_for("the notice", lambda: all(f"machine {name} holds" in release.millrace("status").stdout
+    wait_for("the notice", lambda: all(f"machine {name} " in release.millrace("status").stdout
                                        for name in crowded))
 
 

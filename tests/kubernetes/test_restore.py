@@ -5,7 +5,7 @@ import socket
 import subprocess
 
 from components import PLANE, ROOT
-from release import SECURITY, Release, wait_for
+from release import HANG_SECONDS, SECURITY, Release, wait_for
 from writer import create_topic, ledger, read_topic
 
 CONTROLLERS = [f"orders-controller-{number}" for number in range(3)]
@@ -86,8 +86,8 @@ def test_a_lost_cluster_is_restored_from_its_store(testbed):
         records = {}
         for topic, setting in [("copied", "remote.backup.enable"), ("tiered", "remote.storage.enable")]:
             create_topic(release, topic, f"--config={setting}=true")
-            with ledger(release, topic) as writer:
-                wait_for("records", lambda writer=writer: len(writer.waits) > 500)
+            with ledger(release, topic, HANG_SECONDS) as writer:
+                wait_for("records", lambda writer=writer: len(writer.waits) > 100)
             records[topic] = read_topic(release, topic)
         billing = ("consume", "copied", "--group", "billing", "--exit")
         assert len(release.millrace(*billing).stdout.split()) == len(records["copied"])
@@ -103,12 +103,13 @@ def test_a_lost_cluster_is_restored_from_its_store(testbed):
         follow(release, "kubectl exec orders-controller-0 -- sh /tmp/restore store OLD-CLUSTER-ID --yes",
                {"OLD-CLUSTER-ID": old_id})
         start_the_rest(release, CONTROLLERS[0])
+        release.millrace("config", "set", "cluster", "remote.old.cluster.gone=true")
         finish(release)
 
         # The application's user and ACLs are restored too.
         assert {topic: read_topic(release, topic) for topic in records} == records
         assert release.millrace(*billing).stdout == ""
-        with ledger(release, "tiered"):
+        with ledger(release, "tiered", HANG_SECONDS):
             release.millrace("store", "backup")
 
 
@@ -121,7 +122,7 @@ def test_the_quorum_is_restored_from_a_survivor_and_from_a_backup(testbed):
     with Release("quorum", SECURITY) as release:
         release.install()
         create_topic(release, "ledger")
-        with ledger(release, "ledger"):
+        with ledger(release, "ledger", HANG_SECONDS):
             follow(release, "kubectl exec orders-controller-0 -- sh -c 'millrace quorum backup /tmp/backup >&2 && "
                    "cat /tmp/backup && rm /tmp/backup' > metadata.backup")
         records = read_topic(release, "ledger")

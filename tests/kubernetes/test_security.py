@@ -30,10 +30,7 @@ def test_a_zone_is_a_rack(release):
 
 def test_the_members_password_changes_without_an_outage(release):
     def accepts(password):
-        quoted = password.replace("\\", "\\\\").replace('"', '\\"')
-        return release.millrace("topic", "ls", "-X", "sasl.jaas.config=org.apache.kafka.common.security.scram."
-                                f'ScramLoginModule required username="member" password="{quoted}";',
-                                check=False).returncode == 0
+        return release.millrace("topic", "ls", "-X", f"sasl.password={password}", check=False).returncode == 0
 
     assert accepts(PASSWORD) and not accepts("another one")
     release.secret("next-auth", {"password": "another one"})

@@ -8,7 +8,7 @@ from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Producer, To
 from release import HANG_SECONDS, wait_for
 
 PARTITIONS = 6
-INTERVAL_SECONDS = 0.02
+INTERVAL_SECONDS = 0.05
 LONGEST_WRITE_SECONDS = 8
 # Those of docs/clients.md. By default a client waits 30 seconds for an address at which no pod is left.
 TIMEOUTS = {"socket.timeout.ms": 3000, "socket.connection.setup.timeout.ms": 3000}
