@@ -134,7 +134,7 @@ def test_the_quorum_is_restored_from_a_survivor_and_from_a_backup(testbed):
         assert "a node still runs" in step(second, "recover", "--yes")
         stop_all(release)
         assert "no controller runs" in step(second, "join")
-        assert "1 topics" in step(second, "recover")
+        assert "The metadata is unchanged" in step(second, "recover")
         follow(release, "kubectl exec orders-controller-1 -- sh /tmp/restore recover --yes")
         release.kubectl("delete", "pod", first, second)  # each volume records whether its server may start
         wait_for("the pods", lambda: waits(release, first) and second in release.ready())
