@@ -44,5 +44,5 @@ fi
 
 tests/harness/install.sh # the testbed has no route to PyPI
 tests/kubernetes/testbed.py up "$image" "$previous"
-tests/kubernetes/testbed.py run tests/harness/pytest.sh tests/kubernetes -n 4 --dist loadfile \
+tests/kubernetes/testbed.py run tests/harness/pytest.sh tests/kubernetes -n 3 --dist loadfile \
     --no-loadscope-reorder "$@"
