@@ -77,17 +77,18 @@ static size_t request_size(const struct rpc_request *request)
     return request->named;
 }
 
+static void prepare_addresses(struct decision *decision, struct rpc_request *request)
+{
+    decision->pending_addresses = heartbeat_table_pending_addresses(&api_machine(request)->heartbeats, decision->arena,
+                                                                    &decision->pending_address_count);
+}
+
 static void prepare_placement(struct decision *decision, struct rpc_request *request)
 {
     struct balancer *balancer = api_machine(request)->balancer;
 
     decision->capacity = balancer != NULL ? balancer_capacity(balancer, decision->arena, CAPACITY_AUTOMATIC) : NULL;
-}
-
-static void prepare_elections(struct decision *decision, struct rpc_request *request)
-{
-    decision->pending_addresses = heartbeat_table_pending_addresses(&api_machine(request)->heartbeats, decision->arena,
-                                                                    &decision->pending_address_count);
+    prepare_addresses(decision, request);
 }
 
 static bool is_about_mirrors(const struct rpc_request *request)
@@ -276,7 +277,7 @@ static const struct rpc_route routes[] = {
      WRITE(api_decide_token, .size = api_token_decision_size)},
     {RPC_SHARED_API(API_DESCRIBE_DELEGATION_TOKEN), rpc_handle_describe_delegation_token},
     {RPC_SHARED_API(API_ELECT_LEADERS), api_write_handle,
-     WRITE(elect_leaders, .prepare = prepare_elections, .size = elect_leaders_size, .by_log_ends = true,
+     WRITE(elect_leaders, .prepare = prepare_addresses, .size = elect_leaders_size, .by_log_ends = true,
            .error_message = "The controllers could not commit the leader election.")},
     {RPC_SHARED_API(API_INCREMENTAL_ALTER_CONFIGS), change_configs,
      WRITE(incremental_alter_configs, .prepare = prepare_changes, .size = incremental_alter_configs_size,

@@ -56,7 +56,7 @@ struct decision {
     bool mirroring;
     int32_t source_epoch;
     bool undeleting; /* the topic that it creates has existed before */
-    /* For preferred elections: the nodes that others may be unable to reach yet. */
+    /* For preferred elections and new partitions: the nodes that others may be unable to reach yet. */
     const int32_t *pending_addresses;
     int32_t pending_address_count;
     /* For unclean elections, which nobody has asked for. */

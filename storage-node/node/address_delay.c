@@ -54,11 +54,14 @@ static bool topic_needs_node(const struct address_delay_view *view, const struct
     return false;
 }
 
-/* Why the cluster cannot do without the node; NULL: it can. */
+/* Why the node must not wait; NULL: it may. */
 static const char *find_need(const struct address_delay_view *view)
 {
     if (!another_node_serves(view->image, view->node_id)) {
         return "no other node is in service";
+    }
+    if (image_held_topic_count(view->image, view->node_id) == 0) {
+        return "the node has no replicas, and new topics should not pass it over";
     }
     if (image_restore_is_pending(view->image)) {
         return "a restore waits for all nodes";

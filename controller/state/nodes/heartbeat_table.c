@@ -133,8 +133,11 @@ const int32_t *heartbeat_table_pending_addresses(const struct heartbeat_table *t
 
     *count = 0;
     for (size_t i = 0; i < table->count; i++) {
-        if (table->rows[i].address_pending) {
-            ids[(*count)++] = table->rows[i].broker_id;
+        const struct heartbeat *row = &table->rows[i];
+
+        /* A node that has died during its delay is not about to return. */
+        if (row->address_pending && row->contact_ns + table->session_timeout_ns >= table->contact_ns) {
+            ids[(*count)++] = row->broker_id;
         }
     }
     return ids;

@@ -142,6 +142,11 @@ static bool is_open(const struct placement_node *node, int16_t replication)
     return !node->cordoned && (replication == 1 || !node->alone);
 }
 
+static bool is_available(const struct placement_node *node)
+{
+    return node->active || node->returning;
+}
+
 /* The best node for replica number `position` of `replication`; the leader is number 0. NULL if there is none. */
 static struct placement_node *node_choose(struct placement *placement, const int32_t *replicas, int16_t position,
                                           int16_t replication, bool active_only)
@@ -156,7 +161,7 @@ static struct placement_node *node_choose(struct placement *placement, const int
         struct placement_node *node = &placement->nodes[i];
         const uint32_t ranks[RANKS] = {
             position > 0 && rack_taken(placement, node, replicas, position),
-            !node->active || is_impaired(node),
+            !is_available(node) || is_impaired(node),
             position == 0 ? node->topic_leaders : 0,
             node->topic_replicas,
             /* The nodes that are due to lead are saved for that, or they would end with a replica too many. */
@@ -166,7 +171,8 @@ static struct placement_node *node_choose(struct placement *placement, const int
             (uint32_t)prng_next(&placement->prng),
         };
 
-        if (!is_open(node, replication) || (active_only && !node->active) || ids_have(replicas, position, node->id)) {
+        if (!is_open(node, replication) || (active_only && !node->active) || (position == 0 && !is_available(node)) ||
+            ids_have(replicas, position, node->id)) {
             continue;
         }
         if (best == NULL || ranks_before(ranks, best_ranks)) {
@@ -175,6 +181,13 @@ static struct placement_node *node_choose(struct placement *placement, const int
         }
     }
     return best;
+}
+
+void placement_note_returning(struct placement *placement, const int32_t *ids, int32_t count)
+{
+    for (size_t i = 0; i < placement->node_count; i++) {
+        placement->nodes[i].returning = ids_have(ids, count, placement->nodes[i].id);
+    }
 }
 
 void placement_note_space(struct placement *placement, const struct capacity *capacity)
@@ -242,10 +255,14 @@ bool placement_choose(struct placement *placement, int16_t count, int32_t *repli
     if ((size_t)count > placement_open_count(placement, count)) {
         return false;
     }
+    bool can_lead = false;
+
+    /* One of the first two replicas is active, so that the partition has a leader at once. */
     for (int16_t i = 0; i < count; i++) {
-        struct placement_node *node = node_choose(placement, replicas, i, count, i == 0);
+        struct placement_node *node = node_choose(placement, replicas, i, count, !can_lead && (i > 0 || count == 1));
 
         ASSERT(node != NULL);
+        can_lead = can_lead || node->active;
         replicas[i] = node->id;
         directories[i] = node_take(node, i);
     }

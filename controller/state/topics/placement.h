@@ -21,6 +21,7 @@ struct placement_node {
     int32_t id;
     struct string rack; /* null if none */
     bool active;        /* neither fenced nor shutting down */
+    bool returning;     /* it waits until others can reach it, so it gets its share although it cannot lead yet */
     bool cordoned;      /* gets nothing that could go elsewhere (KIP-1066) */
     bool alone;         /* of the first release: it leads what it has, and follows nobody */
     uint32_t leaders;
@@ -45,9 +46,11 @@ struct placement {
 void placement_init(struct placement *placement, const struct image *image, uint64_t seed, struct arena *arena);
 /* Notes which directories are full. `capacity` may be NULL. */
 void placement_note_space(struct placement *placement, const struct capacity *capacity);
+/* Notes the nodes whose advertised.listeners.delay.ms has not passed. */
+void placement_note_returning(struct placement *placement, const int32_t *ids, int32_t count);
 /* The next partitions belong to `topic`, or to a new topic if NULL. */
 void placement_begin_topic(struct placement *placement, const struct topic_image *topic);
-/* Chooses `count` different nodes, the leader first, and a directory on each, and counts them. False if
+/* Chooses `count` different nodes, the preferred leader first, and a directory on each, and counts them. False if
  * placement_open_count is less. The directory is zero on a node that is not active. */
 bool placement_choose(struct placement *placement, int16_t count, int32_t *replicas, struct uuid *directories);
 /* Chooses one more follower, on an active node, for a partition with `count` replicas, and stores it at index `count`

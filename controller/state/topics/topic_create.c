@@ -315,6 +315,7 @@ void topic_table_create(const struct decision *decision, const struct create_top
     prng_init(&creation.prng, decision->seed);
     placement_init(&creation.placement, decision->image, prng_next(&creation.prng), decision->arena);
     placement_note_space(&creation.placement, decision->capacity);
+    placement_note_returning(&creation.placement, decision->pending_addresses, decision->pending_address_count);
     for (int32_t i = 0; i < request->topics_count; i++) {
         struct new_topic topic = {.request = &request->topics[i],
                                   .response = &response->topics[response->topics_count],

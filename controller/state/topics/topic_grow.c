@@ -171,6 +171,7 @@ void topic_table_grow(const struct decision *decision, const struct create_parti
     response->results = arena_need(decision->arena, (size_t)request->topics_count, sizeof(*response->results));
     placement_init(&growth.placement, decision->image, decision->seed, decision->arena);
     placement_note_space(&growth.placement, decision->capacity);
+    placement_note_returning(&growth.placement, decision->pending_addresses, decision->pending_address_count);
     for (int32_t i = 0; i < request->topics_count; i++) {
         const struct create_partitions_request_topics *wanted = &request->topics[i];
         struct create_partitions_response_results *result = &response->results[response->results_count];

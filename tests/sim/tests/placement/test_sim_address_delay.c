@@ -70,7 +70,7 @@ static struct uuid create_topic(const char *name, int16_t replicas)
 }
 
 /* The controller prefers leaders every second. `delay` may be NULL. */
-static void begin(uint64_t seed, const char *delay)
+static void begin_cluster(uint64_t seed, const char *delay)
 {
     static const char *const controller_settings[] = {"leader.imbalance.check.interval.seconds=1", NULL};
     static const char *settings[] = {"min.insync.replicas=2", NULL, NULL};
@@ -88,6 +88,11 @@ static void begin(uint64_t seed, const char *delay)
     rig.scene.hosts[0] = sim_process_name(node(CLUSTER_NODE_ID_FIRST));
     sim_observer_add(rig.scene.world, check_leaders, NULL);
     cluster_start(rig.scene.cluster);
+}
+
+static void begin(uint64_t seed, const char *delay)
+{
+    begin_cluster(seed, delay);
     wait_seconds(DELAY_SECONDS + 2);
     rig.process = test_process(rig.scene.world, "client", 1, &rig.program);
     topic_id = create_topic(rig.topic.data, NODES);
@@ -227,6 +232,34 @@ static void a_restart_of_all_nodes_does_not_wait(void **state UNUSED)
     }
 }
 
+static void a_waiting_node_gets_its_share_of_a_new_topic(void **state UNUSED)
+{
+    int32_t share = 0;
+
+    begin(1, DELAY);
+    restart_elsewhere(MOVED, true);
+    rig.topic = STRING("views");
+    topic_id = create_topic(rig.topic.data, NODES);
+    assert_true(is_fenced(MOVED));
+    assert_writes_are_quick();
+    wait_seconds(DELAY_SECONDS + 3);
+    for (int32_t i = 0; i < PARTITIONS; i++) {
+        share += row(i).leader == MOVED;
+    }
+    assert_int_equal(share, PARTITIONS / NODES);
+    end();
+}
+
+static void a_node_without_replicas_does_not_wait(void **state UNUSED)
+{
+    begin_cluster(1, DELAY);
+    wait_seconds(DELAY_SECONDS / 2);
+    for (int32_t i = 0; i < NODES; i++) {
+        assert_false(is_fenced(CLUSTER_NODE_ID_FIRST + i));
+    }
+    end();
+}
+
 static void a_waiting_node_stops_in_order(void **state UNUSED)
 {
     begin(1, DELAY);
@@ -245,6 +278,8 @@ int main(void)
         cmocka_unit_test(a_moved_node_joins_when_another_fails_and_gets_no_preferred_election),
         cmocka_unit_test(a_moved_node_leads_what_no_other_replica_can),
         cmocka_unit_test(a_restart_of_all_nodes_does_not_wait),
+        cmocka_unit_test(a_waiting_node_gets_its_share_of_a_new_topic),
+        cmocka_unit_test(a_node_without_replicas_does_not_wait),
         cmocka_unit_test(a_waiting_node_stops_in_order),
     };
 
