@@ -1,5 +1,5 @@
 /* Decides what a set of ACLs allows one client to do, as Kafka's StandardAuthorizer does. */
-#include "common/metadata/acl_set.h"
+#include "common/metadata/acl/acl_set.h"
 
 #include "common/base/attributes.h"
 #include "common/wire/error.h"

@@ -1,5 +1,5 @@
 /* Stores the ACLs of an image and selects them by filter. */
-#include "common/metadata/acl_set.h"
+#include "common/metadata/acl/acl_set.h"
 
 #include "common/base/hash.h"
 #include "common/base/memory.h"
