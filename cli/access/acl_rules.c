@@ -3,7 +3,9 @@
 
 #include "cli/text/acl_text.h"
 #include "common/acl/acl_input.h"
+#include "common/schema/standard_imports.h"
 
+#include <ctype.h>
 #include <strings.h>
 
 #define ANY "any"
@@ -184,19 +186,19 @@ static bool add_streams(const struct reader *reader, struct acl group)
 }
 
 /* Serializers register an imported file under its path, so the prefix acme.shop. also gets acme/shop/. No topic can
- * have such a name. */
+ * have such a name. Only dots are replaced, so that no two prefixes get the same path. */
 static bool add_import_paths(const struct reader *reader, struct acl paths)
 {
     const size_t size = paths.name.size;
     char *path = memcpy(arena_need(&reader->rules->arena, size + 1, 1), paths.name.data, size);
 
     for (size_t i = 0; i < size; i++) {
-        if (path[i] == '.' || (i == size - 1 && (path[i] == '-' || path[i] == '_'))) {
+        if (path[i] == '.') {
             path[i] = '/';
         }
     }
     paths.name.data = path;
-    return memchr(path, '/', size) == NULL || add(reader, paths, ACL_ALL);
+    return memchr(path, '/', size) == NULL || schema_import_is_standard(paths.name) || add(reader, paths, ACL_ALL);
 }
 
 /* The groups and transactional ids with the prefix of a team's topics, the dead-letter topics of its queues, and the
@@ -207,6 +209,10 @@ static bool add_team(const struct reader *reader, struct acl topics)
     struct acl ids = topics;
     struct acl letters = topics;
 
+    if (!reader->filters && topics.name.size > 0 && isalnum((uint8_t)topics.name.data[topics.name.size - 1])) {
+        cli_note("warning: the prefix %.*s does not end with a separator such as a dot, so it may cover the names of "
+                 "other teams", STRING_ARGS(topics.name));
+    }
     groups.resource_type = ACL_GROUP;
     ids.resource_type = ACL_TRANSACTIONAL_ID;
     letters.name = arena_format(&reader->rules->arena, "dlq.%.*s", STRING_ARGS(topics.name));

@@ -1,11 +1,12 @@
 /* Who may do what with a subject. A subject that names a topic follows that topic's ACLs. Any other is shared:
- * everybody reads it, any producer may create it outside the prefixes of others, and changing it needs a topic ACL that
- * covers its name. See docs/decisions/0102-teams.md. */
+ * everybody reads it, any producer may create it outside the prefixes of other teams, and changing it needs a topic ACL
+ * that covers its name. See docs/decisions/0102-teams.md. */
 #include "common/schema/registry/pass.h"
 
 #include "common/metadata/dead_letter_owner.h"
 #include "common/metadata/image.h"
 #include "common/metadata/topic_name.h"
+#include "common/schema/standard_imports.h"
 
 #include <ctype.h>
 
@@ -149,30 +150,57 @@ bool pass_authorize_version(struct pass *pass, struct string subject, const stru
            pass_authorize(pass, ACL_DESCRIBE, subject);
 }
 
-static bool access_find_writer(void *found, const struct stored_acl *stored)
+static bool access_find_any(void *found, const struct stored_acl *stored)
 {
-    *(bool *)found = (acl_operations(&stored->acl) & ACL_BIT(ACL_WRITE)) != 0;
-    return !*(bool *)found;
+    (void)stored;
+    *(bool *)found = true;
+    return false;
 }
 
-/* Whether somebody may write to a prefix of `name`, but the caller may not write to `name`. A prefix that ends within
- * a word does not count: topic:c* must not reserve com.example.Order. */
-static bool access_is_reserved(const struct acl_view *acls, struct string name)
+/* Whether somebody has All on exactly this prefix of topics, as a team has. */
+static bool access_is_team_prefix(const struct acl_view *acls, struct string prefix)
 {
-    struct acl filter = {.name = {name.data, 0},
-                         .resource_type = ACL_TOPIC,
-                         .pattern_type = ACL_PREFIXED,
-                         .operation = ACL_OPERATION_ANY,
-                         .permission = ACL_ALLOW};
+    const struct acl filter = {.name = prefix,
+                               .resource_type = ACL_TOPIC,
+                               .pattern_type = ACL_PREFIXED,
+                               .operation = ACL_ALL,
+                               .permission = ACL_ALLOW};
     bool found = false;
 
-    for (size_t size = 1; size <= name.size && !found; size++) {
-        if (size == name.size || !isalnum((uint8_t)name.data[size - 1]) || !isalnum((uint8_t)name.data[size])) {
-            filter.name.size = size;
-            (void)acl_set_select(acls->set, &filter, access_find_writer, &found);
+    (void)acl_set_select(acls->set, &filter, access_find_any, &found);
+    return found;
+}
+
+/* Whether the caller may write to some name that begins with `prefix`. */
+static bool access_writes_under(const struct acl_view *acls, struct string prefix)
+{
+    bool writes = acl_view_allows(acls, ACL_WRITE, ACL_TOPIC, prefix);
+
+    for (size_t i = 0; i < acl_set_count(acls->set) && !writes; i++) {
+        const struct acl *acl = &acl_set_at(acls->set, i)->acl;
+
+        writes = acl->resource_type == ACL_TOPIC && string_starts_with(acl->name, prefix) &&
+                 acl_view_allows(acls, ACL_WRITE, ACL_TOPIC, acl->name);
+    }
+    return writes;
+}
+
+/* Whether the subject begins with the prefix of a team under which the caller may write nothing. `dotted` is the
+ * subject with dots for slashes. A prefix that ends within a word does not count: topic:c* must not reserve
+ * com.example.Order. */
+static bool access_is_reserved(const struct acl_view *acls, struct string subject, const char *dotted)
+{
+    for (size_t size = 1; size <= subject.size; size++) {
+        const struct string path = {subject.data, size};
+        const struct string prefix = {dotted, size};
+
+        if ((size == subject.size || !isalnum((uint8_t)dotted[size - 1]) || !isalnum((uint8_t)dotted[size])) &&
+            (access_is_team_prefix(acls, prefix) || access_is_team_prefix(acls, path)) &&
+            !access_writes_under(acls, prefix) && !access_writes_under(acls, path)) {
+            return true;
         }
     }
-    return found && !acl_view_allows(acls, ACL_WRITE, ACL_TOPIC, name);
+    return false;
 }
 
 /* Whether the caller may create the pass's shared subject without an ACL that covers it. */
@@ -187,8 +215,8 @@ static bool access_may_create(const struct pass *pass, const struct acl_view *ac
         *slash = '.';
     }
     return schema_table_newest(pass->table, subject) == NULL && acl_view_allows_some(acls, ACL_WRITE, ACL_TOPIC) &&
-           !acl_view_denies(acls, ACL_WRITE, ACL_TOPIC, subject) && !access_is_reserved(acls, subject) &&
-           !access_is_reserved(acls, (struct string){dotted, subject.size});
+           !acl_view_denies(acls, ACL_WRITE, ACL_TOPIC, subject) &&
+           (schema_import_is_standard(subject) || !access_is_reserved(acls, subject, dotted));
 }
 
 bool pass_authorize_registration(struct pass *pass, bool adds)

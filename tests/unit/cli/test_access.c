@@ -70,8 +70,13 @@ static void command_lines_become_acls(void **state)
                                            "Allow Group:g All on topic:p/*;"
                                            "Allow Group:g All on group:p.*;Allow Group:g All on transactional-id:p.*;"},
         {"acl add a team topic:o.p-q-*", "Allow User:a All on topic:dlq.o.p-q-*;Allow User:a All on topic:o.p-q-*;"
-                                         "Allow User:a All on topic:o/p-q/*;Allow User:a All on group:o.p-q-*;"
+                                         "Allow User:a All on topic:o/p-q-*;Allow User:a All on group:o.p-q-*;"
                                          "Allow User:a All on transactional-id:o.p-q-*;"},
+        {"acl add a team topic:p_*", "Allow User:a All on topic:dlq.p_*;Allow User:a All on topic:p_*;"
+                                     "Allow User:a All on group:p_*;Allow User:a All on transactional-id:p_*;"},
+        {"acl add a team topic:google.*", "Allow User:a All on topic:dlq.google.*;Allow User:a All on topic:google.*;"
+                                          "Allow User:a All on group:google.*;"
+                                          "Allow User:a All on transactional-id:google.*;"},
         {"acl add a CreateTokens user:b user:User:b user:*",
          "Allow User:a CreateTokens on user:*;Allow User:a CreateTokens on user:User:b;"},
         {"acl add CN=a:b Read group:a:\\*\\\\", "Allow User:CN=a:b Read on group:a:\\*\\\\;"},
