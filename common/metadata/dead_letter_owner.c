@@ -56,16 +56,16 @@ bool dead_letter_topic_is_own(struct string group_id, struct string topic)
 bool dead_letters_are_readable(const struct image *image, const struct acl_view *reader, struct string topic)
 {
     const struct string letters = group_setting(image, topic, GROUP_CONFIG_DEAD_LETTER_TOPIC);
+    const struct string mark = group_setting(image, topic, GROUP_CONFIG_DEAD_LETTER_VERIFIED);
     struct dead_letter_owner owner;
 
-    if (letters.size == 0 || !dead_letter_topic_is_own(topic, letters) ||
+    if (letters.size == 0 || !dead_letter_topic_is_own(topic, letters) || string_is(mark, DEAD_LETTER_UNPROVEN) ||
         !string_is(group_setting(image, topic, "errors.deadletterqueue.copy.record.enable"), "true") ||
         !acl_view_allows(reader, ACL_READ, ACL_TOPIC, letters)) {
         return false;
     }
     if (!dead_letter_owner_find(image, topic, &owner) ||
-        string_equal(group_setting(image, topic, GROUP_CONFIG_DEAD_LETTER_VERIFIED),
-                     group_setting(image, topic, GROUP_CONFIG_DEAD_LETTER_OWNER))) {
+        string_equal(mark, group_setting(image, topic, GROUP_CONFIG_DEAD_LETTER_OWNER))) {
         return true;
     }
     /* Controllers before 0.7.0 did not check this right at the set-up, so the owner must have it now. */

@@ -12,8 +12,10 @@
 
 #define GROUP_CONFIG_DEAD_LETTER_TOPIC "errors.deadletterqueue.topic.name"
 #define GROUP_CONFIG_DEAD_LETTER_OWNER "errors.deadletterqueue.topic.owner"
-/* Present if the owner was allowed to describe the topic NAME when it named dlq.NAME. The value is the owner's. */
+/* Present if the owner was allowed to describe the topic NAME when it named dlq.NAME. The value is the owner's.
+ * It is DEAD_LETTER_UNPROVEN if a link has copied the name from a group that is no share group of the topic NAME. */
 #define GROUP_CONFIG_DEAD_LETTER_VERIFIED "errors.deadletterqueue.topic.verified"
+#define DEAD_LETTER_UNPROVEN "false"
 #define GROUP_CONFIG_RESOLVED_LETTERS "errors.deadletterqueue.resolved"
 
 struct dead_letter_owner {

@@ -5,6 +5,7 @@
 
 #include "common/base/integers.h"
 #include "common/config/cluster/cluster_acls.h"
+#include "common/metadata/dead_letter_owner.h"
 #include "controller/state/config_table.h"
 #include "controller/state/topics/topic_table.h"
 
@@ -208,16 +209,20 @@ static bool configure_resource(struct mirror_decision *step, enum config_resourc
     struct incremental_alter_configs_request_resources resource = {
         .resource_type = (int8_t)type,
         .resource_name = name,
-        .configs_count = change->configs_count,
         .configs = arena_need(decision.arena, (size_t)change->configs_count, sizeof(*resource.configs))};
     struct incremental_alter_configs_response response;
 
     for (int32_t i = 0; i < change->configs_count; i++) {
-        resource.configs[i].name = change->configs[i].name;
-        resource.configs[i].value = change->configs[i].value;
-        if (change->configs[i].value.size == 0 &&
-            (type == CONFIG_GROUP || mirror_config_is_override(change->configs[i].name))) {
-            resource.configs[i].config_operation = CONFIG_OPERATION_DELETE;
+        if (string_is(change->configs[i].name, GROUP_CONFIG_DEAD_LETTER_VERIFIED)) {
+            continue;
+        }
+        struct incremental_alter_configs_request_resources_configs *config =
+            &resource.configs[resource.configs_count++];
+
+        config->name = change->configs[i].name;
+        config->value = change->configs[i].value;
+        if (config->value.size == 0 && (type == CONFIG_GROUP || mirror_config_is_override(config->name))) {
+            config->config_operation = CONFIG_OPERATION_DELETE;
         }
     }
     config_table_alter(&decision,
@@ -231,7 +236,26 @@ bool mirror_decide_configure(struct mirror_decision *step)
     return take_copied_configs(step) && configure_resource(step, CONFIG_TOPIC, step->change->topic);
 }
 
+/* A user of the source has chosen the dead-letter topic, so the rights of the link's owner must not open the schemas
+ * of the topic that has the group's name. The agent adds GROUP_CONFIG_DEAD_LETTER_VERIFIED if the group is a queue of
+ * that topic. */
 bool mirror_decide_configure_group(struct mirror_decision *step)
 {
-    return configure_resource(step, CONFIG_GROUP, step->change->group_id);
+    const struct mirror_change *change = step->change;
+    bool names_own_topic = false;
+    bool verified = false;
+
+    for (int32_t i = 0; i < change->configs_count; i++) {
+        verified = verified || string_is(change->configs[i].name, GROUP_CONFIG_DEAD_LETTER_VERIFIED);
+        names_own_topic = names_own_topic || (string_is(change->configs[i].name, GROUP_CONFIG_DEAD_LETTER_TOPIC) &&
+                                              dead_letter_topic_is_own(change->group_id, change->configs[i].value));
+    }
+    if (!configure_resource(step, CONFIG_GROUP, change->group_id)) {
+        return false;
+    }
+    if (names_own_topic && !verified) {
+        decision_set_config(&step->decision, CONFIG_GROUP, change->group_id, STRING(GROUP_CONFIG_DEAD_LETTER_VERIFIED),
+                            STRING(DEAD_LETTER_UNPROVEN));
+    }
+    return true;
 }

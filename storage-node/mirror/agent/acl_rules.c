@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/base/endian.h"
 #include "common/mirror/link_rights.h"
+#include "common/schema/schema.h"
 
 #include <stdlib.h>
 
@@ -84,6 +85,19 @@ static struct acl_names covered(struct acl_names names, const struct acl *acl)
     return (struct acl_names){names.items + low, count};
 }
 
+/* No topic has a slash in its name. Such an ACL is for the registry's subjects of imported files. */
+static bool is_for_imports(const struct acl *acl)
+{
+    return acl->resource_type == ACL_TOPIC && acl->name.size > 0 && memchr(acl->name.data, '/', acl->name.size) != NULL;
+}
+
+/* Whether a topic ACL covers one of `topics`, or subjects that one of them stores. */
+static bool governs_any(struct acl_names topics, const struct acl *acl)
+{
+    return covered(topics, acl).count > 0 ||
+           (topics.count > 0 && is_for_imports(acl) && has_name(topics, STRING(SCHEMAS_TOPIC)));
+}
+
 static struct acl_names covered_locals(const struct acl_planner *planner, const struct acl *acl)
 {
     if (acl->resource_type == ACL_TOPIC) {
@@ -95,7 +109,7 @@ static struct acl_names covered_locals(const struct acl_planner *planner, const 
 static bool acl_is_wanted(const struct acl_scope *scope, const struct acl *acl)
 {
     if (acl->resource_type == ACL_TOPIC) {
-        return covered(scope->mirrors, acl).count > 0;
+        return governs_any(scope->mirrors, acl);
     }
     if (acl->resource_type == ACL_GROUP) {
         return covers_many(acl) || mirror_link_selects_group(scope->link, acl->name);
@@ -256,6 +270,20 @@ static bool limits_a_wide_grant(const struct acl_planner *planner, const struct 
     return false;
 }
 
+/* A denial of shop* may cover no mirror, and still override a copied grant on the imports under shop/. */
+static bool overrides_a_grant_on_imports(const struct acl_planner *planner, const struct acl *acl)
+{
+    for (size_t i = 0; acl->permission == ACL_DENY && covers_many(acl) && i < planner->source_count; i++) {
+        const struct acl *grant = &planner->source[i];
+
+        if (acl_covers_resource(acl, ACL_TOPIC, grant->name) && grant->permission == ACL_ALLOW &&
+            is_for_imports(grant) && acl_is_wanted(planner->scope, grant)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* --- the plan --- */
 
 /* One word, by which an operator accepts the difference: User:bob/Allow/Read/Topic/shop-* and @HOST if it has one. */
@@ -361,7 +389,7 @@ static void plan_leftover(struct acl_planner *planner, const struct stored_acl *
     const struct acl *acl = &stored->acl;
     const bool of_topic = acl->resource_type == ACL_TOPIC;
     const bool linked = belongs_to_link(planner, stored);
-    const bool moved = of_topic ? covered(scope->promoted, acl).count > 0
+    const bool moved = of_topic ? governs_any(scope->promoted, acl)
                                 : acl->permission == ACL_ALLOW && has_name(planner->moved_users, acl->principal);
 
     /* Cleaning up at the source after a promotion must not lock clients out here. */
@@ -374,7 +402,7 @@ static void plan_leftover(struct acl_planner *planner, const struct stored_acl *
         }
         return;
     }
-    const bool reversed = (of_topic ? covered(scope->reversed, acl) : scope->reversed).count > 0;
+    const bool reversed = of_topic ? governs_any(scope->reversed, acl) : scope->reversed.count > 0;
     const bool of_local_group =
         acl->resource_type == ACL_GROUP && !covers_many(acl) && covered_locals(planner, acl).count > 0;
 
@@ -413,7 +441,8 @@ struct acl_plan agent_plan_acls(const struct describe_acls_response *source, con
     find_moved_users(&planner);
     find_wide_prefixes(&planner);
     for (const struct acl *acl = planner.source; acl < planner.source + planner.source_count; acl++) {
-        if (!acl_is_wanted(scope, acl) && !limits_a_wide_grant(&planner, acl)) {
+        if (!acl_is_wanted(scope, acl) && !limits_a_wide_grant(&planner, acl) &&
+            !overrides_a_grant_on_imports(&planner, acl)) {
             report_unwanted_acl(&planner, acl);
         } else if (acl_problem(acl) != NULL) {
             findings_add_loss(findings, acl_loss(&planner, "acl_refused", acl), "the ACL is not copied: %s",

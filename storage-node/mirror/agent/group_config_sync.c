@@ -2,6 +2,7 @@
  * dead-letter topic. group_config_plan.c decides which. */
 #include "common/base/assert.h"
 #include "common/client/resolved_letters.h"
+#include "common/metadata/dead_letter_owner.h"
 #include "common/rpc/server/auth/on_behalf.h"
 #include "common/wire/error.h"
 #include "storage-node/mirror/agent/group_config_plan.h"
@@ -196,6 +197,24 @@ static void read_groups_to_change(struct round *round)
     group_reader_read(round, SIDE_LOCAL);
 }
 
+/* Tells the controller if the group is a queue of the topic that has its name. Only then may the readers of its dead
+ * letters get that topic's schemas: a group has offsets on a topic only through a user who may read it. */
+static void add_proof_of_queue(struct round *round, const struct followed_group *group, struct mirror_change *change)
+{
+    const struct group_presence *source = &group->sides[SIDE_SOURCE];
+    const size_t count = (size_t)change->configs_count;
+
+    for (size_t i = 0; group->share && i < source->count; i++) {
+        if (string_equal(source->offsets[i].topic, group->id)) {
+            change->configs = memcpy(round_alloc(round, count + 1, sizeof(*change->configs)), change->configs,
+                                     count * sizeof(*change->configs));
+            change->configs[change->configs_count++] = (struct mirror_change_configs){
+                .name = STRING(GROUP_CONFIG_DEAD_LETTER_VERIFIED), .value = STRING("true")};
+            return;
+        }
+    }
+}
+
 static void change_group_configs(struct round *round)
 {
     const struct group_sync *survey = round->group_sync;
@@ -218,6 +237,7 @@ static void change_group_configs(struct round *round)
             change.group_id = group->id;
             change.configs = group->config_changes.items;
             change.configs_count = group->config_changes.count;
+            add_proof_of_queue(round, group, &change);
             round_change(round, &change);
         }
     }

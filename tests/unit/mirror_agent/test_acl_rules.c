@@ -177,6 +177,18 @@ static void a_user_of_a_promoted_topic_keeps_its_groups_and_transactional_ids(vo
     assert_plan(scope, "", "+t:orders +g:app", "revoke orders;revoke app;");
 }
 
+static void the_acls_of_imported_schemas_come_with_the_registry(void **state)
+{
+    const struct acl_names registry = NAMES(STRING("_schemas"));
+
+    (void)state;
+    assert_plan((struct acl_scope){.mirrors = NAMES(STRING("a1"))}, "+t:pay/* -t:pay*", "", "");
+    assert_plan((struct acl_scope){.mirrors = registry}, "+t:pay/* +t:pay.* -t:web*", "", "grant pay/*;");
+    assert_plan((struct acl_scope){.mirrors = registry}, "+t:pay/* -t:pay*", "", "deny pay*;grant pay/*;");
+    assert_plan((struct acl_scope){.mirrors = registry}, "", "+t:pay/*", "revoke pay/*;");
+    assert_plan((struct acl_scope){.promoted = registry}, "", "+t:pay/*", "");
+}
+
 static void an_acl_that_is_not_valid_here_is_a_loss(void **state)
 {
     (void)state;
@@ -228,6 +240,7 @@ int main(void)
         cmocka_unit_test(a_topic_that_returns_as_a_new_copy_counts_as_reversed),
         cmocka_unit_test(a_wide_grant_comes_with_its_denials_for_topics_that_do_not_exist_yet),
         cmocka_unit_test(a_user_of_a_promoted_topic_keeps_its_groups_and_transactional_ids),
+        cmocka_unit_test(the_acls_of_imported_schemas_come_with_the_registry),
         cmocka_unit_test(an_acl_that_is_not_valid_here_is_a_loss),
         cmocka_unit_test(without_copying_only_the_acls_of_applications_are_missing),
     };

@@ -1,6 +1,7 @@
 /* Links and mirrors in the controller: states, epochs, stale changes, rights, and the guards of other requests. */
 #include "tests/unit/state/fixture.h"
 
+#include "common/metadata/dead_letter_owner.h"
 #include "common/base/buffer.h"
 #include "common/config/cluster/cluster_acls.h"
 #include "common/config/cluster/reported_settings.h"
@@ -441,6 +442,27 @@ static void a_link_configures_a_group_only_until_the_cut_over(void **state)
     assert_int_equal(send_change(fixture, change), ERROR_INVALID_UPDATE_VERSION);
 }
 
+static void a_copied_dead_letter_topic_opens_schemas_only_for_a_real_queue(void **state)
+{
+    struct fixture *fixture = *state;
+    struct mirror_change_configs configs[] = {{STRING(GROUP_CONFIG_DEAD_LETTER_TOPIC), STRING("dlq.g")},
+                                              {STRING("errors.deadletterqueue.copy.record.enable"), STRING("true")},
+                                              {STRING(GROUP_CONFIG_DEAD_LETTER_VERIFIED), STRING("true")}};
+    struct mirror_change change = change_of(fixture, MIRROR_CONFIGURE_GROUP, "a");
+
+    change.group_id = STRING("g");
+    change.configs = configs;
+    for (int round = 0; round < 4; round++) {
+        const bool verified = round == 2;
+
+        change.configs_count = verified ? 3 : 2;
+        assert_int_equal(send_change(fixture, change), ERROR_NONE);
+        const struct acl_view reader = acl_view_of(image_acls(fixture->image), STRING("User:eve"), STRING(""), true);
+
+        assert_int_equal(dead_letters_are_readable(fixture->image, &reader, change.group_id), verified);
+    }
+}
+
 static void a_deleted_mirror_returns_only_when_it_is_added(void **state)
 {
     struct fixture *fixture = *state;
@@ -754,6 +776,7 @@ int run_mirror_tests(void)
         TEST(a_stop_stays_until_an_operator_resumes),
         TEST(other_requests_cannot_change_what_follows_the_source),
         TEST(a_link_configures_a_group_only_until_the_cut_over),
+        TEST(a_copied_dead_letter_topic_opens_schemas_only_for_a_real_queue),
         TEST(a_deleted_mirror_returns_only_when_it_is_added),
         TEST(acceptances_are_stored_in_order_and_replaced),
         TEST(patterns_are_removed_excluded_and_sealed),
