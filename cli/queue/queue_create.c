@@ -233,7 +233,8 @@ static bool adopt_size_bound(struct creation *creation, const struct create_topi
     const char *bound = rule + strlen(RULE) + strspn(rule + strlen(RULE), " <>=");
 
     creation->letter_bytes = (struct string){bound, strcspn(bound, ",")};
-    cli_note("the topic policy sets max.message.bytes of %s to %.*s; a larger dead letter has no copy of its record",
+    cli_note("the topic policy sets max.message.bytes of %s to %.*s; a larger dead letter has no copy of its record, "
+             "so keep the queue's own max.message.bytes below that",
              creation->topics[DEAD_TOPIC], STRING_ARGS(creation->letter_bytes));
     return !string_is(creation->letter_bytes, LETTER_BYTES);
 }

@@ -265,7 +265,12 @@ static void proposal_report(const struct proposal *proposal)
         cli_error("%s cannot become a version of %s", proposal->file, run->subject.data);
     }
     for (size_t i = 0; i < proposal->reason_count; i++) {
+        struct string rest;
+
         cli_line("  ", proposal->reasons[i]);
+        if (cut_after(proposal->reasons[i], "is not among the schema's references", 0, &rest)) {
+            cli_hint("register the imported file under its path first: millrace schema add PATH FILE");
+        }
     }
     for (const struct json_value *each = proposal->warnings; each != NULL; each = each->next) {
         cli_line("warning: ", each->text);

@@ -165,17 +165,29 @@ class Secured(RegistryCluster):
         def add(subject, *fields):
             return f'POST /subjects/{subject.replace("/", "%2F")}/versions', record('Shared', *fields)
 
-        self.add_user('old', 'All topic:old.*', 'Write topic:c*')  # the first as the preset of 0.6.0 granted it
+        self.add_user('old', 'All topic:old.*')  # as the preset of 0.6.0 granted it
+        self.add_user('broad', 'All topic:c* topic:google.*', 'Write topic:com.example.*')
+        self.add_user('keeper', 'Describe,DescribeConfigs cluster', 'DescribeConfigs group:*')
+        self.add_user('service', 'producer topic:web.orders')
         for team in ('web', 'pay'):
             self.add_user(team, f'team topic:{team}.*')
         self.client(1, 'web').check(
             (*add('web/price.proto'), {'version': 1}), (*add('web/price.proto', 'a?'), {'version': 2}),
             (*add('com.example.Free'), {'version': 1}), (*add('payroll.Slip'), {'version': 1}),
+            (*add('google/type/money.proto'), {'version': 1}),
             *((*add(subject), Error(40301, f'Write on topic:{subject}'))
               for subject in ('pay.Refund', 'pay/refund.proto', 'old.Item', 'old/item.proto')))
         self.client(1, 'pay').check((*add('pay.Refund'), {'version': 1}), (*add('web/price.proto', 'b?'), DENIED),
                                     ('DELETE /subjects/web%2Fprice.proto', DENIED))
+        self.client(1, 'service').check(
+            (*add('web.Order'), {'version': 1}), (*add('web/order.proto'), {'version': 1}),
+            (*add('web/price.proto', 'a?', 'b?'), DENIED), (*add('pay/order.proto'), DENIED))
         self.client(1, 'old').check((*add('old/item.proto'), {'version': 1}))
+        self.add_user('colleague', 'team topic:old.*')
+        self.client(1, 'old').check((*add('old/next.proto'), {'version': 1}))
+        for prefix, warns in (('pay', True), ('pay.', False)):
+            expect(f'a warning for {prefix}', warns,
+                   'separator' in self.run_as('keeper', f'acl add pay team topic:{prefix}* --dry-run'))
 
     def only_readers_of_real_dead_letters_get_their_schemas(self):
         def statuses(user, topic):
@@ -212,6 +224,7 @@ class Secured(RegistryCluster):
         self.run('config', 'unset', 'cluster', 'topic.policy.configs')
         self.run_as('pay', 'produce pay.jobs --encode', given='{"cents": 5}')
         self.run_as('pay', 'consume pay.jobs --queue --ack reject -c 1')
+        expect('a warning', False, 'warning' in self.run_as('keeper', 'acl rm pay --dry-run'))
         self.run('acl', 'rm', 'pay', '--yes')
         expect_in('the dead letter', '{"cents":5}', self.run_as('support', 'consume dlq.pay.jobs --decode -c 1'))
         for user, topics in (('support', ['pay.jobs']), ('nosy', schemas), ('barred', ['pay.jobs']),
@@ -231,6 +244,8 @@ class Secured(RegistryCluster):
         # Like a queue of 0.6.0, this one has an owner whose right on the topic was not verified.
         self.run('acl', 'add', 'nosy', 'Describe', 'topic:pay.named')
         await_equal('once the owner has that right', {200}, lambda: statuses('support', 'pay.named'))
+        expect_in('the warning', 'readers of dlq.pay.named get the schemas of pay.named through User:nosy',
+                  self.run_as('keeper', 'acl rm nosy --dry-run'))
 
     def serializers_work_through_a_killed_node(self, full):
         programs = {'python': python_client()} | ({'go': go_client(), 'js': javascript_client()} if full else {})

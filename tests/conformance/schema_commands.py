@@ -218,6 +218,7 @@ class Plain(Local):
     def references_are_given_or_follow_from_imports(self):
         bill = self.file('bill.proto', 'syntax = "proto3"; import "shop/money.proto"; message Bill { Money m = 1; }')
         self.says(REFUSED, '"shop/money.proto" is not among', 'schema', 'add', 'bills-value', bill)
+        self.says(REFUSED, 'register the imported file', 'schema', 'check', 'bills-value', bill)
         self.run('schema', 'check', 'a-value', self.file('a.proto', 'import "rules.proto"; option (rules.level) = 1;'))
         self.run('schema', 'add', 'shop/money.proto', self.file('m.proto', 'syntax = "proto3"; message Money {}'))
         added = self.json('schema', 'add', 'bills-value', bill)

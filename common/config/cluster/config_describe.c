@@ -289,22 +289,29 @@ static void describe_broker(const struct description *description)
     }
 }
 
-/* Only on request, because tools that copy all of a group's configs could not set this one. */
+/* Only on request, because tools that copy all of a group's configs could not set these. */
+static const struct config_definition OWNER_CONFIGS[] = {
+    {.name = GROUP_CONFIG_DEAD_LETTER_OWNER,
+     .type = CONFIG_TYPE_STRING,
+     .doc = "The dead-letter topic, and the address and the principal of the user who named it."},
+    {.name = GROUP_CONFIG_DEAD_LETTER_VERIFIED,
+     .type = CONFIG_TYPE_STRING,
+     .doc = "Equals " GROUP_CONFIG_DEAD_LETTER_OWNER " if that user had access to the queue's topic."}};
+
 static void add_dead_letter_owner(const struct description *description, struct string group)
 {
-    static const struct config_definition definition = {
-        .name = GROUP_CONFIG_DEAD_LETTER_OWNER,
-        .type = CONFIG_TYPE_STRING,
-        .doc = "The dead-letter topic, and the address and the principal of the user who named it."};
     const struct image *image = description->options->image;
-    const struct string key = string_of(definition.name);
-    const struct topic_config_value value = {
-        .key = key, .text = image_config(image, CONFIG_GROUP, group, key), .source = TOPIC_CONFIG_FROM_GROUP};
     struct dead_letter_owner owner;
 
-    if (description->resource->configuration_keys_count > 0 && wanted(description, key) &&
-        dead_letter_owner_find(image, group, &owner)) {
-        set_values(description, add_row(description, &definition), &value, 1);
+    for (size_t i = 0; i < ARRAY_COUNT(OWNER_CONFIGS); i++) {
+        const struct string key = string_of(OWNER_CONFIGS[i].name);
+        const struct topic_config_value value = {
+            .key = key, .text = image_config(image, CONFIG_GROUP, group, key), .source = TOPIC_CONFIG_FROM_GROUP};
+
+        if (description->resource->configuration_keys_count > 0 && wanted(description, key) && value.text.size > 0 &&
+            dead_letter_owner_find(image, group, &owner)) {
+            set_values(description, add_row(description, &OWNER_CONFIGS[i]), &value, 1);
+        }
     }
 }
 
@@ -318,7 +325,8 @@ static void describe_group(const struct description *description)
         return;
     }
     description->result->configs =
-        arena_need(description->arena, group_config_count() + 1, sizeof(*description->result->configs));
+        arena_need(description->arena, group_config_count() + ARRAY_COUNT(OWNER_CONFIGS),
+                   sizeof(*description->result->configs));
     add_dead_letter_owner(description, group);
     for (size_t i = 0; i < group_config_count(); i++) {
         const struct group_config_definition *definition = group_config_at(i);
