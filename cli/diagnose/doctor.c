@@ -25,7 +25,8 @@ struct doctor {
     struct session *session;
     struct findings findings;
     struct inventory inventory;
-    bool has_store; /* a node has settings for one */
+    bool has_store;  /* a node has settings for one */
+    bool sees_setup; /* a node has shown its setup, which needs DescribeConfigs on the cluster */
 };
 
 /* A TLS listener just closes a plain connection. This attempt has no credentials, and ends with the handshake unless
@@ -213,6 +214,7 @@ static void check_state(struct doctor *doctor, struct member *member)
         findings_add(findings, SEVERITY_OK, "connection", NULL, "it responds at %s", member->server->name);
         if (self != NULL) {
             judge_self(findings, self, sent_ms, env_wall_ms(doctor->session->env));
+            doctor->sees_setup |= self->setup_count > 0;
         } else {
             findings_add(findings, SEVERITY_UNCHECKED, "clock", NULL,
                          "it does not report its clock, certificate and limits: it is not Millrace, or is older");
@@ -312,6 +314,31 @@ static void check_role(struct doctor *doctor, const struct address_list *given, 
     }
     for (size_t i = first; bootstrap_host != NULL && i < doctor->inventory.count; i++) {
         check_member(doctor, &doctor->inventory.members[i], bootstrap_host);
+    }
+}
+
+/* With single sign-on, only the controllers accept tokens. Nobody has said that they are reachable from here, so
+ * nothing else is checked, and one that does not respond is no finding. */
+static void check_console_tokens(struct doctor *doctor)
+{
+    const struct address_list *controllers = &doctor->cli->controllers;
+
+    if (session_ask_for_controllers(doctor->session) == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < controllers->count; i++) {
+        const struct member member = {.server = server_at(doctor->session, &controllers->items[i]),
+                                      .role = CLUSTER_CONTROLLERS};
+        struct reply reply = {.done = false};
+        bool denied;
+        const struct describe_cluster_response *body =
+            server_wait(member.server, doctor->cli->timeout_ms) ? ask_self(&member, &reply, &denied) : NULL;
+
+        if (body != NULL && body->self_count > 0) {
+            doctor->findings.subject = arena_format(&doctor->findings.arena, "controller %d", body->self->id).data;
+            judge_token_names(&doctor->findings, body->self);
+        }
+        reply_deinit(&reply);
     }
 }
 
@@ -583,6 +610,8 @@ int doctor_command(struct cli *cli)
         doctor.findings.subject = "controllers";
         findings_add(&doctor.findings, SEVERITY_UNCHECKED, "store", "run this where they can be reached",
                      "none responds, so their access to the object store was not tried");
+    } else if (!production && doctor.sees_setup && doctor.session->identity != NULL) {
+        check_console_tokens(&doctor);
     }
     struct server *node = responsive_node(&doctor);
 

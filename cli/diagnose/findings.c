@@ -301,13 +301,23 @@ static void judge_disk_load(struct findings *findings, const struct describe_clu
     }
 }
 
-static void judge_token_names(struct findings *findings, const struct setup_listener *listener)
+static void judge_token_prefix(struct findings *findings, const struct setup_listener *listener)
 {
     if (listener->unprefixed_tokens) {
         findings_add(findings, SEVERITY_WARNING, "oauth_prefix",
                      "set sasl.oauthbearer.user.prefix in every server's file, as docs/oauth.md describes",
                      "on listener %.*s, an OAuth token has the rights of any user of the same name, even a super user",
                      STRING_ARGS(listener->name));
+    }
+}
+
+void judge_token_names(struct findings *findings, const struct describe_cluster_response_self *self)
+{
+    if (self->setup_count > 0) {
+        for (int32_t i = 0; i < self->setup->listeners_count; i++) {
+            judge_token_prefix(findings, &self->setup->listeners[i]);
+        }
+        judge_token_prefix(findings, &self->setup->http);
     }
 }
 
@@ -322,12 +332,7 @@ void judge_self(struct findings *findings, const struct describe_cluster_respons
     }
     judge_clock(findings, (double)self->now_ms, (double)sent_ms, (double)received_ms);
     judge_limits(findings, self);
-    if (self->setup_count > 0) {
-        for (int32_t i = 0; i < self->setup->listeners_count; i++) {
-            judge_token_names(findings, &self->setup->listeners[i]);
-        }
-        judge_token_names(findings, &self->setup->http);
-    }
+    judge_token_names(findings, self);
     for (int32_t i = 0; i < self->log_dirs_count; i++) {
         const struct describe_cluster_response_self_log_dirs *directory = &self->log_dirs[i];
 

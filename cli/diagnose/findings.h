@@ -63,6 +63,8 @@ bool judge_advertised_host(struct findings *findings, const char *host, const ch
 /* The server has read its clock between `sent_ms` and `received_ms` of the client's. */
 void judge_self(struct findings *findings, const struct describe_cluster_response_self *self, int64_t sent_ms,
                 int64_t received_ms);
+/* The part of judge_self that warns of OAuth tokens without a prefix. */
+void judge_token_names(struct findings *findings, const struct describe_cluster_response_self *self);
 void judge_directory(struct findings *findings, int32_t node,
                      const struct describe_log_dirs_response_results *directory);
 /* Of a node that was asked for its problems. Those name the damage that remains, and an overdue scrub. */

@@ -110,12 +110,13 @@ static enum status check_audit_directory(const struct config *config, struct are
 
 enum status monitoring_config_check(const struct config *config, struct arena *arena, struct config_problem *problem)
 {
-    static const char unsupported[] = "ssl.client.auth";
+    const struct config_listener *registry = monitoring_config_registry(config, arena);
+    const struct config_entry *auth = config_of_listener(config, HTTP_LISTENER_NAME, "ssl.client.auth");
 
-    if (monitoring_config_http_tls(config) &&
-        config_of_listener(config, HTTP_LISTENER_NAME, unsupported) != config_find(config, string_of(unsupported))) {
-        return config_invalid(problem, "listener.name.http.%s: the HTTP listener does not support this setting",
-                              unsupported);
+    if ((monitoring_config_http_tls(config) || (registry != NULL && registry->protocol == SECURITY_SSL)) &&
+        auth != config_find(config, STRING("ssl.client.auth")) && string_is(auth->value.text, "required")) {
+        return config_invalid(problem, "listener.name.http.ssl.client.auth: HTTPS cannot require certificates; with "
+                                       "requested, the schema registry accepts them as logins");
     }
     return check_audit_directory(config, arena, problem);
 }

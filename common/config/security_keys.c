@@ -37,7 +37,8 @@ static const struct config_definition rows[] = {
                 "Trusted CA certificates in PEM format, instead of a truststore file."),
     CONFIG_WORD("ssl.client.auth", LISTENER | ANY_CASE, "none", client_auths,
                 "Whether clients must present a certificate: required, requested (optional) or none. Applies to a "
-                "SASL_SSL listener only if it is set with that listener's prefix."),
+                "SASL_SSL listener only if it is set with that listener's prefix, and to the schema registry only with "
+                "listener.name.http."),
     CONFIG_TEXT("ssl.principal.mapping.rules", LISTENER, "DEFAULT", NULL,
                 "Rules that map a client certificate's subject to its principal, separated by commas: "
                 "RULE:pattern/replacement/ or DEFAULT. A certificate that no rule matches is refused."),

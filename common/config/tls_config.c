@@ -50,6 +50,21 @@ enum tls_client_auth tls_config_client_auth(const struct config *config, const s
                : TLS_CLIENT_AUTH_NONE;
 }
 
+const struct config_listener *tls_config_registry_logins(const struct config *config, struct arena *arena)
+{
+    const struct config_listener *registry = monitoring_config_registry(config, arena);
+    const struct config_entry *entry = config_of_listener(config, HTTP_LISTENER_NAME, "ssl.client.auth");
+
+    if (registry == NULL || registry->protocol != SECURITY_SSL || string_is(entry->value.text, "none") ||
+        entry == config_find(config, STRING("ssl.client.auth"))) {
+        return NULL;
+    }
+    struct config_listener *listener = arena_need(arena, 1, sizeof(*listener));
+
+    *listener = (struct config_listener){.name = HTTP_LISTENER_NAME, .protocol = SECURITY_SSL};
+    return listener;
+}
+
 struct tls_listener *tls_config_listeners(const struct config *config, struct arena *arena, size_t *count)
 {
     const struct config_listener controllers = {.name = server_config_controller_listener(config),
@@ -104,9 +119,11 @@ void tls_config_check_rules(struct config *config, struct arena *arena)
 {
     size_t count;
     const struct config_listener *listeners = server_config_listeners(config, arena, &count);
+    const struct config_listener *http = tls_config_registry_logins(config, arena);
 
-    for (size_t i = 0; i < count; i++) {
-        const struct string text = rules_of(config, &listeners[i]);
+    for (size_t i = 0; i < count + (http != NULL); i++) {
+        const struct config_listener *listener = i < count ? &listeners[i] : http;
+        const struct string text = rules_of(config, listener);
         char why[PRINCIPAL_RULES_PROBLEM_MAX];
         struct principal_rules *rules = principal_rules_create(text, why);
         struct config_problem problem;
@@ -118,7 +135,7 @@ void tls_config_check_rules(struct config *config, struct arena *arena)
         }
         if (is_new) {
             config_problem_set(&problem, "ssl.principal.mapping.rules: %s (listener %.*s)", why,
-                               STRING_ARGS(listeners[i].name));
+                               STRING_ARGS(listener->name));
             (void)config_passes(config, STATUS_INVALID, &problem);
         }
     }
@@ -272,7 +289,7 @@ void tls_config_warn(const struct config *config, const struct tls_listener *sec
                                    "listener.name.NAME.ssl.client.auth"));
     }
     if (is_node(config) && tls_config_client_auth(config, listener) != TLS_CLIENT_AUTH_NONE &&
-        tls_is_for_servers_only(tls) &&
+        tls_is_for_servers_only(tls) && !string_equal(listener->name, HTTP_LISTENER_NAME) &&
         (node_config_inter_broker(config).size == 0 ||
          string_equal(node_config_inter_broker(config), listener->name))) {
         trace_warn("certificate_for_servers_only", T_STRING("listener", listener->name),

@@ -13,6 +13,9 @@ struct tls_listener {
     bool accepts; /* it is this process's own; otherwise it is the controllers', which is only called */
 };
 
+/* The HTTP listener if the schema registry takes client certificates, otherwise NULL. It takes them on HTTPS if
+ * listener.name.http.ssl.client.auth asks for them; the server-wide key is meant for Kafka's clients. */
+const struct config_listener *tls_config_registry_logins(const struct config *config, struct arena *arena);
 /* The encrypted listeners that this process serves or calls, in `arena`. */
 struct tls_listener *tls_config_listeners(const struct config *config, struct arena *arena, size_t *count);
 /* Whether clients of `listener` are asked for a certificate. */

@@ -8,6 +8,7 @@
 #include "common/config/server_config.h"
 #include "common/http/basic_auth.h"
 #include "common/http/bearer_logins.h"
+#include "common/oauth/bearer.h"
 #include "common/security/credentials.h"
 #include "common/trace/trace.h"
 #include "controller/console/sample/clock.h"
@@ -19,6 +20,7 @@ struct logins {
     pthread_mutex_t password_lock; /* held while a password is hashed, which must not delay sessions */
     struct basic_auth *auth;
     struct bearer_logins *bearer; /* NULL: tokens are not accepted */
+    struct string token_prefix;   /* of the names that tokens get */
     struct console_sessions *sessions;
     atomic_bool warning_due;
 };
@@ -52,6 +54,10 @@ static struct scram_key login_basis(const void *context, const struct image *ima
     }
     if (session->by_token && logins->bearer != NULL) {
         add_to_basis(&basis, bytes_of_string(image_groups_claim(image)));
+        /* Only if there is one, so that controllers of releases without the setting compute the same. */
+        if (logins->token_prefix.size > 0) {
+            add_to_basis(&basis, bytes_of_string(logins->token_prefix));
+        }
     }
     return basis;
 }
@@ -64,6 +70,7 @@ struct logins *logins_create(const struct monitor_server *server, struct env *en
 
     logins->auth = monitor_auth_create(server);
     logins->bearer = bearer != NULL ? bearer_logins_create(bearer, env, server->audit) : NULL;
+    logins->token_prefix = bearer != NULL ? bearer->jwt.prefix : STRING_NULL;
     monitor_accept_plain_users(server, logins->auth);
     logins->sessions =
         console_sessions_create(&(struct console_sessions_options){cluster_id, encrypted, login_basis, logins});

@@ -91,7 +91,8 @@ static const struct config_definition *find_node_definition(struct alteration *a
     }
     if (definition != NULL || (foreign == NULL && listener.size > 0 && node_config_definition(listener_key) != NULL)) {
         fail(alteration, ERROR_INVALID_REQUEST,
-             arena_format(arena, "%.*s cannot be changed while nodes are running", STRING_ARGS(key)));
+             arena_format(arena, "%.*s cannot be changed while nodes are running: set it in each node's file, and "
+                          "restart the nodes", STRING_ARGS(key)));
         return NULL;
     }
     if (foreign == NULL && config_definition_find(controller_keys.rows, controller_keys.count, key) != NULL) {

@@ -12,7 +12,7 @@ import clients
 from cluster import MILLRACE, await_equal
 from issuer import Key, openssl, token
 from ports import free_port
-from registry_cluster import PASSWORD, Error, RegistryCluster, record, referring
+from registry_cluster import PASSWORD, Client, Error, RegistryCluster, record, referring
 from serializers import FOLDER, go_client, python_client
 from suite import BUILD, HANG_SECONDS, command, expect, expect_in
 
@@ -261,19 +261,23 @@ class Secured(RegistryCluster):
         self.restart('node', victim)
 
     def restart_with_certificates_suites_and_a_prefix(self):
+        """Node 3 gets an SSL listener that would name certificates differently. Node 2 has only SASL_SSL."""
         path = self.local / 'node-3.properties'
         text = path.read_text().replace('protocol.map=', 'protocol.map=MUTUAL:SSL,')
         path.write_text(re.sub(r'(?m)^(advertised\.)?listeners=.*', rf'\g<0>,MUTUAL://127.0.0.1:{free_port()}', text))
-        self.restart_with(3, 'listener.name.mutual.ssl.client.auth=required\n'
-                             'ssl.principal.mapping.rules=RULE:^CN=(.*),O=Shop$/$1/\n'
+        self.restart_with(3, 'ssl.client.auth=required\n'
+                             'ssl.principal.mapping.rules=RULE:^CN=([^,]*),.*$/$1/\n'
                              'ssl.cipher.suites=TLS_AES_256_GCM_SHA384,TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384\n'
                              'sasl.oauthbearer.user.prefix=oauth-')
+        self.restart_with(2, 'listener.name.http.ssl.client.auth=requested\n'
+                             'ssl.principal.mapping.rules=RULE:^CN=([^,]*),.*$/$1/\n'
+                             'listener.name.http.ssl.principal.mapping.rules=RULE:^CN=(.*),O=Shop$/$1/')
 
     def certificates_log_in(self):
-        def client(subject, *options, user=None):
+        def client(subject, *options, user=None, node=2):
             pair = os.path.join(self.home, 'client.pem')
             openssl('req', '-x509', '-key', self.key.path, '-subj', subject, '-out', pair, *options)
-            api = self.client(3, user)
+            api = self.client(node, user)
             api.context = ssl.create_default_context(cafile=self.local / 'tls/authority.pem')
             api.context.load_cert_chain(pair, self.key.path)
             return api
@@ -282,12 +286,13 @@ class Secured(RegistryCluster):
         read = 'GET /subjects/orders-value/versions/1'
         client('/O=Shop/CN=Describe', *signed).check((read, {'id': 1}), ('DELETE /subjects/orders-value', DENIED))
         client('/O=Shop/CN=member', *signed).check((read, DENIED))
-        client('/O=Other/CN=Describe', *signed).check((read, Error(40101, 'certificate')))
+        client('/O=Other/CN=Describe', *signed).check((read, Error(40101, 'certificate is refused')))
         client('/O=Shop/CN=Describe').check((read, Error(40101, 'self-signed')))
         client('/O=Shop/CN=Describe', *signed, '-addext', 'extendedKeyUsage=serverAuth').check(
             (read, Error(40101, 'purpose')))
         client('/O=Shop/CN=nobody', user='Describe').check((read, {'id': 1}))
-        self.client(3).check((read, Error(40101, 'log in')))
+        self.client(2).check((read, Error(40101, 'log in')))
+        client('/O=Shop/CN=Describe', *signed, node=3).check((read, Error(40101, 'listener.name.http.ssl.client.auth')))
 
     def only_listed_cipher_suites_work(self):
         for suite, expected in (('ECDHE-ECDSA-AES256-GCM-SHA384', True), ('ECDHE-ECDSA-AES128-GCM-SHA256', False),
@@ -308,9 +313,45 @@ class Secured(RegistryCluster):
         await_equal('the prefixed name', 200, lambda: self.client(3, token=token(self.key, subject='ana')).status(read))
         for node, expected in ((1, {'id': 1}), (3, DENIED)):
             self.client(node, token=token(self.key, subject='client')).check((read, expected))
-        findings = json.loads(self.run('doctor', '-o', 'json'))['findings']
-        expect('the warnings of doctor', ['node 1', 'node 2'],
-               sorted(each['subject'] for each in findings if each['check'] == 'oauth_prefix'))
+        expect('the warnings of doctor', ['node 1', 'node 2'], self.servers_without_prefix())
+        expect_in('the refusal', "each node's file",
+                  self.refusal('config', 'set', 'cluster', 'sasl.oauthbearer.user.prefix=oauth-'))
+
+    def servers_without_prefix(self):
+        """Doctor is given only the nodes' addresses, as by a generated profile."""
+        login = self.local / 'nodes-only.conf'
+        login.write_text(re.sub(r'(?m)^(?!security\.|ssl\.|sasl\.).*\n', '', (self.local / 'profile').read_text()))
+        login.chmod(0o600)
+        report = self.run('doctor', '-b', self.profile('bootstrap'), '-X', f'@{login}', '-o', 'json')
+        return sorted(each['subject'] for each in json.loads(report)['findings'] if each['check'] == 'oauth_prefix')
+
+    def a_new_prefix_ends_the_console_sessions_of_tokens(self):
+        def console(*lines):
+            with (self.local / 'controller-101.properties').open('a') as file:
+                print(*lines, sep='\n', file=file)
+            self.restart('controller', 101)
+            log = (self.local / 'controller-101.log').read_text()
+            api = Client(int(re.findall(r'event=http_listening .*port=(\d+)', log)[-1]), self.context)
+            api.headers['Content-Type'] = 'application/json'
+            return api
+
+        def log_in(api, body):
+            return {'Cookie': api.exchange('POST /api/v1/session', body)[0].getheader('Set-Cookie').split(';')[0]}
+
+        def users(api):
+            return [api.ask('GET /api/v1/session', None, cookie)['user'] for cookie in cookies]
+
+        # The key for the registry is there because `millrace server` gives both roles the same settings.
+        api = console('listener.name.http.sasl.enabled.mechanisms=OAUTHBEARER', 'http.ssl.enable=true',
+                      'listener.name.http.ssl.client.auth=requested',
+                      *(each for each in access_groups.settings(self.key) if each.startswith('sasl.oauthbearer.')))
+        expect('the warnings of doctor', ['controller 101', 'node 1', 'node 2'], self.servers_without_prefix())
+        bearer = {'token': token(self.key, subject='client', seconds=3600)}
+        cookies = [log_in(api, bearer), log_in(api, {'user': 'Describe', 'password': PASSWORD})]
+        expect('the users without a prefix', ['client', 'Describe'], users(api))
+        api = console('sasl.oauthbearer.user.prefix=oauth-')
+        cookies.append(log_in(api, bearer))
+        expect('the users with a prefix', [None, 'Describe', 'oauth-client'], users(api))
 
     def a_setting_requires_alter(self):
         add = 'POST /subjects/orders-value/versions'

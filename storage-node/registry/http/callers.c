@@ -3,6 +3,7 @@
 
 #include "common/base/memory.h"
 #include "common/config/server_config.h"
+#include "common/config/tls_config.h"
 #include "common/http/basic_auth.h"
 #include "common/http/bearer_logins.h"
 #include "common/security/credentials.h"
@@ -14,6 +15,7 @@
 /* Many applications share the address of a host or a proxy, and a few of them may have a wrong password. */
 #define FAILURES_TOLERATED 4
 #define CREDENTIAL_BYTES_MAX 4096
+#define LOG_IN "Unauthorized: log in as a user of the cluster, for example with basic.auth.user.info."
 
 struct registry_callers {
     pthread_mutex_t lock; /* of `auth` */
@@ -42,7 +44,8 @@ struct registry_callers *registry_callers_create(const struct monitor_server *se
     const struct config_listener *listeners = server_config_listeners(server->config, &arena, &count);
 
     for (size_t i = 0; i < count; i++) {
-        callers->need_login |= security_needs_sasl(listeners[i].protocol);
+        callers->need_login |= security_needs_sasl(listeners[i].protocol) ||
+                               tls_config_client_auth(server->config, &listeners[i]) != TLS_CLIENT_AUTH_NONE;
     }
     arena_deinit(&arena);
     return callers;
@@ -81,7 +84,9 @@ static bool caller_check_password(struct registry_callers *callers, struct http_
 
     if (request->user == NULL) {
         return caller_refuse(call, REGISTRY_UNAUTHORIZED,
-                             "Unauthorized: log in as a user of the cluster, for example with basic.auth.user.info.");
+                             callers->certificates != NULL
+                                 ? LOG_IN
+                                 : LOG_IN " Client certificates need listener.name.http.ssl.client.auth on the node.");
     }
     if (strlen(request->user) + strlen(request->password) <= CREDENTIAL_BYTES_MAX) {
         pthread_mutex_lock(&callers->lock);

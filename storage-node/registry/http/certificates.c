@@ -2,12 +2,11 @@
 #include "storage-node/registry/http/certificates.h"
 
 #include "common/audit/audit_log.h"
+#include "common/base/assert.h"
 #include "common/base/hash.h"
 #include "common/base/memory.h"
-#include "common/config/server_config.h"
 #include "common/config/tls_config.h"
 #include "common/sasl/membership.h"
-#include "common/security/credentials.h"
 #include "common/security/keystore.h"
 #include "common/tls/identity.h"
 #include "common/tls/principal_rules.h"
@@ -18,65 +17,50 @@
 #define CERTIFICATE_MECHANISM "HTTP certificate"
 #define AUDITED_LOGINS 256
 
-struct certificate_verifier {
-    struct tls *tls;
-    const struct principal_rules *mapping; /* NULL: the subject is the name */
-};
-
 struct certificate_logins {
-    struct certificate_verifier *verifiers;
-    size_t count;
+    struct tls *tls;
+    struct principal_rules *mapping; /* NULL: the subject is the name */
     struct audit_log *audit;
     _Atomic uint64_t audited[AUDITED_LOGINS]; /* hashes of a name and its address; a collision adds an entry */
 };
 
 struct certificate_logins *certificate_logins_create(const struct monitor_server *server)
 {
-    struct certificate_logins *logins = memory_alloc_zero(1, sizeof(*logins));
     struct arena arena;
-    size_t count;
 
     arena_init(&arena, SIZE_MAX / 2);
-    const struct config_listener *listeners = server_config_listeners(server->config, &arena, &count);
+    const struct config_listener *listener = tls_config_registry_logins(server->config, &arena);
+    struct certificate_logins *logins = listener != NULL ? memory_alloc_zero(1, sizeof(*logins)) : NULL;
 
-    logins->audit = server->audit;
-    logins->verifiers = memory_alloc_zero(count, sizeof(*logins->verifiers));
-    for (size_t i = 0; i < count; i++) {
-        if (listeners[i].protocol == SECURITY_SSL &&
-            tls_config_client_auth(server->config, &listeners[i]) != TLS_CLIENT_AUTH_NONE) {
-            logins->verifiers[logins->count++] =
-                (struct certificate_verifier){keystore_of_listener(server->keystore, listeners[i].name),
-                                              credentials_members(server->credentials)[i].mapping};
-        }
+    if (logins != NULL) {
+        logins->tls = keystore_of_listener(server->keystore, listener->name);
+        logins->mapping = tls_config_principal_rules(server->config, listener);
+        logins->audit = server->audit;
+        ASSERT(logins->tls != NULL);
     }
     arena_deinit(&arena);
-    if (logins->count == 0) {
-        certificate_logins_destroy(logins);
-        return NULL;
-    }
     return logins;
 }
 
 void certificate_logins_destroy(struct certificate_logins *logins)
 {
     if (logins != NULL) {
-        memory_free(logins->verifiers);
+        principal_rules_destroy(logins->mapping);
         memory_free(logins);
     }
 }
 
-/* Returns why the listener refuses the chain, or NULL with the owner's name in `name`. */
-static const char *verifier_name(const struct certificate_verifier *verifier, const struct bytes *chain, size_t count,
+/* Returns why the chain is refused, or NULL with the owner's name in `name`, which must be empty. */
+static const char *name_of_chain(const struct certificate_logins *logins, const struct bytes *chain, size_t count,
                                  struct buffer *name)
 {
     const char *why;
-    char *subject = tls_verify_client(verifier->tls, chain, count, &why);
+    char *subject = tls_verify_client(logins->tls, chain, count, &why);
 
-    if (subject != NULL && verifier->mapping != NULL) {
-        why = principal_rules_apply(verifier->mapping, string_of(subject), name);
+    if (subject != NULL && logins->mapping != NULL) {
+        why = principal_rules_apply(logins->mapping, string_of(subject), name);
     } else if (subject != NULL) {
         why = NULL;
-        buffer_clear(name);
         buffer_append(name, subject, strlen(subject));
     }
     memory_free(subject);
@@ -98,11 +82,9 @@ struct string certificate_logins_check(struct certificate_logins *logins, const 
         return user;
     }
     buffer_init(&name);
-    for (size_t i = 0; i < logins->count && user.data == NULL; i++) {
-        *why = verifier_name(&logins->verifiers[i], chain, count, &name);
-        if (*why == NULL) {
-            user = arena_copy_string(arena, (struct string){(const char *)name.data, name.size});
-        }
+    *why = name_of_chain(logins, chain, count, &name);
+    if (*why == NULL) {
+        user = arena_copy_string(arena, (struct string){(const char *)name.data, name.size});
     }
     buffer_deinit(&name);
     if (user.data == NULL) {

@@ -1,5 +1,4 @@
-/* Logins by client certificate. A certificate counts if one of the node's SSL listeners would accept it, and has the
- * name that the first such listener gives it, so the same ACLs apply. Thread-safe. */
+/* Logins by client certificate, with the truststore and the mapping rules of the HTTP listener. Thread-safe. */
 #ifndef REGISTRY_HTTP_CERTIFICATES_H
 #define REGISTRY_HTTP_CERTIFICATES_H
 
@@ -8,7 +7,7 @@
 
 struct certificate_logins;
 
-/* Borrows the server's parts. NULL if no SSL listener asks for certificates. */
+/* Borrows the server's parts. NULL unless tls_config_registry_logins. */
 struct certificate_logins *certificate_logins_create(const struct monitor_server *server);
 void certificate_logins_destroy(struct certificate_logins *logins); /* NULL is allowed */
 /* The caller's name, in `arena`. Null if it has sent no certificate, or with a static text in `*why` if that is

@@ -180,6 +180,29 @@ static void client_auth_applies_beside_sasl_only_by_the_listeners_own_key(void *
     }
 }
 
+static void the_registry_takes_certificates_only_by_the_http_listeners_own_key(void **state)
+{
+#define REGISTRY                                                                                                       \
+    NODE "schema.registry.listener=https://:8081\nssl.keystore.location=k\nssl.client.auth=required\n"
+#define OWN_KEY "listener.name.http.ssl.client.auth="
+    static const struct {
+        const char *file;
+        bool takes;
+    } cases[] = {{REGISTRY, false},
+                 {REGISTRY OWN_KEY "none\n", false},
+                 {REGISTRY OWN_KEY "requested\n", true},
+                 {NODE "schema.registry.listener=http://:8081\n" OWN_KEY "requested\n", false}};
+    struct fixture *fixture = *state;
+
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        ASSERT_NODE(cases[i].file, NULL);
+        assert_int_equal(tls_config_registry_logins(fixture->config, &fixture->arena) != NULL, cases[i].takes);
+    }
+    ASSERT_NODE(REGISTRY OWN_KEY "required\n", "HTTPS cannot require certificates", NULL);
+    ASSERT_NODE(REGISTRY OWN_KEY "requested\nlistener.name.http.ssl.principal.mapping.rules=RULE:(\n",
+                "(listener HTTP)", NULL);
+}
+
 static void all_problems_are_reported_without_their_consequences(void **state)
 {
     const char *settings[] = {"num.loops"};
@@ -246,6 +269,7 @@ int main(void)
         TEST(lines_that_ask_for_nothing_missing_are_accepted),
         TEST(the_environment_has_keys_of_single_listeners),
         TEST(client_auth_applies_beside_sasl_only_by_the_listeners_own_key),
+        TEST(the_registry_takes_certificates_only_by_the_http_listeners_own_key),
         TEST(all_problems_are_reported_without_their_consequences),
         TEST(a_check_opens_the_key_files),
         TEST(members_that_call_controllers_need_a_client_certificate),
