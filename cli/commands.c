@@ -896,7 +896,10 @@ const struct command command_table[] = {
     {"config get", "topic NAME | node ID | cluster [KEY...] | group NAME [KEY...]", 1, ARGUMENTS_ANY,
      "Show settings and their sources", NULL, config_get_options, config_get_examples, config_get_command},
     {"config set", "topic NAME | node ID | cluster KEY=VALUE... | group NAME KEY=VALUE...", 2, ARGUMENTS_ANY,
-     "Change settings", NULL, change_options, config_set_examples, config_set_command},
+     "Change settings",
+     "The cluster's topic.policy.* settings limit the topics that users may create: see docs/topics.md.\n"
+     "Some settings belong in the servers' files instead, such as those of the audit log: see docs/audit.md.",
+     change_options, config_set_examples, config_set_command},
     {"config unset", "topic NAME | node ID | cluster KEY... | group NAME KEY...", 2, ARGUMENTS_ANY,
      "Reset settings to their defaults", NULL, change_options, config_unset_examples, config_unset_command},
     {"log dump", "FILE...", 1, ARGUMENTS_ANY, "Print the batches of segment files, without a server", NULL,

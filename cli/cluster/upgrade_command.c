@@ -84,7 +84,8 @@ static void compare_servers(struct features *features)
     }
 }
 
-static void name_earlier_releases(const struct features *features)
+/* Returns whether there are any. */
+static bool name_earlier_releases(const struct features *features)
 {
     struct buffer held;
     bool any = false;
@@ -108,6 +109,7 @@ static void name_earlier_releases(const struct features *features)
         cli_note("restart these servers with the new release, then repeat the command");
     }
     buffer_deinit(&held);
+    return any;
 }
 
 /* Only version 4 and later list features with a minimum level of 0; a connection starts with an older version. */
@@ -244,7 +246,7 @@ static int32_t find_updates(const struct features *features, struct update_featu
     return count;
 }
 
-static int raise_levels(struct cli *cli, struct server *server, struct features *features)
+static int raise_levels(struct cli *cli, struct server *server, struct features *features, bool held_back)
 {
     struct update_features_request_feature_updates updates[FEATURES_MAX];
     struct update_features_request request;
@@ -255,7 +257,7 @@ static int raise_levels(struct cli *cli, struct server *server, struct features 
     request.timeout_ms = (int32_t)cli->timeout_ms;
     request.feature_updates = updates;
     request.feature_updates_count = find_updates(features, updates);
-    if (request.feature_updates_count == 0 && !cli->json) {
+    if (request.feature_updates_count == 0 && !cli->json && !held_back) {
         cli_note("nothing to upgrade: every feature is at the highest level that all servers support");
         cli_note("a server supports the levels of a new release only after it has been restarted");
     }
@@ -268,6 +270,10 @@ static int raise_levels(struct cli *cli, struct server *server, struct features 
     if (body != NULL && server_check(server, "upgrade", body->error_code, body->error_message)) {
         code = EXIT_DONE;
         for (int i = 0; i < features->count; i++) {
+            if (features->list[i].level < features->list[i].level_max && !cli->json) {
+                cli_note("raised %.*s from %d to %d", STRING_ARGS(features->list[i].name), features->list[i].level,
+                         features->list[i].level_max);
+            }
             features->list[i].level = features->list[i].level_max;
         }
     }
@@ -367,8 +373,7 @@ int upgrade_command(struct cli *cli)
     }
     if (query_controllers(cli, server, &features) && query_all(cli, server, CLUSTER_NODES, "node", &features)) {
         compare_servers(&features);
-        name_earlier_releases(&features);
-        code = raise_levels(cli, server, &features);
+        code = raise_levels(cli, server, &features, name_earlier_releases(&features));
         print_features(cli, &features);
     }
     arena_deinit(&features.arena);

@@ -34,6 +34,12 @@ bool cli_registry_open(const struct cli *cli, const char *url, uint32_t timeout_
         options.user_info = registry_property(cli, "schema.registry.basic.auth.user.info");
         options.token = registry_property(cli, "schema.registry.bearer.auth.token");
     }
+    if (options.user_info == NULL && options.token == NULL &&
+        (property_options_get(&cli->given, "schema.registry.ssl.keystore.location") != NULL ||
+         property_options_get(&cli->given, "schema.registry.ssl.certificate.location") != NULL)) {
+        cli_note("warning: this command sends no client certificate to a registry's URL; log in with "
+                 "basic.auth.user.info or bearer.auth.token");
+    }
     if (registry_open(&options, registry, &problem) != STATUS_OK) {
         cli_error("cannot use the registry: %s", problem.text);
         return false;

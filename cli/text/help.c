@@ -120,7 +120,8 @@ static void overview_text(struct buffer *out)
     for (size_t i = 0; i < ARRAY_COUNT(tasks); i++) {
         buffer_append_format(out, "  %-*s %s\n", HELP_INDENT - 3, tasks[i].title, tasks[i].families);
     }
-    buffer_append_format(out, "\nFirst steps, with a cluster on this machine:\n"
+    buffer_append_format(out, "\nFirst steps, with a cluster on this machine (dev up --secure adds TLS, logins and "
+                              "ACLs):\n"
                               "  millrace dev up\n"
                               "  millrace topic create hello --partitions 3\n"
                               "  echo 'Hello, stream!' | millrace produce hello\n"

@@ -268,7 +268,9 @@ class Health:
         expect('error of the downgrade', 0, response['error_code'])
         wait_until('a notice of the upgrade', SECONDS, lambda: 'millrace upgrade' in self.status().stdout)
         self.wait_until_well()
-        command([MILLRACE, 'upgrade', '--bootstrap', self.cluster.bootstrap], SECONDS)
+        done = subprocess.run([MILLRACE, 'upgrade', '--bootstrap', self.cluster.bootstrap], capture_output=True,
+                              text=True, timeout=SECONDS, check=True)
+        expect_in('the upgrade', 'raised group.version from 0 to 1', done.stderr)
         wait_until('no notice', SECONDS, lambda: 'millrace upgrade' not in self.status().stdout)
         done = subprocess.run([MILLRACE, 'upgrade', '--bootstrap', self.cluster.bootstrap], capture_output=True,
                               text=True, timeout=SECONDS, check=True)

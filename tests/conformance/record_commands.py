@@ -291,6 +291,8 @@ class Records:
                                          '-X', 'schema.registry.url=' + url + '/other')
                 expect('decoded with the password of another registry', False, 'value_schema' in rows[0])
                 expect_in('hint', 'basic.auth.user.info', errors)
+                expect_in('the warning', 'sends no client certificate', self.read(
+                    'remote', '--json', '--registry', url, '-X', 'schema.registry.ssl.keystore.location=client.pem')[1])
             finally:
                 server.shutdown()
         self.call('consume', 'remote', '--registry', 'registry', code=2)
