@@ -326,6 +326,14 @@ def gives_every_pod_the_values_of_its_role():
         assert {"name": name, "mountPath": "/extra"} in pod["containers"][0]["volumeMounts"]
 
 
+def mounts_the_token_in_servers_only_on_request():
+    def mounting(values):
+        return {name for name, pod in pod_templates(values).items() if pod["spec"]["automountServiceAccountToken"]}
+
+    assert mounting({}) == {"kafka-drain", "kafka-remove", "kafka-roll"}
+    assert mounting({"automountServiceAccountToken": True}) - mounting({}) == {"kafka-controller", "kafka-node"}
+
+
 def scaling_changes_no_pod():
     before, after = (pod_templates({"nodes": {"replicas": count}}) for count in (3, 70))
     assert all(before[name] == after[name] for name in ("kafka-controller", "kafka-node"))
@@ -367,7 +375,8 @@ def renders_without_the_values_that_are_newer_than_0_6():
     """--reuse-values takes the defaults of the installed chart. A null removes a default likewise."""
     newer = dict.fromkeys(["podLabels", "priorityClassName", "serviceAccountName", "extraVolumes", "extraVolumeMounts"])
     values = dict.fromkeys(["nameOverride", "fullnameOverride", "commonLabels", "dnsCacheSeconds", "separateMachines",
-                            "hooks", "metrics"]) | {"controllers": newer, "nodes": newer}
+                            "hooks", "metrics", "automountServiceAccountToken"])
+    values |= {"controllers": newer, "nodes": newer}
     assert render(values | {"auth": {"alternateSecret": None}}) == render({})
 
 
@@ -418,6 +427,57 @@ def repairs_broken_pods_in_any_zone():
         assert hook.wait(60) == 0 and release.uids() == release.known
 
 
+def stops_at_an_unreachable_pod_and_rolls_it_back():
+    release = Servers("unreachable")
+    bad = release.values(config={"num.loops": 1})
+    release.apply(bad)
+    release.respond("'api kafka-node-'*) exit 1 ;;")
+    with release.hook("roll", bad):
+        release.waits_because(f"{release.A} is unreachable, {release.B} is unreachable")
+        release.respond("")
+        release.wait_for_replacement(release.A)
+        release.respond(f"'api {release.A}.'*:9092*) exit 1 ;;")
+        release.waits_because(f"{release.A} is down")
+        release.report(release.A)
+        release.waits_because(f"{release.A} is unreachable")
+
+    # The followers of the unreachable node are not ready, and it holds the last replicas that are in sync.
+    release.report(release.B, ready=False)
+    release.respond(f"'api {release.A}.'*) exit 1 ;; *restart-check*) exit 3 ;;")
+    release.apply(release.values())
+    with release.hook("roll", release.values()) as hook:
+        release.wait_for_replacement(release.A)
+        release.report(release.A)
+        release.report(release.B)
+        assert hook.wait(60) == 0 and release.uids() == release.known
+
+
+def keeps_a_pod_that_has_worked_while_the_change_does_not():
+    release = Servers("spread")
+    values = release.values(config={"num.loops": 1})
+    release.apply(values)
+    with release.hook("roll", values):
+        release.wait_for_replacement(release.A)
+        release.report(release.B, running=False, ready=False)
+        release.waits_because(f"{release.A} is down, {release.B} is down")
+        release.report(release.A, ready=False)
+        release.report(release.B, ready=False)
+        release.waits_because(f"{release.A} is stuck, {release.B} is stuck")
+        release.report(release.A)
+        release.wait_for_replacement(release.B)
+
+
+def repairs_a_cluster_whose_pods_need_each_other():
+    release = Servers("outage")
+    for pod in release.known:
+        release.report(pod, running=False, ready=False)
+    values = release.values() | {"config": {"log.retention.hours": 1}}
+    release.apply(values)
+    release.respond("*) exit 1 ;;")
+    with release.hook("roll", values):
+        wait_for("all pods to go", lambda: not set(release.uids().values()) & set(release.known.values()))
+
+
 def checks_the_cluster_before_a_change():
     def refusal(values):
         with release.hook("drain", values) as hook:
@@ -432,6 +492,9 @@ def checks_the_cluster_before_a_change():
     for level in (2, 3):
         release.respond(f"'upgrade --check'*) exit 2 ;; upgrade*) echo millrace.store.version {level} 3 ;;")
         assert bool(refusal(same)) == (level == 3)
+    release.respond("'upgrade --check'*) exit 2 ;; upgrade*) exit 1 ;;")  # 0.6.0, while a server is down
+    assert "only while all servers respond" in refusal(same | {"image": {"tag": "earlier"}})
+    assert refusal(same) is None
 
     release.respond("*) exit 1 ;;")
     assert "auth.alternateSecret" in refusal(same)
@@ -453,4 +516,6 @@ test_all = as_steps(host, [
     names_the_cluster_in_a_way_that_older_images_ignore, gives_every_pod_the_values_of_its_role, scaling_changes_no_pod,
     lowers_the_replication_factor_to_the_number_of_nodes, separates_the_machines_of_all_zones,
     has_the_alerts_of_the_programs, renders_without_the_values_that_are_newer_than_0_6,
-    rolls_only_what_the_cluster_can_spare, repairs_broken_pods_in_any_zone, checks_the_cluster_before_a_change])
+    mounts_the_token_in_servers_only_on_request, rolls_only_what_the_cluster_can_spare, repairs_broken_pods_in_any_zone,
+    stops_at_an_unreachable_pod_and_rolls_it_back, keeps_a_pod_that_has_worked_while_the_change_does_not,
+    repairs_a_cluster_whose_pods_need_each_other, checks_the_cluster_before_a_change])

@@ -40,6 +40,10 @@ extraEnv: []
 # How long a restarted server must have been ready before a rolling update takes down the next.
 minReadySeconds: 5
 
+# Mounts the token of the servers' ServiceAccount and Kubernetes' CA, with which they can verify the tokens of other
+# pods (docs/oauth.md).
+automountServiceAccountToken: false
+
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 1000

@@ -50,8 +50,9 @@ flatten() {
 
 ago() { date -u -d "$1 seconds ago" +%FT%TZ; }
 
-# Prints POD ROLE ID ZONE UID REVISION STATE for each pod that the StatefulSets should have. REVISION is current,
-# outdated, or unknown until Kubernetes has seen the last change. STATE is one of:
+# Prints POD ROLE ID ZONE UID IMAGE REVISION STATE for each pod that the StatefulSets should have. IMAGE lacks the
+# registry and the path, which admission may rewrite. REVISION is current, outdated, or unknown until Kubernetes has seen
+# the last change. STATE is one of:
 #
 #   missing    it does not exist, or is being deleted on a machine that does not respond
 #   stopping   it is being deleted
@@ -85,7 +86,8 @@ list_servers() (
             return own == field[set, "status.updateRevision"] ? "current" : "outdated"
         }
         $2 == "metadata.name" { object = $1 " " $3; if ($1 == "set") sets[++count] = $3 }
-        $2 == "status.conditions..type" || $2 == "status.containerStatuses..name" { element = $3 }
+        $2 ~ /^(status\.conditions\.\.type|(status\.containerStatuses|spec\.containers)\.\.name)$/ { element = $3 }
+        $2 == "spec.containers..image" && element == "millrace" { sub(/.*\//, "", $3); image[object] = $3 }
         sub(/^status\.(conditions|containerStatuses)\.\./, "", $2) { field[object, element, $2] = $3; next }
         { field[object, $2] = $3 }
         END {
@@ -98,7 +100,8 @@ list_servers() (
                     pod_state = state(pod)
                     print sets[n] "-" i, field[set, "spec.selector.matchLabels.app.kubernetes.io/component"],
                         field[set, "metadata.annotations.millrace/first-id"] + i, zone == "" ? "-" : zone,
-                        pod_state == "missing" ? "-" : field[pod, "metadata.uid"], revision(set, pod), pod_state
+                        pod_state == "missing" ? "-" : field[pod, "metadata.uid"], (pod in image) ? image[pod] : "-",
+                        revision(set, pod), pod_state
                 }
             }
         }'

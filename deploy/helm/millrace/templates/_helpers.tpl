@@ -27,6 +27,10 @@ app.kubernetes.io/instance: {{ include "millrace.name" . }}
 {{ include "millrace.name" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}:9092
 {{- end }}
 
+{{- define "millrace.image" -}}
+{{ .Values.image.repository }}:{{ toString (default .Chart.AppVersion .Values.image.tag) }}
+{{- end }}
+
 {{- define "millrace.protocol" -}}
 {{ if .Values.auth.secret }}SASL_{{ end }}{{ if .Values.tls.secret }}SSL{{ else }}PLAINTEXT{{ end }}
 {{- end }}
@@ -112,7 +116,7 @@ metadata:
   labels: {{ merge dict .labels (.role.podLabels | default dict) ($values.commonLabels | default dict) | toJson }}
   annotations: {{ .role.podAnnotations | default dict | toJson }}
 spec:
-  automountServiceAccountToken: {{ not (empty .step) }}
+  automountServiceAccountToken: {{ not (empty (or .step $values.automountServiceAccountToken)) }}
   enableServiceLinks: false
   securityContext: {{ toJson $values.podSecurityContext }}
   imagePullSecrets: {{ toJson $values.image.pullSecrets }}
@@ -136,12 +140,11 @@ spec:
 {{- /* What their containers share. Takes root, role, and scripts (names in files/, which run as one). It ends with the
 list of mounts, which the caller may continue. */}}
 {{- define "millrace.container" -}}
-{{- $image := .root.Values.image }}
 {{- $script := "" }}
 {{- range prepend .scripts "profile" }}{{ $script = print $script ($.root.Files.Get (printf "files/%s.sh" .)) }}{{ end -}}
 name: millrace
-image: {{ printf "%s:%s" $image.repository (toString (default .root.Chart.AppVersion $image.tag)) | quote }}
-imagePullPolicy: {{ $image.pullPolicy }}
+image: {{ include "millrace.image" .root | quote }}
+imagePullPolicy: {{ .root.Values.image.pullPolicy }}
 command:
   - sh
   - -c

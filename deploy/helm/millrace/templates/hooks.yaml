@@ -48,6 +48,7 @@ spec:
             {{- include "millrace.environment" $ | nindent 12 }}
             - {name: NAMESPACE, value: {{ quote $.Release.Namespace }}}
             - {name: INSTANCE, value: {{ quote $name }}}
+            - {name: IMAGE, value: {{ include "millrace.image" $ | quote }}}
             - {name: NODE_ADDRESSES, value: {{ include "millrace.nodeAddresses" $ | quote }}}
             - {name: NODE_IDS, value: {{ include "millrace.nodeIds" $ | quote }}}
             - {name: NODE_PODS, value: {{ include "millrace.nodePods" $ | quote }}}
