@@ -5,6 +5,7 @@ The hooks run here as plain processes. The tests report the pods' states, and a 
 import contextlib
 import os
 import re
+import signal
 import subprocess
 import time
 
@@ -321,7 +322,8 @@ def gives_every_pod_the_values_of_its_role():
         labels, pod = template["metadata"]["labels"], template["spec"]
         assert labels["team"] == "shop" and labels["app.kubernetes.io/name"].startswith("millrace")
         assert {labels["role"], template["metadata"]["annotations"]["role"], pod["priorityClassName"],
-                pod["serviceAccountName"], pod["nodeSelector"]["pool"], pod["volumes"][-1]["name"]} == {name}
+                pod["serviceAccountName"], pod["nodeSelector"]["pool"]} == {name}
+        assert {"name": name, "emptyDir": {}} in pod["volumes"]
         assert pod["containers"][0]["resources"]["limits"] == {"memory": "1Gi"}
         assert {"name": name, "mountPath": "/extra"} in pod["containers"][0]["volumeMounts"]
 
@@ -338,6 +340,28 @@ def scaling_changes_no_pod():
     before, after = (pod_templates({"nodes": {"replicas": count}}) for count in (3, 70))
     assert all(before[name] == after[name] for name in ("kafka-controller", "kafka-node"))
     assert render({"nodes": {"replicas": 70}})["ConfigMap", "kafka-nodes"]["data"]["addresses"].count(":9092") == 63
+
+
+def keeps_the_nodes_of_a_servers_profile_current():
+    pod = pod_templates({})["kafka-node"]["spec"]
+    volume = next(each["name"] for each in pod["volumes"] if each.get("configMap", {}).get("name") == "kafka-nodes")
+    container = pod["containers"][0]
+    mount = next(each["mountPath"] for each in container["volumeMounts"] if each["name"] == volume)
+    folder = host.folder("profile")
+    write(f"{folder}/addresses", "a:9092")
+    write(f"{folder}/sleep", "#!/bin/sh\nexec /bin/sleep 0.1\n", 0o755)
+    script = container["command"][2].replace("$$", "$").replace("/tmp/", f"{folder}/").replace(mount, folder)
+    variables = {each["name"]: each.get("value", "0") for each in container["env"]} | {
+        "HOME": folder, "PATH": f"{folder}:/usr/bin", "NODE_ADDRESSES": "a:9092,b:9092", "BOOTSTRAP": "service:9092"}
+    server = subprocess.Popen(["sh", "-c", script.replace("/etc/kafka/docker/run", "/bin/sleep 600")], env=variables,
+                              start_new_session=True)
+    profile = f"{folder}/.config/millrace/profile"
+    try:
+        wait_for("the profile", lambda: os.path.exists(profile) and "bootstrap=a:9092,service:9092\n" in read(profile))
+        assert "controllers=" in read(profile) and os.stat(profile).st_mode & 0o077 == 0
+    finally:
+        os.killpg(server.pid, signal.SIGKILL)
+        server.wait()
 
 
 def lowers_the_replication_factor_to_the_number_of_nodes():
@@ -518,4 +542,5 @@ test_all = as_steps(host, [
     has_the_alerts_of_the_programs, renders_without_the_values_that_are_newer_than_0_6,
     mounts_the_token_in_servers_only_on_request, rolls_only_what_the_cluster_can_spare, repairs_broken_pods_in_any_zone,
     stops_at_an_unreachable_pod_and_rolls_it_back, keeps_a_pod_that_has_worked_while_the_change_does_not,
-    repairs_a_cluster_whose_pods_need_each_other, checks_the_cluster_before_a_change])
+    repairs_a_cluster_whose_pods_need_each_other, checks_the_cluster_before_a_change,
+    keeps_the_nodes_of_a_servers_profile_current])

@@ -36,6 +36,15 @@ if [ -f /etc/millrace/tls/tls.key ]; then
     export KAFKA_SSL_KEYSTORE_LOCATION=/tmp/keystore.pem KAFKA_SSL_TRUSTSTORE_LOCATION=/etc/millrace/tls/ca.crt
 fi
 
+# Scaling replaces no pod, and millrace doctor reports each address of the profile that does not respond.
+update_profile() (
+    umask 077
+    profile=$HOME/.config/millrace/profile
+    addresses=$(cat /etc/millrace/nodes/addresses 2>/dev/null) &&
+        sed "s/^bootstrap=.*/bootstrap=$addresses,$BOOTSTRAP/" "$profile" >"$profile.new" && mv "$profile.new" "$profile"
+)
+while sleep 10; do update_profile || true; done &
+
 if [ -n "${RESTORE_NAME:-}" ]; then
     export RESTORE_MARK=/var/lib/kafka/data/.restore
     if [ "$KAFKA_PROCESS_ROLES" = controller ]; then

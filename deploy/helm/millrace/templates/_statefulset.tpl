@@ -50,6 +50,8 @@ spec:
     matchLabels: {{ toJson $selector }}
   template:
     {{- include "millrace.pod" (dict "root" $root "role" .role "labels" $selector) | nindent 4 }}
+        - name: node-addresses
+          configMap: {name: {{ $name }}-nodes, optional: true}
         {{- with $links }}
         # Optional, so that nodes still start when the Secret has been deleted after a migration.
         - name: links
@@ -73,6 +75,7 @@ spec:
       containers:
         - {{ include "millrace.container" (dict "root" $root "role" .role "scripts" (list "start")) | indent 10 | trim }}
             - {name: data, mountPath: /var/lib/kafka/data}
+            - {name: node-addresses, mountPath: /etc/millrace/nodes, readOnly: true}
             {{- if $links }}
             - {name: links, mountPath: /etc/millrace/links, readOnly: true}
             {{- end }}
