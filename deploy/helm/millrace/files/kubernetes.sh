@@ -51,8 +51,8 @@ flatten() {
 ago() { date -u -d "$1 seconds ago" +%FT%TZ; }
 
 # Prints POD ROLE ID ZONE UID IMAGE REVISION STATE for each pod that the StatefulSets should have. IMAGE lacks the
-# registry and the path, which admission may rewrite. REVISION is current, outdated, or unknown until Kubernetes has seen
-# the last change. STATE is one of:
+# registry and the path, which admission may rewrite. REVISION is current, outdated, or unknown until Kubernetes has
+# seen the last change. STATE is one of:
 #
 #   missing    it does not exist, or is being deleted on a machine that does not respond
 #   stopping   it is being deleted

@@ -41,7 +41,8 @@ update_profile() (
     umask 077
     profile=$HOME/.config/millrace/profile
     addresses=$(cat /etc/millrace/nodes/addresses 2>/dev/null) &&
-        sed "s/^bootstrap=.*/bootstrap=$addresses,$BOOTSTRAP/" "$profile" >"$profile.new" && mv "$profile.new" "$profile"
+        sed "s/^bootstrap=.*/bootstrap=$addresses,$BOOTSTRAP/" "$profile" >"$profile.new" &&
+        mv "$profile.new" "$profile"
 )
 while sleep 10; do update_profile || true; done &
 
