@@ -517,7 +517,7 @@ def checks_the_cluster_before_a_change():
         release.respond(f"'upgrade --check'*) exit 2 ;; upgrade*) echo millrace.store.version {level} 3 ;;")
         assert bool(refusal(same)) == (level == 3)
     release.respond("'upgrade --check'*) exit 2 ;; upgrade*) exit 1 ;;")  # 0.6.0, while a server is down
-    assert "only while all servers respond" in refusal(same | {"image": {"tag": "earlier"}})
+    assert "only while all servers respond" in refusal(same | {"image": BASE["image"] | {"tag": "earlier"}})
     assert refusal(same) is None
 
     release.respond("*) exit 1 ;;")
