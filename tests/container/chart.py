@@ -5,6 +5,7 @@ The hooks run here as plain processes. The tests report the pods' states, and a 
 import contextlib
 import os
 import re
+import signal
 import subprocess
 import time
 
@@ -321,15 +322,46 @@ def gives_every_pod_the_values_of_its_role():
         labels, pod = template["metadata"]["labels"], template["spec"]
         assert labels["team"] == "shop" and labels["app.kubernetes.io/name"].startswith("millrace")
         assert {labels["role"], template["metadata"]["annotations"]["role"], pod["priorityClassName"],
-                pod["serviceAccountName"], pod["nodeSelector"]["pool"], pod["volumes"][-1]["name"]} == {name}
+                pod["serviceAccountName"], pod["nodeSelector"]["pool"]} == {name}
+        assert {"name": name, "emptyDir": {}} in pod["volumes"]
         assert pod["containers"][0]["resources"]["limits"] == {"memory": "1Gi"}
         assert {"name": name, "mountPath": "/extra"} in pod["containers"][0]["volumeMounts"]
+
+
+def mounts_the_token_in_servers_only_on_request():
+    def mounting(values):
+        return {name for name, pod in pod_templates(values).items() if pod["spec"]["automountServiceAccountToken"]}
+
+    assert mounting({}) == {"kafka-drain", "kafka-remove", "kafka-roll"}
+    assert mounting({"automountServiceAccountToken": True}) - mounting({}) == {"kafka-controller", "kafka-node"}
 
 
 def scaling_changes_no_pod():
     before, after = (pod_templates({"nodes": {"replicas": count}}) for count in (3, 70))
     assert all(before[name] == after[name] for name in ("kafka-controller", "kafka-node"))
     assert render({"nodes": {"replicas": 70}})["ConfigMap", "kafka-nodes"]["data"]["addresses"].count(":9092") == 63
+
+
+def keeps_the_nodes_of_a_servers_profile_current():
+    pod = pod_templates({})["kafka-node"]["spec"]
+    volume = next(each["name"] for each in pod["volumes"] if each.get("configMap", {}).get("name") == "kafka-nodes")
+    container = pod["containers"][0]
+    mount = next(each["mountPath"] for each in container["volumeMounts"] if each["name"] == volume)
+    folder = host.folder("profile")
+    write(f"{folder}/addresses", "a:9092")
+    write(f"{folder}/sleep", "#!/bin/sh\nexec /bin/sleep 0.1\n", 0o755)
+    script = container["command"][2].replace("$$", "$").replace("/tmp/", f"{folder}/").replace(mount, folder)
+    variables = {each["name"]: each.get("value", "0") for each in container["env"]} | {
+        "HOME": folder, "PATH": f"{folder}:/usr/bin", "NODE_ADDRESSES": "a:9092,b:9092", "BOOTSTRAP": "service:9092"}
+    server = subprocess.Popen(["sh", "-c", script.replace("/etc/kafka/docker/run", "/bin/sleep 600")], env=variables,
+                              start_new_session=True)
+    profile = f"{folder}/.config/millrace/profile"
+    try:
+        wait_for("the profile", lambda: os.path.exists(profile) and "bootstrap=a:9092,service:9092\n" in read(profile))
+        assert "controllers=" in read(profile) and os.stat(profile).st_mode & 0o077 == 0
+    finally:
+        os.killpg(server.pid, signal.SIGKILL)
+        server.wait()
 
 
 def lowers_the_replication_factor_to_the_number_of_nodes():
@@ -367,7 +399,8 @@ def renders_without_the_values_that_are_newer_than_0_6():
     """--reuse-values takes the defaults of the installed chart. A null removes a default likewise."""
     newer = dict.fromkeys(["podLabels", "priorityClassName", "serviceAccountName", "extraVolumes", "extraVolumeMounts"])
     values = dict.fromkeys(["nameOverride", "fullnameOverride", "commonLabels", "dnsCacheSeconds", "separateMachines",
-                            "hooks", "metrics"]) | {"controllers": newer, "nodes": newer}
+                            "hooks", "metrics", "automountServiceAccountToken"])
+    values |= {"controllers": newer, "nodes": newer}
     assert render(values | {"auth": {"alternateSecret": None}}) == render({})
 
 
@@ -418,6 +451,57 @@ def repairs_broken_pods_in_any_zone():
         assert hook.wait(60) == 0 and release.uids() == release.known
 
 
+def stops_at_an_unreachable_pod_and_rolls_it_back():
+    release = Servers("unreachable")
+    bad = release.values(config={"num.loops": 1})
+    release.apply(bad)
+    release.respond("'api kafka-node-'*) exit 1 ;;")
+    with release.hook("roll", bad):
+        release.waits_because(f"{release.A} is unreachable, {release.B} is unreachable")
+        release.respond("")
+        release.wait_for_replacement(release.A)
+        release.respond(f"'api {release.A}.'*:9092*) exit 1 ;;")
+        release.waits_because(f"{release.A} is down")
+        release.report(release.A)
+        release.waits_because(f"{release.A} is unreachable")
+
+    # The followers of the unreachable node are not ready, and it holds the last replicas that are in sync.
+    release.report(release.B, ready=False)
+    release.respond(f"'api {release.A}.'*) exit 1 ;; *restart-check*) exit 3 ;;")
+    release.apply(release.values())
+    with release.hook("roll", release.values()) as hook:
+        release.wait_for_replacement(release.A)
+        release.report(release.A)
+        release.report(release.B)
+        assert hook.wait(60) == 0 and release.uids() == release.known
+
+
+def keeps_a_pod_that_has_worked_while_the_change_does_not():
+    release = Servers("spread")
+    values = release.values(config={"num.loops": 1})
+    release.apply(values)
+    with release.hook("roll", values):
+        release.wait_for_replacement(release.A)
+        release.report(release.B, running=False, ready=False)
+        release.waits_because(f"{release.A} is down, {release.B} is down")
+        release.report(release.A, ready=False)
+        release.report(release.B, ready=False)
+        release.waits_because(f"{release.A} is stuck, {release.B} is stuck")
+        release.report(release.A)
+        release.wait_for_replacement(release.B)
+
+
+def repairs_a_cluster_whose_pods_need_each_other():
+    release = Servers("outage")
+    for pod in release.known:
+        release.report(pod, running=False, ready=False)
+    values = release.values() | {"config": {"log.retention.hours": 1}}
+    release.apply(values)
+    release.respond("*) exit 1 ;;")
+    with release.hook("roll", values):
+        wait_for("all pods to go", lambda: not set(release.uids().values()) & set(release.known.values()))
+
+
 def checks_the_cluster_before_a_change():
     def refusal(values):
         with release.hook("drain", values) as hook:
@@ -432,6 +516,9 @@ def checks_the_cluster_before_a_change():
     for level in (2, 3):
         release.respond(f"'upgrade --check'*) exit 2 ;; upgrade*) echo millrace.store.version {level} 3 ;;")
         assert bool(refusal(same)) == (level == 3)
+    release.respond("'upgrade --check'*) exit 2 ;; upgrade*) exit 1 ;;")  # 0.6.0, while a server is down
+    assert "only while all servers respond" in refusal(same | {"image": BASE["image"] | {"tag": "earlier"}})
+    assert refusal(same) is None
 
     release.respond("*) exit 1 ;;")
     assert "auth.alternateSecret" in refusal(same)
@@ -453,4 +540,7 @@ test_all = as_steps(host, [
     names_the_cluster_in_a_way_that_older_images_ignore, gives_every_pod_the_values_of_its_role, scaling_changes_no_pod,
     lowers_the_replication_factor_to_the_number_of_nodes, separates_the_machines_of_all_zones,
     has_the_alerts_of_the_programs, renders_without_the_values_that_are_newer_than_0_6,
-    rolls_only_what_the_cluster_can_spare, repairs_broken_pods_in_any_zone, checks_the_cluster_before_a_change])
+    mounts_the_token_in_servers_only_on_request, rolls_only_what_the_cluster_can_spare, repairs_broken_pods_in_any_zone,
+    stops_at_an_unreachable_pod_and_rolls_it_back, keeps_a_pod_that_has_worked_while_the_change_does_not,
+    repairs_a_cluster_whose_pods_need_each_other, checks_the_cluster_before_a_change,
+    keeps_the_nodes_of_a_servers_profile_current])
