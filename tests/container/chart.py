@@ -159,6 +159,7 @@ def refuses_values_that_cannot_work():
                          ({"store": {"url": "file:///tmp"}}, "url"),
                          ({"store": {"url": "s3://a"}, "config": {"remote.storage.url": "s3://b"}}, "remove it"),
                          ({"nodes": {"config": {"remote.storage.url": "s3://b"}}}, "the same store"),
+                         ({"nodes": {"config": {"log": {"retention": {"hours": 72}}}}}, "log is not a setting"),
                          ({"nodes": {"updateZone": "a"}}, "updateZone"),
                          ({"auth": {"alternateSecret": "new"}}, "needs auth.secret"),
                          ({"fullnameOverride": "a" * 42}, "52 characters"),

@@ -20,6 +20,14 @@ the cluster. */}}
 {{- fail "nodes.zones must have different names, and nodes.updateZone must be one of them or empty" }}
 {{- end }}
 
+{{- range list $values.config $values.controllers.config $values.nodes.config }}
+{{- range $key, $value := . }}
+{{- if and (kindIs "map" $value) (not (contains "." $key)) }}
+{{- fail (printf "config: %s is not a setting. Write each name as one key, and escape its dots in --set: 'config.log\\.retention\\.hours=72'" $key) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- if and $values.auth.alternateSecret (not $values.auth.secret) }}
 {{- fail "auth.alternateSecret needs auth.secret" }}
 {{- end }}
