@@ -2,6 +2,7 @@
  * which nobody else writes. It must be answered and committed within QUIET_WRITE_BOUND_NS. In that time it must
  * also reach the consumer of part `tailer`, whose fetch would wait for longer, unless that consumer is sent to another
  * node just then (tailer_reroutes). */
+#include "common/env/disk_queue.h"
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/clients/bulk_producer.h"
 #include "tests/sim/clients/tailer.h"
@@ -16,6 +17,7 @@ SITUATIONS("large record to a quiet partition", "burst to a quiet partition");
 #define WRITES 2
 #define SILENCE_MOST_NS (700 * NS_PER_MS)
 /* Both stay below the default of max.message.bytes. */
+#define SLICES_MOST 256
 #define PADDING_MOST 1000000
 #define BURST_MOST 2000
 #define LARGE_BYTES 300000
@@ -96,6 +98,16 @@ static bool write_within(struct scene *scene, struct quiet_write *write, uint64_
            scene_wait(scene, write_is_delivered, write, what);
 }
 
+/* Each slice of a sync waits for the disk, so a run with tiny slices needs smaller records. The usual slices do not. */
+static uint64_t padding_most(void)
+{
+    struct disk_queue *queue = disk_queue_create(NULL);
+    const uint64_t sliced = (uint64_t)SLICES_MOST * disk_queue_slice(queue, DISK_CLASS_COMMIT);
+
+    disk_queue_destroy(queue);
+    return sliced < bulk_size_most(PADDING_MOST) ? sliced : bulk_size_most(PADDING_MOST);
+}
+
 static void write_draw_size(struct scene *scene, struct bulk_order *order)
 {
     struct prng *prng = sim_prng(scene->world);
@@ -104,7 +116,7 @@ static void write_draw_size(struct scene *scene, struct bulk_order *order)
     if (prng_below(prng, 3) == 0) {
         order->count = 1 + (int32_t)(prng_below(prng, bulk_size_most(BURST_MOST)) >> shift);
     } else {
-        order->padding = prng_below(prng, bulk_size_most(PADDING_MOST)) >> shift;
+        order->padding = prng_below(prng, padding_most()) >> shift;
     }
     if (order->padding >= LARGE_BYTES) {
         sim_reached(scene->world, "large record to a quiet partition");
