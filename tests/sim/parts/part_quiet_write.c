@@ -17,9 +17,9 @@ SITUATIONS("large record to a quiet partition", "burst to a quiet partition");
 #define WRITES 2
 #define SILENCE_MOST_NS (700 * NS_PER_MS)
 /* Both stay below the default of max.message.bytes. */
-#define SLICES_MOST 256
 #define PADDING_MOST 1000000
 #define BURST_MOST 2000
+#define SLICES_MOST 256
 #define LARGE_BYTES 300000
 
 struct quiet_write {
