@@ -183,6 +183,13 @@ static void print_quorum(struct cli *cli, const struct describe_quorum_response_
     buffer_append_format(&cli->text, "\nLeader %d since epoch %d, committed up to offset %" PRId64 "\n",
                          quorum->leader_id,
                          quorum->leader_epoch, quorum->high_watermark);
+    /* Scripts may look for this line. */
+    for (int32_t i = 0; i < quorum->observers_count; i++) {
+        if (!uuid_is_zero(quorum->observers[i].replica_directory_id)) {
+            buffer_append_format(&cli->text, "Controller %d is an observer; controllers are listed after the nodes\n",
+                                 quorum->observers[i].replica_id);
+        }
+    }
     (void)cli_print(buffer_bytes(&cli->text));
 }
 
