@@ -11,6 +11,14 @@ file(CONFIGURE OUTPUT google_protobuf.inc CONTENT "@texts@" @ONLY)
 
 set(wrappers compatibility.cc descriptor.cc map_entries.cc options.cc positions.cc printer.cc protobuf_rules.cc
     reader.cc spellings.cc tree.cc validate.cc)
+if(MILLRACE_QUICK_BUILD)
+    # Most of a wrapper's compile time is spent on libprotobuf's headers, which one joined unit reads only once. The
+    # wrappers' private names must therefore differ.
+    list(TRANSFORM wrappers REPLACE "(.+)" "#include \"common/schema/protobuf/\\1\"\n" OUTPUT_VARIABLE includes)
+    list(JOIN includes "" includes)
+    set(wrappers ${CMAKE_CURRENT_BINARY_DIR}/wrappers.cc)
+    file(CONFIGURE OUTPUT ${wrappers} CONTENT "${includes}")
+endif()
 millrace_library(schema_protobuf
     SOURCES ${wrappers} decode.c encode.c field_path.c fields.c model.c numbered.c protobuf.c
     LINK schema json_text base ${PROTOBUF_LIBRARY} Threads::Threads)
