@@ -34,6 +34,7 @@ include(CheckCCompilerFlag)
 include(CheckLinkerFlag)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 include(deploy/libraries.cmake)
+include(deploy/ccache.cmake)
 
 add_compile_options(-Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wno-sign-conversion -Wvla -Wundef -Wformat=2 -Wno-format-nonliteral -fno-common -fno-strict-aliasing)
 if(MILLRACE_WERROR)

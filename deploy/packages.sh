@@ -163,6 +163,10 @@ if [ -z "$missing" ]; then
     echo "packages: all present"
     exit 0
 fi
+# ccache only saves time, so it comes with other packages of the checks, and is never a reason to install by itself.
+case " $wanted " in
+*" libcmocka-dev "*) command -v ccache >/dev/null 2>&1 || missing="$missing ccache" ;;
+esac
 echo "packages: installing$missing"
 
 as_root=

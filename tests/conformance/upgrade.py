@@ -30,6 +30,15 @@ ACL = ('acl', 'add', 'alice', 'producer', 'topic:orders')
 WAL_FILES = {'.millrace_wal', '.millrace_replay'}
 
 
+def compiler_cache_options(source: str) -> list[str]:
+    """Options of cmake that do what deploy/ccache.cmake does, which releases up to 0.7.0 lack."""
+    if not (ccache := shutil.which('ccache')):
+        return []
+    return [option for language in ('C', 'CXX') for option in (
+        f'-DCMAKE_{language}_COMPILER_LAUNCHER=env;CCACHE_BASEDIR={source};{ccache}',
+        f'-DCMAKE_{language}_FLAGS=-ffile-prefix-map={source}/=')]
+
+
 def build_release(commit, *cmake_options):
     """Builds the three programs of this commit, and returns the path of its `millrace`."""
     source = os.path.join(BUILD, 'release-' + commit)
@@ -40,8 +49,8 @@ def build_release(commit, *cmake_options):
             raise Skip(f'this checkout does not have the commit {commit}')
         os.makedirs(source, exist_ok=True)
         subprocess.run(['tar', '-x', '-C', source], input=archive.stdout, check=True)
-        command(['cmake', '-G', 'Ninja', '-S', source, '-B', build, '-DCMAKE_BUILD_TYPE=None', *cmake_options],
-                BUILD_SECONDS)
+        command(['cmake', '-G', 'Ninja', '-S', source, '-B', build, '-DCMAKE_BUILD_TYPE=None',
+                 *compiler_cache_options(source), *cmake_options], BUILD_SECONDS)
     command(['nice', 'ninja', '-C', build, '-j2', 'millrace', 'millrace-controller', 'millrace-node'], BUILD_SECONDS)
     return os.path.join(build, 'bin', 'millrace')
 
