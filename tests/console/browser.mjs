@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import axe from "axe-core";
 import { chromium } from "playwright-core";
-import { lazy, ROOT, TIMEOUT_MS } from "./cluster.mjs";
+import { eventually, lazy, ROOT, TIMEOUT_MS } from "./cluster.mjs";
 
 export const SHOTS = join(ROOT, "build/console");
 export const WIDE = { width: 1280, height: 800 };
@@ -67,7 +67,10 @@ class Tab {
         await this.dialog.waitFor({ state: "detached" });
     }
 
-    /** Checks the present view wide and light, then narrow and dark, and leaves a screenshot of each. */
+    /**
+     * Checks that the present view fits when it is wide and light, and when it is narrow and dark. A scan by axe-core
+     * is expensive, so the view's name selects one of the two for it, unless all looks were asked for.
+     */
     async inspect(name) {
         const looks = [
             [WIDE, "light"],
@@ -76,12 +79,16 @@ class Tab {
         if (option("--both-themes")) looks.push([WIDE, "dark"], [NARROW, "light"]);
         await this.page.locator(".loading").waitFor({ state: "detached" });
         if (!(await this.page.evaluate("'axe' in window"))) await this.page.evaluate(axe.source);
-        for (const [size, colorScheme] of looks) {
+        for (const [index, [size, colorScheme]] of looks.entries()) {
+            const expectNone = async (find) => {
+                const findings = await this.page.evaluate(find);
+                assert.deepEqual(findings, [], `${name} at ${size.width} px, ${colorScheme}: ${findings.join("\n")}`);
+            };
             await this.look(size, colorScheme);
-            const findings = await this.page.evaluate(findProblems);
-            const fullPage = (await this.dialog.count()) === 0;
-            await this.screenshot(`${name}-${size.width}-${colorScheme}`, fullPage);
-            assert.deepEqual(findings, [], `${name} at ${size.width} px, ${colorScheme}: ${findings.join("\n")}`);
+            // The plots take their new width some frames after the window.
+            await eventually(() => expectNone(findOverflows));
+            if (option("--both-themes") || index === name.length % 2) await expectNone(findViolations);
+            await this.screenshot(`${name}-${size.width}-${colorScheme}`, (await this.dialog.count()) === 0);
         }
         await this.look(WIDE, "light");
     }
@@ -91,21 +98,27 @@ class Tab {
         await this.page.emulateMedia({ colorScheme });
     }
 
+    /** Saves a screenshot if screenshots were asked for. */
+    async screenshot(name, fullPage) {
+        if (option("--screenshots") || option("--readme")) await this.saveScreenshot(name, fullPage);
+    }
+
     // Hiding the caret would inject a style sheet, which the content security policy reports as an error.
-    screenshot = (name, fullPage) =>
+    saveScreenshot = (name, fullPage) =>
         this.page.screenshot({ path: join(SHOTS, `${name}.png`), fullPage, caret: "initial" });
 }
 
 /** Runs in the page. Findings of any impact count, not only serious ones. */
-async function findProblems() {
+async function findViolations() {
     const { violations } = await window.axe.run({ resultTypes: ["violations"] });
-    const findings = violations.map(({ id, nodes: [first] }) => `${id}: ${first.html} ${first.failureSummary}`);
-    for (const element of [document.documentElement, ...document.querySelectorAll("dialog, .card")]) {
-        if (element.scrollWidth > element.clientWidth)
-            findings.push(`${element.tagName}.${element.className} overflows`);
-    }
-    return findings;
+    return violations.map(({ id, nodes: [first] }) => `${id}: ${first.html} ${first.failureSummary}`);
 }
+
+/** Runs in the page. */
+const findOverflows = () =>
+    [document.documentElement, ...document.querySelectorAll("dialog, .card")]
+        .filter((element) => element.scrollWidth > element.clientWidth)
+        .map((element) => `${element.tagName}.${element.className} overflows`);
 
 /** A test that gets a fresh tab, with no cookie, on the cluster that `getCluster` returns. */
 export const inTab = (getCluster, test) => async () => {
@@ -121,7 +134,7 @@ export const inTab = (getCluster, test) => async () => {
         await test(tab, cluster);
         assert.deepEqual(tab.problems, []);
     } catch (error) {
-        await tab.screenshot(`failed-${Date.now()}`);
+        await tab.saveScreenshot(`failed-${Date.now()}`);
         error.stack += tab.problems.map((problem) => `\nin the browser: ${problem}`).join("");
         throw error;
     } finally {

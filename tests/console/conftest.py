@@ -3,5 +3,5 @@
 
 def pytest_addoption(parser):
     parser.addoption('--texts', nargs='*', default=[])
-    for flag in ('--local-bundle', '--both-themes', '--readme'):
+    for flag in ('--local-bundle', '--both-themes', '--screenshots', '--readme'):
         parser.addoption(flag, action='append_const', const=flag, dest='driver_flags', default=[])
