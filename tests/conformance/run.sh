@@ -11,6 +11,7 @@
 #                                         power_failure operations balance mirror_commands mirror_kafka mirror_old_kafka
 #                                         mirror_switch tiering tiering_s3 examples manual dump; all if none is given
 #   tests/conformance/run.sh --except PART...    all other parts
+#   tests/conformance/run.sh --share K/N         every Nth part, beginning with the Kth
 #   tests/conformance/run.sh PART/STEP... [--chain] [--repeat N]    single tests: see tests/harness/README.md
 #
 # Without more, a local cluster of three controllers and three nodes is started from build/release and stopped at the

@@ -16,6 +16,8 @@ PARTS = ('schemas', 'roundtrip', 'tools', 'traps', 'changes', 'groups', 'group_t
          'quorum', 'restores', 'serializers', 'mirror_commands', 'mirror_switch', 'tiering',
          'operations', 'balance', 'mirror_kafka', 'mirror_old_kafka', 'tiering_s3', 'examples', 'manual',
          'principals', 'sso', 'power_failure', 'dump')
+# Every share includes these: `balance` has found a fault that nothing else did, and `dump` checks the others' logs.
+ALWAYS = ('balance', 'dump')
 # The steps that make a server exit with an error.
 ERROR_EXITS = {'commands': ['errors_name_their_cause'], 'oauth': ['algorithms and claims']}
 
@@ -28,7 +30,7 @@ def shared_cluster():
     cluster.stop(keep=bool(os.environ.get('CONFORMANCE_KEEP')))
 
 
-@pytest.mark.parts(*PARTS)
+@pytest.mark.parts(*PARTS, always=ALWAYS)
 def test_part(steps, part, shared_cluster):
     steps.full = os.environ.get('CONFORMANCE_SCALE') == 'full'
     steps.cluster = shared_cluster

@@ -11,18 +11,27 @@ from harness.servers import WATCH
 from harness.steps import SelectionDone, Steps, keep_logs
 
 
+def share(text: str) -> slice:
+    number, count = map(int, text.split('/'))
+    if not 1 <= number <= count:
+        raise ValueError(text)
+    return slice(number - 1, None, count)
+
+
 def pytest_addoption(parser):
     group = parser.getgroup('harness')
     names = {'nargs': '*', 'action': 'extend', 'default': []}
     group.addoption('--parts', metavar='PART[/STEP]', help='only these, in this order', **names)
     group.addoption('--except', dest='excluded', metavar='PART', help='not these parts', **names)
+    group.addoption('--share', type=share, metavar='K/N', help='only every Nth part, beginning with the Kth')
     group.addoption('--step', metavar='STEP', help='only these steps; * stands for any text', **names)
     group.addoption('--chain', action='store_true', help='also all steps before the selected ones')
     group.addoption('--repeat', type=int, default=1, metavar='N', help='run the selection N times')
 
 
 def pytest_configure(config):
-    config.addinivalue_line('markers', 'parts(*names): the test runs once for each, with the fixture `part`')
+    config.addinivalue_line('markers', 'parts(*names, always=()): the test runs once for each name, with the fixture '
+                                       '`part`; every --share includes those of `always`')
     # Both signals run the clean-up. A shell's background job ignores SIGINT, and so would the clients of its tests.
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, signal.default_int_handler)
@@ -48,7 +57,11 @@ def pytest_generate_tests(metafunc):
         named = list(dict.fromkeys(name.split('/')[0] for name in options.parts))
         if unknown := {*named, *options.excluded} - set(marker.args):
             pytest.fail(f'there is no part {min(unknown)}; there are: {" ".join(marker.args)}', pytrace=False)
-        metafunc.parametrize('part', [part for part in named or marker.args if part not in options.excluded])
+        always = marker.kwargs.get('always', ())
+        # A share is taken from all parts, so that it is the same whichever of them are named or excluded.
+        included = {*always, *[part for part in marker.args if part not in always][options.share or slice(None)]}
+        metafunc.parametrize('part', [part for part in named or marker.args
+                                      if part in included and part not in options.excluded])
     if options.repeat > 1:
         metafunc.fixturenames.append('repetition')
         metafunc.parametrize('repetition', range(1, options.repeat + 1))

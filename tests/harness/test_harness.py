@@ -146,6 +146,21 @@ def test_lanes_report_every_outcome(run):
     assert '\none/passes: ok' in output and '\none: failed' in output
 
 
+def test_the_shares_divide_the_parts(run):
+    suite = '''
+        @pytest.mark.parts('a', 'b', 'c', 'd', 'e', always=['b'])
+        def test_part(steps, part):
+            steps.test('passes', int)
+        '''
+
+    def parts(*options, passed):
+        return re.findall(r'(?m)^(\w)/passes: ok', run(suite, *options, passed=passed))
+
+    assert parts('--share', '1/2', passed=3) == ['a', 'b', 'd']
+    assert parts('--share', '2/2', passed=3) == ['b', 'c', 'e']
+    assert parts('--share', '2/2', '--except', 'a', 'e', passed=2) == ['b', 'c']
+
+
 def test_an_interrupted_run_cleans_up_and_fails(run):
     assert 'cleaned up' in run('''
         def test_part(steps, request):

@@ -12,6 +12,8 @@ PARTS = {'peers': 'peers', 'wide': 'peers_wide', 'disk': 'full_disk', 'verdicts'
          'pauses': 'pauses', 'clocks': 'clocks', 'dead': 'dead_disks',
          'lost': 'lost_records', 'dirs': 'log_dirs', 'faults': 'faults', 'power': 'power_cuts',
          'damage': 'damage', 'files': 'operator_files', 'kafka': 'in_kafkas_place'}
+# Every share includes these, which guard against faults that only real processes have shown.
+ALWAYS = ('stop', 'kafka')
 # The steps that make a server exit with an error.
 ERROR_EXITS = {
     'disk': ['a controller whose *'],
@@ -38,6 +40,6 @@ def suite(steps, part):
         shutil.rmtree(steps.memory, ignore_errors=True)
 
 
-@pytest.mark.parts(*PARTS)
+@pytest.mark.parts(*PARTS, always=ALWAYS)
 def test_part(suite, part):
     importlib.import_module(PARTS[part]).run(suite)
