@@ -7,6 +7,7 @@
 #   deploy/packages.sh check        what ./check core needs beside those: more clients and their toolchains
 #   deploy/packages.sh extended     what ./check extended needs beside those: other compilers, linters, packaging tools
 #   deploy/packages.sh container    what ./check container needs: Podman, Docker, and conda-forge's Compose
+#   deploy/packages.sh chart        what ./check chart needs: conda-forge's Helm and control plane of Kubernetes
 #   deploy/packages.sh kubernetes   what ./check kubernetes needs: containerd, and conda-forge's Kubernetes
 #   deploy/packages.sh release      what deploy/release.sh needs; `deb` and `bundle` are parts of it
 #   deploy/packages.sh list WHAT    only names those that are missing
@@ -59,7 +60,7 @@ esac
 case "$what" in
 build) wanted=$build ;;
 basics) wanted="$build $basics" ;;
-check) wanted="$build $check" ;;
+check | chart) wanted="$build $check" ;;
 extended) wanted="$build $check $extended" ;;
 container) wanted="$build $check $container mmdebstrap podman iptables" ;;
 kubernetes) wanted="$build $check $container mmdebstrap nftables" ;;
@@ -67,7 +68,7 @@ deb) wanted="$build $deb" ;;
 bundle) wanted="$build $bundle" ;;
 release) wanted="$build $release" ;;
 libraries) echo "$build" | tr ' ' '\n' | grep -- '-dev$' | xargs; exit 0 ;;
-*) echo "usage: $0 [list|count] build|basics|check|extended|container|kubernetes|release" >&2; exit 2 ;;
+*) echo "usage: $0 [list|count] build|basics|check|extended|chart|container|kubernetes|release" >&2; exit 2 ;;
 esac
 
 installed() { dpkg-query -W -f '${Status}' "$1" 2>/dev/null | grep -q '^install ok installed'; }
@@ -91,7 +92,7 @@ satisfied() {
 
 # pytest and Python's checkers, which Debian has old versions of or none.
 python_tools() {
-    case "$what" in basics | check | extended | container | kubernetes) tests/harness/install.sh ;; esac
+    case "$what" in basics | check | extended | chart | container | kubernetes) tests/harness/install.sh ;; esac
     wanted_tools=tests/lint/requirements.txt
     [ "$what" = extended ] && ! cmp -s "$wanted_tools" build/tools/requirements.txt || return 0
     echo "packages: installing $(tr '\n' ' ' <"$wanted_tools")"
@@ -130,9 +131,10 @@ unpack() (
 
 # Debian has no packages of Helm and of Kubernetes' servers.
 kubernetes_tools() {
+    set -- kubernetes-server=1.34 kubernetes-client=1.34 kubernetes-helm=4 etcd
+    [ "$what" != chart ] || deploy/conda_forge.sh build/control-plane "$@"
     [ "$what" = kubernetes ] || return 0
-    deploy/conda_forge.sh build/kubernetes kubernetes-server=1.34 kubernetes-node=1.34 kubernetes-client=1.34 \
-        kubernetes-helm=4 etcd coredns minio-server=2025.01.20
+    deploy/conda_forge.sh build/kubernetes "$@" kubernetes-node=1.34 coredns minio-server=2025.01.20
     unpack build/containerd containerd containernetworking-plugins
 }
 

@@ -18,6 +18,10 @@ plane = ControlPlane(host)
 helm = plane.helm
 
 
+def teardown_module() -> None:
+    plane.stop()
+
+
 def zones(**first_ids):
     return {"nodes": {"zones": [{"name": name, "replicas": 2, "firstId": first} for name, first in first_ids.items()]}}
 

@@ -6,7 +6,7 @@ import urllib.request
 
 from host import GATEWAY, ROOT, certificate, read, run, wait_for, write
 
-TOOLS = f"{ROOT}/build/kubernetes/bin"
+TOOLS = f"{ROOT}/build/control-plane/bin"
 SERVER = "https://localhost:6443"
 TOKEN = "test"
 CHART = f"{ROOT}/deploy/helm/millrace"
@@ -41,6 +41,12 @@ class ControlPlane:
         with open(f"{self.folder}/{program}.log", "w", encoding="utf-8") as log:
             self.processes.append(subprocess.Popen([program, *arguments], cwd=self.folder, env=self.environment,
                                                    stdout=log, stderr=log))
+
+    def stop(self) -> None:
+        """The kernel counts the CPU time only of processes that were waited for."""
+        for process in reversed(self.processes):
+            process.kill()
+            process.wait()
 
     def is_ready(self):
         for process in self.processes:

@@ -9,7 +9,8 @@
 #
 #   launcher      millrace server and the command's default addresses
 #   hooks         the chart's scaling hooks on real processes
-#   chart         what the chart refuses, on a real API server without pods; needs deploy/packages.sh kubernetes
+#   chart         what the chart refuses and which pods its hooks stop, on a real API server without pods; needs
+#                 deploy/packages.sh chart
 #
 # Needs root, for mounts and network namespaces, and for the image a mirror of Debian.
 # A suite has its own network and processes.
