@@ -194,6 +194,8 @@ if(MILLRACE_FUZZ)
         add_subdirectory(tests/sim)
     endif()
     add_subdirectory(tests/fuzz)
+elseif(MILLRACE_TESTS AND MILLRACE_SANITIZE)
+    add_subdirectory(tests/fuzz EXCLUDE_FROM_ALL)
 endif()
 # With sanitizers, -O0 compiles in a third to a half of the time of -O1. That pays for code in which the tests spend
 # little time, which in the fuzzers' build is nearly all code.

@@ -1,4 +1,11 @@
-# libFuzzer targets (clang; -DMILLRACE_FUZZ=ON, the preset `fuzz`); run.sh builds and runs them all.
+# libFuzzer targets (clang; -DMILLRACE_FUZZ=ON, the preset `fuzz`); run.sh builds and runs them all. In other
+# builds with sanitizers, the same programs only replay the inputs that they are given: see replay.sh.
+if(NOT MILLRACE_FUZZ)
+    add_compile_options(-Og) # as for the unit tests
+    add_link_options(${TEST_LINKER})
+    add_library(fuzz_replay OBJECT ../support/replay_inputs.c)
+endif()
+
 add_library(fuzz_support STATIC fuzz.c message.c)
 target_link_libraries(fuzz_support PUBLIC wire batch base)
 
@@ -13,7 +20,11 @@ function(millrace_fuzzer name)
     file(GLOB_RECURSE source fuzz_${name}.c)
     add_executable(fuzz_${name} ${source} ${ARG_SOURCES})
     target_link_libraries(fuzz_${name} PRIVATE fuzz_support ${ARG_LINK})
-    target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
+    if(MILLRACE_FUZZ)
+        target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
+    else()
+        target_link_libraries(fuzz_${name} PRIVATE fuzz_replay)
+    endif()
     set(FUZZERS ${FUZZERS} fuzz_${name} PARENT_SCOPE)
 endfunction()
 
@@ -33,7 +44,7 @@ millrace_fuzzer(quorum_frame LINK quorum)
 millrace_fuzzer(quorum_files LINK cluster controller_state quorum)
 millrace_fuzzer(quorum_wal SOURCES quorum/quorum_node.c LINK fuzz_loop quorum)
 millrace_fuzzer(quorum_peer SOURCES quorum/quorum_node.c LINK fuzz_loop quorum)
-millrace_fuzzer(console_scan LINK console)
+millrace_fuzzer(console_scan LINK console quorum)
 millrace_fuzzer(resolved_letters LINK kafka_client)
 millrace_fuzzer(avro SOURCES schema/round_trip.c LINK schema_avro)
 millrace_fuzzer(avro_rules SOURCES schema/rules_properties.c LINK schema_avro)

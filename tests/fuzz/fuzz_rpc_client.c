@@ -116,7 +116,8 @@ static void answer(struct world *world, struct bytes body)
 static void call(struct world *world, uint8_t choice)
 {
     size_t count;
-    const struct api *api = &api_all(&count)[choice % count];
+    const struct api *all = api_all(&count);
+    const struct api *api = &all[choice % count];
     int16_t version;
     void *request;
 

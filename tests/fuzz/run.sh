@@ -8,6 +8,7 @@
 # build/fuzz/artifacts; fixed, it belongs into tests/fuzz/regressions/TARGET/. MILLRACE_FUZZ_KEEP=1 keeps what was
 # learned in build/fuzz/learned for the next run. MILLRACE_FUZZ_RUNS=N: N inputs from a fixed seed, however long they
 # take; fewer for targets whose inputs cost more. MILLRACE_FUZZ_JOBS: compilers and fuzzers at once (default: cores).
+# MILLRACE_FUZZ_SEED: where the timed search begins; by default libFuzzer draws a seed, which is in the target's log.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 
@@ -31,10 +32,11 @@ if ! { python3 -B tests/fuzz/seeds.py "$build/seeds" && "$build/bin/fuzz_seeds" 
 fi
 
 # How long target $1 looks for inputs, $2 seconds by the clock, where an input that takes 10 s is a finding; or how many
-# it tries, which must not depend on how busy the machine is.
+# it tries, which must not depend on how busy the machine is. The seconds are added to a given seed, so that a target
+# which is started again for its remaining time tries other inputs.
 limits_of() {
     if [ -z "${MILLRACE_FUZZ_RUNS:-}" ]; then
-        echo "-max_total_time=$2 -timeout=10"
+        echo "-max_total_time=$2 -timeout=10${MILLRACE_FUZZ_SEED:+ -seed=$((MILLRACE_FUZZ_SEED + $2))}"
         return
     fi
     case $1 in

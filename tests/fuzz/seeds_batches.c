@@ -35,7 +35,7 @@ static void batch_seed(const char *name, unsigned flags, struct bytes batch)
 
 static void batch_of(const char *name, const struct batch_options *options, size_t header_count)
 {
-    static const struct record_header headers[] = {{STRING("a"), {(const uint8_t *)"1", 1}}, {STRING("trace"), {0}}};
+    const struct record_header headers[] = {{STRING("a"), {(const uint8_t *)"1", 1}}, {STRING("trace"), {0}}};
     struct batch_builder builder;
     struct space batch;
 
