@@ -14,8 +14,9 @@ if(ccache AND NOT CMAKE_C_COMPILER_LAUNCHER)
     endif()
 endif()
 
-# A build directory keeps its first choice, because another launcher makes ninja compile everything again.
-if(MILLRACE_QUICK_BUILD OR MILLRACE_TESTS)
+# A build directory keeps its first choice, because another launcher makes ninja compile everything again. The
+# tools that report coverage need the real paths.
+if((MILLRACE_QUICK_BUILD OR MILLRACE_TESTS) AND NOT "${CMAKE_C_FLAGS} ${CMAKE_EXE_LINKER_FLAGS}" MATCHES "coverage")
     set(first_choice ${usable})
 else()
     set(first_choice OFF)
@@ -32,5 +33,9 @@ if(MILLRACE_CCACHE AND usable)
     add_compile_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
     if(relative_source)
         add_compile_options(-ffile-prefix-map=${relative_source}/=)
+    endif()
+    # Stacks join a file's path to the compiler's directory, and are to show paths from the root.
+    if(CMAKE_BUILD_TYPE STREQUAL "Debug")
+        add_compile_options(-fdebug-prefix-map=${CMAKE_BINARY_DIR}=.)
     endif()
 endif()
