@@ -11,11 +11,12 @@ from harness.servers import WATCH
 from harness.steps import SelectionDone, Steps, keep_logs
 
 
-def share(text: str) -> slice:
+def share(text: str) -> tuple[int, int]:
+    """A tuple, because pytest-xdist can send only plain values to its lanes."""
     number, count = map(int, text.split('/'))
     if not 1 <= number <= count:
         raise ValueError(text)
-    return slice(number - 1, None, count)
+    return number, count
 
 
 def pytest_addoption(parser):
@@ -23,7 +24,7 @@ def pytest_addoption(parser):
     names = {'nargs': '*', 'action': 'extend', 'default': []}
     group.addoption('--parts', metavar='PART[/STEP]', help='only these, in this order', **names)
     group.addoption('--except', dest='excluded', metavar='PART', help='not these parts', **names)
-    group.addoption('--share', type=share, metavar='K/N', help='only every Nth part, beginning with the Kth')
+    group.addoption('--share', type=share, default=(1, 1), metavar='K/N', help='every Nth part, from the Kth')
     group.addoption('--step', metavar='STEP', help='only these steps; * stands for any text', **names)
     group.addoption('--chain', action='store_true', help='also all steps before the selected ones')
     group.addoption('--repeat', type=int, default=1, metavar='N', help='run the selection N times')
@@ -58,8 +59,9 @@ def pytest_generate_tests(metafunc):
         if unknown := {*named, *options.excluded} - set(marker.args):
             pytest.fail(f'there is no part {min(unknown)}; there are: {" ".join(marker.args)}', pytrace=False)
         always = marker.kwargs.get('always', ())
+        number, count = options.share
         # A share is taken from all parts, so that it is the same whichever of them are named or excluded.
-        included = {*always, *[part for part in marker.args if part not in always][options.share or slice(None)]}
+        included = {*always, *[part for part in marker.args if part not in always][number - 1::count]}
         metafunc.parametrize('part', [part for part in named or marker.args
                                       if part in included and part not in options.excluded])
     if options.repeat > 1:

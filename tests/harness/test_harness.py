@@ -154,10 +154,10 @@ def test_the_shares_divide_the_parts(run):
         '''
 
     def parts(*options, passed):
-        return re.findall(r'(?m)^(\w)/passes: ok', run(suite, *options, passed=passed))
+        return sorted(re.findall(r'(?m)^(\w)/passes: ok', run(suite, *options, passed=passed)))
 
     assert parts('--share', '1/2', passed=3) == ['a', 'b', 'd']
-    assert parts('--share', '2/2', passed=3) == ['b', 'c', 'e']
+    assert parts('--share', '2/2', '-n', '2', passed=3) == ['b', 'c', 'e']
     assert parts('--share', '2/2', '--except', 'a', 'e', passed=2) == ['b', 'c']
 
 
