@@ -16,16 +16,24 @@ jobs:
     container:
       image: debian:12
       options: --privileged --init --shm-size=2g
+    env:
+      CCACHE_DIR: /var/cache/ccache
+      CCACHE_MAXSIZE: 1G
     steps:
       - name: Install git
         run: |
           apt-get update -q
-          apt-get install -y -q --no-install-recommends ca-certificates git python3
+          apt-get install -y -q --no-install-recommends ca-certificates ccache git python3 zstd
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the upgrade tests build earlier releases
           persist-credentials: false
+      - uses: actions/cache@v5
+        with:
+          path: ${{ env.CCACHE_DIR }}
+          key: ccache-${{ github.sha }}
+          restore-keys: ccache-
       - run: .ci/run
       - if: failure()
         uses: actions/upload-artifact@v7

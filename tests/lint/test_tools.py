@@ -37,10 +37,12 @@ class Checkers(unittest.TestCase):
         self.assertTrue(tools.is_shell("check"))
         self.assertFalse(tools.is_shell("LICENSE"))
 
-    def test_a_changed_header_affects_its_includers(self):
+    def test_a_changed_header_affects_one_includer(self):
         files = ["common/base/arena.c", "common/base/heap.c", "check", "start"]
         self.assertEqual(tools.affected(files, {"common/base/heap.h", "start"}), ["common/base/heap.c", "start"])
         self.assertEqual(tools.affected(files, set()), [])
+        self.assertEqual(tools.affected(files, {"common/base/memory.h"}), ["common/base/arena.c"])
+        self.assertEqual(tools.affected(files, {"common/base/memory.h", "common/base/heap.c"}), ["common/base/heap.c"])
 
 
 if __name__ == "__main__":

@@ -2,12 +2,13 @@
 """Other people's checkers over the code that is new: clang-tidy, ruff, mypy, shellcheck, actionlint and tsc.
 
     tests/lint/tools.py BUILD [FILE...]     all new files, or only these (then old ones too)
-    tests/lint/tools.py BUILD --since BASE  the new files that differ from a commit, or include a header that does
+    tests/lint/tools.py BUILD --since BASE  the new files that differ from a commit, and an includer of each such header
 
 BUILD is a build folder: its compile_commands.json says how C is compiled, and the generated headers must be there. The
 files that tools-before.txt names are older than these checks. Types are checked outside tests/. Ends with
 `N passed, N failed`: a C file or a script is one test, and so are all files of a language that are checked together.
 """
+import collections
 import concurrent.futures
 import dataclasses
 import os
@@ -16,7 +17,7 @@ import shutil
 import subprocess
 import sys
 
-from ci_plan import changed_files, git
+from changes import changed_files, git
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
@@ -56,16 +57,18 @@ def new_files():
 
 
 def affected(files, changed):
-    """Those of `files` that are among `changed`, or include one of these directly."""
-    includes = tuple(f'#include "{path}"' for path in changed if path.endswith((".h", ".hh", ".inc")))
-
-    def includes_changed(path):
-        if not path.endswith((".c", ".cc")):
-            return False
-        with open(os.path.join(ROOT, path), encoding="utf-8") as file:
-            return any(line.startswith(includes) for line in file)
-
-    return [path for path in files if path in changed or includes_changed(path)]
+    """Those of `files` that are among `changed`, and for each changed header one that includes it directly."""
+    includers = collections.defaultdict(list)
+    for path in files:
+        if path.endswith((".c", ".cc")):
+            with open(os.path.join(ROOT, path), encoding="utf-8") as file:
+                for header in re.findall(r'(?m)^#include "([^"]+)"', file.read()):
+                    includers[header].append(path)
+    chosen = set(changed)
+    for header in sorted(changed):
+        if includers[header] and chosen.isdisjoint(includers[header]):
+            chosen.add(includers[header][0])
+    return [path for path in files if path in chosen]
 
 
 def is_shell(path):

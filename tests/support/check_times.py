@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Prints where the time of a run of ./check went: its longest builds, suites, tests and parts of suites.
+"""Prints where the time of a run of ./check went: its longest builds, tests and parts of suites, and the CPU time
+of each of its parts.
 
     tests/support/check_times.py LOGS
 """
@@ -18,6 +19,16 @@ def show(title, times):
         print(f"{title}: " + ", ".join(f"{name} {seconds:.0f} s" for name, seconds in longest))
 
 
+def show_cpu(path: pathlib.Path) -> None:
+    """`path` has the lines of cpu_time.py."""
+    rows = [(float(cpu), float(wall), name) for name, cpu, wall in
+            map(str.split, path.read_text(encoding="utf-8").splitlines())]
+    if rows:
+        print(f"{'part':16}{'CPU':>8}{'wall':>8}")
+    for cpu, wall, name in sorted(rows, reverse=True):
+        print(f"{name:16}{cpu:6.0f} s{wall:6.0f} s")
+
+
 def main(logs):
     lines = (logs / "times.txt").read_text(encoding="utf-8").splitlines()
     suites = [(name, float(seconds)) for name, seconds in (line.rsplit(" ", 1) for line in lines)]
@@ -33,6 +44,7 @@ def main(logs):
     show("builds", [entry for entry in suites if entry[0].endswith("/build")])
     show("longest tests", tests)
     show("longest parts", parts)
+    show_cpu(logs / "cpu.txt")
 
 
 if __name__ == "__main__":
