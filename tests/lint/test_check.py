@@ -73,7 +73,7 @@ class Parts(Tree):
         self.assertEqual(set(re.findall(r"(?m)^#   ([a-z]\w+) ", self.text)) - ran, set())
 
     def test_ci_prints_its_share_and_keeps_the_seeds_that_once_failed(self) -> None:
-        share = re.search(r"CHECK_SHARE=([123]/3) ", self.check("ci"))[1]
+        share = re.findall(r"CHECK_SHARE=([123]/3) ", self.check("ci"))[0]
         self.assertEqual(self.calls.count(f"--share {share}\n"), 2)
         self.assertIn("-E ^seeds_tier_1..40$|^seeds_fleet_1..30$ ", self.calls)
         self.assertEqual(sum(int(last) - 5 for last in re.findall(r"--seeds 6\.\.(\d+)", self.calls)), 150)
@@ -113,7 +113,7 @@ class Long(Tree):
             "*millrace-sim*tier*) exit 1 ;; *kubernetes/run.sh*) echo '0 passed, 0 failed, 1 skipped'; exit ;;"))
         self.assertIn("passed: hostile\nparts that failed: fresh_seeds\nparts that could not run: kubernetes\n", first)
         self.assertNotIn("--share", self.calls)
-        seed = re.search(r"CHECK_SEED=(\d+)", first)[1]
+        seed = re.findall(r"CHECK_SEED=(\d+)", first)[0]
         second = self.check("long", "hostile", "fresh_seeds", "kubernetes")
         self.assertIn("parts that passed: hostile fresh_seeds kubernetes\n", second)
         self.assertNotIn("hostile/run.sh", self.calls)
