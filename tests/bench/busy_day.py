@@ -246,11 +246,12 @@ def parse():
 def main():
     options = parse()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit('terminated'))  # so that the servers are stopped
-    cloud_disk.BYTES_PER_S = options.disk_speed * 1e6
+    model = cloud_disk.USUAL._replace(mb_per_s=options.disk_speed)
     bench, days = run.Bench(options), {side: [] for side in options.side}
     with contextlib.ExitStack() as stack:
-        bench.disks = [stack.enter_context(cloud_disk.mounted(f'{bench.scratch}/disk-{node}', options.file_system))
-                       for node in NODES]
+        bench.disks = [
+            stack.enter_context(cloud_disk.mounted(f'{bench.scratch}/disk-{node}', options.file_system, model)).folder
+            for node in NODES]
         if options.no_io_uring:
             forbid_io_uring()
         for round_number in range(options.rounds):

@@ -157,13 +157,14 @@ def parse():
 def main():
     options = parse()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit('terminated'))  # so that the servers are stopped
-    cloud_disk.BYTES_PER_S *= options.disk_scale
-    cloud_disk.IOPS *= options.disk_scale
+    usual = cloud_disk.USUAL
+    model = usual._replace(iops=usual.iops * options.disk_scale, mb_per_s=usual.mb_per_s * options.disk_scale)
     bench = run.Bench(options)
     bench.python = run.python_with_clients()
     with contextlib.ExitStack() as stack:
-        bench.disks = [stack.enter_context(cloud_disk.mounted(f'{bench.scratch}/disk-{count}', options.cloud))
-                       if options.cloud else bench.scratch for count in range(options.nodes)]
+        bench.disks = [
+            stack.enter_context(cloud_disk.mounted(f'{bench.scratch}/disk-{count}', options.cloud, model)).folder
+            if options.cloud else bench.scratch for count in range(options.nodes)]
         java = stack.enter_context(subprocess.Popen(
             [*kafka_fleet.java(), '-XX:+UseSerialGC', '-Xmx512m', pathlib.Path(__file__).with_name('Writers.java')],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
