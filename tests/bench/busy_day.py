@@ -9,9 +9,10 @@ fixed rate to 60 partitions with three replicas, and reads them. Node 1 leads a 
     quiet      nothing else happens; this phase always runs first
     backfill   a consumer reads the large topic
     bulk       librdkafka writes 70 % of that size to another topic
+    bulk-one   the same, but that topic has one replica, on node 1
     restart    node 3 returns after 15 s
     new-disk   node 3 returns with an empty disk
-    compact    the large topic is compacted to a half
+    compact    the large topic is compacted, until every replica has finished
     flood      the live producer writes as fast as it can
 
 Sides are as in disks.py. Each has a new cluster in each round. If few cores are idle, the processors are the limit, and
@@ -44,11 +45,12 @@ if importlib.util.find_spec('confluent_kafka') is None:
 
 from confluent_kafka import Consumer, Producer, TopicPartition, admin
 
-PHASES = ('quiet', 'backfill', 'bulk', 'restart', 'new-disk', 'compact', 'flood')
+PHASES = ('quiet', 'backfill', 'bulk', 'bulk-one', 'restart', 'new-disk', 'compact', 'flood')
+PHASES_WITH_LARGE_TOPIC = {'backfill', 'new-disk', 'compact'}
 NODES = (1, 2, 3)
 LIVE_PARTITIONS, LIVE_RECORD_BYTES = 60, 10_000
 LARGE_PARTITIONS, LARGE_RECORD_BYTES, BULK_RECORDS_IN_FLIGHT = 6, 50_000, 1000
-QUIET_S, ABSENCE_S, FLOOD_S, REST_S, TIMEOUT_S = 15, 15, 10, 2, 180
+QUIET_S, ABSENCE_S, FLOOD_S, REST_S, TIMEOUT_S = 10, 15, 6, 2, 180
 SETTINGS = ',min.insync.replicas=2,log.cleaner.backoff.ms=1000'
 # The optimising compiler would take a third of a core for minutes.
 JVM_OPTIONS = ('-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xms512m', '-Xmx512m')
@@ -79,6 +81,13 @@ def release(disk):
     cloud_disk.trim(disk)
 
 
+def compacted_end(replica):
+    """The offset up to which the log in this folder is compacted (docs/on-disk-format.md)."""
+    with contextlib.suppress(FileNotFoundError):
+        return int((replica / '.millrace_compacted').read_text().split()[0])
+    return 0
+
+
 class Day:
     """One side's cluster under the live load. The methods named after phases do the other work."""
 
@@ -88,7 +97,8 @@ class Day:
         self.admin = admin.AdminClient(self.client)
         self.create('live', LIVE_PARTITIONS)
         self.create('large', LARGE_PARTITIONS, spread=False, config={'segment.bytes': str(32 << 20)})
-        self.fill('large', self.options.large_mb)
+        if PHASES_WITH_LARGE_TOPIC & set(self.options.phases):
+            self.fill('large', self.options.large_mb)
         self.live = stack.enter_context(subprocess.Popen(
             [*kafka_fleet.java(), *JVM_OPTIONS, pathlib.Path(__file__).with_name('Live.java'), fleet.bootstrap, 'live',
              str(LIVE_RECORD_BYTES)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
@@ -96,9 +106,9 @@ class Day:
         self.sample(self.options.rate)
         time.sleep(self.options.warmup)
 
-    def create(self, topic, partitions, spread=True, config=None):
+    def create(self, topic, partitions, spread=True, config=None, replicas=None):
         leaders = [index % len(NODES) if spread else 0 for index in range(partitions)]
-        rows = [[*NODES[leader:], *NODES[:leader]] for leader in leaders]
+        rows = [[*NODES[leader:], *NODES[:leader]][:replicas] for leader in leaders]
         request = admin.NewTopic(topic, partitions, replica_assignment=rows, config=config or {})
         self.admin.create_topics([request])[topic].result()
         wait_until(lambda: topic in self.admin.list_topics(timeout=TIMEOUT_S).topics)
@@ -117,11 +127,6 @@ class Day:
 
     def segments(self, topic):
         return glob.glob(f'{self.fleet.directory}/node-*/{topic}-*/*.log')
-
-    def stored_bytes(self, topic):
-        while True:
-            with contextlib.suppress(FileNotFoundError):  # compaction has replaced a file
-                return sum(map(os.path.getsize, self.segments(topic)))
 
     def evict(self):
         for path in self.segments('large'):
@@ -149,7 +154,6 @@ class Day:
             'IOPS': writes / seconds / len(NODES), 'cores': cpu / seconds, 'idle cores': idle / seconds}
         cells = (f'{key} {number(value)};' for key, value in self.results[phase].items())
         print(f'{self.fleet.name:8} {phase:8}', *cells, file=sys.stderr, flush=True)
-        time.sleep(REST_S)
 
     def quiet(self):
         with self.measured('quiet'):
@@ -163,13 +167,19 @@ class Day:
             while unfinished:
                 unfinished -= {event.partition() for event in consumer.consume(100, 0.1) if event.error()}
 
-    def bulk(self):
-        self.create('bulk', LARGE_PARTITIONS)
-        with self.measured('bulk'):
-            self.fill('bulk', 0.7 * self.options.large_mb)
-        self.fleet.delete('bulk')
+    def write_bulk(self, phase, **placement):
+        self.create(phase, LARGE_PARTITIONS, **placement)
+        with self.measured(phase):
+            self.fill(phase, 0.7 * self.options.large_mb)
+        self.fleet.delete(phase)
         for disk in self.fleet.bench.disks:
             release(disk)
+
+    def bulk(self):
+        self.write_bulk('bulk')
+
+    def bulk_one(self):
+        self.write_bulk('bulk-one', spread=False, replicas=1)
 
     def is_in_sync(self):
         topics = self.admin.list_topics(timeout=TIMEOUT_S).topics.values()
@@ -197,12 +207,12 @@ class Day:
 
     def compact(self):
         policy = admin.ConfigEntry('cleanup.policy', 'compact', incremental_operation=admin.AlterConfigOpType.SET)
-        active_bytes = len(NODES) * LARGE_PARTITIONS * (32 << 20)  # at most; compaction leaves them alone
-        goal_bytes = (self.stored_bytes('large') + active_bytes) / 2
+        # Compaction leaves each replica's active segment alone, so it ends at that segment's base offset.
+        ends = {path.parent: int(path.stem) for path in sorted(map(pathlib.Path, self.segments('large')))}
         with self.measured('compact'):
             change = admin.ConfigResource('topic', 'large', incremental_configs=[policy])
             self.admin.incremental_alter_configs([change])[change].result()
-            wait_until(lambda: self.stored_bytes('large') <= goal_bytes)
+            wait_until(lambda: all(compacted_end(replica) >= end for replica, end in ends.items()))
 
     def flood(self):
         with self.measured('flood', rate=0):
@@ -214,6 +224,7 @@ def run_day(bench, side):
         day = Day(stack.enter_context(disks.Millrace(bench, side + SETTINGS)), stack)
         for phase in PHASES:
             if phase == 'quiet' or phase in bench.options.phases:
+                time.sleep(0 if phase == 'quiet' else REST_S)
                 day.evict()
                 getattr(day, phase.replace('-', '_'))()
     for disk in bench.disks:
@@ -232,8 +243,8 @@ def parse():
     add('--disk-speed', type=float, default=60, help='MB/s')
     add('--no-io-uring', action='store_true', help='forbids it, as in a container')
     add('--rate', type=int, default=300, help='live records of 10 KB per second')
-    add('--large-mb', type=int, default=1000)
-    add('--warmup', type=float, default=15, help='seconds')
+    add('--large-mb', type=int, default=300)
+    add('--warmup', type=float, default=8, help='seconds')
     add('--rounds', type=int, default=3)
     add('--scratch', help='directory for the mount points and logs (default: build/bench)')
     parser.set_defaults(loops=None, build=os.path.join(run.ROOT, 'build', 'release'))
