@@ -1,20 +1,14 @@
-"""W22, from one application to another through three replicas: librdkafka writes 20,000 records of 1 KiB a second with
-acks=all and reads them. A record's time runs from the moment it was due until the reader has it. Called by run.py."""
+"""The latency from one application to another: librdkafka writes records of 1 KiB at a fixed rate with acks=all, and
+reads them. A record's time runs from the moment it was due until the reader has it."""
 import json
 import multiprocessing
 import os
-import statistics
 import struct
 import subprocess
 import sys
 import time
 
-import replicas
-import run
-
 RATE, SIZE, PARTITIONS = 20_000, 1024, 6
-SHAPES = {f"W22-{durability}-{linger_ms}ms": (durability, linger_ms)
-          for durability in ("memory", "fsync") for linger_ms in (0, 5)}
 TICK_S = 0.0005
 PATIENCE_S = 30
 DUE = struct.Struct("d")
@@ -68,13 +62,6 @@ def main(bootstrap, read_from, topic, settings, rate, warmup, seconds):
 
 # --- the measurement ---
 
-def measure(bench, fleet, python, topic, shape, rate=RATE):
-    durability, linger_ms = shape
-    fleet.create(topic, PARTITIONS, [f"durability={durability}"])
-    return run_clients(python, fleet, topic, {"linger.ms": linger_ms}, rate,
-                       (bench.options.warmup, bench.options.seconds))
-
-
 def run_clients(python, fleet, topic, settings, rate, durations, read_from=None):
     """Returns p50_ms and p99_ms. `settings` are the producer's, and `durations` the seconds of warm-up and of
     measurement. The topic must exist, and may hold a few records of zeros, which are not timed. The consumer reads
@@ -82,18 +69,6 @@ def run_clients(python, fleet, topic, settings, rate, durations, read_from=None)
     words = [fleet.bootstrap, (read_from or fleet).bootstrap, topic, json.dumps(settings), rate, *durations]
     return json.loads(subprocess.run([python, os.path.abspath(__file__), *map(str, words)], stdout=subprocess.PIPE,
                                      check=True).stdout)
-
-
-def run_shape(bench, fleet, python, shape):
-    rows = [measure(bench, fleet, python, f"{shape}-{turn}".lower(), SHAPES[shape])
-            for turn in range(bench.options.pairs)]
-    return {name: round(statistics.median(row[name] for row in rows), 1) for name in rows[0]}
-
-
-def run_all(bench, names):
-    python = run.python_with_clients()
-    with replicas.Fleet(bench) as fleet:
-        return {shape: run_shape(bench, fleet, python, shape) for shape in run.selected(SHAPES, names)}
 
 
 if __name__ == "__main__":

@@ -30,9 +30,9 @@ import end_to_end
 import kafka_fleet
 import replicas
 import run
-from durable import spread
 from end_to_end import PARTITIONS, SIZE
 from versus_kafka import RATE, cpu_seconds
+from versus_report import spread
 
 # From tests/conformance.
 apps, clients, kafka_broker, mirror_pair, wire = map(importlib.import_module,

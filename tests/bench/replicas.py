@@ -1,9 +1,7 @@
-"""What three replicas cost beside one: three nodes and a controller, the same load with acks=all on a topic of one
-replica and on one of three, in turn. Called by run.py."""
+"""A cluster of several nodes on loopback, for the benchmarks that need replicas."""
 import glob
 import os
 import shutil
-import statistics
 import subprocess
 import time
 
@@ -11,12 +9,7 @@ import run
 
 NODES = 3
 CLUSTER_ID = "benchAAAAAAAAAAAAAAAAA"
-# So little is kept that each log has begun to write its expired files over before the counted window, those of three
-# replicas too: else one topic would pay for new pages and the other not.
-KEPT = ["durability=memory", f"segment.bytes={16 << 20}", f"retention.bytes={32 << 20}", "file.delete.delay.ms=0"]
-WARMUP_S = 6
 PATIENCE_S = 30
-SHAPES = {"W14-16k": (15, 5), "W14-250k": (250, 2)}  # records of 1 KiB in a request, requests in flight
 
 
 class Fleet:
@@ -24,12 +17,11 @@ class Fleet:
     name = "fleet"
     start_timeout_s = PATIENCE_S
 
-    def __init__(self, bench, settings=None, controllers=1, brokers=NODES, keystore=None):
-        """`settings` are lines for the nodes' files, in place of those that the workloads of run.py need. With
-        `keystore`, a PEM file, clients can also connect to `tls_bootstrap`."""
+    def __init__(self, bench, settings, controllers=1, brokers=NODES, keystore=None):
+        """`settings` are lines for the nodes' files. With `keystore`, a PEM file, clients can also connect to
+        `tls_bootstrap`."""
         self.bench, self.brokers, self.keystore = bench, brokers, keystore
-        self.settings = settings if settings is not None else [f"num.loops={bench.loops}",
-                                                               "log.retention.check.interval.ms=100"]
+        self.settings = settings
         self.controllers = controllers
         self.directory = os.path.join(bench.scratch, self.name)
         self.processes = []
@@ -105,42 +97,7 @@ class Fleet:
     def command(self, program, properties):
         return [self.bench.program(program), "--config", properties]
 
-    def measure(self, shape, replicas, configs, pair):
-        records, depth = SHAPES[shape]
-        arguments = ["--bootstrap", self.bootstrap, "--create", "--replicas", str(replicas), "--acks", "-1",
-                     "--topic", f"{shape}-{replicas}".lower(), "--record-size", "1024", "--records", str(records),
-                     "--connections", "8", "--depth", str(depth), "--label", f"{shape}/{replicas}",
-                     "--seconds", str(self.bench.options.seconds),
-                     "--warmup", str(max(self.bench.options.warmup, WARMUP_S))]
-        for config in configs:
-            arguments += ["--config", config]
-        for process in self.processes:
-            arguments += ["--pid", str(process.pid)]
-        result = self.bench.load("produce", arguments)
-        if result is None:
-            raise RuntimeError(f"{shape} with {replicas} replicas failed")
-        result.update(workload=shape, side=f"{replicas} replicas", pair=pair)
-        self.bench.runs.append(result)
-        return result["cpu_s_per_gb"]
-
     def stop(self):
         for process in reversed(self.processes):
             run.stop(process)
         shutil.rmtree(self.directory, ignore_errors=True)
-
-
-def run_shape(bench, shape):
-    """CPU seconds per GB over all processes, and how many times those of one replica three cost."""
-    rows = []
-    with Fleet(bench) as fleet:
-        for pair in range(bench.options.pairs):
-            order = (1, 3) if pair % 2 == 0 else (3, 1)
-            costs = {replicas: fleet.measure(shape, replicas, KEPT, pair) for replicas in order}
-            rows.append((costs[1], costs[3]))
-    ratios = [three / one for one, three in rows]
-    return {"one": statistics.median(row[0] for row in rows), "three": statistics.median(row[1] for row in rows),
-            "ratio": statistics.median(ratios), "least": min(ratios), "most": max(ratios), "goal": 2.5}
-
-
-def run_all(bench, names):
-    return {shape: run_shape(bench, shape) for shape in run.selected(SHAPES, names)}

@@ -27,8 +27,8 @@ import time
 import mirror
 import replicas
 import run
-from durable import spread
 from versus_kafka import cpu_seconds, resident_mb
+from versus_report import spread
 
 # From tests/conformance.
 clients, mirror_pair, stores, tiered_cluster, wire = map(

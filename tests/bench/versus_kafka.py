@@ -28,7 +28,6 @@ import end_to_end
 import kafka_fleet
 import replicas
 import run
-import secure
 import versus_report
 
 TRAFFIC = os.path.join(os.path.dirname(os.path.abspath(__file__)), "traffic.py")
@@ -68,6 +67,17 @@ def rest_disk(directory):
             os.fdatasync(probe)
             calm = calm + 1 if time.monotonic() - began < REST_SYNC_S else 0
             time.sleep(REST_PAUSE_S)
+
+
+def make_certificate(path):
+    """Writes authority.pem for clients and server.pem for servers. `path` gives the path for a file's name."""
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                    "-subj", "/CN=bench", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", path("key.pem"),
+                    "-out", path("authority.pem")], check=True, stderr=subprocess.DEVNULL)
+    with open(path("server.pem"), "w") as server:
+        for name in ("key.pem", "authority.pem"):
+            with open(path(name)) as file:
+                server.write(file.read())
 
 
 class System:
@@ -167,7 +177,7 @@ def compare(options):
     java = [*kafka_fleet.java(), "-XX:+UseSerialGC", "-Xmx512m", JAVA_TRAFFIC]
     began = time.monotonic()
     bench = run.Bench(options)
-    secure.make_certificate(lambda name: os.path.join(bench.scratch, name))
+    make_certificate(lambda name: os.path.join(bench.scratch, name))
     keystore, workloads = os.path.join(bench.scratch, "server.pem"), {}
     run.say(f"the servers' logs are in {bench.scratch}")
     wanted = [name for name in versus_report.WORKLOADS if name in options.workloads or not options.workloads]

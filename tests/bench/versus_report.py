@@ -29,10 +29,16 @@ MARGIN, HEADER, PANEL_WIDTH, PANEL_HEIGHT = 20, 100, 440, 152
 LABEL_WIDTH, BAR_WIDTH, BAR_HEIGHT, ROW_HEIGHT, PAIR_GAP = 196, 175, 15, 20, 8
 
 
-def number(value):
+def number(value: float) -> str:
     """Three significant digits, never with an exponent."""
     rounded = float(f"{value:.3g}")
     return f"{rounded:,.0f}" if rounded >= 100 else f"{rounded:.4f}".rstrip("0").rstrip(".")
+
+
+def spread(values):
+    if None in values:
+        return "unknown"
+    return f"{statistics.median(values):.3g} [{min(values):.3g} - {max(values):.3g}]"
 
 
 def summary(results, workload, setup, measure):

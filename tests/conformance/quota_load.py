@@ -1,4 +1,4 @@
-"""Clients that use up quotas, for quotas.py here and in tests/bench."""
+"""Clients that use up quotas, for quotas.py."""
 import struct
 import time
 from concurrent.futures import ThreadPoolExecutor
