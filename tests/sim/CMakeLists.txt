@@ -35,6 +35,7 @@ foreach(name address_delay machines)
     millrace_test(test_sim_${name} SOURCES tests/placement/test_sim_${name}.c
         LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 endforeach()
+millrace_test(test_sim_excuses SOURCES tests/checkers/test_sim_excuses.c LINK sim_cluster sim LABEL sim)
 millrace_test(test_sim_scale SOURCES tests/test_sim_scale.c LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 millrace_test(test_sim_schemas SOURCES tests/test_sim_schemas.c LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 millrace_test(test_sim_store_trouble SOURCES tests/test_sim_store_trouble.c

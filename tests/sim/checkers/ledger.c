@@ -4,7 +4,6 @@
 #include "common/base/assert.h"
 #include "common/base/endian.h"
 #include "common/base/integers.h"
-#include "common/batch/record_batch.h"
 #include "common/schema/schema.h"
 #include "tests/sim/clients/keyed.h"
 #include "tests/sim/situations.h"
@@ -34,6 +33,7 @@ void ledger_deinit(struct ledger *ledger)
     sim_free(ledger->topics);
     free(ledger->records);
     free(ledger->producer_ids);
+    free(ledger->damaged);
 }
 
 struct ledger_topic *ledger_find(struct ledger *ledger, struct uuid id)
@@ -171,18 +171,6 @@ void ledger_producer_id(struct ledger *ledger, int64_t producer_id)
     ledger->producer_ids = realloc(ledger->producer_ids, (ledger->producer_id_count + 1) * sizeof(int64_t));
     ASSERT(ledger->producer_ids != NULL);
     ledger->producer_ids[ledger->producer_id_count++] = producer_id;
-}
-
-bool ledger_excuses(const struct ledger *ledger, struct bytes batches)
-{
-    struct bytes batch;
-
-    while (ledger->damaged_ns > 0 && batch_next(&batches, &batch) == STATUS_OK) {
-        if (!batch_crc_matches(batch)) {
-            return true;
-        }
-    }
-    return false;
 }
 
 void ledger_error(struct ledger *ledger, int16_t code)

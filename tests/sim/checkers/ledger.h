@@ -104,7 +104,8 @@ struct ledger {
      * checksum of a batch covers. */
     bool rot;
     uint64_t rotten; /* times that something else was met */
-    uint64_t damaged_ns; /* when a segment was last damaged under a read in flight; 0: never */
+    struct damaged_range *damaged; /* the offsets that were damaged under a read in flight (excuses.h) */
+    size_t damaged_count;
     bool keyed; /* there shall be a compacted topic */
     uint64_t tombstone_retention_ns; /* delete.retention.ms of that topic; 0: longer than a run */
     bool churn_trims; /* a request to delete records of "churn" may still be on its way, to whoever has the name then */
@@ -153,8 +154,6 @@ size_t ledger_value(uint64_t number, uint8_t *value);
 /* The number that a value has, or UINT64_MAX if it is none. */
 uint64_t ledger_number(struct bytes value);
 
-/* Whether one of these batches has a wrong checksum that `damaged` explains. The client then reads them again. */
-bool ledger_excuses(const struct ledger *ledger, struct bytes batches);
 /* An answer had this error code. */
 void ledger_error(struct ledger *ledger, int16_t code);
 /* A produce was answered: `count` records from `number` are at `offset`. */

@@ -2,6 +2,7 @@
 #include "tests/sim/clients/cursor.h"
 
 #include "common/batch/record.h"
+#include "tests/sim/checkers/excuses.h"
 #include "tests/sim/clients/keyed.h"
 
 #include <inttypes.h>
@@ -10,6 +11,7 @@
 
 void cursor_note(struct cursor *cursor)
 {
+    cursor->topic_id = cursor->topic->id;
     cursor->floor = ledger_floor(cursor->ledger, cursor->topic, cursor->partition);
     cursor->place_count = cursor->topic->partitions[cursor->partition].place_count;
 }
@@ -64,7 +66,10 @@ static bool cursor_take_batch(struct cursor *cursor, struct bytes batch)
     const enum batch_error error = batch_validate(batch, &limits, &header);
 
     if (error != BATCH_ERROR_NONE) {
-        if (!ledger->rot && !ledger_excuses(ledger, batch)) {
+        const struct received_records received = {
+            .topic_id = cursor->topic_id, .partition = cursor->partition, .offset = cursor->offset, .batches = batch};
+
+        if (!ledger->rot && !ledger_excuses(ledger, &received)) {
             sim_fail(cursor->ledger->world, "%s-%d, offset %" PRId64 ": %s", cursor->topic->name, cursor->partition,
                      cursor->offset, batch_error_text(error));
         }

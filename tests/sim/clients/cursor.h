@@ -15,12 +15,13 @@ struct cursor {
     /* What the ledger knew when the request went out. */
     struct ledger_floor floor;
     int64_t place_count;
+    struct uuid topic_id; /* ledger_move may change the topic's id before the response arrives */
 };
 
 /* A request goes out. */
 void cursor_note(struct cursor *cursor);
 /* Holds the batches of a Fetch response against the ledger and moves behind them. False if one has a wrong checksum
- * where disks rot, or the world has failed. */
+ * that is excused (excuses.h) or where disks rot, or the world has failed. */
 bool cursor_take(struct cursor *cursor, struct bytes records, int64_t high_watermark);
 /* ListOffsets says that `offset` (-1: none) is the first with a timestamp of at least `time`. */
 void cursor_check_time(const struct cursor *cursor, int64_t time, int64_t offset);

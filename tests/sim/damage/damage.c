@@ -7,6 +7,7 @@
 #include "storage-node/log/log_damage.h"
 #include "storage-node/log/log_state.h"
 #include "storage-node/node/node.h"
+#include "tests/sim/checkers/excuses.h"
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/clients/mover.h"
 #include "tests/sim/damage/replica_files.h"
@@ -238,7 +239,7 @@ static bool damage_replica(struct damage *damage, const struct image *image, uns
         return false;
     }
     if (order->file <= REPLICA_ACTIVE_SEGMENT && order->fault == FAULT_ZEROS && order->in_flight) {
-        damage->ledger->damaged_ns = sim_now_ns(damage->scene->world);
+        ledger_record_damage(damage->ledger, incident.topic_id, incident.partition, order->flawed);
     }
     damage->incidents[damage->incident_count++] = incident;
     return true;

@@ -1,7 +1,7 @@
 /* Damages the files of replicas during a storm, at rest and while their nodes run, and checks what the nodes do about
  * it (docs/damage.md). A partition has one damaged replica at a time, and only while another one is in sync and has the
- * records durably. So every other checker's promises hold. A client may get a wrong checksum only after a block was
- * zeroed under a read in flight.
+ * records durably. So every other checker's promises hold. A client may get a wrong checksum only in the batches
+ * of a block that was zeroed under a read in flight (checkers/excuses.h).
  *
  *     X1 only a replica that was damaged reports damage: there is no false alarm, and damage does not spread
  *     X2 after the storm every damaged replica is in sync again within SCENE_PATIENCE_NS, and has intact files

@@ -301,6 +301,7 @@ static bool target_add_flaw(struct target *target, struct file_damage *damage, s
         return false;
     }
     target->inode->flaw = flaw;
+    damage->flawed = target->inode;
     target->position = flaw.from;
     return true;
 }

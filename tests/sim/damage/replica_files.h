@@ -49,6 +49,7 @@ struct file_damage {
     enum replica_file file;
     enum file_fault fault;
     bool in_flight; /* a result: the node may have verified the damaged bytes already, and be about to send them */
+    const struct sim_inode *flawed; /* a result: the file that has got a flaw */
 };
 
 /* Finds the path of the directory `name` in the node's log directories. False unless exactly one has it. */

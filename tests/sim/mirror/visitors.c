@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/batch/batch_builder.h"
 #include "common/wire/error.h"
+#include "tests/sim/checkers/excuses.h"
 #include "tests/sim/mirror/history.h"
 #include "tests/sim/situations.h"
 #include "wire/fetch.h"
@@ -138,15 +139,15 @@ static void read_done(void *context, const void *body)
     const struct fetch_response_responses_partitions *partition =
         response != NULL && response->responses_count == 1 ? &response->responses[0].partitions[0] : NULL;
     struct bytes rest = partition != NULL ? bytes_of(partition->records.data, partition->records.size) : BYTES_NULL;
-    struct bytes batch;
+    struct received_records received = {.topic_id = visitor->topic_id, .offset = visitor->offset};
 
     /* After a reversal, a node may not know yet that the topic is a mirror. */
     if (partition != NULL && partition->error_code == ERROR_OFFSET_OUT_OF_RANGE && pair_of(visitor)->linked &&
         pair_of(visitor)->leg == 0) {
         sim_fail(pair_of(visitor)->world, "M7: offset %" PRId64 " is out of range at the mirror", visitor->offset);
     }
-    while (batch_next(&rest, &batch) == STATUS_OK && !ledger_excuses(&pair_of(visitor)->ledger, batch)) {
-        visitor_check_batch(visitor, batch);
+    while (batch_next(&rest, &received.batches) == STATUS_OK && !ledger_excuses(&pair_of(visitor)->ledger, &received)) {
+        visitor_check_batch(visitor, received.batches);
     }
 }
 

@@ -4,6 +4,7 @@
 #include "tests/sim/queues/queue_clients.h"
 
 #include "common/wire/error.h"
+#include "tests/sim/checkers/excuses.h"
 #include "tests/sim/queues/queue_meetings.h"
 #include "tests/sim/situations.h"
 #include "wire/share_acknowledge.h"
@@ -456,21 +457,18 @@ static void check_fetch_size(const struct queue_consumer *consumer,
     }
 }
 
-/* Damage can strike after the node has checked the batches and before it sends them. That response brings the damaged
- * page into the cache, where the node trusts it for up to a minute (docs/damage.md). The consumer drops such batches,
- * and their locks expire. */
-static bool was_damaged_in_flight(const struct queue_consumer *consumer, const struct records *records)
+/* If a partition's batches were damaged in flight, the consumer drops them, and their locks expire. */
+static bool was_damaged_in_flight(const struct queue_consumer *consumer,
+                                  const struct share_fetch_response_responses_partitions *row)
 {
-    const uint64_t damaged_ns = consumer->queue->scene->ledger.damaged_ns;
-    struct bytes rest = bytes_of(records->data, records->size);
-    struct bytes batch;
+    const struct received_records received = {
+        .topic_id = consumer->queue->topic_id,
+        .partition = row->partition_index,
+        .offset = row->acquired_records_count > 0 ? row->acquired_records[0].first_offset : -1,
+        .sent_ns = consumer->request.sent_ns,
+        .batches = bytes_of(row->records.data, row->records.size)};
 
-    while (damaged_ns > 0 && damaged_ns + 60 * NS_PER_SECOND >= consumer->request.sent_ns && rest.size > 0) {
-        if (batch_next(&rest, &batch) != STATUS_OK || !batch_crc_matches(batch)) {
-            return true;
-        }
-    }
-    return false;
+    return ledger_excuses(&consumer->queue->scene->ledger, &received);
 }
 
 static void fetch_done(void *context, const void *body)
@@ -500,7 +498,7 @@ static void fetch_done(void *context, const void *body)
     outcome_take(consumer, &outcome);
     for (int32_t i = 0; i < QUEUE_PARTITIONS_MAX; i++) {
         const bool seen = served && (rows[i] == NULL || (error_take(consumer, i, rows[i]->error_code) &&
-                                                         !was_damaged_in_flight(consumer, &rows[i]->records)));
+                                                         !was_damaged_in_flight(consumer, rows[i])));
 
         consumer->group->fetching[i] -= consumer->fetched >> i & 1;
         consumer->group->unseen[i] += seen && complete ? 0 : 1;

@@ -6,6 +6,7 @@
 #include "common/tier/tier.h"
 #include "common/wire/error.h"
 #include "storage-node/replica/remote_log.h"
+#include "tests/sim/checkers/excuses.h"
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/situations.h"
 #include "wire/fetch.h"
@@ -52,7 +53,10 @@ static void historian_take_batches(struct historian *historian, struct bytes rec
     struct bytes batch;
 
     for (; at < log->batch_count && batch_next(&records, &batch) == STATUS_OK; at++) {
-        if (ledger_excuses(historian->archive->ledger, batch)) {
+        const struct received_records received = {
+            .topic_id = log->topic_id, .partition = log->partition, .offset = historian->offset, .batches = batch};
+
+        if (ledger_excuses(historian->archive->ledger, &received)) {
             return;
         }
         if (!bytes_equal(batch, log->batches[at].bytes)) {
