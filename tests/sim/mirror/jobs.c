@@ -5,6 +5,7 @@
 #include "common/batch/delivery.h"
 #include "common/mirror/mirror.h"
 #include "common/wire/error.h"
+#include "tests/sim/checkers/excuses.h"
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/mirror/orders.h"
 #include "tests/sim/mirror/visitors.h"
@@ -137,7 +138,8 @@ static bool worker_holds(const struct job_worker *worker, int64_t offset)
     return false;
 }
 
-static void worker_acquire(struct job_worker *worker, const struct share_fetch_response_responses_partitions *partition)
+static void worker_acquire(struct job_worker *worker, struct uuid topic_id,
+                           const struct share_fetch_response_responses_partitions *partition)
 {
     struct bytes rest = bytes_of(partition->records.data, partition->records.size);
     struct record_iterator iterator;
@@ -163,6 +165,14 @@ static void worker_acquire(struct job_worker *worker, const struct share_fetch_r
     }
     /* Damage can strike between the node's check and its send. The locks then expire, and the jobs come again. */
     if (intact < partition->records.size) {
+        const struct received_records received = {
+            .topic_id = topic_id,
+            .offset = worker->held_count > 0 ? worker->held[0].first : -1,
+            .batches = bytes_of(partition->records.data, partition->records.size)};
+
+        if (!ledger_excuses(&worker->jobs->pair->ledger, &received)) {
+            sim_fail(worker->jobs->pair->world, "a ShareFetch response for %s has a damaged batch", JOBS_TOPIC);
+        }
         worker->held_count = 0;
     }
 }
@@ -183,7 +193,7 @@ static void fetch_done(void *context, const void *body)
     worker->held_count = 0;
     worker->session_epoch = served ? worker->session_epoch + 1 : 0;
     if (partition != NULL && partition->error_code == ERROR_NONE) {
-        worker_acquire(worker, partition);
+        worker_acquire(worker, response->responses[0].topic_id, partition);
     }
 }
 
