@@ -59,7 +59,7 @@ DISKS = {'usual': ('ext4', USUAL), 'strict': ('ext4', Model(1, 3000, 125, 2)), '
 ONLY_IF_NAMED = ('volume-xfs', 'twenty')
 JUDGED, RATIO_MIN = ('MB/s', 'p50 ms', 'p99 ms'), 0.95
 COLUMNS = (*JUDGED, 'CPU µs/KiB', 'bytes/byte', 'writes/s')
-PRIMING_S = 1
+PRIMING_S, PRIMING_RECORDS = 1, 60
 LOCAL_MB_PER_S_MAX = 400  # beyond that, two cores are the limit
 MEMORY_BYTES_PER_SIDE, PAGE_CACHE_BYTES = 1 << 30, 3 << 30
 INSIDE = 'MILLRACE_BENCH_NAMESPACES'
@@ -145,6 +145,7 @@ class Matrix:
             for cluster in clusters:
                 # A build that measures its disk must see the model before it is judged.
                 with self.blamed(f'{name}, priming', cluster):
+                    cluster.client.produce(cluster.pulse, 0, batch_records=1, in_flight=1, records_min=PRIMING_RECORDS)
                     cluster.client.produce(cluster.topics[min(counts)], PRIMING_S)
                     cluster.settle()
             yield clusters, pace
