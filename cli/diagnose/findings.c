@@ -4,6 +4,7 @@
 #include "cli/text/integrity_text.h"
 #include "common/base/format.h"
 #include "common/config/members.h"
+#include "common/env/disk_estimate.h"
 #include "common/rpc/directory_problems.h"
 
 #include <inttypes.h>
@@ -18,7 +19,6 @@
 #define SKEW_ERROR_MS 3600000
 /* As in the generated alert. */
 #define DISK_FREE_MIN 0.15
-#define DISK_SATURATED_PERCENT 70
 #define DISK_REPORTED_BYTES_PER_SECOND 100000
 #define OPEN_FILES_MIN 16384
 #define CONNECTIONS_USED_MAX 0.8
@@ -298,6 +298,13 @@ static void judge_disk_load(struct findings *findings, const struct describe_clu
                                      STRING_ARGS(directory->path), saturated ? "saturated" : "not saturated",
                                      stored / 1e6, (double)directory->written_per_second / stored,
                                      directory->saturation_percent));
+    }
+    if (directory->latency_us > 0) {
+        add_measurement(findings, false, PROBLEM_DISK_SATURATED, "disk_speed",
+                        arena_format(&findings->arena,
+                                     "the disk of %.*s takes %.2f ms for a write, and has sustained %.1f MB/s",
+                                     STRING_ARGS(directory->path), (double)directory->latency_us / 1000,
+                                     (double)directory->rate_per_second / 1e6));
     }
 }
 

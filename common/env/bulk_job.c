@@ -27,7 +27,7 @@ static void bulk_job_done(struct env_job *outer)
     struct bulk_job *bulk = CONTAINER_OF(outer, struct bulk_job, outer);
     struct env_job *inner = bulk->inner;
 
-    disk_queue_end(bulk->grant, 0);
+    disk_queue_end(bulk->grant);
     memory_free(bulk);
     inner->done(inner);
 }
@@ -37,7 +37,7 @@ static void bulk_job_start(struct disk_turn *turn)
     struct bulk_job *bulk = CONTAINER_OF(turn, struct bulk_job, turn);
     struct env *env = bulk->inner->env;
 
-    bulk->grant = disk_queue_begin(env_disk_queue(env, bulk->work.drive), bulk->work.class, BULK_JOB_BYTES, 0);
+    bulk->grant = disk_queue_begin(env_disk_queue(env, bulk->work.drive), bulk->work.class, BULK_JOB_BYTES);
     env_submit_to(env, bulk->work.lane, bulk->inner->drive, &bulk->outer);
 }
 

@@ -307,18 +307,18 @@ MUST_USE static inline enum status file_sync(struct file *file)
     return file->ops->sync(file);
 }
 
-/* On a worker: starts writing the file's dirty pages below `end` to the disk, so that a later sync has less to do. It
- * makes nothing durable, and leaves errors for that sync to report. */
-static inline void file_start_writeback(struct file *file, uint64_t end)
+/* On a worker: starts writing the range's dirty pages to the disk, so that a later sync has less to do. It makes
+ * nothing durable, and leaves errors for that sync to report. */
+static inline void file_start_writeback(struct file *file, uint64_t offset, uint64_t size)
 {
-    if (file->ops->write_back != NULL && end > 0) {
-        (void)file->ops->write_back(file, 0, end, false);
+    if (file->ops->write_back != NULL && size > 0) {
+        (void)file->ops->write_back(file, offset, size, false);
     }
 }
 
-/* On a worker: writes the range's dirty pages to the device, and waits for it. It makes nothing durable. A failure is
+/* On a worker: waits for the range's writeback, as far as it has been started. It makes nothing durable. A failure is
  * final, like that of file_sync. */
-MUST_USE static inline enum status file_write_back(struct file *file, uint64_t offset, uint64_t size)
+MUST_USE static inline enum status file_await_writeback(struct file *file, uint64_t offset, uint64_t size)
 {
     return file->ops->write_back != NULL && size > 0 ? file->ops->write_back(file, offset, size, true) : STATUS_OK;
 }

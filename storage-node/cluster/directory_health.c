@@ -19,29 +19,21 @@
 #define HOLD_MS 10000
 #define HOLD_MAX_MS 270000
 #define HOLD_MEMORY_MS 600000
-/* A probe has waited in the device's queue from this multiple of the shortest one on. A busy processor alone can cause
- * delays below the minimum. */
-#define QUEUED_FACTOR 5
-#define QUEUED_MIN_US 8000
 /* The moving averages follow about this many samples. */
 #define LATENCY_SAMPLES 8
 #define RATE_SAMPLES 60
 
 void directory_health_init(struct directory_health *health)
 {
-    *health = (struct directory_health){.state = DIRECTORY_RECOVERING,
-                                        .probe_us = -1,
-                                        .shortest_us = DIRECTORY_SLOW_US,
-                                        .probe_age_ms = PROBE_INTERVAL_MS};
+    *health =
+        (struct directory_health){.state = DIRECTORY_RECOVERING, .probe_us = -1, .probe_age_ms = PROBE_INTERVAL_MS};
 }
 
 static void health_note_activity(struct directory_health *health, struct directory_activity activity)
 {
     const int64_t rate = (int64_t)(activity.written - health->seen.written) * 1000 / DIRECTORY_SAMPLE_MS;
     const bool stuck = health->probing && activity.syncs == health->seen.syncs;
-    const uint64_t slices = activity.slices - health->seen.slices;
 
-    health->queue_us = slices > 0 ? (int64_t)((activity.waited_us - health->seen.waited_us) / slices) : 0;
     health->written_per_second += (rate - health->written_per_second) / RATE_SAMPLES;
     health->idle_ms = rate > 0 ? 0 : health->idle_ms + DIRECTORY_SAMPLE_MS;
     health->stuck_ms = stuck ? health->stuck_ms + DIRECTORY_SAMPLE_MS : 0;
@@ -55,16 +47,17 @@ static void health_note_activity(struct directory_health *health, struct directo
 static bool health_note_latency(struct directory_health *health)
 {
     const int64_t pending_us = health->probing ? health->probe_age_ms * 1000 : 0;
-    const int64_t present_us = int64_max(int64_max(pending_us, health->probe_us), health->queue_us);
-    const bool queued = present_us >= int64_max(QUEUED_MIN_US, QUEUED_FACTOR * health->shortest_us);
+    /* A disk that cannot keep up with less than a light load counts as slower by the same factor. */
+    const int64_t limit = (int64_t)health->seen.limit;
+    const int64_t limited_us =
+        limit > 0 && limit < DIRECTORY_LIGHT_LOAD ? DIRECTORY_SLOW_US * DIRECTORY_LIGHT_LOAD / limit : 0;
+    const int64_t present_us = int64_max(int64_max(pending_us, health->probe_us), limited_us);
     const bool quick = present_us < DIRECTORY_SLOW_US;
     /* A disk that stalls for more than a third of the time becomes slow too. Once it is slow, the hold takes over. */
     const int64_t credit_ms = health->state == DIRECTORY_SLOW ? 3 * DIRECTORY_SAMPLE_MS : DIRECTORY_SAMPLE_MS / 2;
 
     health->mean_us += (present_us - health->mean_us) / LATENCY_SAMPLES;
     health->latency_us = int64_max(health->mean_us, pending_us);
-    health->queued_per_mille += ((queued ? 1000 : 0) - health->queued_per_mille) / LATENCY_SAMPLES;
-    health->saturated = health->queued_per_mille >= 500;
     health->slow_ms =
         quick ? int64_max(health->slow_ms - credit_ms, 0) : int64_min(health->slow_ms + DIRECTORY_SAMPLE_MS, SLOW_MS);
     return quick && health->probe_us >= 0;
@@ -126,7 +119,6 @@ void directory_health_probed(struct directory_health *health, int64_t took_us, s
     ASSERT(health->probing && took_us >= 0);
     health->probing = false;
     health->probe_us = int64_min(took_us, (health->probe_age_ms + DIRECTORY_SAMPLE_MS) * 1000);
-    health->shortest_us = int64_min(health->shortest_us, health->probe_us);
     health->space = space;
     health->low_on_space = health_lacks_space(health, RECOVERED_BYTES((int64_t)space.total));
     /* A disk that is quick right after a hang has not been slow. */

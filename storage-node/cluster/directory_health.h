@@ -4,7 +4,7 @@
  *     any state  --trouble--> SLOW, FULL or HUNG --the trouble ends--> RECOVERING
  *
  * A probe overwrites one block and syncs it, so its duration is comparable between disks whatever else they write. It
- * passes the node's own queue, so the wait of commits there counts like a probe's duration.
+ * passes the node's own queue, and so does not show a disk that has lost its bandwidth: the rate does.
  * Time is counted in samples, so a pause of the whole process does not look like a disk that hangs. */
 #ifndef CLUSTER_DIRECTORY_HEALTH_H
 #define CLUSTER_DIRECTORY_HEALTH_H
@@ -19,30 +19,25 @@ struct directory_activity {
     uint64_t written;  /* bytes */
     uint64_t syncs;    /* that have completed */
     uint64_t refusals; /* writes that have failed for lack of space */
-    uint64_t slices;    /* that the scheduler has written for commits ... */
-    uint64_t waited_us; /* ... and the sum of the times that those had waited so far */
+    uint64_t limit;    /* no total: the bytes per second of a disk that has a backlog; 0: it has none */
 };
 
 struct directory_health {
     enum directory_state state;
     int64_t latency_us;         /* of recent probes, or the age of the one in flight if that is more */
     int64_t written_per_second; /* over about half a minute */
-    bool saturated;             /* most recent probes took far longer than the disk needs when it is free */
     bool low_on_space;          /* too little is free for RECOVERING to end */
+    int64_t idle_ms;            /* since the last write */
     /* The remaining members are private. */
     bool probing;
     struct directory_activity seen;
     struct disk_space space; /* total 0: unknown */
     int64_t probe_us;        /* of the last probe; -1: none yet */
-    int64_t queue_us;        /* for which commits have waited in the node, in the last sample */
-    int64_t shortest_us;
     int64_t mean_us;
-    int64_t queued_per_mille;
     int64_t probe_age_ms; /* since the last probe began */
     int64_t stuck_ms;     /* for which a probe has been in flight and no sync has completed */
     int64_t slow_ms;      /* grows with slow probes, and shrinks faster with quick ones */
     int64_t refusing_ms;  /* left until the last refusal stops counting */
-    int64_t idle_ms;      /* since the last write */
     int64_t working_ms;   /* of quick probes with free space, since the last trouble */
     int64_t hold_ms;      /* the `working_ms` that ends RECOVERING */
 };

@@ -16,6 +16,7 @@
 struct watched_directory {
     const char *path;
     struct directory_health health;
+    struct disk_estimate *estimate; /* borrowed */
     uint64_t began_ns;
     bool warned; /* the log has a warning that no recovery has followed */
     /* These belong to the worker while a probe is in flight. */
@@ -26,7 +27,6 @@ struct watched_directory {
     _Atomic int8_t state;
     _Atomic int64_t latency_us;
     _Atomic int64_t written_per_second;
-    atomic_bool saturated;
     atomic_bool low_on_space;
     atomic_bool nearly_full;
     atomic_bool dropped;
@@ -67,9 +67,20 @@ static void probe_work(struct env_job *job)
 static void probe_done(struct env_job *job)
 {
     struct watched_directory *directory = CONTAINER_OF(job, struct watched_directory, probe);
+    const uint64_t now_ns = env_now_ns(job->env);
+    const uint64_t took_ns = now_ns - directory->began_ns;
 
-    directory_health_probed(&directory->health, (int64_t)((env_now_ns(job->env) - directory->began_ns) / 1000),
-                            directory->space);
+    directory_health_probed(&directory->health, (int64_t)(took_ns / 1000), directory->space);
+    /* Topics of class memory have no syncs, so the probes may be the only samples. */
+    if (directory->file != NULL) {
+        disk_estimate_note(
+            directory->estimate,
+            (struct disk_sample){.kind = directory->health.idle_ms > 0 ? DISK_SAMPLE_FREE : DISK_SAMPLE_DURABLE,
+                                 .writes = 1,
+                                 .took_ns = took_ns,
+                                 .covers_ns = NS_PER_SECOND},
+            now_ns);
+    }
 }
 
 /* A slow disk may only be busy. The controller logs it after comparing it with the others. */
@@ -79,7 +90,6 @@ static void watched_publish(struct watched_directory *directory)
 
     atomic_store(&directory->latency_us, health->latency_us);
     atomic_store(&directory->written_per_second, health->written_per_second);
-    atomic_store(&directory->saturated, health->saturated);
     atomic_store(&directory->low_on_space, health->low_on_space);
     atomic_store(&directory->nearly_full,
                  health->space.usable < health->space.total / 100 * DIRECTORY_FREE_PERCENT_MIN);
@@ -140,6 +150,7 @@ struct directory_watch *directory_watch_start(const struct directory_watch_optio
         struct watched_directory *directory = &watch->directories[i];
 
         directory->path = directories_path(options->directories, i);
+        directory->estimate = options->estimate(options->context, i);
         directory->probe = (struct env_job){.work = probe_work, .done = probe_done};
         atomic_store(&directory->dropped, directories_failed(options->directories, i));
         directory_health_init(&directory->health);
@@ -197,7 +208,7 @@ void directory_watch_report(const struct directory_watch *watch, struct arena *a
             disk->path = string_of(disk->state != DIRECTORY_HEALTHY ? directory->path : "");
             disk->latency_us = atomic_load(&directory->latency_us);
             disk->written_per_second = atomic_load(&directory->written_per_second);
-            disk->saturated = atomic_load(&directory->saturated);
+            disk->saturated = directory->estimate->saturation_percent >= DISK_SATURATED_PERCENT;
             disk->low_on_space = atomic_load(&directory->low_on_space);
         }
     }

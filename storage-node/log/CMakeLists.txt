@@ -11,7 +11,7 @@ millrace_library(partition_log
         recovery/recovery_kept.c recovery/wal_replay.c segment/backfill.c segment/batch_cursor.c segment/cold_read.c
         segment/file_cache.c segment/index_file.c segment/offset_index.c segment/segment.c segment/segment_name.c
         segment/time_index.c segment/txn_index.c wal/shared_wal.c wal/wal_format.c wal/wal_pins.c
-        wal/wal_checkpointer.c wal/wal_file.c wal/wal_witness.c wal/wal_writer.c wal/disk_load.c wal/write_window.c
+        wal/wal_checkpointer.c wal/wal_file.c wal/wal_witness.c wal/wal_writer.c wal/disk_load.c
         directory/space_reserve.c directory/partition_files.c
         directory/tail_directory.c
         log_damage.c log_read_check.c log_start_mark.c recovery/recovery_damage.c segment/device_reader.c
@@ -19,7 +19,7 @@ millrace_library(partition_log
         log_lost_markers.c segment/segment_damage.c segment/segment_sizes.c segment/segment_verify.c
         log_lost_files.c segment/first_mark.c
         earlier_producers.c log_due.c due/due_census.c due/due_run.c due/due_scan.c
-        log_writeback.c slice_verify.c segment/verified_bytes.c
+        log_round.c segment/round_work.c slice_verify.c segment/verified_bytes.c
     LINK metadata env batch base)
 # What `millrace log` does to a partition directory without a node.
 millrace_library(log_offline SOURCES offline/log_inspection.c offline/log_salvage.c LINK partition_log env batch base)

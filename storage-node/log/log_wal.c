@@ -20,6 +20,13 @@
 
 /* A segment is due for writeback when it has this much dirty data. The write-ahead log spaces the writebacks out. */
 #define WRITEBACK_BYTES THRESHOLD("wal.writeback_bytes", 64U << 10, 1, 3000)
+/* A write of this size is never copied to the write-ahead log. */
+#define LARGE_BYTES (2 * LOG_HEAVY_BYTES)
+/* A heavy log stays so after its sync, so that its producers' next requests do not begin in the write-ahead log again.
+ * They may have to wait for the rounds of other replicas first, so the hold lasts some rounds, within these limits. */
+#define HOLD_ROUNDS 4
+#define HOLD_MIN_NS (100 * NS_PER_MS)
+#define HOLD_MAX_NS NS_PER_SECOND
 
 static void log_wal_logged(struct wal_client *client, int64_t end, enum status status)
 {
@@ -77,11 +84,34 @@ static void log_create_permit(struct partition_log *log)
     }
 }
 
+bool log_is_heavy(const struct partition_log *log)
+{
+    return log->env != NULL && env_now_ns(log->env) < log->wal.heavy_until_ns;
+}
+
+/* The write-ahead log has the lower latency, but writes each byte twice. So a log leaves it once enough bytes for a
+ * sync of its own are waiting. A writer that waits for each batch gains more from the latency. */
+static void log_weigh_write(struct partition_log *log, uint32_t size)
+{
+    struct disk_queue *queue = log_disk_queue(log);
+    const uint64_t now_ns = env_now_ns(log->env);
+
+    log->wal.waiting = size + (log->sync.durable_end < log->written_end ? log->wal.waiting : 0);
+    if (size >= LARGE_BYTES || (log->wal.waiting >= LOG_HEAVY_BYTES && log->wal.waiting > size)) {
+        log->wal.heavy_until_ns = UINT64_MAX;
+    } else if (queue != NULL && log->config.durability == DURABILITY_FSYNC && !log_is_heavy(log) && !log->sync.behind) {
+        disk_queue_note_light_write(queue, now_ns);
+    }
+    if (log->offload.pace != NULL) {
+        disk_load_note_bytes(&log->offload.pace->load, (struct disk_bytes){size, size}, now_ns);
+    }
+}
+
 /* Whether the write may go to the write-ahead log. Creates the permit for later writes, if that is missing. */
 static bool log_may_share(struct partition_log *log, uint32_t size)
 {
     if (log->wal.shared == NULL || log->config.durability != DURABILITY_FSYNC ||
-        log->wal.window.busy || log->sync.settled_end < log_active(log)->base_offset ||
+        log_is_heavy(log) || log->sync.settled_end < log_active(log)->base_offset ||
         !shared_wal_accepts(log->wal.shared, &log->wal.client, log_active(log)->pinned, size)) {
         return false;
     }
@@ -99,6 +129,7 @@ static void log_note_dirty(struct partition_log *log, const struct wal_entry *en
 
     if (active->dirty >= WRITEBACK_BYTES &&
         shared_wal_write_back(log->wal.shared, active->pinned, (uint64_t)entry->position + entry->size)) {
+        log_note_sample(log, (struct disk_sample){.writes = 1, .bytes = active->dirty});
         active->dirty = 0;
     }
 }
@@ -106,28 +137,14 @@ static void log_note_dirty(struct partition_log *log, const struct wal_entry *en
 void log_wal_note_write(struct partition_log *log, const struct bytes *parts, size_t count, int64_t end)
 {
     struct wal_entry entry = {.position = log_active(log)->size};
-    const bool idle = log->sync.durable_end >= log->written_end;
-    const uint64_t now_ns = log->env != NULL ? env_now_ns(log->env) : 0;
-    struct disk_queue *queue = log_disk_queue(log);
     const char *slash;
 
     for (size_t i = 0; i < count; i++) {
         entry.size += (uint32_t)parts[i].size;
     }
     log_active(log)->dirty = segment_dirty_bytes(log_active(log)) + entry.size;
-    write_window_note_write(&log->wal.window, entry.size, idle, queue != NULL ? disk_queue_round_ns(queue, now_ns) : 0,
-                            now_ns);
-    if (log->sync.behind) {
-        write_window_forget_rate(&log->wal.window);
-    }
-    if (queue != NULL && log->wal.window.light && log->config.durability == DURABILITY_FSYNC) {
-        disk_queue_note_light_write(queue, now_ns);
-    }
-    if (log->offload.pace != NULL && log->env != NULL) {
-        /* Writers that do not wait for a sync can make it last for minutes. */
-        disk_load_note_wait(&log->offload.pace->load, log->sync.job != NULL ? now_ns - log->wal.window.since_ns : 0,
-                            now_ns);
-        disk_load_note_bytes(&log->offload.pace->load, (struct disk_bytes){entry.size, entry.size}, now_ns);
+    if (log->env != NULL) {
+        log_weigh_write(log, entry.size);
     }
     if (!log_may_share(log, entry.size)) {
         log->wal.direct_end = end;
@@ -139,9 +156,6 @@ void log_wal_note_write(struct partition_log *log, const struct bytes *parts, si
     ASSERT(entry.permit.segment == log_active(log)->base_offset);
     shared_wal_add(log->wal.shared, &log->wal.client, log_active(log)->pinned, end, &entry, parts, count,
                    log_writes_aside(log));
-    if (idle) {
-        write_window_note_start(&log->wal.window);
-    }
     log->wal.unsynced = true;
     log_note_dirty(log, &entry);
 }
@@ -155,17 +169,19 @@ void log_wal_note_own_sync(struct partition_log *log, int64_t end)
     }
 }
 
-void log_wal_note_sync(struct partition_log *log)
+/* The backlog of a replica that catches up says nothing about the partition's producers, so it has no hold. */
+void log_wal_note_durable(struct partition_log *log, int64_t before)
 {
-    const uint64_t now_ns = env_now_ns(log->env);
-    const uint64_t waited_ns = write_window_note_durable(&log->wal.window, now_ns);
-    struct disk_queue *queue = log_disk_queue(log);
+    const int64_t left = log->written_end > log->sync.durable_end ? log->written_end - log->sync.durable_end : 0;
+    const uint64_t round_ns = log->offload.pace != NULL ? log->offload.pace->round_ns : 0;
+    const uint64_t hold_ns = HOLD_MIN_NS + (HOLD_ROUNDS * round_ns);
 
-    if (queue != NULL && log->config.durability == DURABILITY_FSYNC && !log->sync.behind) {
-        disk_queue_note_durable(queue, waited_ns, now_ns);
-    }
-    if (partition_log_is_logged(log)) {
-        write_window_note_start(&log->wal.window);
+    /* The sizes of the single writes are not kept, so the offsets tell which part of the bytes still waits. */
+    log->wal.waiting =
+        left > 0 ? (uint64_t)((double)log->wal.waiting * (double)left / (double)(log->written_end - before)) : 0;
+    if (log->wal.heavy_until_ns == UINT64_MAX) {
+        log->wal.heavy_until_ns =
+            log->sync.behind ? 0 : env_now_ns(log->env) + (hold_ns < HOLD_MAX_NS ? hold_ns : HOLD_MAX_NS);
     }
 }
 

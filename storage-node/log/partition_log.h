@@ -125,7 +125,10 @@ MUST_USE enum append_verdict partition_log_append_own(struct partition_log *log,
 void partition_log_set_drive(struct partition_log *log, uint16_t drive);
 /* `behind`: this is a follower's log that is catching up, so no acknowledgement waits for its syncs. */
 void partition_log_set_behind(struct partition_log *log, bool behind);
-/* Whether the disk of a log directory takes writes at once, as the loop that owns this has seen it. */
+/* `wide`: the log's last write came in a request for thousands of logs, whose syncs must not delay those of others. */
+void partition_log_set_wide(struct partition_log *log, bool wide);
+/* What the logs of one loop share in one log directory. Starts zeroed. The first fields tell whether the disk takes
+ * writes at once. */
 struct disk_pace {
     uint64_t busy_until_ns;    /* monotonic: until then workers write */
     uint64_t busy_ns;          /* ... after a write that was slow */
@@ -133,6 +136,10 @@ struct disk_pace {
     uint64_t grown;            /* bytes by which files have become longer since ... */
     uint64_t growing_ns;       /* ... this moment */
     struct disk_load load;
+    /* These belong to log_round.c. */
+    struct log_round *rounds[2]; /* by enum disk_class; NULL: none is in progress */
+    uint64_t round_ns;           /* the duration of the last round for commits */
+    unsigned broken_chains;      /* rises when syncs did not share a commit, and falls with each round */
 };
 /* From now on partition_log_flush leaves a write to a worker while the disk is busy, and copies what is to be written.
  * Shares `pace` for the log's life. `written` is called with the context of partition_log_attach when written_end has

@@ -106,7 +106,6 @@ static void write_disk_load(const struct node_view *view, struct exposition *out
     struct {
         struct metric_label path;
         struct disk_bytes bytes;
-        int64_t saturation_percent;
     } rows[REPLICA_DIRECTORIES_MAX] = {0};
 
     for (size_t i = 0; i < view->directory_count; i++) {
@@ -114,7 +113,6 @@ static void write_disk_load(const struct node_view *view, struct exposition *out
         for (uint32_t j = 0; j < view->shard_count; j++) {
             rows[i].bytes.stored += view->shards[j]->disk_bytes[i].stored;
             rows[i].bytes.written += view->shards[j]->disk_bytes[i].written;
-            rows[i].saturation_percent = int64_max(rows[i].saturation_percent, view->shards[j]->saturation_percent[i]);
         }
     }
     exposition_family(out, METRIC_COUNTER, "millrace_disk_stored_bytes_total",
@@ -128,9 +126,23 @@ static void write_disk_load(const struct node_view *view, struct exposition *out
         exposition_count(out, &rows[i].path, 1, rows[i].bytes.written);
     }
     exposition_family(out, METRIC_GAUGE, "millrace_disk_saturation_ratio",
-                      "Fraction of the last five seconds in which writes queued at the log directory's disk.");
+                      "Fraction of the last few seconds in which writes queued at the log directory's disk.");
     for (size_t i = 0; i < view->directory_count; i++) {
-        exposition_number(out, &rows[i].path, 1, (double)rows[i].saturation_percent / 100);
+        exposition_number(out, &rows[i].path, 1, (double)view->estimates[i]->saturation_percent / 100);
+    }
+    exposition_family(out, METRIC_GAUGE, "millrace_disk_latency_seconds",
+                      "Estimated duration of one small durable write while the log directory's disk is free.");
+    for (size_t i = 0; i < view->directory_count; i++) {
+        const uint64_t latency_ns = view->estimates[i]->latency_ns;
+
+        if (latency_ns > 0) {
+            exposition_number(out, &rows[i].path, 1, (double)latency_ns / (double)NS_PER_SECOND);
+        }
+    }
+    exposition_family(out, METRIC_GAUGE, "millrace_disk_sustained_bytes_per_second",
+                      "The highest rate of synced writes that the disk has sustained, or its rate under a backlog.");
+    for (size_t i = 0; i < view->directory_count; i++) {
+        exposition_count(out, &rows[i].path, 1, view->estimates[i]->bytes_per_second);
     }
 }
 

@@ -4,6 +4,7 @@
 #ifndef MONITOR_NODE_PAGES_H
 #define MONITOR_NODE_PAGES_H
 
+#include "common/env/disk_estimate.h"
 #include "common/http/disk_metrics.h"
 #include "common/metrics/exposition.h"
 #include "storage-node/lag/lag_table.h"
@@ -22,6 +23,7 @@ struct node_view {
     const struct string *listener_names;
     size_t listener_count;
     const struct directory_metrics *directories;
+    const struct disk_estimate *estimates[REPLICA_DIRECTORIES_MAX]; /* of those */
     size_t directory_count;
 };
 

@@ -114,11 +114,7 @@ static void snapshot_end(struct shard_metrics *metrics)
     report->schemas = shard->schemas != NULL ? shard->schemas->counters : (struct schema_counters){0};
     report->copied_out = shard->traffic.copied_out;
     for (size_t i = 0; i < REPLICA_DIRECTORIES_MAX; i++) {
-        struct disk_rates rates = {0};
-
-        disk_load_add_rates(&shard->replicas.paces[i].load, env_now_ns(shard->env), &rates);
         report->disk_bytes[i] = shard->replicas.paces[i].load.total;
-        report->saturation_percent[i] = (uint8_t)rates.saturation_percent;
     }
     snapshot_hot_partitions(shard, report);
     mirror_snapshot_take(&report->mirrors, metrics->shard);

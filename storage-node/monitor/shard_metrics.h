@@ -80,7 +80,6 @@ struct shard_report {
     uint64_t copied_out; /* bytes of records sent to followers */
     struct replica_tally replicas;
     struct disk_bytes disk_bytes[REPLICA_DIRECTORIES_MAX];
-    uint8_t saturation_percent[REPLICA_DIRECTORIES_MAX];
     struct share_tally shares;
     struct schema_counters schemas;
     struct mirror_snapshot mirrors;

@@ -6,18 +6,23 @@
 #include "storage-node/node/node_private.h"
 #include "wire/broker_heartbeat.h"
 
+static struct disk_estimate *node_directory_estimate(void *context, size_t directory)
+{
+    const struct service *service = context;
+
+    return replica_set_estimate(&service->shards[0].replicas, directory);
+}
+
 static struct directory_activity node_directory_activity(void *context, size_t directory)
 {
     const struct service *service = context;
-    struct directory_activity sum = {0};
+    struct directory_activity sum = {.limit = node_directory_estimate(context, directory)->limit};
 
     for (uint32_t i = 0; i < service->shard_count; i++) {
         const struct disk_load *load = &service->shards[i].replicas.paces[directory].load;
 
         sum.written += load->written;
         sum.syncs += load->syncs;
-        sum.slices += load->slices;
-        sum.waited_us += load->waited_us;
         sum.refusals += load->refusals;
     }
     return sum;
@@ -34,6 +39,7 @@ void node_watch_directories(struct node *node)
         directory_watch_start(&(struct directory_watch_options){.env = node->options.watch_env,
                                                                 .directories = node->service.directories,
                                                                 .activity = node_directory_activity,
+                                                                .estimate = node_directory_estimate,
                                                                 .hangs = node_directory_hangs,
                                                                 .context = &node->service});
 }

@@ -283,6 +283,9 @@ static void write_page(struct node_monitor *monitor, bool partitions, struct exp
         .directory_count = directories_count(monitor->node->service.directories),
     };
 
+    for (size_t i = 0; i < view.directory_count; i++) {
+        view.estimates[i] = replica_set_estimate(&monitor->node->service.shards[0].replicas, i);
+    }
     monitor_refresh(monitor);
     monitor_write_staleness(&monitor->handoffs, out);
     if (!monitor_has_snapshots(monitor)) {

@@ -1,6 +1,7 @@
 /* See sync_method.h. */
 #include "storage-node/node/sync_method.h"
 
+#include "common/env/disk_estimate.h"
 #include "common/metadata/features.h"
 #include "common/rpc/server/auth/authorizer.h"
 #include "common/trace/trace.h"
@@ -76,7 +77,8 @@ void sync_method_report(const struct node *node, struct rpc_request *request)
             continue;
         }
         const char *reason = obstacle(node, i);
-        struct disk_rates rates = {0};
+        const struct disk_estimate *estimate = replica_set_estimate(&node->service.shards[0].replicas, i);
+        struct disk_bytes rates = {0};
 
         for (uint32_t j = 0; j < node->service.shard_count; j++) {
             disk_load_add_rates(&node->service.shards[j].replicas.paces[i].load, env_now_ns(node->env), &rates);
@@ -88,9 +90,11 @@ void sync_method_report(const struct node *node, struct rpc_request *request)
             .path = string_of(directories_path(directories, i)),
             .file_system = string_of(node->file_systems[i].name),
             .write_ahead_log = reason == NULL,
-            .stored_per_second = (int64_t)rates.per_second.stored,
-            .written_per_second = (int64_t)rates.per_second.written,
-            .saturation_percent = (int8_t)rates.saturation_percent,
+            .stored_per_second = (int64_t)rates.stored,
+            .written_per_second = (int64_t)rates.written,
+            .saturation_percent = (int8_t)estimate->saturation_percent,
+            .latency_us = (int64_t)(estimate->latency_ns / 1000),
+            .rate_per_second = (int64_t)estimate->bytes_per_second,
             .reason = string_of(reason != NULL ? reason : REASON_USED)};
     }
 }

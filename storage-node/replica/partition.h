@@ -117,7 +117,7 @@ struct partition_host {
     const bool *unregistered;
     struct disk_pace *paces;
     void (*mark_dirty)(struct partition *partition, bool bulk); /* set/replica_set.h describes these six */
-    bool (*begin_sync)(struct partition *partition);
+    void (*begin_sync)(struct partition *partition);
     void (*end_sync)(struct partition *partition);
     void (*activate)(struct partition *partition);
     void (*reopen)(struct partition *partition);
@@ -211,7 +211,6 @@ struct partition {
     } purge;
     struct partition_writes {   /* set/replica_writes.c */
         struct list dirty_link; /* in one of the set's lists of logs to write */
-        struct list sync_link;  /* in the set's list of logs to sync */
         bool bulk;              /* what came last was one of very many: its sync may wait */
         bool syncs_in_bulk;     /* the present one counts as such */
     } writes;

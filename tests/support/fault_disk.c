@@ -68,6 +68,7 @@ static enum status fault_sync(struct file *file)
     const enum status status = fault_check(own->disk);
 
     own->disk->syncs++;
+    own->disk->clock_ns += own->disk->sync_ns;
     return status == STATUS_OK ? file_sync(own->inner) : status;
 }
 

@@ -12,7 +12,7 @@ struct fault_disk {
     uint64_t reads;        /* file_read only */
     uint64_t writes;       /* file_write only */
     uint64_t syncs;        /* file_sync only */
-    uint64_t written_back; /* bytes of file_write_back, each call of which takes `write_ns` */
+    uint64_t written_back; /* bytes of file_await_writeback, each call of which takes `write_ns` */
     size_t open_files;
     uint64_t opened_to_write; /* so many, up to now */
     uint64_t fail_at;      /* this call fails, 0: none; counted as `calls` */
@@ -23,6 +23,7 @@ struct fault_disk {
     uint64_t bad_byte;     /* every read of this position in any file fails with STATUS_IO; 0: none */
     uint64_t clock_ns;     /* what the disk's clock shows */
     uint64_t write_ns;     /* that each file_write takes */
+    uint64_t sync_ns;      /* that each file_sync takes */
     bool crowded;          /* ... because others have the processor, which can be told then */
     uint64_t sleeps;
 };

@@ -266,7 +266,7 @@ static void copy_work(struct env_job *job)
     struct backfill *backfill = CONTAINER_OF(job, struct backfill, job);
 
     if (backfill_free_memory(backfill) == FREE_MEMORY_AMPLE) {
-        file_start_writeback(backfill->file, backfill->evict_to * BLOCK_BYTES);
+        file_start_writeback(backfill->file, 0, backfill->evict_to * BLOCK_BYTES);
         return;
     }
     file_evict(backfill->file, backfill->evict_from * BLOCK_BYTES,

@@ -2,6 +2,7 @@
 #include "storage-node/log/wal/wal_state.h"
 
 #include "common/base/memory.h"
+#include "common/env/bulk_job.h"
 
 /* A file name has at most 255 bytes. */
 #define ENTRY_OVERHEAD_MAX (WAL_ENTRY_HEADER_SIZE + 255)
@@ -40,9 +41,24 @@ static struct wal_batch *batch_open(struct shared_wal *wal)
 
     ASSERT(offer == NULL || offer == batch);
     if (batch->entries.size == 0) {
+        batch->opened_ns = env_now_ns(wal->options.env);
         wal_activity_begin(wal->group);
     }
     return batch;
+}
+
+/* A frame's size is limited, so its duration does not show how much waits. On a free disk an entry waits for the frame
+ * in flight, and then for its own. */
+static void batch_note_wait(const struct wal_batch *batch)
+{
+    const struct shared_wal_options *options = &batch->wal->options;
+    const struct disk_queue *queue = env_disk_queue(options->env, options->drive);
+    const uint64_t now_ns = env_now_ns(options->env);
+
+    if (queue != NULL) {
+        disk_estimate_note(disk_queue_estimate(queue),
+                           (struct disk_sample){.writes = 2, .took_ns = now_ns - batch->opened_ns}, now_ns);
+    }
 }
 
 static void batch_complete_oldest(struct shared_wal *wal)
@@ -51,6 +67,7 @@ static void batch_complete_oldest(struct shared_wal *wal)
     struct list *link;
 
     ASSERT(wal->sent > 0 && batch->returned);
+    batch_note_wait(batch);
     while ((link = list_take_first(&batch->waits)) != NULL) {
         struct wal_wait *wait = LIST_ENTRY(link, struct wal_wait, link);
         struct wal_client *client = CONTAINER_OF(wait - wal->oldest, struct wal_client, waits[0]);
@@ -261,7 +278,7 @@ static void writeback_work(struct env_job *job)
     const struct wal_writeback *writeback = CONTAINER_OF(job, struct wal_writeback, job);
 
     /* The last block is still being filled. */
-    file_start_writeback(writeback->segment, writeback->size / WAL_BLOCK * WAL_BLOCK);
+    file_start_writeback(writeback->segment, 0, writeback->size / WAL_BLOCK * WAL_BLOCK);
 }
 
 static void writeback_done(struct env_job *job)
@@ -279,7 +296,10 @@ bool shared_wal_write_back(struct shared_wal *wal, struct file *segment, uint64_
     }
     wal->writeback = (struct wal_writeback){
         .job = {.work = writeback_work, .done = writeback_done}, .segment = file_ref(segment), .size = size};
-    env_submit_to(wal->options.env, ENV_LANE_WRITE, wal->options.drive, &wal->writeback.job);
+    bulk_job_submit(
+        wal->options.env,
+        (struct bulk_work){.lane = ENV_LANE_WRITE, .drive = wal->options.drive, .class = DISK_CLASS_CHECKPOINT},
+        &wal->writeback.job);
     return true;
 }
 

@@ -33,7 +33,8 @@ struct wal_batch {
     struct list link;          /* in the writer's `batches` */
     struct env_message result;
     enum status status;
-    /* These two always belong to the loop. */
+    /* These always belong to the loop. */
+    uint64_t opened_ns;
     struct list waits; /* of struct wal_wait */
     bool returned;     /* `result` has arrived */
 };
@@ -50,7 +51,7 @@ struct wal_writer {
     size_t next_loop;         /* whose offer is taken next, so that full frames starve no loop */
     size_t mean_size;         /* of the entries of a frame */
     uint64_t began_ns;
-    uint64_t slow_until_ns; /* no loop submits a frame before this time */
+    bool extends; /* the frame does not only replace zeros or outdated frames */
     bool witness_changed;
     enum status status;
 };

@@ -7,6 +7,7 @@
 #include "storage-node/log/wal/wal_state.h"
 
 #include "common/base/memory.h"
+#include "common/env/disk_queue.h"
 
 #define BUFFER_CAPACITY_MIN ((size_t)4 * WAL_BLOCK)
 #define BUFFER_CAPACITY_MAX ((size_t)WAL_FRAME_HEADER_SIZE + WAL_FRAME_SIZE_MAX)
@@ -14,10 +15,6 @@
 #define MEAN_FRAMES 32
 /* The loop seals and submits a frame of up to this size itself. */
 #define OVERWRITE_SIZE_MAX THRESHOLD("wal.overwrite_bytes", (size_t)256 << 10, 100, 5000)
-/* If the device finishes a write before its submission has returned, the kernel runs the sync on the submitting thread.
- * So after a frame that took this long, workers write the frames for a while. Their hand-overs then hardly count. */
-#define SLOW_FRAME_NS (20 * NS_PER_MS)
-#define SLOW_FRAME_HOLD_NS (2 * NS_PER_SECOND)
 
 uint8_t *wal_buffer_extend(struct wal_buffer *buffer, size_t size)
 {
@@ -87,24 +84,44 @@ static void writer_finish(struct wal_writer *writer, enum status status)
     wal_schedule(wal);
 }
 
+static struct disk_queue *writer_queue(const struct wal_writer *writer)
+{
+    return env_disk_queue(writer->wal->options.env, writer->wal->options.drive);
+}
+
+/* A frame of `bytes`, with its zeros, has become durable after so many `writes` in a row. */
+static void frame_note_written(const struct wal_writer *writer, uint64_t bytes, uint32_t writes)
+{
+    const struct shared_wal_options *options = &writer->wal->options;
+    const struct disk_queue *queue = writer_queue(writer);
+    const uint64_t now_ns = env_now_ns(options->env);
+
+    options->counts->syncs++;
+    if (options->load != NULL) {
+        options->load->syncs++;
+        disk_load_note_bytes(options->load, (struct disk_bytes){.written = bytes}, now_ns);
+    }
+    if (queue != NULL) {
+        const bool free = bytes <= DISK_SLICE_MIN / 4 && disk_queue_is_empty(queue);
+
+        disk_estimate_note(disk_queue_estimate(queue),
+                           (struct disk_sample){.kind = free ? DISK_SAMPLE_FREE : DISK_SAMPLE_DURABLE,
+                                                .writes = writes,
+                                                .bytes = bytes,
+                                                .took_ns = now_ns - writer->began_ns},
+                           now_ns);
+    }
+}
+
 static void frame_end(struct wal_writer *writer, enum status status)
 {
     struct shared_wal *wal = writer->wal;
     struct wal_group *group = wal->group;
-    const uint64_t now_ns = env_now_ns(wal->options.env);
     const uint64_t start = atomic_exchange(&group->file_end, writer->file.end);
     const bool filled = start < wal_file_limit(wal) && writer->file.end >= wal_file_limit(wal);
 
-    if (now_ns - writer->began_ns >= SLOW_FRAME_NS) {
-        writer->slow_until_ns = now_ns + SLOW_FRAME_HOLD_NS;
-    }
     if (status == STATUS_OK) {
         ASSERT(writer->file.end > start + writer->size);
-        wal->options.counts->syncs++;
-        if (wal->options.load != NULL) {
-            disk_load_note_sync(wal->options.load, now_ns - writer->began_ns, now_ns);
-            disk_load_note_bytes(wal->options.load, (struct disk_bytes){.written = writer->file.end - start}, now_ns);
-        }
     } else if (status == STATUS_NO_SPACE || status == STATUS_NO_DESCRIPTORS) {
         atomic_store(&group->pause, status);
         atomic_store(&group->urgent, true); /* gives the file's space back */
@@ -121,8 +138,9 @@ static void append_done(struct env_job *job)
 {
     struct wal_writer *writer = CONTAINER_OF(job, struct wal_writer, job);
 
-    if (writer->status == STATUS_OK && writer->wal->options.load != NULL) {
-        writer->wal->options.load->total.written += writer->file.zeros;
+    if (writer->status == STATUS_OK) {
+        frame_note_written(writer, wal_padded(WAL_FRAME_HEADER_SIZE + writer->size) + writer->file.zeros,
+                           writer->extends ? DISK_SYNC_WRITES : 1);
     }
     if (writer->status == STATUS_OK && writer->file.zeros > 0) {
         atomic_store(&writer->wal->group->growing, true);
@@ -141,6 +159,7 @@ static void overwrite_done(struct env_job *job)
 
     if (writer->overwrite.status == STATUS_OK) {
         writer->file.end += writer->overwrite.data.size;
+        frame_note_written(writer, writer->overwrite.data.size, 1);
     }
     frame_end(writer, writer->overwrite.status);
 }
@@ -173,16 +192,20 @@ static void append_work(struct env_job *job)
     writer->witness_changed = wal_file_update_witness(&writer->file);
 }
 
-/* A frame that replaces zeros or outdated frames changes no metadata, so it needs only its own range to be durable. */
+/* A frame that replaces zeros or outdated frames changes no metadata, so it needs only its own range to be durable.
+ * If the device finishes a write before its submission has returned, the kernel runs the sync on the submitting thread.
+ * So workers write the frames while the disk is slow, where their hand-overs hardly count. */
 static bool loop_may_submit(const struct wal_writer *writer)
 {
+    const struct disk_queue *queue = writer_queue(writer);
+
     LIST_EACH(link, &writer->batches) {
         if (LIST_ENTRY(link, struct wal_batch, link)->slow_disk) {
             return false;
         }
     }
-    return writer->began_ns >= writer->slow_until_ns && writer->size <= OVERWRITE_SIZE_MAX &&
-           writer->file.end + wal_padded(WAL_FRAME_HEADER_SIZE + writer->size) <= writer->file.size;
+    return !writer->extends && writer->size <= OVERWRITE_SIZE_MAX &&
+           (queue == NULL || writer->began_ns >= disk_queue_estimate(queue)->slow_until_ns);
 }
 
 static void frame_start(struct wal_writer *writer)
@@ -197,6 +220,7 @@ static void frame_start(struct wal_writer *writer)
     }
     writer->mean_size = (writer->mean_size * (MEAN_FRAMES - 1) + writer->size) / MEAN_FRAMES;
     writer->began_ns = env_now_ns(wal->options.env);
+    writer->extends = file->end + wal_padded(WAL_FRAME_HEADER_SIZE + writer->size) > file->size;
     if (loop_may_submit(writer)) {
         writer->overwrite = (struct durable_write){
             .job = {.done = overwrite_done}, .file = file->file, .offset = file->end, .data = frame_seal(writer)};

@@ -106,7 +106,6 @@ void partition_free(struct replica_set *set, struct partition *partition)
     ASSERT(list_empty(&partition->waits.readers));
     (void)map_remove(&set->closing, topic_partition_hash(partition->topic->id, partition->index), partition);
     list_remove(&partition->writes.dirty_link);
-    replica_set_forget_sync(set, partition);
     list_remove(&partition->active_link);
     list_remove(&partition->compaction_link);
     list_remove(&partition->missing_link);
@@ -684,7 +683,6 @@ struct partition *replica_set_open(struct replica_set *set, const struct replica
     partition->number = set->numbers++;
     list_append(&set->all, &partition->set_link);
     list_init(&partition->writes.dirty_link);
-    list_init(&partition->writes.sync_link);
     list_init(&partition->active_link);
     list_init(&partition->compaction_link);
     list_init(&partition->missing_link);

@@ -114,9 +114,7 @@ struct replica_set {
         struct list backlog; /* ... and later, a part in each turn */
         struct env_hook flush_hook;
         struct env_step backlog_step;
-        struct list unsynced; /* partitions of the backlog that were written and wait for their turn to be synced */
-        uint32_t unsynced_count;
-        uint32_t bulk_syncs; /* of such that are under way */
+        uint32_t bulk_syncs; /* partitions of the backlog that are written and wait for their sync */
     } writes;
     struct replica_care {   /* replica_care.c */
         struct list active; /* logs that maintenance should look at soon */
@@ -310,12 +308,13 @@ void replica_set_note_registered(struct replica_set *set);
 
 /* replica_writes.c. The partition's log is to be written: at the end of this turn, or, as one of a `bulk`, soon. */
 void replica_set_mark_dirty(struct partition *partition, bool bulk);
-/* Whether the partition's log may be synced now; if not, partition_advance is called when it may. */
-bool replica_set_begin_sync(struct partition *partition);
-/* The partition goes, or is synced: it does not wait for that any more. */
-void replica_set_forget_sync(struct replica_set *set, struct partition *partition);
+/* Call before the partition asks its log for a sync. */
+void replica_set_begin_sync(struct partition *partition);
 /* The sync is back. */
 void replica_set_end_sync(struct partition *partition);
+/* The estimate of a log directory's disk, which all loops share. The loop must have the disk's scheduler. Any thread
+ * may ask. */
+struct disk_estimate *replica_set_estimate(const struct replica_set *set, size_t directory);
 /* Writes all that wait for it. */
 void replica_set_flush(struct replica_set *set);
 void replica_set_init_writes(struct replica_set *set);

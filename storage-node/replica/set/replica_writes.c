@@ -8,49 +8,28 @@
  * Until its log is written a request keeps its bytes, and whoever looks for the log to be still writes it first:
  * partition_flush may come at any time.
  *
- * A log that was written is synced at once; what is written meanwhile shares its next sync. Only the logs of a request
- * that names thousands of them take turns: the disk has a queue, and a small producer's sync would wait behind them
- * all. A log keeps its file open until it is synced, so few of them wait for that, and the others to be written.
- * Writes in the write-ahead log share one sync, and take no turns. */
+ * The logs of such a request are synced in rounds, which other writers pass (log/log_round.c). A log keeps its file
+ * open until it is synced, so the backlog is written only as fast as that goes. Writes in the write-ahead log share one
+ * sync, and do not count. */
 #include "storage-node/replica/set/replica_set.h"
 
 #include "common/base/threshold.h"
+#include "common/env/disk_queue.h"
 
-/* Logs of such requests that are being synced, which leaves workers for others, and logs that wait for that. */
-#define BULK_SYNCS_MAX THRESHOLD("replica.bulk_syncs", 16, 1, 2)
+/* Logs of such requests that are written and not synced yet. */
 #define BULK_UNSYNCED_MAX THRESHOLD("replica.bulk_unsynced", 256, 1, 3)
 
-void replica_set_forget_sync(struct replica_set *set, struct partition *partition)
+void replica_set_begin_sync(struct partition *partition)
 {
-    if (!list_empty(&partition->writes.sync_link)) {
-        list_remove(&partition->writes.sync_link);
-        set->writes.unsynced_count--;
-    }
-}
-
-bool replica_set_begin_sync(struct partition *partition)
-{
-    struct replica_set *set = partition->set;
-
-    if (partition->writes.bulk && !set->stopping && !partition_log_is_logged(partition->log)) {
-        if (set->writes.bulk_syncs >= BULK_SYNCS_MAX) {
-            if (list_empty(&partition->writes.sync_link)) {
-                list_append(&set->writes.unsynced, &partition->writes.sync_link);
-                set->writes.unsynced_count++;
-            }
-            return false;
-        }
-        set->writes.bulk_syncs++;
-        partition->writes.syncs_in_bulk = true;
-    }
-    replica_set_forget_sync(set, partition);
-    return true;
+    partition->writes.syncs_in_bulk = partition->writes.bulk && !partition_log_is_logged(partition->log);
+    partition->set->writes.bulk_syncs += partition->writes.syncs_in_bulk ? 1 : 0;
+    partition_log_set_wide(partition->log, partition->writes.syncs_in_bulk);
 }
 
 /* Whether so many logs wait for their sync that no more of the backlog is to be written. */
 static bool replica_set_lags(const struct replica_set *set)
 {
-    return set->writes.unsynced_count >= BULK_UNSYNCED_MAX && !set->stopping;
+    return set->writes.bulk_syncs >= BULK_UNSYNCED_MAX && !set->stopping;
 }
 
 static void replica_set_write_on(struct replica_set *set)
@@ -69,14 +48,6 @@ void replica_set_end_sync(struct partition *partition)
     }
     partition->writes.syncs_in_bulk = false;
     set->writes.bulk_syncs--;
-    while (set->writes.bulk_syncs < BULK_SYNCS_MAX && !list_empty(&set->writes.unsynced)) {
-        struct partition *next = LIST_ENTRY(set->writes.unsynced.next, struct partition, writes.sync_link);
-
-        replica_set_forget_sync(set, next);
-        if (next->state == PARTITION_ONLINE) {
-            partition_advance(next);
-        }
-    }
     replica_set_write_on(set);
 }
 
@@ -125,12 +96,16 @@ void replica_set_mark_dirty(struct partition *partition, bool bulk)
 
 void replica_set_init_writes(struct replica_set *set)
 {
-    list_init(&set->writes.unsynced);
     list_init(&set->writes.dirty);
     list_init(&set->writes.backlog);
     list_init(&set->writes.backlog_step.link);
     set->writes.backlog_step.run = replica_set_flush_backlog;
     env_hook_init(&set->writes.flush_hook, replica_set_flush_dirty, set);
+}
+
+struct disk_estimate *replica_set_estimate(const struct replica_set *set, size_t directory)
+{
+    return disk_queue_estimate(env_disk_queue(set->env, replica_drive((uint16_t)directory)));
 }
 
 void replica_set_flush(struct replica_set *set)

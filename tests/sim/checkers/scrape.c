@@ -73,6 +73,7 @@ static void scrape_write(struct scrape *scrape, const struct shard_report *const
                                    .listener_names = service->listener_names,
                                    .listener_count = service->listener_count,
                                    .directories = &directory,
+                                   .estimates = {replica_set_estimate(&service->shards[0].replicas, 0)},
                                    .directory_count = 1};
 
     node_pages_metrics(&view, &scrape->topics, out);

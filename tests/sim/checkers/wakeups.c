@@ -44,11 +44,6 @@ static void wakeups_look_at(struct wakeups *wakeups, const char *node, const str
     {
         const struct partition_wait *wait = LIST_ENTRY(link, struct partition_wait, link);
 
-        /* A partition may wait for its turn to sync. If the sync after a roll keeps some of its records earlier, their
-         * waiters still hear of it only in that turn, as they would have without the roll. */
-        if (wait->event == WAIT_DURABLE && !list_empty(&partition->writes.sync_link)) {
-            continue;
-        }
         if (partition_wait_is_due(partition, wait)) {
             wakeups_fail(wakeups, node, partition, "a produce waits for what is kept, up to", wait->offset);
             return;

@@ -13,8 +13,8 @@
 
 #define PATH_SITUATIONS                                                                                                \
     "power cut in the write-ahead log", "power cut on leaving the write-ahead log", "power cut while a sync gathers",  \
-        "power cut in a busy partition's sync", "power cut on entering the write-ahead log",                           \
-        "power cut while a sync's slices take turns"
+        "power cut in a round's sync", "power cut on entering the write-ahead log",                           \
+        "power cut in a round's lap"
 
 SITUATIONS(PATH_SITUATIONS);
 
@@ -30,15 +30,13 @@ struct write_paths {
 
 static enum path path_of(const struct partition_log *log)
 {
-    const bool busy = log->wal.window.busy;
+    const bool busy = log->wal.heavy_until_ns == UINT64_MAX;
 
-    if (log_writeback_is_active(log)) {
-        return PATH_SLICES;
+    if (log->member.round != NULL) {
+        return log->member.passes == 0 ? PATH_GATHERING : PATH_SLICES;
     }
     if (!wal_client_waits(&log->wal.client)) {
-        return env_timer_active(&log->sync.gather) ? PATH_GATHERING
-               : busy && log->sync.job != NULL     ? PATH_DIRECT
-                                                   : PATH_NONE;
+        return log->member.joined_ns != 0 && log->sync.job != NULL ? PATH_DIRECT : PATH_NONE;
     }
     if (log->wal.direct_end <= log->sync.durable_end) {
         return PATH_LOGGED;

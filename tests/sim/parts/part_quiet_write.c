@@ -101,10 +101,8 @@ static bool write_within(struct scene *scene, struct quiet_write *write, uint64_
 /* Each slice of a sync waits for the disk, so a run with tiny slices needs smaller records. The usual slices do not. */
 static uint64_t padding_most(void)
 {
-    struct disk_queue *queue = disk_queue_create(NULL);
-    const uint64_t sliced = (uint64_t)SLICES_MOST * disk_queue_slice(queue, DISK_CLASS_COMMIT);
+    const uint64_t sliced = (uint64_t)SLICES_MOST * DISK_SLICE_MIN;
 
-    disk_queue_destroy(queue);
     return sliced < bulk_size_most(PADDING_MOST) ? sliced : bulk_size_most(PADDING_MOST);
 }
 

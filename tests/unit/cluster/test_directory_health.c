@@ -28,8 +28,6 @@ static enum directory_state run(struct model *disk, int seconds, int64_t probe_m
     for (int i = 0; i < seconds * 1000 / DIRECTORY_SAMPLE_MS; i++) {
         disk->activity.written += disk->step.written;
         disk->activity.syncs += disk->step.syncs;
-        disk->activity.slices += disk->step.slices;
-        disk->activity.waited_us += disk->step.waited_us;
         disk->activity.refusals += disk->step.refusals;
         if (directory_health_sample(&disk->health, disk->activity)) {
             disk->pending_ms = 0;
@@ -115,25 +113,23 @@ static void a_disk_is_slow_if_it_stays_so(void **state UNUSED)
 {
     struct model disk = started(GIB, QUICK_MS);
 
-    assert_false(disk.health.saturated);
     assert_int_equal(run(&disk, 100, 200), DIRECTORY_HEALTHY);
-    assert_true(disk.health.saturated);
     assert_in_range(seconds_until(&disk, DIRECTORY_SLOW, 2000), 20, 22);
     assert_in_range(disk.health.latency_us, 1900000, 2000000);
     assert_in_range(seconds_until(&disk, DIRECTORY_HEALTHY, QUICK_MS), 10, 20);
 }
 
 /* The scheduler keeps the device's queue short, so probes stay quick on a disk that has lost its bandwidth. */
-static void a_disk_whose_commits_wait_in_the_node_is_slow(void **state UNUSED)
+static void a_disk_that_cannot_carry_a_light_load_is_slow(void **state UNUSED)
 {
     struct model disk = started(GIB, QUICK_MS);
 
-    disk.step.slices = 10;
-    disk.step.waited_us = 10 * UINT64_C(50000);
-    assert_int_equal(run(&disk, 60, QUICK_MS), DIRECTORY_HEALTHY);
-    disk.step.waited_us = 10 * UINT64_C(1000000);
+    disk.activity.limit = 12000000; /* a network volume in a flood, however long commits wait for it */
+    assert_int_equal(run(&disk, 60, 40), DIRECTORY_HEALTHY);
+    disk.activity.limit = 2000000;
     assert_int_equal(run(&disk, 25, QUICK_MS), DIRECTORY_SLOW);
-    disk.step.slices = disk.step.waited_us = 0;
+    assert_true(disk.health.latency_us >= DIRECTORY_SLOW_US);
+    disk.activity.limit = 0;
     (void)run(&disk, 30, QUICK_MS);
     assert_int_equal(disk.health.state, DIRECTORY_HEALTHY);
 }
@@ -196,7 +192,7 @@ int main(void)
         cmocka_unit_test(a_disk_hangs_only_if_no_sync_completes),
         cmocka_unit_test(a_disk_whose_every_sync_hangs_stays_hung),
         cmocka_unit_test(a_disk_is_slow_if_it_stays_so),
-        cmocka_unit_test(a_disk_whose_commits_wait_in_the_node_is_slow),
+        cmocka_unit_test(a_disk_that_cannot_carry_a_light_load_is_slow),
         cmocka_unit_test(a_disk_that_keeps_stalling_is_slow),
         cmocka_unit_test(a_full_disk_recovers_only_with_room),
         cmocka_unit_test(each_relapse_lengthens_the_hold),

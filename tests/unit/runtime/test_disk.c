@@ -743,10 +743,10 @@ static void writeback_starts_for_the_given_range_only(void **state)
 
     assert_int_equal(file_write(file, 0, &part, 1), STATUS_OK);
     written_back = -1;
-    file_start_writeback(file, 0); /* to the system, a size of 0 means the whole file */
+    file_start_writeback(file, 0, 0); /* to the system, a size of 0 means the whole file */
     assert_int_equal(written_back, -1);
     write_back_error = EIO;
-    file_start_writeback(file, 8192);
+    file_start_writeback(file, 0, 8192);
     write_back_error = 0;
     assert_int_equal(written_back, 8192);
     assert_int_equal(file_sync(file), STATUS_OK);
@@ -759,10 +759,10 @@ static void a_failed_writeback_fails_all_later_syncs(void **state)
     struct file *file = place_create_file(*state, "lost");
 
     write_back_error = ENOSYS;
-    assert_int_equal(file_write_back(file, 0, 4096), STATUS_OK);
+    assert_int_equal(file_await_writeback(file, 0, 4096), STATUS_OK);
     assert_int_equal(file_sync(file), STATUS_OK);
     write_back_error = EIO;
-    assert_int_equal(file_write_back(file, 0, 4096), STATUS_IO);
+    assert_int_equal(file_await_writeback(file, 0, 4096), STATUS_IO);
     write_back_error = 0;
     assert_int_equal(file_sync(file), STATUS_IO);
     file_unref(file);

@@ -38,10 +38,11 @@ static void stream_start(struct disk_turn *turn)
 {
     struct stream *stream = CONTAINER_OF(turn, struct stream, turn);
     struct device *device = stream->device;
-    const uint32_t size = disk_queue_slice(stream->queue, stream->class);
+    const uint32_t half = disk_queue_share(stream->queue, stream->class) / 2;
+    const uint32_t size = half > DISK_SLICE_MIN ? half : DISK_SLICE_MIN;
     const uint64_t queue_ns = device->busy_until_ns > device->now_ns ? device->busy_until_ns - device->now_ns : 0;
 
-    stream->grant = disk_queue_begin(stream->queue, stream->class, size, 1);
+    stream->grant = disk_queue_begin(stream->queue, stream->class, size);
     device->longest_queue_ns = queue_ns > device->longest_queue_ns ? queue_ns : device->longest_queue_ns;
     device->busy_until_ns = device->now_ns + queue_ns + (size * UINT64_C(1000) / device->bytes_per_us);
     stream->began_ns = device->now_ns;
@@ -77,7 +78,9 @@ static void add_streams(struct device *device, size_t count, size_t loop, enum d
 static uint64_t run(struct device *device, uint64_t seconds)
 {
     const uint64_t end_ns = device->now_ns + (seconds * NS_PER_SECOND);
+    struct disk_estimate *estimate = disk_queue_estimate(device->queues[0]);
 
+    estimate->latency_ns = device->latency_ns;
     device->bytes = device->longest_queue_ns = 0;
     for (size_t i = 0; i < device->count; i++) {
         device->streams[i].bytes = 0;
@@ -92,7 +95,13 @@ static uint64_t run(struct device *device, uint64_t seconds)
         device->now_ns = next->end_ns > device->now_ns ? next->end_ns : device->now_ns;
         device->bytes += next->grant.bytes;
         next->bytes += next->grant.bytes;
-        disk_queue_end(next->grant, device->now_ns - next->began_ns);
+        disk_estimate_note(estimate,
+                           (struct disk_sample){.kind = DISK_SAMPLE_BACKLOG,
+                                                .writes = 1,
+                                                .bytes = next->grant.bytes,
+                                                .took_ns = device->now_ns - next->began_ns},
+                           device->now_ns);
+        disk_queue_end(next->grant);
         stream_enter(next);
     }
     return device->bytes * 100 / (device->bytes_per_us * seconds * 1000000);
@@ -134,7 +143,7 @@ static void the_window_follows_a_device_that_changes(void **state)
     add_streams(&device, 40, 0, DISK_CLASS_CATCH_UP);
     (void)run(&device, 5);
     device.bytes_per_us = 60; /* it has used up its burst credits */
-    (void)run(&device, 2);
+    (void)run(&device, 15);
     assert_in_range(run(&device, 5), 90, 101);
     assert_in_range(device.longest_queue_ns / NS_PER_MS, 0, 8);
     device.latency_ns = 40 * NS_PER_MS;
@@ -178,29 +187,29 @@ static void a_request_that_hangs_stops_only_its_class_on_its_loop(void **state)
     finish(&device);
 }
 
-static void the_round_and_light_writers_are_shared_and_fade(void **state)
+static void a_class_is_alone_without_light_writers_and_other_classes(void **state)
 {
     struct disk_queue *first = disk_queue_create(NULL);
     struct disk_queue *second = disk_queue_create(first);
-    const uint64_t now_ns = 100 * NS_PER_SECOND;
-    struct disk_turn turn = {0};
+    uint64_t now_ns = 100 * NS_PER_SECOND;
+    const struct disk_grant grant = disk_queue_begin(first, DISK_CLASS_COMMIT, 1 << 20);
 
     (void)state;
-    disk_queue_note_durable(first, 40 * NS_PER_MS, now_ns);
-    disk_queue_note_durable(second, NS_PER_MS, now_ns);
-    assert_int_equal(disk_queue_round_ns(second, now_ns), 40 * NS_PER_MS);
-    disk_queue_note_durable(first, 60 * NS_PER_SECOND, now_ns);
-    assert_int_equal(disk_queue_round_ns(second, now_ns), DISK_ROUND_MAX_NS);
-    assert_int_equal(disk_queue_round_ns(second, now_ns + NS_PER_SECOND), 0);
-    (void)disk_queue_begin(second, DISK_CLASS_COMMIT, 1 << 20, 0);
-    assert_true(disk_queue_admits_sync(second, DISK_CLASS_COMMIT, now_ns));
-    disk_queue_note_light_write(first, now_ns);
+    assert_false(disk_queue_is_empty(second));
+    assert_false(disk_queue_is_shared(second, DISK_CLASS_COMMIT, now_ns));
+    assert_true(disk_queue_is_shared(second, DISK_CLASS_CATCH_UP, now_ns));
+    disk_queue_end(grant);
+    assert_true(disk_queue_is_empty(second));
+    disk_queue_note_light_write(first, now_ns); /* the beginning of a flood looks like this */
+    assert_true(disk_queue_is_shared(second, DISK_CLASS_COMMIT, now_ns + (50 * NS_PER_MS)));
+    assert_false(disk_queue_is_shared(second, DISK_CLASS_COMMIT, now_ns + (200 * NS_PER_MS)));
+    for (int i = 0; i < 10; i++) {
+        now_ns += NS_PER_SECOND;
+        disk_queue_note_light_write(first, now_ns);
+        assert_true(disk_queue_is_shared(second, DISK_CLASS_COMMIT, now_ns + NS_PER_SECOND));
+    }
     disk_queue_destroy(first);
-    assert_false(disk_queue_admits_sync(second, DISK_CLASS_COMMIT, now_ns + NS_PER_SECOND));
-    assert_true(disk_queue_admits_sync(second, DISK_CLASS_COMMIT, now_ns + (3 * NS_PER_SECOND)));
-    list_init(&turn.link);
-    disk_queue_wait(second, &turn, DISK_CLASS_COMMIT); /* which they would starve */
-    assert_false(disk_queue_admits_sync(second, DISK_CLASS_COMMIT, now_ns + (3 * NS_PER_SECOND)));
+    assert_false(disk_queue_is_shared(second, DISK_CLASS_COMMIT, now_ns + (3 * NS_PER_SECOND)));
     disk_queue_destroy(second);
 }
 
@@ -211,7 +220,7 @@ int main(void)
         cmocka_unit_test(the_window_follows_a_device_that_changes),
         cmocka_unit_test(commits_get_two_thirds_and_streams_of_a_class_equal_parts),
         cmocka_unit_test(a_request_that_hangs_stops_only_its_class_on_its_loop),
-        cmocka_unit_test(the_round_and_light_writers_are_shared_and_fade),
+        cmocka_unit_test(a_class_is_alone_without_light_writers_and_other_classes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
