@@ -5,7 +5,7 @@
  *     add, add, add --end of the turn--> [ one frame in flight; later entries wait for the next ] --> `logged`
  *
  * Two files take turns. When the current one has reached its size limit, and every half minute, frames go to the other
- * one, and a checkpoint syncs the segments, which stay open until then (wal_pins.h): one at a time, or with the whole
+ * one, and a checkpoint syncs the segments, which stay open until then (wal_pins.h): a few at a time, or with the whole
  * file system if time is short. The first file is then free to be written over. An idle log removes its files.
  *
  * The log may refuse any entry, and its caller then syncs the segment itself. Unless a comment says otherwise, all

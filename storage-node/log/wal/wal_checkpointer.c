@@ -10,8 +10,11 @@
 /* Bounds the time for which a quiet partition's segment stays open. */
 #define CHECKPOINT_INTERVAL_NS (THRESHOLD("wal.checkpoint_ms", UINT64_C(30000), 20, 3000) * NS_PER_MS)
 /* A sync of the file system puts the writes of all segments and indexes before the next frame in the disk's queue. So a
- * checkpoint syncs one segment at a time, unless it has more segments than this. */
+ * checkpoint syncs its segments in steps, unless it has more segments than this. */
 #define SINGLE_SYNCS_MAX THRESHOLD("wal.single_syncs", (size_t)2048, 0, 3)
+/* A step takes this part of the segments that are left, because each step costs a commit of the journal. */
+#define STEP_PARTS THRESHOLD("wal.step_parts", (size_t)32, 1, 2)
+#define STEP_SEGMENTS_MAX 8
 /* An urgent checkpoint does so for this part of the interval. */
 #define URGENT_PARTS 16
 /* A checkpoint costs the device a tenth of this for each segment. It comes early only after so many bytes for each,
@@ -96,8 +99,10 @@ static void witness_sync_work(struct env_job *job)
 static void checkpoint_step_work(struct env_job *job)
 {
     struct wal_group *group = CONTAINER_OF(job, struct wal_group, checkpointer.step);
+    struct wal_pins *pins = &group->loops[0]->pins;
+    const size_t count = 1 + ((wal_pins_left(pins) - 1) / STEP_PARTS);
 
-    group->checkpointer.status = wal_pins_sync_one(&group->loops[0]->pins);
+    group->checkpointer.status = wal_pins_sync_some(pins, count < STEP_SEGMENTS_MAX ? count : STEP_SEGMENTS_MAX);
 }
 
 static void checkpoint_work(struct env_job *job)
@@ -192,7 +197,7 @@ static void checkpoint_step_done(struct env_job *job)
     }
 }
 
-/* For how long a checkpoint may still sync one segment at a time. */
+/* For how long a checkpoint may still sync in steps. */
 static uint64_t checkpoint_allowance_ns(const struct wal_group *group, bool urgent)
 {
     const bool next_is_full = group->checkpointer.state == CHECKPOINT_SYNCING &&

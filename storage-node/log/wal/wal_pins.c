@@ -131,7 +131,7 @@ void wal_pins_move_covered(struct wal_pins *to, struct wal_pins *from)
     }
 }
 
-enum status wal_pins_sync_one(struct wal_pins *pins)
+static enum status pins_sync_one(struct wal_pins *pins)
 {
     struct file *segment = pins_take_covered(pins);
     const bool durable = file_sync(segment) == STATUS_OK;
@@ -141,6 +141,21 @@ enum status wal_pins_sync_one(struct wal_pins *pins)
         pins_drop_covered(pins);
     }
     return durable ? STATUS_OK : STATUS_IO;
+}
+
+enum status wal_pins_sync_some(struct wal_pins *pins, size_t count)
+{
+    struct file *const *segments = (struct file *const *)pins->covered.data;
+    enum status status = STATUS_OK;
+
+    ASSERT(count <= wal_pins_left(pins));
+    for (size_t i = wal_pins_left(pins) - count; count > 1 && i < wal_pins_left(pins); i++) {
+        file_start_writeback(segments[i], 0, INT32_MAX);
+    }
+    for (size_t i = 0; i < count && status == STATUS_OK; i++) {
+        status = pins_sync_one(pins);
+    }
+    return status;
 }
 
 enum status wal_pins_sync(struct wal_pins *pins, struct file *directory, bool *foreign_error)

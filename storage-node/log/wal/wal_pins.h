@@ -52,9 +52,10 @@ void wal_pins_begin_checkpoint(struct wal_pins *pins);
 /* ... (a checkpoint of several loops moves them to one loop's pins, and takes the second step only there) ... */
 void wal_pins_move_covered(struct wal_pins *to, struct wal_pins *from);
 /* ... the second makes them durable. Its calls block, and may run on a worker. Any number of segments are first synced
- * one at a time, while wal_pins_left is not 0. IO ends the checkpoint. ... */
+ * in steps of `count`, which share a commit of the file system's journal, while wal_pins_left has so many. IO ends the
+ * checkpoint. ... */
 size_t wal_pins_left(const struct wal_pins *pins);
-MUST_USE enum status wal_pins_sync_one(struct wal_pins *pins);
+MUST_USE enum status wal_pins_sync_some(struct wal_pins *pins, size_t count);
 /* ... The rest, if any, are made durable by a sync of `directory` (disk_hold). If that sync fails, or the previous one
  * did, each of them is synced: IO if one fails. *foreign_error is set if only the directory's sync fails. ... */
 MUST_USE enum status wal_pins_sync(struct wal_pins *pins, struct file *directory, bool *foreign_error);
