@@ -152,6 +152,9 @@ def saturation_is_reported(suite):
             expect(f'MB {name}', 10, sum(cluster.values(f'millrace_disk_{name}_bytes_total')) // 1e6)
         shim.fail(cluster.nodes[0].directory, SYNC, delay_ms=1500)
         wait_until('a saturated disk', HANG_SECONDS, reported)
+        expect("doctor gives the disk's estimate", True, 'ms for a write, and has sustained' in cluster.run('doctor'))
+        expect('a queue is no latency', True, 0 < max(cluster.values('millrace_disk_latency_seconds')) < 0.5)
+        expect('a rate', True, max(cluster.values('millrace_disk_sustained_bytes_per_second')) > 0)
         shim.heal()
 
 
