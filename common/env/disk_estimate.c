@@ -48,30 +48,37 @@ static void note_latency(struct disk_estimate *estimate, struct disk_sample samp
     }
 }
 
-/* Operations that overlap count once. One counts for two periods at most, because the machine may have been paused. */
+/* Operations that overlap count once, and a long one covers the gaps between those that have ended before it. */
 static void busy_time_add(struct disk_busy_time *busy, uint64_t took_ns, uint64_t now_ns)
 {
-    const uint64_t uncounted_ns = since(busy->counted_until_ns, now_ns);
+    const uint64_t total_ns = busy->total_ns + at_most(took_ns, since(busy->counted_until_ns, now_ns));
 
-    if (uncounted_ns > 0) {
-        busy->counted_until_ns = now_ns;
-        atomic_fetch_add(&busy->total_ns, at_most(at_most(took_ns, 2 * PERIOD_NS), uncounted_ns));
-    }
+    busy->counted_until_ns = now_ns;
+    busy->total_ns = total_ns > took_ns ? total_ns : took_ns;
+}
+
+/* A period that ends within a long operation does not see it. Time beyond this period therefore counts for the next. */
+static uint64_t busy_time_take(struct disk_busy_time *busy, uint64_t elapsed_ns)
+{
+    const uint64_t total_ns = busy->total_ns;
+
+    busy->total_ns = at_most(since(elapsed_ns, total_ns), PERIOD_NS);
+    return total_ns;
 }
 
 static void end_period(struct disk_estimate *estimate, uint64_t elapsed_ns)
 {
-    const uint64_t saturated_ns = at_most(atomic_exchange(&estimate->saturated.total_ns, 0), elapsed_ns);
-    const uint64_t backlogged_ns = at_most(atomic_exchange(&estimate->backlogged.total_ns, 0), elapsed_ns);
+    const uint64_t saturated_ns = at_most(busy_time_take(&estimate->saturated, elapsed_ns), elapsed_ns);
+    const uint64_t backlogged_ns = atomic_exchange(&estimate->backlogged.total_ns, 0);
     const bool at_limit = backlogged_ns >= elapsed_ns / 2;
-    const uint64_t rate = atomic_exchange(&estimate->bytes, 0) * 1000 / (elapsed_ns / NS_PER_MS);
+    const uint64_t taken_ns = backlogged_ns > elapsed_ns ? backlogged_ns : elapsed_ns;
+    const uint64_t rate = atomic_exchange(&estimate->bytes, 0) * 1000 / (taken_ns / NS_PER_MS);
     const uint64_t known = estimate->bytes_per_second;
     const uint64_t weight = at_most(elapsed_ns / PERIOD_NS, PERIODS);
 
     estimate->saturation_percent =
         (uint32_t)(((estimate->saturation_percent * (PERIODS - weight)) + (saturated_ns * 100 / elapsed_ns * weight)) /
                    PERIODS);
-    estimate->limit = at_limit ? rate : 0;
     if (rate > known) {
         estimate->bytes_per_second = rate;
     } else if (at_limit) {
@@ -92,15 +99,24 @@ void disk_estimate_note(struct disk_estimate *estimate, struct disk_sample sampl
     }
     if (sample.took_ns >= QUEUED_MIN_NS &&
         sample.took_ns >= (sample.writes + QUEUED_LATENCIES) * estimate->latency_ns) {
-        busy_time_add(&estimate->saturated, sample.covers_ns > sample.took_ns ? sample.covers_ns : sample.took_ns,
-                      now_ns);
+        const uint64_t covered_ns = sample.covers_ns > sample.took_ns ? sample.covers_ns : sample.took_ns;
+
+        /* The machine may have been paused. */
+        busy_time_add(&estimate->saturated, at_most(covered_ns, 2 * PERIOD_NS), now_ns);
     }
-    if (sample.kind == DISK_SAMPLE_BACKLOG) {
+    if (sample.kind == DISK_SAMPLE_BACKLOG && sample.bytes > 0) {
         busy_time_add(&estimate->backlogged, sample.took_ns, now_ns);
+        estimate->backlog_ns = (uint64_t)((double)sample.took_ns * (double)sample.backlog / (double)sample.bytes);
+        estimate->backlog_until_ns = now_ns + (PERIOD_NS / 2) + at_most(2 * sample.took_ns, PERIODS * PERIOD_NS);
     }
     atomic_fetch_add(&estimate->bytes, sample.bytes);
     if (since(began_ns, now_ns) >= PERIOD_NS &&
         atomic_compare_exchange_strong(&estimate->began_ns, &began_ns, now_ns)) {
         end_period(estimate, now_ns - began_ns);
     }
+}
+
+uint64_t disk_estimate_backlog_ns(const struct disk_estimate *estimate, uint64_t now_ns)
+{
+    return now_ns < estimate->backlog_until_ns ? estimate->backlog_ns : 0;
 }

@@ -16,9 +16,11 @@ struct disk_estimate {
     _Atomic uint64_t latency_ns;         /* of one small durable write on the free disk; 0: not measured yet */
     _Atomic uint64_t bytes_per_second;   /* the most that it has sustained, or what it delivers under a backlog */
     _Atomic uint32_t saturation_percent; /* of the last seconds, in which writes waited far longer than the latency */
-    _Atomic uint64_t limit;              /* its rate in the last period, if that had a backlog; else 0 */
     _Atomic uint64_t slow_until_ns;      /* until then: a recent durable write could have stalled a loop */
-    /* The remaining members are private, and describe the current period. */
+    /* The remaining members are private. */
+    _Atomic uint64_t backlog_ns;
+    _Atomic uint64_t backlog_until_ns;
+    /* The current period. */
     _Atomic uint64_t began_ns;
     _Atomic uint64_t bytes;
     struct disk_busy_time {
@@ -39,6 +41,7 @@ struct disk_sample {
     uint64_t bytes;  /* that it has taken to the disk */
     uint64_t took_ns;
     uint64_t covers_ns; /* the time that it stands for, if that is more than `took_ns` */
+    uint64_t backlog;   /* DISK_SAMPLE_BACKLOG: the bytes that its loop had to write when it began */
 };
 
 /* A sync of an appended file writes the data, the file system's journal, and the journal's commit record. */
@@ -46,5 +49,7 @@ struct disk_sample {
 
 /* Call when the operation has ended. Any thread may. */
 void disk_estimate_note(struct disk_estimate *estimate, struct disk_sample sample, uint64_t now_ns);
+/* How long the disk needs, at its present rate, for the bytes that acknowledgements wait for; 0: it has no backlog. */
+uint64_t disk_estimate_backlog_ns(const struct disk_estimate *estimate, uint64_t now_ns);
 
 #endif

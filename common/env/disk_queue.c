@@ -15,12 +15,18 @@
 #define LIGHT_WRITER_MIN_NS (100 * NS_PER_MS)
 #define LIGHT_WRITER_NS (2 * NS_PER_SECOND)
 
+/* Writes that have come without a long pause. */
+struct recent_writes {
+    _Atomic uint64_t first_ns;
+    _Atomic uint64_t last_ns;
+    _Atomic uint64_t until_ns; /* they count until then */
+};
+
 struct disk_device {
     _Atomic uint32_t queues;
     _Atomic uint32_t demands[DISK_CLASS_COUNT]; /* requests that wait or are in flight, of all loops */
-    _Atomic uint64_t light_first_ns;            /* of the light writes that have come without a long pause */
-    _Atomic uint64_t light_last_ns;
-    _Atomic uint64_t light_until_ns;
+    struct recent_writes light;
+    struct recent_writes commits;
     struct disk_estimate estimate;
 };
 
@@ -97,7 +103,7 @@ static unsigned other_classes(const struct disk_device *device, enum disk_class 
 uint32_t disk_queue_share(const struct disk_queue *queue, enum disk_class class)
 {
     const struct disk_device *device = queue->device;
-    const uint64_t classes = 1 + (class != DISK_CLASS_COMMIT ? other_classes(device, class) : 0);
+    const uint64_t classes = 1 + (class > DISK_CLASS_FLOOD ? other_classes(device, class) : 0);
     const uint64_t share = window_of(&device->estimate) * (queue->classes[class].demand + UINT64_C(1)) /
                            (classes * (device->demands[class] + 1));
 
@@ -146,24 +152,36 @@ void disk_queue_end(struct disk_grant grant)
 
 /* A flood begins with light writes too. So they are remembered only for about as long as they have been coming. The
  * times are rarely stored, so that the loops can share the cache line. */
-void disk_queue_note_light_write(struct disk_queue *queue, uint64_t now_ns)
+static void recent_writes_note(struct recent_writes *writes, uint64_t now_ns)
 {
-    struct disk_device *device = queue->device;
-    const uint64_t last_ns = device->light_last_ns;
+    const uint64_t last_ns = writes->last_ns;
 
     if (now_ns >= last_ns + (LIGHT_WRITER_MIN_NS / 2)) {
-        const uint64_t first_ns = now_ns < last_ns + LIGHT_WRITER_NS ? device->light_first_ns : now_ns;
+        const uint64_t first_ns = now_ns < last_ns + LIGHT_WRITER_NS ? writes->first_ns : now_ns;
         const uint64_t hold_ns = LIGHT_WRITER_MIN_NS + (now_ns > first_ns ? now_ns - first_ns : 0);
 
-        device->light_first_ns = first_ns;
-        device->light_last_ns = now_ns;
-        device->light_until_ns = now_ns + (hold_ns < LIGHT_WRITER_NS ? hold_ns : LIGHT_WRITER_NS);
+        writes->first_ns = first_ns;
+        writes->last_ns = now_ns;
+        writes->until_ns = now_ns + (hold_ns < LIGHT_WRITER_NS ? hold_ns : LIGHT_WRITER_NS);
     }
+}
+
+void disk_queue_note_light_write(struct disk_queue *queue, uint64_t now_ns)
+{
+    recent_writes_note(&queue->device->light, now_ns);
+}
+
+void disk_queue_note_commit(struct disk_queue *queue, uint64_t now_ns)
+{
+    recent_writes_note(&queue->device->commits, now_ns);
 }
 
 bool disk_queue_is_shared(const struct disk_queue *queue, enum disk_class class, uint64_t now_ns)
 {
-    return now_ns < queue->device->light_until_ns || other_classes(queue->device, class) > 0;
+    const struct disk_device *device = queue->device;
+
+    return now_ns < device->light.until_ns || (class != DISK_CLASS_COMMIT && now_ns < device->commits.until_ns) ||
+           other_classes(device, class) > 0;
 }
 
 bool disk_queue_has_requests(const struct disk_queue *queue, enum disk_class class)

@@ -6,7 +6,7 @@
  *
  *     disk_queue_wait --> [ in order within each class ] --> `start` --> disk_queue_begin ... disk_queue_end
  *
- * The classes that have work share the window equally, except that commits may use all of it in addition. The loops
+ * The classes that have work share the window equally, except that commits and floods may each use all of it. The loops
  * share a class's part by their numbers of requests. A loop may always have one request of each class in flight. So no
  * class and no loop can starve or block another, and loops need not wake each other. Each loop has its own
  * `struct disk_queue`, whose functions belong to that loop. */
@@ -24,7 +24,8 @@
 #define DISK_SLICE_MIN THRESHOLD("disk_queue.slice_bytes", 128U << 10, 200, 8000)
 
 enum disk_class {
-    DISK_CLASS_COMMIT,     /* large writes that an acknowledgement waits for */
+    DISK_CLASS_COMMIT,     /* syncs of segments that an acknowledgement waits for */
+    DISK_CLASS_FLOOD,      /* the largest of those */
     DISK_CLASS_CATCH_UP,   /* other large writes, mainly of replicas that are behind */
     DISK_CLASS_CHECKPOINT, /* of the write-ahead log */
     DISK_CLASS_READ,       /* of records that are not cached: for consumers, followers and the object store */
@@ -70,6 +71,8 @@ void disk_queue_end(struct disk_grant grant);
 
 /* A light writer has written to the disk. All loops remember that for up to two seconds. */
 void disk_queue_note_light_write(struct disk_queue *queue, uint64_t now_ns);
+/* The same for a round of class COMMIT, which is a light writer to all other classes. */
+void disk_queue_note_commit(struct disk_queue *queue, uint64_t now_ns);
 /* Whether the disk has a light writer, or work of another class. If not, the class need not keep to the window. */
 bool disk_queue_is_shared(const struct disk_queue *queue, enum disk_class class, uint64_t now_ns);
 /* Whether any loop has a request of the class, waiting or in flight. */

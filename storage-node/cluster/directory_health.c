@@ -47,11 +47,8 @@ static void health_note_activity(struct directory_health *health, struct directo
 static bool health_note_latency(struct directory_health *health)
 {
     const int64_t pending_us = health->probing ? health->probe_age_ms * 1000 : 0;
-    /* A disk that cannot keep up with less than a light load counts as slower by the same factor. */
-    const int64_t limit = (int64_t)health->seen.limit;
-    const int64_t limited_us =
-        limit > 0 && limit < DIRECTORY_LIGHT_LOAD ? DIRECTORY_SLOW_US * DIRECTORY_LIGHT_LOAD / limit : 0;
-    const int64_t present_us = int64_max(int64_max(pending_us, health->probe_us), limited_us);
+    const int64_t present_us =
+        int64_max(int64_max(pending_us, health->probe_us), (int64_t)(health->seen.backlog_ns / 1000));
     const bool quick = present_us < DIRECTORY_SLOW_US;
     /* A disk that stalls for more than a third of the time becomes slow too. Once it is slow, the hold takes over. */
     const int64_t credit_ms = health->state == DIRECTORY_SLOW ? 3 * DIRECTORY_SAMPLE_MS : DIRECTORY_SAMPLE_MS / 2;

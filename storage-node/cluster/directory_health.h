@@ -4,7 +4,7 @@
  *     any state  --trouble--> SLOW, FULL or HUNG --the trouble ends--> RECOVERING
  *
  * A probe overwrites one block and syncs it, so its duration is comparable between disks whatever else they write. It
- * passes the node's own queue, and so does not show a disk that has lost its bandwidth: the rate does.
+ * passes the node's own queue, so the time that the disk needs for the commits there counts like a probe's duration.
  * Time is counted in samples, so a pause of the whole process does not look like a disk that hangs. */
 #ifndef CLUSTER_DIRECTORY_HEALTH_H
 #define CLUSTER_DIRECTORY_HEALTH_H
@@ -19,7 +19,7 @@ struct directory_activity {
     uint64_t written;  /* bytes */
     uint64_t syncs;    /* that have completed */
     uint64_t refusals; /* writes that have failed for lack of space */
-    uint64_t limit;    /* no total: the bytes per second of a disk that has a backlog; 0: it has none */
+    uint64_t backlog_ns; /* no total: disk_estimate_backlog_ns */
 };
 
 struct directory_health {

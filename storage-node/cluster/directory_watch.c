@@ -115,7 +115,10 @@ static void directory_watch_sample(void *context)
         if (atomic_load(&directory->dropped)) {
             continue;
         }
-        if (directory_health_sample(&directory->health, options->activity(options->context, i))) {
+        struct directory_activity activity = options->activity(options->context, i);
+
+        activity.backlog_ns = disk_estimate_backlog_ns(directory->estimate, env_now_ns(options->env));
+        if (directory_health_sample(&directory->health, activity)) {
             directory->began_ns = env_now_ns(options->env);
             env_submit_to(options->env, ENV_LANE_PROBE, replica_drive((uint16_t)i), &directory->probe);
         }

@@ -22,6 +22,8 @@
 /* A member expects at most so many bytes, and waits at most this long for them. */
 #define EXPECTED_MAX (6 * LOG_HEAVY_BYTES)
 #define GATHER_MAX_NS (100 * NS_PER_MS)
+/* Logs with so many bytes have rounds of their own, or each of the others would wait for two of their laps. */
+#define FLOOD_BYTES (12 * LOG_HEAVY_BYTES)
 /* After so many passes and this time, a member is synced although the window has no room for its new bytes. A producer
  * that does not wait for acknowledgements might never stop. */
 #define PASSES_MAX 4
@@ -55,6 +57,7 @@ struct log_round {
         struct disk_grant grant;
         uint64_t began_ns;
         uint64_t window;
+        uint64_t backlog; /* the bytes that the members had when it began */
         size_t count; /* 0: none is in flight */
         struct round_slice slices[LAP_SLICES];
     } lap;
@@ -98,9 +101,15 @@ void log_note_sample(const struct partition_log *log, struct disk_sample sample)
 
 static enum disk_class log_class(const struct partition_log *log)
 {
-    const bool commits = log->config.durability == DURABILITY_FSYNC && !log->sync.behind && !log->sync.wide;
+    if (log->config.durability != DURABILITY_FSYNC || log->sync.behind || (log->sync.wide && !log_is_heavy(log))) {
+        return DISK_CLASS_CATCH_UP;
+    }
+    return log->member.floods ? DISK_CLASS_FLOOD : DISK_CLASS_COMMIT;
+}
 
-    return commits ? DISK_CLASS_COMMIT : DISK_CLASS_CATCH_UP;
+uint64_t log_round_duration_ns(const struct partition_log *log)
+{
+    return log->offload.pace != NULL ? log->offload.pace->round_ns[log_class(log)] : 0;
 }
 
 static struct lap_limits lap_limits(const struct disk_queue *queue, enum disk_class class, uint64_t now_ns)
@@ -147,14 +156,16 @@ static uint64_t log_dirty_bytes(const struct partition_log *log, struct segment 
     return dirty;
 }
 
-/* What the log's sync would have to write, with the appends that are on their way to the segment. */
+/* What the log's sync would have to write, with the appends that a worker is writing. The log's queue does not count:
+ * that of a wide request may wait until syncs have ended. */
 static uint64_t log_pending_bytes(const struct partition_log *log)
 {
     const bool awaited =
         log->config.durability == DURABILITY_FSYNC && log->sync.wanted_end > log_active(log)->base_offset;
+    const uint64_t coming = awaited ? log_unwritten_bytes(log) - log->queue.size : 0;
     struct segment *first;
 
-    return log->failure == STATUS_OK ? log_dirty_bytes(log, &first) + (awaited ? log_unwritten_bytes(log) : 0) : 0;
+    return log->failure == STATUS_OK ? log_dirty_bytes(log, &first) + coming : 0;
 }
 
 static void round_schedule(void *context)
@@ -219,8 +230,7 @@ static bool round_gathers(struct log_round *round)
     uint64_t expected = 0;
     bool writing = false;
 
-    LIST_EACH(link, &round->members)
-    {
+    LIST_EACH(link, &round->members) {
         const struct partition_log *log = LIST_ENTRY(link, struct partition_log, member.link);
         struct segment *first;
 
@@ -235,7 +245,8 @@ static bool round_gathers(struct log_round *round)
     gathering->began_ns = gathering->began_ns != 0 ? gathering->began_ns : now_ns;
     if (bytes > gathering->bytes) {
         gathering->bytes = bytes;
-        gathering->until_ns = at_most(now_ns + (round->pace->round_ns / 2), gathering->began_ns + GATHER_MAX_NS);
+        gathering->until_ns =
+            at_most(now_ns + (round->pace->round_ns[round->class] / 2), gathering->began_ns + GATHER_MAX_NS);
     }
     if (now_ns >= gathering->until_ns || (bytes >= expected - (expected / 8) && !writing)) {
         *gathering = (struct gathering){0};
@@ -249,6 +260,7 @@ static bool round_gathers(struct log_round *round)
  * those must fit into `room`. */
 static bool member_advance(const struct log_round *round, struct log_member *member, uint64_t pending, uint64_t room)
 {
+    member->began_ns = member->passes == 0 ? env_now_ns(round->env) : member->began_ns;
     if (pending == 0 || member->left > 0) {
         return pending == 0;
     }
@@ -261,7 +273,7 @@ static bool member_advance(const struct log_round *round, struct log_member *mem
 
     member->bytes += pending;
     member->left = pending;
-    member->passes++;
+    member->passes = (uint16_t)at_most(member->passes + 1U, PASSES_MAX);
     return (ready && pending <= room) || overdue;
 }
 
@@ -331,7 +343,7 @@ static void lap_done(struct env_job *job)
     struct log_round *round = CONTAINER_OF(job, struct log_round, lap.job);
     struct lap *lap = &round->lap;
     const uint64_t now_ns = env_now_ns(round->env);
-    struct disk_sample sample = {.writes = 1, .took_ns = now_ns - lap->began_ns};
+    struct disk_sample sample = {.writes = 1, .took_ns = now_ns - lap->began_ns, .backlog = lap->backlog};
 
     for (const struct round_slice *slice = lap->slices; slice < lap->slices + lap->count; slice++) {
         if (slice->log != NULL) {
@@ -342,14 +354,14 @@ static void lap_done(struct env_job *job)
         file_unref(slice->file);
     }
     lap->count = 0;
-    /* The other class gets only a part of the disk, beside work whose bytes are not counted. */
-    if (round->class == DISK_CLASS_COMMIT && sample.bytes >= 2 * (uint64_t)lap->grant.bytes) {
+    /* A catch-up gets only a part of the disk, beside work whose bytes are not counted. */
+    if (round->class != DISK_CLASS_CATCH_UP && sample.bytes >= 2 * (uint64_t)lap->grant.bytes) {
         sample.kind = DISK_SAMPLE_BACKLOG;
     }
     disk_estimate_note(disk_queue_estimate(round->queue), sample, now_ns);
     disk_queue_end(lap->grant);
     /* A commit that began now would hold up another loop's lap, which would then need a second one. */
-    if (disk_queue_has_requests(round->queue, round->class)) {
+    if (round->count > 0 && disk_queue_has_requests(round->queue, round->class)) {
         env_timer_start(round->env, &round->timer, disk_queue_estimate(round->queue)->latency_ns / 2);
     } else {
         round_schedule(round);
@@ -397,6 +409,10 @@ static void lap_start(struct log_round *round, struct lap_limits limits)
         list_append(&round->members, link);
     }
     if (lap->count > 0) {
+        lap->backlog = 0;
+        LIST_EACH(link, &round->members) {
+            lap->backlog += log_pending_bytes(LIST_ENTRY(link, struct partition_log, member.link));
+        }
         lap->grant = disk_queue_begin(round->queue, round->class, disk_queue_share(round->queue, round->class));
         lap->began_ns = env_now_ns(round->env);
         lap->window = limits.window;
@@ -462,11 +478,17 @@ static void round_add(struct partition_log *log)
     ASSERT(log->member.round == NULL && log->sync.job == NULL);
     log->member = (struct log_member){.round = round,
                                       .joined_ns = env_now_ns(log->env),
-                                      .expected = round->class == DISK_CLASS_COMMIT ? log->member.expected : 0};
+                                      .expected = round->class != DISK_CLASS_CATCH_UP ? log->member.expected : 0,
+                                      .floods = log->member.floods};
     list_init(&log->member.link);
     list_append(&round->members, &log->member.link);
     round->count++;
     round_schedule(round);
+}
+
+static void log_note_flood(struct partition_log *log)
+{
+    log->member.floods = log->member.floods || segment_dirty_bytes(log_active(log)) >= FLOOD_BYTES;
 }
 
 bool log_round_join(struct partition_log *log)
@@ -478,19 +500,23 @@ bool log_round_join(struct partition_log *log)
         log->member = (struct log_member){0};
         return false;
     }
+    log_note_flood(log);
     round_add(log);
     return true;
 }
 
-/* The class changes when the leader begins to hold up commits for a follower that is about to join the ISR. */
+/* The class changes when a flood begins, or commits begin to wait for a follower that is about to join the ISR. */
 void log_round_review(struct partition_log *log)
 {
-    if (log->member.round != NULL && log->member.round->class != log_class(log)) {
+    if (log->member.round == NULL) {
+        return;
+    }
+    log_note_flood(log);
+    if (log->member.round->class != log_class(log)) {
         log_round_leave(log);
         round_add(log);
-    } else if (log->member.round != NULL) {
-        round_schedule(log->member.round);
     }
+    round_schedule(log->member.round);
 }
 
 /* Bytes that have arrived during the sync belong to the same window of a producer, unless they are part of a steady
@@ -499,16 +525,21 @@ void log_round_note_sync(struct partition_log *log, uint64_t bytes, uint64_t beg
 {
     struct log_member *member = &log->member;
     const bool in_round = member->joined_ns != 0;
-    const uint64_t took_ns = env_now_ns(log->env) - (in_round ? member->joined_ns : began_ns);
+    const uint64_t now_ns = env_now_ns(log->env);
+    const uint64_t took_ns = now_ns - (in_round ? member->began_ns : began_ns);
     const uint64_t late = segment_dirty_bytes(log_active(log)) + log_unwritten_bytes(log);
     const bool expects = in_round && (late == 0 || member->expected == 0);
 
     ASSERT(member->round == NULL);
     log_note_sample(log, (struct disk_sample){.writes = DISK_SYNC_WRITES, .bytes = bytes, .took_ns = took_ns});
-    if (in_round && log_class(log) == DISK_CLASS_COMMIT) {
-        log->offload.pace->round_ns = took_ns;
+    if (in_round) {
+        log->offload.pace->round_ns[log_class(log)] = now_ns - member->joined_ns;
     }
-    *member = (struct log_member){.expected = expects ? (uint32_t)at_most(member->bytes + late, EXPECTED_MAX) : 0};
+    *member = (struct log_member){.expected = expects ? (uint32_t)at_most(member->bytes + late, EXPECTED_MAX) : 0,
+                                  .floods = member->bytes >= FLOOD_BYTES && !log->sync.behind};
+    if (in_round && log_class(log) == DISK_CLASS_COMMIT) {
+        disk_queue_note_commit(log_disk_queue(log), now_ns);
+    }
 }
 
 void log_round_leave(struct partition_log *log)

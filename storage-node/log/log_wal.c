@@ -26,7 +26,7 @@
  * They may have to wait for the rounds of other replicas first, so the hold lasts some rounds, within these limits. */
 #define HOLD_ROUNDS 4
 #define HOLD_MIN_NS (100 * NS_PER_MS)
-#define HOLD_MAX_NS NS_PER_SECOND
+#define HOLD_MAX_NS (THRESHOLD("wal.hold_ms", UINT64_C(1000), 0, 20) * NS_PER_MS)
 
 static void log_wal_logged(struct wal_client *client, int64_t end, enum status status)
 {
@@ -173,8 +173,7 @@ void log_wal_note_own_sync(struct partition_log *log, int64_t end)
 void log_wal_note_durable(struct partition_log *log, int64_t before)
 {
     const int64_t left = log->written_end > log->sync.durable_end ? log->written_end - log->sync.durable_end : 0;
-    const uint64_t round_ns = log->offload.pace != NULL ? log->offload.pace->round_ns : 0;
-    const uint64_t hold_ns = HOLD_MIN_NS + (HOLD_ROUNDS * round_ns);
+    const uint64_t hold_ns = HOLD_MIN_NS + (HOLD_ROUNDS * log_round_duration_ns(log));
 
     /* The sizes of the single writes are not kept, so the offsets tell which part of the bytes still waits. */
     log->wal.waiting =

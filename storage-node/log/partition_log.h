@@ -125,7 +125,7 @@ MUST_USE enum append_verdict partition_log_append_own(struct partition_log *log,
 void partition_log_set_drive(struct partition_log *log, uint16_t drive);
 /* `behind`: this is a follower's log that is catching up, so no acknowledgement waits for its syncs. */
 void partition_log_set_behind(struct partition_log *log, bool behind);
-/* `wide`: the log's last write came in a request for thousands of logs, whose syncs must not delay those of others. */
+/* `wide`: the log's last write came in a request for many logs, whose small syncs must not delay those of others. */
 void partition_log_set_wide(struct partition_log *log, bool wide);
 /* What the logs of one loop share in one log directory. Starts zeroed. The first fields tell whether the disk takes
  * writes at once. */
@@ -137,8 +137,8 @@ struct disk_pace {
     uint64_t growing_ns;       /* ... this moment */
     struct disk_load load;
     /* These belong to log_round.c. */
-    struct log_round *rounds[2]; /* by enum disk_class; NULL: none is in progress */
-    uint64_t round_ns;           /* the duration of the last round for commits */
+    struct log_round *rounds[3]; /* by enum disk_class; NULL: none is in progress */
+    uint64_t round_ns[3];        /* the duration of the last one */
     unsigned broken_chains;      /* rises when syncs did not share a commit, and falls with each round */
 };
 /* From now on partition_log_flush leaves a write to a worker while the disk is busy, and copies what is to be written.

@@ -16,7 +16,7 @@ static struct disk_estimate *node_directory_estimate(void *context, size_t direc
 static struct directory_activity node_directory_activity(void *context, size_t directory)
 {
     const struct service *service = context;
-    struct directory_activity sum = {.limit = node_directory_estimate(context, directory)->limit};
+    struct directory_activity sum = {0};
 
     for (uint32_t i = 0; i < service->shard_count; i++) {
         const struct disk_load *load = &service->shards[i].replicas.paces[directory].load;

@@ -90,6 +90,7 @@ static void write_paths_shape(struct scene *scene, void *state)
     (void)scene;
     (void)state;
     thresholds_shrink("wal.busy_bytes");
+    thresholds_shrink("wal.hold_ms");
     thresholds_shrink("disk_queue.slice_bytes");
 }
 

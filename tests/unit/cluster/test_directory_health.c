@@ -120,16 +120,16 @@ static void a_disk_is_slow_if_it_stays_so(void **state UNUSED)
 }
 
 /* The scheduler keeps the device's queue short, so probes stay quick on a disk that has lost its bandwidth. */
-static void a_disk_that_cannot_carry_a_light_load_is_slow(void **state UNUSED)
+static void a_disk_that_needs_long_for_its_backlog_is_slow(void **state UNUSED)
 {
     struct model disk = started(GIB, QUICK_MS);
 
-    disk.activity.limit = 12000000; /* a network volume in a flood, however long commits wait for it */
+    disk.activity.backlog_ns = UINT64_C(200000000);
     assert_int_equal(run(&disk, 60, 40), DIRECTORY_HEALTHY);
-    disk.activity.limit = 2000000;
+    disk.activity.backlog_ns = UINT64_C(1000000000);
     assert_int_equal(run(&disk, 25, QUICK_MS), DIRECTORY_SLOW);
     assert_true(disk.health.latency_us >= DIRECTORY_SLOW_US);
-    disk.activity.limit = 0;
+    disk.activity.backlog_ns = 0;
     (void)run(&disk, 30, QUICK_MS);
     assert_int_equal(disk.health.state, DIRECTORY_HEALTHY);
 }
@@ -192,7 +192,7 @@ int main(void)
         cmocka_unit_test(a_disk_hangs_only_if_no_sync_completes),
         cmocka_unit_test(a_disk_whose_every_sync_hangs_stays_hung),
         cmocka_unit_test(a_disk_is_slow_if_it_stays_so),
-        cmocka_unit_test(a_disk_that_cannot_carry_a_light_load_is_slow),
+        cmocka_unit_test(a_disk_that_needs_long_for_its_backlog_is_slow),
         cmocka_unit_test(a_disk_that_keeps_stalling_is_slow),
         cmocka_unit_test(a_full_disk_recovers_only_with_room),
         cmocka_unit_test(each_relapse_lengthens_the_hold),

@@ -69,17 +69,18 @@ static void a_replica_is_behind_until_commits_wait_for_it(void **state)
     role.partition_epoch++;
     partition_set_role(follower(), &role);
     add_batch(&records, 0, EPOCH, 100);
+    follower()->log->wal.heavy_until_ns = UINT64_MAX; /* as after a large response */
     tell(&(struct told){.high_watermark = 100, .records = buffer_bytes(&records)});
     assert_int_equal(partition_kept_end(follower()), 100);
     assert_true(follower()->log->sync.behind);
-    assert_int_equal(follower()->log->wal.window.recent, 0);
+    assert_false(log_is_heavy(follower()->log));
     while (take()) {
     }
     buffer_clear(&records);
     add_batch(&records, 100, EPOCH, 1);
     tell(&(struct told){.high_watermark = 100, .joining = true, .records = buffer_bytes(&records)});
     assert_false(follower()->log->sync.behind);
-    assert_int_equal(follower()->log->wal.window.recent, records.size);
+    assert_false(log_is_heavy(follower()->log));
     buffer_deinit(&records);
 }
 

@@ -95,17 +95,37 @@ static void the_rate_falls_only_under_a_backlog(void **state)
 
     (void)state;
     run(&estimate, 3, DISK_SAMPLE_BACKLOG, 50, 500);
-    assert_in_range(estimate.bytes_per_second, 490 * MB, 515 * MB);
+    assert_in_range(estimate.bytes_per_second, 470 * MB, 515 * MB);
     run(&estimate, 2, DISK_SAMPLE_FREE, 1, 1);
     const uint64_t rate = estimate.bytes_per_second;
 
     run(&estimate, 60, DISK_SAMPLE_FREE, 1, 1);
     assert_int_equal(estimate.bytes_per_second, rate);
-    assert_int_equal(estimate.limit, 0);
-    run(&estimate, 3, DISK_SAMPLE_BACKLOG, 50, 60); /* the disk has used up its burst credits */
-    assert_in_range(estimate.limit, 58 * MB, 62 * MB);
-    run(&estimate, 20, DISK_SAMPLE_BACKLOG, 50, 60);
-    assert_in_range(estimate.bytes_per_second, 58 * MB, 63 * MB);
+    run(&estimate, 23, DISK_SAMPLE_BACKLOG, 50, 60); /* the disk has used up its burst credits */
+    assert_in_range(estimate.bytes_per_second, 56 * MB, 63 * MB);
+}
+
+/* Each lap takes 1.5 s for 3 MB of a backlog of 6 MB. A light writer's syncs end in between, and some of them wait. */
+static void long_laps_show_a_disk_that_has_lost_its_bandwidth(void **state)
+{
+    struct disk_estimate estimate = {.latency_ns = NS_PER_MS};
+    const struct disk_sample lap = {
+        .kind = DISK_SAMPLE_BACKLOG, .writes = 1, .bytes = 3 * MB, .took_ns = 1500 * NS_PER_MS, .backlog = 6 * MB};
+
+    (void)state;
+    for (int i = 1; i <= 300; i++) {
+        now_ns += 100 * NS_PER_MS;
+        disk_estimate_note(&estimate, (struct disk_sample){.writes = 1, .took_ns = 20 * NS_PER_MS}, now_ns);
+        if (i % 15 == 0) {
+            disk_estimate_note(&estimate, lap, now_ns);
+        }
+        if (i > 150) {
+            assert_int_equal(disk_estimate_backlog_ns(&estimate, now_ns), 3 * NS_PER_SECOND);
+            assert_in_range(estimate.saturation_percent, DISK_SATURATED_PERCENT, 100);
+            assert_int_equal(estimate.bytes_per_second, 2 * MB);
+        }
+    }
+    assert_int_equal(disk_estimate_backlog_ns(&estimate, now_ns + (4 * NS_PER_SECOND)), 0);
 }
 
 static void a_loop_reports_the_rates_of_the_last_seconds(void **state)
@@ -137,6 +157,7 @@ int main(void)
         cmocka_unit_test(only_queueing_is_saturation),
         cmocka_unit_test(a_short_queue_on_a_quick_disk_is_no_saturation),
         cmocka_unit_test(the_rate_falls_only_under_a_backlog),
+        cmocka_unit_test(long_laps_show_a_disk_that_has_lost_its_bandwidth),
         cmocka_unit_test(a_loop_reports_the_rates_of_the_last_seconds),
     };
 

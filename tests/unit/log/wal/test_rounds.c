@@ -66,6 +66,7 @@ static void finish(struct wal_world *node)
 {
     wal_world_crash(node, MEMORY_CRASH_LOSES);
     assert_null(pace.rounds[DISK_CLASS_COMMIT]);
+    assert_null(pace.rounds[DISK_CLASS_FLOOD]);
     assert_null(pace.rounds[DISK_CLASS_CATCH_UP]);
     node->world->faults.fail_at = 0;
     assert_true(wal_world_start(node));
@@ -288,6 +289,28 @@ static void a_small_member_does_not_wait_for_a_large_one(void **state)
     finish(node);
 }
 
+static void a_medium_writer_does_not_wait_for_the_laps_of_a_flood(void **state)
+{
+    struct wal_world *node = start_with(2, 1 << 30);
+
+    (void)state;
+    wal_world_wait(node, 3000);
+    for (int i = 0; i < 40; i++) {
+        wal_append(node, &node->partitions[0], LARGE);
+    }
+    env_run_hooks(&node->world->env);
+    struct list *flood_lap = list_take_first(&node->world->jobs);
+
+    wal_append(node, &node->partitions[1], 100000);
+    (void)steps_until_acknowledged(node, &node->partitions[1]);
+    list_append(&node->world->jobs, flood_lap);
+    wal_world_step(node, 0);
+    wal_world_step(node, 0);
+    /* The medium writer has no request at the moment, but the flood keeps to the window for its next one. */
+    assert_true(disk_queue_is_shared(queue_of(node), DISK_CLASS_FLOOD, node->world->now_ns));
+    finish(node);
+}
+
 static void the_logs_of_a_wide_request_leave_workers_to_others(void **state)
 {
     struct wal_world *node = wal_world_create(WAL_PARTITIONS_MAX, SEGMENT_BYTES);
@@ -434,6 +457,7 @@ int main(void)
         cmocka_unit_test(large_syncs_have_no_slices_without_a_light_writer),
         cmocka_unit_test(commits_do_not_wait_for_replicas_that_are_behind),
         cmocka_unit_test(a_small_member_does_not_wait_for_a_large_one),
+        cmocka_unit_test(a_medium_writer_does_not_wait_for_the_laps_of_a_flood),
         cmocka_unit_test(the_logs_of_a_wide_request_leave_workers_to_others),
         cmocka_unit_test(a_writer_that_never_pauses_is_acknowledged),
         cmocka_unit_test(a_failed_slice_takes_the_log_offline),
