@@ -32,6 +32,8 @@ def put(api, topic, value, key=None, **more):
 
 def create(api, topic, *values, **more):
     api.must('POST', '/topics', {'name': topic, 'partitions': 1, **more})
+    # A read waits until the leaders serve the topic. The console does not repeat a write that a node has refused.
+    api.get(f'/topics/{topic}/messages', limit=1)
     for value in values:
         put(api, topic, value)
 
