@@ -300,11 +300,15 @@ static void judge_disk_load(struct findings *findings, const struct describe_clu
                                      directory->saturation_percent));
     }
     if (directory->latency_us > 0) {
+        const struct string rate =
+            directory->rate_per_second >= DISK_REPORTED_BYTES_PER_SECOND
+                ? arena_format(&findings->arena, "has sustained %.1f MB/s", (double)directory->rate_per_second / 1e6)
+                : STRING("has not synced enough to show its rate");
+
         add_measurement(findings, false, PROBLEM_DISK_SATURATED, "disk_speed",
-                        arena_format(&findings->arena,
-                                     "the disk of %.*s takes %.2f ms for a write, and has sustained %.1f MB/s",
+                        arena_format(&findings->arena, "the disk of %.*s takes %.2f ms for a write, and %.*s",
                                      STRING_ARGS(directory->path), (double)directory->latency_us / 1000,
-                                     (double)directory->rate_per_second / 1e6));
+                                     STRING_ARGS(rate)));
     }
 }
 

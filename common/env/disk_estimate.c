@@ -71,7 +71,8 @@ static void end_period(struct disk_estimate *estimate, uint64_t elapsed_ns)
     const uint64_t saturated_ns = at_most(busy_time_take(&estimate->saturated, elapsed_ns), elapsed_ns);
     const uint64_t backlogged_ns = atomic_exchange(&estimate->backlogged.total_ns, 0);
     const bool at_limit = backlogged_ns >= elapsed_ns / 2;
-    const uint64_t taken_ns = backlogged_ns > elapsed_ns ? backlogged_ns : elapsed_ns;
+    const uint64_t longest_ns = atomic_exchange(&estimate->longest_ns, 0);
+    const uint64_t taken_ns = longest_ns > elapsed_ns ? longest_ns : elapsed_ns;
     const uint64_t rate = atomic_exchange(&estimate->bytes, 0) * 1000 / (taken_ns / NS_PER_MS);
     const uint64_t known = estimate->bytes_per_second;
     const uint64_t weight = at_most(elapsed_ns / PERIOD_NS, PERIODS);
@@ -108,6 +109,9 @@ void disk_estimate_note(struct disk_estimate *estimate, struct disk_sample sampl
         busy_time_add(&estimate->backlogged, sample.took_ns, now_ns);
         estimate->backlog_ns = (uint64_t)((double)sample.took_ns * (double)sample.backlog / (double)sample.bytes);
         estimate->backlog_until_ns = now_ns + (PERIOD_NS / 2) + at_most(2 * sample.took_ns, PERIODS * PERIOD_NS);
+    }
+    if (sample.bytes > 0 && sample.took_ns > estimate->longest_ns) {
+        estimate->longest_ns = sample.took_ns;
     }
     atomic_fetch_add(&estimate->bytes, sample.bytes);
     if (since(began_ns, now_ns) >= PERIOD_NS &&

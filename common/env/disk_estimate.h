@@ -23,6 +23,7 @@ struct disk_estimate {
     /* The current period. */
     _Atomic uint64_t began_ns;
     _Atomic uint64_t bytes;
+    _Atomic uint64_t longest_ns; /* of the operations that have written those */
     struct disk_busy_time {
         _Atomic uint64_t total_ns;
         _Atomic uint64_t counted_until_ns;

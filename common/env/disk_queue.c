@@ -25,6 +25,7 @@ struct recent_writes {
 struct disk_device {
     _Atomic uint32_t queues;
     _Atomic uint32_t demands[DISK_CLASS_COUNT]; /* requests that wait or are in flight, of all loops */
+    _Atomic int syncs;
     struct recent_writes light;
     struct recent_writes commits;
     struct disk_estimate estimate;
@@ -189,7 +190,12 @@ bool disk_queue_has_requests(const struct disk_queue *queue, enum disk_class cla
     return queue->device->demands[class] > 0;
 }
 
+void disk_queue_count_syncs(struct disk_queue *queue, int change)
+{
+    atomic_fetch_add(&queue->device->syncs, change);
+}
+
 bool disk_queue_is_empty(const struct disk_queue *queue)
 {
-    return other_classes(queue->device, DISK_CLASS_COUNT) == 0;
+    return other_classes(queue->device, DISK_CLASS_COUNT) == 0 && queue->device->syncs == 0;
 }

@@ -77,7 +77,9 @@ void disk_queue_note_commit(struct disk_queue *queue, uint64_t now_ns);
 bool disk_queue_is_shared(const struct disk_queue *queue, enum disk_class class, uint64_t now_ns);
 /* Whether any loop has a request of the class, waiting or in flight. */
 bool disk_queue_has_requests(const struct disk_queue *queue, enum disk_class class);
-/* Whether no loop has bulk work for the disk. */
+/* Counts syncs of a round that begin (1) or end (-1). They have no place in the window. */
+void disk_queue_count_syncs(struct disk_queue *queue, int change);
+/* Whether no loop has bulk work or such syncs for the disk. Any thread may ask. */
 bool disk_queue_is_empty(const struct disk_queue *queue);
 
 #endif

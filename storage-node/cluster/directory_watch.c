@@ -16,8 +16,10 @@
 struct watched_directory {
     const char *path;
     struct directory_health health;
-    struct disk_estimate *estimate; /* borrowed */
+    const struct disk_queue *queue; /* borrowed */
     uint64_t began_ns;
+    bool began_free; /* the disk was idle when the probe began */
+    bool began_open; /* ... and its file was open, so that it is a single write */
     bool warned; /* the log has a warning that no recovery has followed */
     /* These belong to the worker while a probe is in flight. */
     struct env_job probe;
@@ -64,6 +66,12 @@ static void probe_work(struct env_job *job)
     }
 }
 
+/* A producer may have nothing to append because it waits for a long sync. */
+static bool disk_is_idle(const struct watched_directory *directory)
+{
+    return directory->health.idle_ms > 0 && disk_queue_is_empty(directory->queue);
+}
+
 static void probe_done(struct env_job *job)
 {
     struct watched_directory *directory = CONTAINER_OF(job, struct watched_directory, probe);
@@ -72,14 +80,15 @@ static void probe_done(struct env_job *job)
 
     directory_health_probed(&directory->health, (int64_t)(took_ns / 1000), directory->space);
     /* Topics of class memory have no syncs, so the probes may be the only samples. */
-    if (directory->file != NULL) {
-        disk_estimate_note(
-            directory->estimate,
-            (struct disk_sample){.kind = directory->health.idle_ms > 0 ? DISK_SAMPLE_FREE : DISK_SAMPLE_DURABLE,
-                                 .writes = 1,
-                                 .took_ns = took_ns,
-                                 .covers_ns = NS_PER_SECOND},
-            now_ns);
+    if (directory->began_open && directory->file != NULL) {
+        const bool free = directory->began_free && disk_is_idle(directory);
+
+        disk_estimate_note(disk_queue_estimate(directory->queue),
+                           (struct disk_sample){.kind = free ? DISK_SAMPLE_FREE : DISK_SAMPLE_DURABLE,
+                                                .writes = 1,
+                                                .took_ns = took_ns,
+                                                .covers_ns = NS_PER_SECOND},
+                           now_ns);
     }
 }
 
@@ -117,9 +126,11 @@ static void directory_watch_sample(void *context)
         }
         struct directory_activity activity = options->activity(options->context, i);
 
-        activity.backlog_ns = disk_estimate_backlog_ns(directory->estimate, env_now_ns(options->env));
+        activity.backlog_ns = disk_estimate_backlog_ns(disk_queue_estimate(directory->queue), env_now_ns(options->env));
         if (directory_health_sample(&directory->health, activity)) {
             directory->began_ns = env_now_ns(options->env);
+            directory->began_free = disk_is_idle(directory);
+            directory->began_open = directory->file != NULL;
             env_submit_to(options->env, ENV_LANE_PROBE, replica_drive((uint16_t)i), &directory->probe);
         }
         watched_publish(directory);
@@ -153,7 +164,7 @@ struct directory_watch *directory_watch_start(const struct directory_watch_optio
         struct watched_directory *directory = &watch->directories[i];
 
         directory->path = directories_path(options->directories, i);
-        directory->estimate = options->estimate(options->context, i);
+        directory->queue = options->queue(options->context, i);
         directory->probe = (struct env_job){.work = probe_work, .done = probe_done};
         atomic_store(&directory->dropped, directories_failed(options->directories, i));
         directory_health_init(&directory->health);
@@ -211,7 +222,7 @@ void directory_watch_report(const struct directory_watch *watch, struct arena *a
             disk->path = string_of(disk->state != DIRECTORY_HEALTHY ? directory->path : "");
             disk->latency_us = atomic_load(&directory->latency_us);
             disk->written_per_second = atomic_load(&directory->written_per_second);
-            disk->saturated = directory->estimate->saturation_percent >= DISK_SATURATED_PERCENT;
+            disk->saturated = disk_queue_estimate(directory->queue)->saturation_percent >= DISK_SATURATED_PERCENT;
             disk->low_on_space = atomic_load(&directory->low_on_space);
         }
     }

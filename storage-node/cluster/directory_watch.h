@@ -5,7 +5,7 @@
 #ifndef CLUSTER_DIRECTORY_WATCH_H
 #define CLUSTER_DIRECTORY_WATCH_H
 
-#include "common/env/disk_estimate.h"
+#include "common/env/disk_queue.h"
 #include "common/env/env.h"
 #include "storage-node/cluster/directory_health.h"
 
@@ -21,7 +21,7 @@ struct directory_watch_options {
     struct env *env; /* the watch's loop */
     const struct directories *directories;
     struct directory_activity (*activity)(void *context, size_t directory); /* called on the watch's loop */
-    struct disk_estimate *(*estimate)(void *context, size_t directory);     /* called once for each */
+    const struct disk_queue *(*queue)(void *context, size_t directory);     /* of any loop; called once for each */
     void (*hangs)(void *context); /* called on the watch's loop after each sample that finds a hang; may be NULL */
     void *context;
 };

@@ -24,9 +24,9 @@
 #define GATHER_MAX_NS (100 * NS_PER_MS)
 /* Logs with so many bytes have rounds of their own, or each of the others would wait for two of their laps. */
 #define FLOOD_BYTES (12 * LOG_HEAVY_BYTES)
-/* After so many passes and this time, a member is synced although the window has no room for its new bytes. A producer
- * that does not wait for acknowledgements might never stop. */
-#define PASSES_MAX 4
+/* After this time and then so many passes, a member is synced although the window has no room for its new bytes. A
+ * producer that waits for acknowledgements has run out of records by then, but one that does not might never stop. */
+#define LATE_PASSES_MAX 3
 #define PASSES_NS (THRESHOLD("round.passes_ms", UINT64_C(1000), 0, 50) * NS_PER_MS)
 /* The workers that a round uses for syncs. */
 #define CHAINS_MAX THRESHOLD("round.chains", 16U, 1, 2)
@@ -200,6 +200,7 @@ static void chain_done(struct env_job *job)
     memory_free(chain);
     ASSERT(round->chains > 0);
     round->chains--;
+    disk_queue_count_syncs(round->queue, -1);
     round_schedule(round);
 }
 
@@ -216,6 +217,7 @@ static void chain_start(struct log_round *round, struct list *jobs)
     list_init(&chain->finished);
     list_move_all(&chain->jobs, jobs);
     round->chains++;
+    disk_queue_count_syncs(round->queue, 1);
     env_submit_to(round->env, ENV_LANE_SYNC, round->drive, &chain->job);
 }
 
@@ -269,12 +271,14 @@ static bool member_advance(const struct log_round *round, struct log_member *mem
     const uint64_t commit_bytes =
         estimate->bytes_per_second / 1000 * (DISK_SYNC_WRITES * estimate->latency_ns / 1000) / 1000;
     const bool ready = member->passes > 0 || (pending >= EXPECTED_MAX && pending >= commit_bytes);
-    const bool overdue = member->passes >= PASSES_MAX && env_now_ns(round->env) - member->joined_ns >= PASSES_NS;
+    const bool late = env_now_ns(round->env) - member->joined_ns >= PASSES_NS;
 
     member->bytes += pending;
     member->left = pending;
-    member->passes = (uint16_t)at_most(member->passes + 1U, PASSES_MAX);
-    return (ready && pending <= room) || overdue;
+    if (member->passes == 0 || late) {
+        member->passes++;
+    }
+    return (ready && pending <= room) || member->passes > 1 + LATE_PASSES_MAX;
 }
 
 /* Starts the syncs of the members that are ready. Only syncs that find nothing to write can share a chain: each of the

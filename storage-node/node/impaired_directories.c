@@ -6,11 +6,11 @@
 #include "storage-node/node/node_private.h"
 #include "wire/broker_heartbeat.h"
 
-static struct disk_estimate *node_directory_estimate(void *context, size_t directory)
+static const struct disk_queue *node_directory_queue(void *context, size_t directory)
 {
     const struct service *service = context;
 
-    return replica_set_estimate(&service->shards[0].replicas, directory);
+    return env_disk_queue(service->shards[0].env, replica_drive((uint16_t)directory));
 }
 
 static struct directory_activity node_directory_activity(void *context, size_t directory)
@@ -39,7 +39,7 @@ void node_watch_directories(struct node *node)
         directory_watch_start(&(struct directory_watch_options){.env = node->options.watch_env,
                                                                 .directories = node->service.directories,
                                                                 .activity = node_directory_activity,
-                                                                .estimate = node_directory_estimate,
+                                                                .queue = node_directory_queue,
                                                                 .hangs = node_directory_hangs,
                                                                 .context = &node->service});
 }

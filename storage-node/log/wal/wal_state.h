@@ -51,6 +51,7 @@ struct wal_writer {
     size_t next_loop;         /* whose offer is taken next, so that full frames starve no loop */
     size_t mean_size;         /* of the entries of a frame */
     uint64_t began_ns;
+    bool alone;   /* the disk had no bulk work when the frame began */
     bool extends; /* the frame does not only replace zeros or outdated frames */
     bool witness_changed;
     enum status status;

@@ -102,7 +102,7 @@ static void frame_note_written(const struct wal_writer *writer, uint64_t bytes, 
         disk_load_note_bytes(options->load, (struct disk_bytes){.written = bytes}, now_ns);
     }
     if (queue != NULL) {
-        const bool free = bytes <= DISK_SLICE_MIN / 4 && disk_queue_is_empty(queue);
+        const bool free = bytes <= DISK_SLICE_MIN / 4 && writer->alone && disk_queue_is_empty(queue);
 
         disk_estimate_note(disk_queue_estimate(queue),
                            (struct disk_sample){.kind = free ? DISK_SAMPLE_FREE : DISK_SAMPLE_DURABLE,
@@ -220,6 +220,7 @@ static void frame_start(struct wal_writer *writer)
     }
     writer->mean_size = (writer->mean_size * (MEAN_FRAMES - 1) + writer->size) / MEAN_FRAMES;
     writer->began_ns = env_now_ns(wal->options.env);
+    writer->alone = writer_queue(writer) != NULL && disk_queue_is_empty(writer_queue(writer));
     writer->extends = file->end + wal_padded(WAL_FRAME_HEADER_SIZE + writer->size) > file->size;
     if (loop_may_submit(writer)) {
         writer->overwrite = (struct durable_write){

@@ -95,14 +95,14 @@ static void the_rate_falls_only_under_a_backlog(void **state)
 
     (void)state;
     run(&estimate, 3, DISK_SAMPLE_BACKLOG, 50, 500);
-    assert_in_range(estimate.bytes_per_second, 470 * MB, 515 * MB);
+    assert_in_range(estimate.bytes_per_second, 490 * MB, 515 * MB);
     run(&estimate, 2, DISK_SAMPLE_FREE, 1, 1);
     const uint64_t rate = estimate.bytes_per_second;
 
     run(&estimate, 60, DISK_SAMPLE_FREE, 1, 1);
     assert_int_equal(estimate.bytes_per_second, rate);
     run(&estimate, 23, DISK_SAMPLE_BACKLOG, 50, 60); /* the disk has used up its burst credits */
-    assert_in_range(estimate.bytes_per_second, 56 * MB, 63 * MB);
+    assert_in_range(estimate.bytes_per_second, 58 * MB, 63 * MB);
 }
 
 /* Each lap takes 1.5 s for 3 MB of a backlog of 6 MB. A light writer's syncs end in between, and some of them wait. */

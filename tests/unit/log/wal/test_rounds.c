@@ -350,6 +350,43 @@ static void a_writer_that_never_pauses_is_acknowledged(void **state)
     finish(node);
 }
 
+/* The first passes are short while a producer's window arrives, and must not use up the passes of the last bytes. */
+static void the_end_of_a_large_window_keeps_to_slices_too(void **state)
+{
+    struct wal_world *node = start_with(1, 1 << 30);
+    struct wal_partition *partition = &node->partitions[0];
+
+    (void)state;
+    for (int pass = 0; pass < 8; pass++) {
+        disk_queue_note_light_write(queue_of(node), node->world->now_ns);
+        wal_append(node, partition, LARGE);
+        wal_world_step(node, 0);
+        wal_append(node, partition, LARGE);
+        wal_world_wait(node, pass == 6 ? 600 : 90);
+        disk_queue_note_light_write(queue_of(node), node->world->now_ns);
+        wal_world_step(node, 0);
+        assert_false(disk_queue_is_empty(queue_of(node)));
+    }
+    (void)steps_until_acknowledged(node, partition);
+    assert_in_range(node->world->faults.written_back, (16 * LARGE) - (2 * SLICE), 16 * (LARGE + 1000));
+    finish(node);
+}
+
+/* A probe that waits for such a sync says nothing about the disk's latency. */
+static void a_disk_is_not_free_during_a_large_sync(void **state)
+{
+    struct wal_world *node = start(1);
+
+    (void)state;
+    wal_world_wait(node, 3000);
+    append_to_all(node, LARGE);
+    assert_false(disk_queue_is_empty(queue_of(node)));
+    wal_world_work(node);
+    assert_int_equal(node->world->faults.written_back, 0);
+    assert_true(disk_queue_is_empty(queue_of(node)));
+    finish(node);
+}
+
 static void a_failed_slice_takes_the_log_offline(void **state)
 {
     struct wal_world *node = start(1);
@@ -460,6 +497,8 @@ int main(void)
         cmocka_unit_test(a_medium_writer_does_not_wait_for_the_laps_of_a_flood),
         cmocka_unit_test(the_logs_of_a_wide_request_leave_workers_to_others),
         cmocka_unit_test(a_writer_that_never_pauses_is_acknowledged),
+        cmocka_unit_test(the_end_of_a_large_window_keeps_to_slices_too),
+        cmocka_unit_test(a_disk_is_not_free_during_a_large_sync),
         cmocka_unit_test(a_failed_slice_takes_the_log_offline),
         cmocka_unit_test(a_power_cut_at_any_step_loses_nothing),
         cmocka_unit_test(a_lap_fills_its_window_and_no_more),
