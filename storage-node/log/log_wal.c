@@ -90,16 +90,22 @@ bool log_is_heavy(const struct partition_log *log)
 }
 
 /* The write-ahead log has the lower latency, but writes each byte twice. So a log leaves it once enough bytes for a
- * sync of its own are waiting. A writer that waits for each batch gains more from the latency. */
-static void log_weigh_write(struct partition_log *log, uint32_t size)
+ * sync of its own are waiting. No single batch is enough: a writer that waits for each gains more from the latency,
+ * and one large record says nothing about the next. */
+static void log_weigh_write(struct partition_log *log, const struct bytes *parts, size_t count, uint32_t size)
 {
     struct disk_queue *queue = log_disk_queue(log);
     const uint64_t now_ns = env_now_ns(log->env);
 
-    log->wal.waiting = size + (log->sync.durable_end < log->written_end ? log->wal.waiting : 0);
-    if (size >= LARGE_BYTES || (log->wal.waiting >= LOG_HEAVY_BYTES && log->wal.waiting > size)) {
+    log->wal.waiting = log->sync.durable_end < log->written_end ? log->wal.waiting : 0;
+    for (size_t i = 0; i < count; i++) {
+        log->wal.waiting += parts[i].size < LOG_HEAVY_BYTES / 2 ? parts[i].size : LOG_HEAVY_BYTES / 2;
+    }
+    if (log->wal.waiting >= LOG_HEAVY_BYTES) {
         log->wal.heavy_until_ns = UINT64_MAX;
-    } else if (queue != NULL && log->config.durability == DURABILITY_FSYNC && !log_is_heavy(log) && !log->sync.behind) {
+    }
+    if (queue != NULL && log->config.durability == DURABILITY_FSYNC && size < LARGE_BYTES && !log_is_heavy(log) &&
+        !log->sync.behind) {
         disk_queue_note_light_write(queue, now_ns);
     }
     if (log->offload.pace != NULL) {
@@ -111,7 +117,7 @@ static void log_weigh_write(struct partition_log *log, uint32_t size)
 static bool log_may_share(struct partition_log *log, uint32_t size)
 {
     if (log->wal.shared == NULL || log->config.durability != DURABILITY_FSYNC ||
-        log_is_heavy(log) || log->sync.settled_end < log_active(log)->base_offset ||
+        size >= LARGE_BYTES || log_is_heavy(log) || log->sync.settled_end < log_active(log)->base_offset ||
         !shared_wal_accepts(log->wal.shared, &log->wal.client, log_active(log)->pinned, size)) {
         return false;
     }
@@ -144,7 +150,7 @@ void log_wal_note_write(struct partition_log *log, const struct bytes *parts, si
     }
     log_active(log)->dirty = segment_dirty_bytes(log_active(log)) + entry.size;
     if (log->env != NULL) {
-        log_weigh_write(log, entry.size);
+        log_weigh_write(log, parts, count, entry.size);
     }
     if (!log_may_share(log, entry.size)) {
         log->wal.direct_end = end;

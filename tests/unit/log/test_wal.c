@@ -2,6 +2,7 @@
  * Every wal_world_start checks that all acknowledged records are there. test_wal_sweeps.c has the crashes. */
 #include "tests/unit/log/wal/wal_steps.h"
 
+#include "common/env/disk_queue.h"
 #include "common/env/durable_write.h"
 #include "storage-node/log/wal/wal_state.h"
 
@@ -198,6 +199,7 @@ static void workers_write_the_frames_after_a_slow_one(void **state)
     struct wal_world *node = start_one();
 
     (void)state;
+    node->world->env.disk_queues[0] = disk_queue_create(NULL); /* its estimate remembers the slow frame */
     append_rounds(node, 10); /* the next frames overwrite zeros */
     assert_true(loop_submits_frame(node, 19));
     assert_true(loop_submits_frame(node, 20));

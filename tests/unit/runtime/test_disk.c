@@ -57,7 +57,7 @@ int __wrap_sync_file_range(int descriptor, off_t offset, off_t size, unsigned fl
 {
     written_back = size;
     /* Only a call that waits learns of a failed write. */
-    if (write_back_error == ENOSYS || (write_back_error != 0 && (flags & SYNC_FILE_RANGE_WAIT_AFTER) != 0)) {
+    if (write_back_error == ENOSYS || (write_back_error != 0 && (flags & SYNC_FILE_RANGE_WAIT_BEFORE) != 0)) {
         errno = write_back_error;
         return -1;
     }
