@@ -19,7 +19,7 @@ struct watched_directory {
     const struct disk_queue *queue; /* borrowed */
     uint64_t began_ns;
     bool began_free; /* the disk was idle when the probe began */
-    bool began_open; /* ... and its file was open, so that it is a single write */
+    bool began_open; /* its file was open then; otherwise it may have had to create it */
     bool warned; /* the log has a warning that no recovery has followed */
     /* These belong to the worker while a probe is in flight. */
     struct env_job probe;
@@ -80,12 +80,12 @@ static void probe_done(struct env_job *job)
 
     directory_health_probed(&directory->health, (int64_t)(took_ns / 1000), directory->space);
     /* Topics of class memory have no syncs, so the probes may be the only samples. */
-    if (directory->began_open && directory->file != NULL) {
+    if (directory->file != NULL) {
         const bool free = directory->began_free && disk_is_idle(directory);
 
         disk_estimate_note(disk_queue_estimate(directory->queue),
                            (struct disk_sample){.kind = free ? DISK_SAMPLE_FREE : DISK_SAMPLE_DURABLE,
-                                                .writes = 1,
+                                                .writes = directory->began_open ? 1 : DISK_SYNC_WRITES,
                                                 .took_ns = took_ns,
                                                 .covers_ns = NS_PER_SECOND},
                            now_ns);
