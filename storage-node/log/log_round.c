@@ -29,8 +29,8 @@
 #define LATE_PASSES_MAX 3
 #define PASSES_NS (THRESHOLD("round.passes_ms", UINT64_C(1000), 0, 50) * NS_PER_MS)
 /* The workers that a round uses for syncs. */
-#define CHAINS_MAX THRESHOLD("round.chains", 16U, 1, 2)
-/* After two broken chains in a row, only one round in so many tries another. */
+#define CHAINS_MAX THRESHOLD("round.chains", 32U, 1, 2)
+/* After two broken chains in a row, only one round in so many tries another. The others need no lap either. */
 #define CHAIN_RETRY 8U
 
 /* Exists while it has members, a lap in flight or syncs. */
@@ -270,7 +270,8 @@ static bool member_advance(const struct log_round *round, struct log_member *mem
     const struct disk_estimate *estimate = disk_queue_estimate(round->queue);
     const uint64_t commit_bytes =
         estimate->bytes_per_second / 1000 * (DISK_SYNC_WRITES * estimate->latency_ns / 1000) / 1000;
-    const bool ready = member->passes > 0 || (pending >= EXPECTED_MAX && pending >= commit_bytes);
+    const bool ready = member->passes > 0 || round->pace->broken_chains > CHAIN_RETRY ||
+                       (pending >= EXPECTED_MAX && pending >= commit_bytes);
     const bool late = env_now_ns(round->env) - member->joined_ns >= PASSES_NS;
 
     member->bytes += pending;
@@ -286,6 +287,7 @@ static bool member_advance(const struct log_round *round, struct log_member *mem
 static void round_release(struct log_round *round, uint64_t room)
 {
     const bool gathers = round_gathers(round);
+    const size_t before = round->count;
     struct list clean;
 
     list_init(&clean);
@@ -307,13 +309,10 @@ static void round_release(struct log_round *round, uint64_t room)
             list_insert_before(plain && pending == 0 ? clean.next : &round->syncs, &job->link);
         }
     }
-    if (list_empty(&clean)) {
-        return;
-    }
-    if (round->pace->broken_chains <= CHAIN_RETRY) {
+    if (!list_empty(&clean) && round->pace->broken_chains <= CHAIN_RETRY) {
         chain_start(round, &clean);
     }
-    round->pace->broken_chains -= round->pace->broken_chains > 0 ? 1 : 0;
+    round->pace->broken_chains -= round->count < before && round->pace->broken_chains > 0 ? 1 : 0;
     list_move_all(&round->syncs, &clean);
 }
 

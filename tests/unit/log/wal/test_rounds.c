@@ -184,7 +184,7 @@ static void a_writer_that_waits_for_each_batch_stays_in_the_write_ahead_log(void
     finish(node);
 }
 
-/* Runs the lap of one window, and returns the number of workers that its syncs get. */
+/* Runs the lap of one window, if it has one, and returns the number of workers that its syncs get. */
 static size_t workers_for_a_window(struct wal_world *node)
 {
     for (int i = 0; i < 5; i++) {
@@ -192,8 +192,11 @@ static size_t workers_for_a_window(struct wal_world *node)
             wal_append(node, &node->partitions[j], BATCH);
         }
     }
-    wal_world_step(node, 0);
-    wal_world_step(node, 0);
+    env_run_hooks(&node->world->env);
+    if (jobs_waiting(node) == 1) {
+        wal_world_step(node, 0);
+        wal_world_step(node, 0);
+    }
     const size_t workers = jobs_waiting(node);
 
     assert_false(is_acknowledged(&node->partitions[0])); /* writeback alone makes nothing durable */
@@ -218,9 +221,13 @@ static void syncs_share_a_worker_only_while_they_share_a_commit(void **state)
     assert_int_equal(workers_for_a_window(node), 1);
     node->world->faults.sync_ns = NS_PER_MS;
     for (int i = 0; i < 26; i++) {
-        chains += workers_for_a_window(node) == 1 ? 1 : 0;
+        const unsigned before = pace.broken_chains;
+        const size_t workers = workers_for_a_window(node);
+
+        assert_true(before <= 8 || workers > 1);
+        chains += pace.broken_chains > before ? 1 : 0;
     }
-    assert_in_range(chains, 3, 6);
+    assert_in_range(chains, 3, 10);
     finish(node);
 }
 
@@ -325,7 +332,7 @@ static void the_logs_of_a_wide_request_leave_workers_to_others(void **state)
         wal_append(node, &node->partitions[i], SMALL);
     }
     while (!is_acknowledged(&node->partitions[node->count - 1])) {
-        assert_in_range(jobs_waiting(node), 0, 16);
+        assert_in_range(jobs_waiting(node), 0, 32);
         wal_world_step(node, 0);
     }
     finish(node);
