@@ -209,6 +209,8 @@ class Day:
         policy = admin.ConfigEntry('cleanup.policy', 'compact', incremental_operation=admin.AlterConfigOpType.SET)
         # Compaction leaves each replica's active segment alone, so it ends at that segment's base offset.
         ends = {path.parent: int(path.stem) for path in sorted(map(pathlib.Path, self.segments('large')))}
+        if not any(ends.values()):
+            sys.exit('The large topic has no closed segment to compact: raise --large-mb.')
         with self.measured('compact'):
             change = admin.ConfigResource('topic', 'large', incremental_configs=[policy])
             self.admin.incremental_alter_configs([change])[change].result()
