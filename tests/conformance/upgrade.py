@@ -40,7 +40,15 @@ def compiler_cache_options(source: str) -> list[str]:
 
 
 def build_release(commit, *cmake_options):
-    """Builds the three programs of this commit, and returns the path of its `millrace`."""
+    """Builds the three programs of this commit, and returns the path of its `millrace`. Several parts may ask for it at
+    the same time."""
+    os.makedirs(BUILD, exist_ok=True)
+    with open(os.path.join(BUILD, f'release-{commit}.lock'), 'w', encoding='utf-8') as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        return build_release_alone(commit, cmake_options)
+
+
+def build_release_alone(commit, cmake_options):
     source = os.path.join(BUILD, 'release-' + commit)
     build = os.path.join(source, 'build')
     if not os.path.exists(os.path.join(build, 'build.ninja')):
@@ -56,11 +64,7 @@ def build_release(commit, *cmake_options):
 
 
 def previous_release():
-    """The part `ordinary` may ask for it at the same time."""
-    os.makedirs(BUILD, exist_ok=True)
-    with open(os.path.join(BUILD, 'previous-release.lock'), 'w', encoding='utf-8') as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        return build_release(PREVIOUS_RELEASE, '-DMILLRACE_QUICK_BUILD=ON', '-DMILLRACE_TESTS=OFF')
+    return build_release(PREVIOUS_RELEASE, '-DMILLRACE_QUICK_BUILD=ON', '-DMILLRACE_TESTS=OFF')
 
 
 class LoadedCluster:
