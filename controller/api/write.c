@@ -32,7 +32,9 @@ struct api_pending {
     struct decision decision;
     struct mutation_budget mutations;
     struct backup_wait backup_wait;
-    struct env_timer retry; /* while that waits */
+    struct env_timer retry;  /* while that waits */
+    bool held;               /* this controller repeats the decision meanwhile, and not a node */
+    struct bytes first_ids;  /* of the request's topics in the first decision that waits */
     bool slow;
     /* For one that takes long to decide. */
     struct list link; /* in machine->deliberated */
@@ -110,7 +112,12 @@ static void await_backup(struct api_pending *pending)
 {
     struct rpc_request *request = pending->request;
 
-    if (!pending->backup_wait.held || rpc_request_is_deserted(request)) {
+    if (request->pins.offset == 0) {
+        request->pins.ids = pending->first_ids;
+        request->pins.offset = pending->backup_wait.since_offset;
+        pending->before = arena_mark(&request->arena); /* so that the ids outlast this decision */
+    }
+    if (!pending->held || rpc_request_is_deserted(request)) {
         request->audited = false;
         api_fail(request, ERROR_NOT_CONTROLLER);
         return;
@@ -197,7 +204,9 @@ static void begin(struct api_pending *pending)
     }
     if (pending->kind->timeout_ms != NULL) {
         pending->backup_wait.waiting = false;
-        pending->backup_wait.waited_ms = (int64_t)((env_now_ns(machine->env) - request->received_ns) / NS_PER_MS);
+        pending->backup_wait.waited_ms =
+            request->pins.waited_ms + (int64_t)((env_now_ns(machine->env) - request->received_ns) / NS_PER_MS);
+        pending->backup_wait.topic_ids = request->pins.offset > 0 ? request->pins.ids : (struct bytes){0};
         pending->decision.backup_wait = &pending->backup_wait;
     }
     if (pending->kind->prepare != NULL) {
@@ -205,9 +214,22 @@ static void begin(struct api_pending *pending)
     }
 }
 
+/* A node's pins may be outdated, so a difference refuses the request. It does not prove that a topic is gone. */
 static void decide(struct api_pending *pending)
 {
-    pending->kind->decide(&pending->decision, pending->request);
+    struct rpc_request *request = pending->request;
+    const struct image *image = pending->decision.image;
+    const bool first = request->pins.offset == 0;
+
+    if (first && topic_pins_are_broken(request->pins.ids, request->api->key, request->body, image)) {
+        rpc_answer_failure(request, ERROR_INVALID_REQUEST,
+                           "A topic was created or replaced while the request waited, so nothing was changed.");
+        return;
+    }
+    pending->kind->decide(&pending->decision, request);
+    if (first && pending->backup_wait.waiting) {
+        pending->first_ids = topic_pins_take(request->api->key, request->body, image, &request->arena);
+    }
 }
 
 static void forget_decision(struct api_pending *pending)
@@ -354,15 +376,19 @@ static void attempt_again(void *context)
 }
 
 /* The wait takes half of the request's timeout at most, so that the deletion is still answered in time. */
-static struct backup_wait backup_wait_of(const struct rpc_request *request, int32_t timeout_ms)
+static void begin_backup_wait(struct api_pending *pending, int32_t timeout_ms)
 {
+    const struct rpc_request *request = pending->request;
     const bool shared = api_is_shared(request);
 
-    return (struct backup_wait){
+    pending->held = !shared || forwarder_has_passed(request);
+    pending->backup_wait = (struct backup_wait){
         .limit_ms = timeout_ms > 0 ? int64_min(timeout_ms / 2, shared ? BACKUP_WAIT_MS : BACKUP_WAIT_MAX_MS)
                                    : BACKUP_WAIT_MS,
-        .held = !shared || forwarder_has_passed(request),
-        .since_offset = image_offset(machine_newest(api_machine(request)))};
+        .tracked = pending->held || request->pins.tracked,
+        .since_offset =
+            request->pins.offset > 0 ? request->pins.offset : image_offset(machine_newest(api_machine(request)))};
+    env_timer_init(&pending->retry, attempt_again, pending);
 }
 
 static void write_here(struct rpc_request *request, const struct api_write *kind, bool slow)
@@ -374,8 +400,7 @@ static void write_here(struct rpc_request *request, const struct api_write *kind
     pending->slow = slow;
     pending->before = arena_mark(&request->arena);
     if (kind->timeout_ms != NULL) {
-        pending->backup_wait = backup_wait_of(request, kind->timeout_ms(request));
-        env_timer_init(&pending->retry, attempt_again, pending);
+        begin_backup_wait(pending, kind->timeout_ms(request));
     }
     attempt(pending);
 }

@@ -22,11 +22,12 @@ struct log_ends;
  * longer `waiting`. */
 struct backup_wait {
     int64_t limit_ms;
-    /* The controller holds the request, and has for `waited_ms`, since the metadata was at `since_offset`. Otherwise a
-     * node repeats it, and only the time of the request for the backup tells how long it has waited. */
-    bool held;
+    /* The request has waited for `waited_ms`, since the metadata was at `since_offset`. Otherwise a node of release
+     * 0.7.0 repeats it, and only the time of the request for the backup tells how long it has waited. */
+    bool tracked;
     int64_t waited_ms;
     int64_t since_offset;
+    struct bytes topic_ids; /* of a struct topic_pins, from the first decision; empty during that one */
     bool waiting; /* the result: nothing is deleted yet, and the response is not to be sent */
 };
 
@@ -50,7 +51,8 @@ struct decision {
     struct string principal; /* of the sender; null without a request */
     /* For decisions that add replicas: the free space of the log directories, in which they reserve; NULL: unknown. */
     struct capacity *capacity;
-    /* For a reassignment request: the bytes of each of its partitions in turn, -1 if unknown; NULL: all are unknown. */
+    /* For a reassignment request: the bytes of each of its partitions in turn, -1 if unknown; NULL: all are unknown.
+     * For a restore, those of the original topic. */
     const int64_t *partition_sizes;
     /* The decision is a link's, which may change its mirrors. New partitions begin above the source's leader epoch. */
     bool mirroring;

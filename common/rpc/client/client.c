@@ -476,7 +476,7 @@ static enum status rpc_call_decode(struct rpc_call *call)
     call->response = arena_need(&call->arena, 1, type->size);
     type->init(call->response);
     reader_init(&reader, bytes_of(call->frame, call->frame_size), &call->arena);
-    if (call->enveloped && rpc_envelope_open_response(&reader, call->correlation_id) != ERROR_NONE) {
+    if (call->enveloped && rpc_envelope_open_response(&reader, call->correlation_id, &call->pins) != ERROR_NONE) {
         return STATUS_LOGIN_REFUSED; /* the server does not take us for a member, or cannot read the principal */
     }
     if (response_header_read(call->key, version, &reader) != call->correlation_id) {

@@ -10,6 +10,7 @@
 #include "common/base/list.h"
 #include "common/base/status.h"
 #include "common/env/env.h"
+#include "common/metadata/topic_pins.h"
 #include "common/sasl/client.h"
 #include "common/wire/api.h"
 
@@ -79,6 +80,7 @@ struct rpc_call {
      * rpc_call_deinit. */
     enum status status;
     void *response;
+    struct topic_pins pins; /* of its Envelope */
     /* Private to the client. */
     struct arena arena;
     uint8_t *frame;

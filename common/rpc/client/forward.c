@@ -32,6 +32,12 @@ static void rpc_forward_done(struct rpc_call *call)
     if (status != STATUS_OK) {
         void (*failed)(struct rpc_request *request, enum status why) = forwarded->failed;
 
+        if (call->status == STATUS_OK && call->pins.ids.size > 0 && request->pins.offset == 0) {
+            uint8_t *ids = arena_need(&request->arena, call->pins.ids.size, 1);
+
+            request->pins.ids = bytes_of(memcpy(ids, call->pins.ids.data, call->pins.ids.size), call->pins.ids.size);
+            request->pins.offset = call->pins.offset;
+        }
         rpc_call_deinit(&forwarded->call);
         memory_free(forwarded);
         failed(request, status);

@@ -10,7 +10,8 @@
  * fills an error and completes. Else `answered`, if it is not NULL, is called before the answer leaves. The client must
  * be open and offer the API in the request's version: another could not say all that the request says.
  *
- * `accepts` is optional. A response for which it returns false is dropped, and `failed` gets STATUS_NOT_LEADER. */
+ * `accepts` is optional. A response for which it returns false is dropped, and `failed` gets STATUS_NOT_LEADER. The
+ * request takes over the pins of that response. */
 void rpc_forward(struct rpc_request *request, struct rpc_client *client, uint32_t timeout_ms,
                  void (*failed)(struct rpc_request *request, enum status why),
                  void (*answered)(struct rpc_request *request),

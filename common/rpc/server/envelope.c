@@ -12,6 +12,10 @@
 #include "wire/envelope.h"
 
 #define ENVELOPE_VERSION 0
+/* Of envelope.kmsg. */
+#define TAG_PINNED_IDS 10000
+#define TAG_PINNED_OFFSET 10001
+#define TAG_WAITED_MS 10002
 #define PRINCIPAL_VERSION 0
 #define PRINCIPAL_TYPE STRING("User")
 #define PREFIX_SIZE (sizeof(PRINCIPAL_PREFIX) - 1)
@@ -187,6 +191,10 @@ bool rpc_envelope_open(struct rpc_request *request, struct reader *reader)
     request->by_credential = sender.by_credential;
     request->restricted_by_forwarder = sender.restricted;
     request->role = role_of_sender(request, &sender);
+    request->pins = (struct topic_pins){.ids = envelope.pinned_ids,
+                                        .offset = envelope.pinned_offset,
+                                        .tracked = envelope.waited_ms >= 0,
+                                        .waited_ms = envelope.waited_ms > 0 ? envelope.waited_ms : 0};
     reader_init(reader, envelope.request_data, reader->arena);
     return true;
 }
@@ -208,6 +216,28 @@ static void nest(struct writer *writer, struct writer *header)
     }
 }
 
+/* Writes the tagged fields of an Envelope. */
+static void write_pins(struct writer *writer, const struct topic_pins *pins, bool is_request)
+{
+    if (!pins->tracked || (!is_request && pins->offset == 0)) {
+        write_tagged_fields_none(writer);
+        return;
+    }
+    write_uvarint(writer, is_request ? 3 : 2);
+    size_t mark = write_tag_begin(writer, TAG_PINNED_IDS);
+
+    write_bytes(writer, pins->ids.size > 0 ? pins->ids : bytes_of("", 0), true);
+    write_tag_end(writer, mark);
+    mark = write_tag_begin(writer, TAG_PINNED_OFFSET);
+    write_int64(writer, pins->offset);
+    write_tag_end(writer, mark);
+    if (is_request) {
+        mark = write_tag_begin(writer, TAG_WAITED_MS);
+        write_int32(writer, pins->waited_ms);
+        write_tag_end(writer, mark);
+    }
+}
+
 void rpc_envelope_wrap_request(struct writer *writer, const struct request_header *header,
                                const struct rpc_request *sender)
 {
@@ -225,23 +255,23 @@ void rpc_envelope_wrap_request(struct writer *writer, const struct request_heade
     write_principal(&scratch, sender);
     write_bytes(writer, buffer_bytes(&scratch.buffer), true);
     write_bytes(writer, numeric ? bytes_of(address.data, address.size) : bytes_of("", 0), true);
-    write_tagged_fields_none(writer);
+    write_pins(writer, &sender->pins, true);
     writer_deinit(&scratch);
 }
 
-void rpc_envelope_wrap_response(struct writer *writer, int32_t correlation_id)
+void rpc_envelope_wrap_response(struct writer *writer, const struct rpc_request *request)
 {
     struct writer header;
 
     writer_init(&header);
-    response_header_write(correlation_id, API_ENVELOPE, ENVELOPE_VERSION, &header);
+    response_header_write(request->envelope_correlation_id, API_ENVELOPE, ENVELOPE_VERSION, &header);
     nest(writer, &header);
     write_int16(writer, ERROR_NONE);
-    write_tagged_fields_none(writer);
+    write_pins(writer, &request->pins, false);
     writer_deinit(&header);
 }
 
-int16_t rpc_envelope_open_response(struct reader *reader, int32_t correlation_id)
+int16_t rpc_envelope_open_response(struct reader *reader, int32_t correlation_id, struct topic_pins *pins)
 {
     const bool expected = response_header_read(API_ENVELOPE, ENVELOPE_VERSION, reader) == correlation_id;
     struct envelope_response envelope;
@@ -253,6 +283,7 @@ int16_t rpc_envelope_open_response(struct reader *reader, int32_t correlation_id
         return ERROR_NONE;
     }
     if (envelope.error_code == ERROR_NONE) {
+        *pins = (struct topic_pins){.ids = envelope.pinned_ids, .offset = envelope.pinned_offset};
         reader_init(reader, envelope.response_data, reader->arena);
     }
     return envelope.error_code;

@@ -26,9 +26,9 @@ bool rpc_envelope_open(struct rpc_request *request, struct reader *reader);
  * that carries it; the caller stores the new size. `header` is that of the inner request. */
 void rpc_envelope_wrap_request(struct writer *writer, const struct request_header *header,
                                const struct rpc_request *sender);
-void rpc_envelope_wrap_response(struct writer *writer, int32_t correlation_id);
+void rpc_envelope_wrap_response(struct writer *writer, const struct rpc_request *request);
 /* `reader` covers the response to an Envelope; afterwards it covers the inner response from its header on. Returns the
- * envelope's error code, and fails the reader if the bytes are malformed. */
-int16_t rpc_envelope_open_response(struct reader *reader, int32_t correlation_id);
+ * envelope's error code, and fails the reader if the bytes are malformed. `pins` borrows from them. */
+int16_t rpc_envelope_open_response(struct reader *reader, int32_t correlation_id, struct topic_pins *pins);
 
 #endif

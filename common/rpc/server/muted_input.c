@@ -21,13 +21,14 @@ static bool session_has_expired(const struct rpc_connection *connection)
            rpc_authenticator_refuses(connection->login, API_PRODUCE, env_now_ns(connection->server->env)) != NULL;
 }
 
-/* Requests that a client sends without waiting for its login must not be lost at its disconnect, so their first bytes
- * end the listening. */
-static bool only_waits_for_login(const struct rpc_connection *connection)
+/* Whether the client waits for its login, or for a request that watches it. Requests that it sends without waiting must
+ * not be lost at its disconnect, so their first bytes end the listening. */
+static bool only_waits(const struct rpc_connection *connection)
 {
     const struct rpc_works *works = connection->works;
 
-    return (!list_empty(&works[RPC_WORK_HASH].requests) || !list_empty(&works[RPC_WORK_PROVE].requests)) &&
+    return (!list_empty(&works[RPC_WORK_HASH].requests) || !list_empty(&works[RPC_WORK_PROVE].requests) ||
+            (connection->ahead != NULL && connection->ahead->watches_client)) &&
            (connection->block == NULL || connection->block->used == connection->block->parsed);
 }
 
@@ -35,7 +36,7 @@ bool rpc_muted_input_listens(const struct rpc_connection *connection)
 {
     /* A connection that waits for its creation rate has not shown its protocol yet. */
     return connection->frame_last != 0 && connection->upgraded == NULL &&
-           (rpc_connection_muted_ns(connection) >= LISTEN_MIN_NS || only_waits_for_login(connection));
+           (rpc_connection_muted_ns(connection) >= LISTEN_MIN_NS || only_waits(connection));
 }
 
 /* Moves the unparsed bytes into a spare block of `capacity`, if the pool has one. */

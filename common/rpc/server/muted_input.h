@@ -20,7 +20,7 @@ struct rpc_muted_input {
 };
 
 /* Whether the connection is muted for long enough to receive meanwhile, or its login is queued for a worker, which
- * should not check the password of a client that has gone. */
+ * should not check the password of a client that has gone, or a request has called rpc_request_watch_client. */
 bool rpc_muted_input_listens(const struct rpc_connection *connection);
 /* Where the next bytes go while no request may be started. Size 0: they stay in the socket. */
 struct space rpc_muted_input_space(struct rpc_connection *connection);

@@ -359,7 +359,7 @@ static void rpc_request_encode(struct rpc_request *request)
     response_header_write(request->correlation_id, request->api->key, request->version, writer);
     request->api->response.write(request->response, writer, request->version);
     if (request->enveloped) {
-        rpc_envelope_wrap_response(writer, request->envelope_correlation_id);
+        rpc_envelope_wrap_response(writer, request);
     }
     store_i32(writer->buffer.data, (int32_t)(writer_size(writer) - 4));
     request->encoded = true;
@@ -544,6 +544,15 @@ void rpc_request_complete_by_closing(struct rpc_request *request)
     request->silent = true;
     request->close_after = true;
     rpc_request_complete(request);
+}
+
+void rpc_request_watch_client(struct rpc_request *request)
+{
+    ASSERT(request->at == request->env);
+    if (!request->watches_client && request->connection->stream != NULL && !request->connection->closing) {
+        request->watches_client = true;
+        stream_resume(request->connection->stream);
+    }
 }
 
 bool rpc_request_is_deserted(const struct rpc_request *request)

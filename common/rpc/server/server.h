@@ -22,6 +22,7 @@
 #include "common/env/env.h"
 #include "common/env/net.h"
 #include "common/env/security.h"
+#include "common/metadata/topic_pins.h"
 #include "common/rpc/server/quota/connection_limiter.h"
 #include "common/rpc/server/request_counters.h"
 #include "common/rpc/server/route.h"
@@ -66,6 +67,7 @@ struct rpc_request {
     bool by_credential;      /* the sender has authenticated with a SCRAM credential in the metadata */
     struct rpc_rights *rights; /* of the sender, see authorizer.h; NULL: unrestricted */
     bool enveloped;          /* a member forwarded it: the fields from `principal` are its sender's */
+    struct topic_pins pins;  /* from its Envelope or its handler; an Envelope carries them on, and back */
     uint32_t named;          /* topics, partitions, settings... that the request names, together */
     /* Called once when nothing of the response is needed any more: the answer's last byte has been taken by the system,
      * or the connection is gone, or the answer is encoded and has no records. The place to release files that the
@@ -115,6 +117,7 @@ struct rpc_request {
     struct writer writer;
     struct send send;
     bool holds_back; /* what comes behind it, until it is answered */
+    bool watches_client;
     bool cancelled;  /* `cancel` was called */
     bool completed;
     bool encoded;
@@ -229,6 +232,9 @@ void rpc_request_complete_and_close(struct rpc_request *request);
 /* Finishes by closing the connection once the answers before it are sent, as Kafka does where there is no way to
  * answer. */
 void rpc_request_complete_by_closing(struct rpc_request *request);
+/* After rpc_request_hold_back, the connection does not read, and so cannot notice that its client has gone. From this
+ * call on it does, unless the client has sent more. On the request's own loop. */
+void rpc_request_watch_client(struct rpc_request *request);
 /* Its client has gone: for a request that comes back from a worker, where it could not be cancelled. */
 bool rpc_request_is_deserted(const struct rpc_request *request);
 /* The client id of whoever sent the request first, also if it was forwarded. */

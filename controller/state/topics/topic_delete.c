@@ -1,6 +1,7 @@
 /* DeleteTopics (KIP-516: also by id), as a decision. */
 #include "controller/state/topics/topic_table.h"
 
+#include "common/metadata/topic_pins.h"
 #include "common/mirror/mirror.h"
 #include "controller/state/mirror/mirror_table.h"
 #include "controller/state/repeats.h"
@@ -109,6 +110,7 @@ static void delete_one(const struct deletion *deletion, const struct target *tar
 static void find_targets(struct deletion *deletion, const struct delete_topics_request *request)
 {
     const struct image *image = deletion->decision->image;
+    const struct backup_wait *wait = deletion->decision->backup_wait;
     const bool with_ids = deletion->version >= VERSION_WITH_IDS;
 
     deletion->count = with_ids ? request->topics_count : request->topic_names_count;
@@ -120,6 +122,10 @@ static void find_targets(struct deletion *deletion, const struct delete_topics_r
         target->id = with_ids ? request->topics[i].topic_id : UUID_ZERO;
         target->topic = target->name.data != NULL ? image_topic_by_name(image, target->name)
                                                   : image_topic_by_id(image, target->id);
+        if (wait != NULL && target->name.data != NULL && target->topic != NULL &&
+            topic_pins_differ(wait->topic_ids, (size_t)i, topic_image_id(target->topic))) {
+            target->topic = NULL; /* it was created while the request waited */
+        }
     }
 }
 

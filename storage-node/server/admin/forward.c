@@ -2,7 +2,8 @@
  * the request goes there; the answer goes back by itself.
  *
  * A few at a time: the controllers have those of all nodes to decide, and answer in order. One of each connection
- * waits at a time, and principals take turns. A request is retried while the controllers fail over. */
+ * waits at a time, and principals take turns. A request is retried while the controllers fail over, and then acts only
+ * on the topics that had its names when it arrived. */
 #include "common/rpc/client/forward.h"
 
 #include "common/base/fair_limit.h"
@@ -20,6 +21,8 @@
 /* Longer than a failover, and short enough for the error to reach a client with Kafka's default request timeout. */
 #define FORWARD_FAILOVER_NS (FORWARD_TIMEOUT_MS / 2 * NS_PER_MS)
 #define FORWARD_RETRY_NS (50 * NS_PER_MS)
+/* A first attempt within this time is not pinned, because the node's metadata may lag behind what its client knows. */
+#define FORWARD_PROMPT_NS NS_PER_SECOND
 #define FORWARDS_MAX THRESHOLD("forward.in_flight", 4, 1, 2)
 
 /* A request that waits for its turn, then for the controllers; in its arena. */
@@ -29,6 +32,8 @@ struct forward_wait {
     void (*amend)(struct rpc_request *request, void *context);
     void *context;
     struct env_timer retry;
+    struct bytes topic_ids; /* when it arrived */
+    bool retried;
     bool deserted; /* its client has gone */
 };
 
@@ -76,6 +81,7 @@ static void forward_check_client(struct rpc_request *request)
 {
     struct forward_wait *wait = request->handler_state;
 
+    rpc_request_watch_client(request);
     wait->deserted = rpc_request_is_deserted(request);
     rpc_request_run_on(request, shard_at(shard_of_request(request), 0)->env, forward_start);
 }
@@ -108,6 +114,7 @@ static void forward_retry_or_fail(struct service *service, struct rpc_request *r
 
     if (is_retried(request) && heard_ns > 0 && env_now_ns(env) < since_ns + FORWARD_FAILOVER_NS &&
         has_time_left(request, env_now_ns(env))) {
+        wait->retried = true;
         env_timer_start(env, &wait->retry, FORWARD_RETRY_NS);
     } else {
         forward_failed(request, why);
@@ -151,12 +158,14 @@ static void forward_pass(struct service *service, struct rpc_request *request)
 {
     struct rpc_client *client = controller_link_client(service->link);
     const struct forward_wait *wait = request->handler_state;
+    const uint64_t now_ns = env_now_ns(service->shards[0].env);
+    const uint64_t waited_ns = now_ns > request->received_ns ? now_ns - request->received_ns : 0;
 
     if (wait->deserted || service->shards[0].replicas.stopping) {
         forward_failed(request, STATUS_CLOSED); /* a stop does not wait for all that wait */
         return;
     }
-    if (env_now_ns(service->shards[0].env) > request->received_ns + FORWARD_TIMEOUT_MS * NS_PER_MS) {
+    if (waited_ns > FORWARD_TIMEOUT_MS * NS_PER_MS) {
         forward_failed(request, STATUS_TIMEOUT);
         return;
     }
@@ -173,6 +182,11 @@ static void forward_pass(struct service *service, struct rpc_request *request)
         forward_failed(request, STATUS_CLOSED);
         return;
     }
+    if (request->pins.ids.size == 0 && (wait->retried || waited_ns > FORWARD_PROMPT_NS)) {
+        request->pins.ids = wait->topic_ids;
+    }
+    request->pins.tracked = wait->topic_ids.size > 0;
+    request->pins.waited_ms = (int32_t)(waited_ns / NS_PER_MS);
     service->forwards.count++;
     rpc_forward(request, client, FORWARD_TIMEOUT_MS, forward_lost, forward_answered, forward_accepts);
 }
@@ -213,6 +227,8 @@ void forward_and_amend(struct rpc_request *request, void (*amend)(struct rpc_req
     struct forward_wait *wait = arena_need(&request->arena, 1, sizeof(*wait));
 
     *wait = (struct forward_wait){.request = request, .amend = amend, .context = context};
+    wait->topic_ids =
+        topic_pins_take(request->api->key, request->body, shard_of_request(request)->image, &request->arena);
     env_timer_init(&wait->retry, forward_retry_due, request);
     request->handler_state = wait;
     rpc_request_hold_back(request);
