@@ -3,6 +3,7 @@
 
 #include "cli/client/cli.h"
 #include "common/base/memory.h"
+#include "common/client/reset.h"
 #include "common/metadata/seek_guard.h"
 #include "common/rpc/client/client.h"
 #include "common/wire/error.h"
@@ -66,6 +67,7 @@ bool share_seeks_apply(struct session *session, const struct share_seeks *seeks,
     for (size_t i = 0; i < seeks->count; i++) {
         rows.partitions[i].partition_index = seeks->partitions[i];
         rows.partitions[i].start_offset = seeks->offsets[i];
+        rows.partitions[i].former_offset = seeks->positions != NULL ? reset_former_offset(&seeks->positions[i]) : 0;
     }
     bool done = group_call(session, seeks->group, what, API_ALTER_SHARE_GROUP_OFFSETS, VERSION_ANY, &request,
                            alter_error, &reply);

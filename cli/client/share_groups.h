@@ -20,6 +20,7 @@ struct share_seeks {
     const int64_t *offsets;
     size_t count;
     bool drop_scheduled; /* see alter_share_group_offsets.kmsg */
+    const struct lag_position *positions; /* with the present start offsets, for the audit log; may be NULL */
 };
 
 /* Sets the start offsets, and creates the group if it does not exist. The group must have no members. False after an

@@ -4,6 +4,7 @@
 #include "cli/client/offsets.h"
 #include "cli/client/share_groups.h"
 #include "cli/group/group_commands.h"
+#include "cli/group/seek_undo.h"
 #include "cli/text/position.h"
 #include "cli/text/zone.h"
 #include "common/base/memory.h"
@@ -32,6 +33,7 @@ const struct option queue_seek_options[] = {SEEK_OPTIONS, YES_OPTION, NO_OPTION}
 const struct option group_seek_options[] = {
     SEEK_OPTIONS,
     {"copy-from", 0, "OTHER", "take the offsets of this other group, which does not change"},
+    {"offsets", 0, "LIST", "an offset for each partition that is to change, such as 0=120,1=98"},
     {"all-topics", 0, NULL, "instead of TOPIC: every topic in which the group has offsets"},
     YES_OPTION,
     NO_OPTION,
@@ -59,6 +61,7 @@ struct seek {
     bool queue;         /* the command is `queue seek` */
     bool share;         /* it is a share group */
     struct reset_target to;
+    struct buffer listed; /* of struct listed_offset: --offsets, or empty */
     struct group_positions committed;
     struct group_positions copied; /* those of `source` */
     struct seek_topic *topics;     /* by name */
@@ -84,6 +87,10 @@ static struct reset_plan seek_plan_at(const struct seek *seek, size_t index)
     const struct reset_target copy = {RESET_TO_OFFSET,
                                       seek_offset_in(&seek->copied, position->topic, position->partition)};
 
+    if (seek->listed.size > 0) {
+        return reset_plan_of(
+            (struct reset_target){RESET_TO_OFFSET, listed_offsets_find(&seek->listed, position->partition)}, position);
+    }
     return reset_plan_of(seek->source != NULL ? copy : seek->to, position);
 }
 
@@ -240,6 +247,7 @@ static bool seek_commit(struct seek *seek)
 
     offset_commit_request_init(&request);
     request.group_id = string_of(seek->group);
+    request.reset = true;
     request.topics = memory_alloc_zero(seek->topic_count, sizeof(*request.topics));
     for (const struct seek_topic *topic = seek->topics; topic < seek->topics + seek->topic_count; topic++) {
         request.topics[request.topics_count++] = (struct offset_commit_request_topics){
@@ -249,6 +257,7 @@ static bool seek_commit(struct seek *seek)
         offset_commit_request_topics_partitions_init(&rows[i]);
         rows[i].partition_index = seek->partitions[i];
         rows[i].committed_offset = seek->offsets[i];
+        rows[i].former_offset = reset_former_offset(&seek->positions[i]);
     }
     done = group_call(seek->session, request.group_id, "reset the offsets", API_OFFSET_COMMIT, COMMIT_VERSION, &request,
                       seek_error, &reply);
@@ -307,7 +316,8 @@ static bool seek_choose_partitions(struct seek *seek, struct seek_topic *topic)
 
     topic->first = seek->count;
     for (int32_t partition = 0; partition < topic->routes.partition_count; partition++) {
-        if (!cli_option_selects(seek->cli, "partition", partition)) {
+        if (!cli_option_selects(seek->cli, "partition", partition) ||
+            (seek->listed.size > 0 && listed_offsets_find(&seek->listed, partition) < 0)) {
             continue;
         }
         if (relative && seek_offset_in(seek->source != NULL ? &seek->copied : &seek->committed, name, partition) < 0) {
@@ -319,6 +329,10 @@ static bool seek_choose_partitions(struct seek *seek, struct seek_topic *topic)
         seek->positions[seek->count++].facts.committed = seek_offset_in(&seek->committed, name, partition);
     }
     topic->count = seek->count - topic->first;
+    if (topic->count < seek->listed.size / sizeof(struct listed_offset)) {
+        cli_error("--offsets names a partition that %.*s does not have", STRING_ARGS(name));
+        return false;
+    }
     if (unchanged > 0 && topic->count == 0) {
         cli_error("group %s has no offsets in %.*s", origin, STRING_ARGS(name));
         return false;
@@ -384,7 +398,8 @@ static bool seek_apply(struct seek *seek)
     }
     for (const struct seek_topic *topic = seek->topics; topic < seek->topics + seek->topic_count; topic++) {
         const struct share_seeks seeks = {string_of(seek->group), topic->routes.topic, &seek->partitions[topic->first],
-                                          &seek->offsets[topic->first], topic->count, seek_drops_scheduled(seek)};
+                                          &seek->offsets[topic->first], topic->count, seek_drops_scheduled(seek),
+                                          &seek->positions[topic->first]};
 
         if (!share_seeks_apply(seek->session, &seeks, "reset the offsets")) {
             if (topic > seek->topics) {
@@ -400,14 +415,35 @@ static bool seek_confirm(const struct seek *seek, const char *loss)
 {
     const struct arguments *arguments = &seek->cli->arguments;
     const bool shifts = seek->to.kind == RESET_BY_SHIFT;
+    const char *option = shifts ? "shift" : seek->listed.size > 0 ? "offsets" : "to";
 
     if (seek->source != NULL) {
         return confirm(seek->cli, "reset the offsets of group %s to those of group %s, and drop %s", seek->group,
                        seek->source, loss);
     }
     return confirm(seek->cli, "reset the offsets of group %s %s %s, and drop %s", seek->group, shifts ? "by" : "to",
-                   seek->cli->json || shifts ? arguments_value(arguments, shifts ? "shift" : "to") : "those shown",
-                   loss);
+                   seek->cli->json || shifts ? arguments_value(arguments, option) : "those shown", loss);
+}
+
+static void seek_print_undo(const struct seek *seek)
+{
+    struct buffer commands = {0};
+    size_t added = 0;
+
+    for (const struct seek_topic *topic = seek->topics; topic < seek->topics + seek->topic_count; topic++) {
+        added += seek_undo_append(&commands, string_of(seek->group), &seek->positions[topic->first], topic->count);
+    }
+    if (commands.size > 0) {
+        cli_note("to return to the former offsets%s:", added > 0 ? ", in the partitions that had one" : "");
+    }
+    for (size_t at = 0; at < commands.size;) {
+        const char *line = (const char *)commands.data + at;
+        const size_t size = (size_t)((const char *)memchr(line, '\n', commands.size - at) - line);
+
+        cli_note("  %.*s", (int)size, line);
+        at += size + 1;
+    }
+    buffer_deinit(&commands);
 }
 
 static int seek_run(struct seek *seek)
@@ -452,6 +488,7 @@ static int seek_run(struct seek *seek)
         seek_show(seek);
     }
     cli_note("the offsets of group %s were reset, which dropped %s", seek->group, loss);
+    seek_print_undo(seek);
     return EXIT_DONE;
 }
 
@@ -487,9 +524,10 @@ static bool seek_take_options(struct seek *seek)
     const char *to = arguments_value(arguments, "to");
     const bool shifts = arguments_has(arguments, "shift");
     const bool all = !seek->queue && arguments_has(arguments, "all-topics");
+    const char *listed = seek->queue ? NULL : arguments_value(arguments, "offsets");
 
     seek->source = seek->queue ? NULL : arguments_value(arguments, "copy-from");
-    if ((to != NULL) + shifts + (seek->source != NULL) != 1) {
+    if ((to != NULL) + shifts + (seek->source != NULL) + (listed != NULL) != 1) {
         cli_error("%s needs --to%s, and only one of them", arguments->command->name,
                   seek->queue ? " or --shift" : ", --shift or --copy-from");
         cli_hint("for example: --to beginning, --to end, --to 1h (from an hour ago), --shift -10");
@@ -498,6 +536,14 @@ static bool seek_take_options(struct seek *seek)
     if (!seek->queue && (arguments->value_count > 1 ? all : !all && seek->source == NULL)) {
         cli_error("group seek needs either TOPIC or --all-topics");
         return false;
+    }
+    if (listed != NULL) {
+        seek->to.kind = RESET_TO_OFFSET;
+        if (arguments->value_count != 2 || arguments_has(arguments, "partition") ||
+            !listed_offsets_parse(listed, &seek->listed)) {
+            cli_error("--offsets needs one topic, no --partition, and a list such as 0=120,1=98");
+            return false;
+        }
     }
     if (shifts) {
         seek->to.kind = RESET_BY_SHIFT;
@@ -523,6 +569,7 @@ int group_seek_command(struct cli *cli)
     }
     group_positions_free(&seek.committed);
     group_positions_free(&seek.copied);
+    buffer_deinit(&seek.listed);
     memory_free(seek.topics);
     memory_free(seek.partitions);
     memory_free(seek.positions);

@@ -41,6 +41,14 @@ struct reset_plan {
 };
 
 struct reset_plan reset_plan_of(struct reset_target target, const struct lag_position *position);
+/* The `former_offset` of a request that resets the position: its committed offset plus 1, or 0 if it has none. */
+static inline int64_t reset_former_offset(const struct lag_position *position)
+{
+    const int64_t committed = position->facts.committed;
+
+    return committed >= 0 && committed < INT64_MAX ? committed + 1 : 0;
+}
+
 /* Explains a clamp as a clause, such as "the offset is beyond the end of the log". NULL for RESET_EXACT. Static. */
 const char *reset_clamp_text(enum reset_clamp clamp);
 

@@ -5,7 +5,7 @@ millrace_library(rpc
         server/apis/acl_apis.c server/apis/api_versions.c server/apis/client_quotas.c server/apis/log_level.c
         server/apis/self_report.c server/apis/shared_apis.c server/apis/store_check.c server/apis/token_requests.c
         server/apis/listener_problems.c
-        server/audit/audit.c server/audit/audit_changes.c
+        server/audit/audit.c server/audit/audit_changes.c server/audit/audit_groups.c
         server/auth/access.c server/auth/authorizer.c server/auth/certificate.c server/auth/login_session.c
         server/auth/on_behalf.c server/auth/reauthorize.c server/auth/server_authenticator.c server/connection.c
         server/connection_usage.c server/envelope.c server/error_response.c server/image_request.c server/muted_input.c

@@ -376,7 +376,8 @@ static const struct rpc_route ROUTES[] = {
     /* Metadata and FindCoordinator respond from the image as it was when they started, so others may pass them. */
     {RPC_API(API_METADATA, 0, 13, rpc_per_resource, rpc_fail_by_closing, rpc_order_anything, &NOT_AUDITED),
      handle_metadata},
-    {RPC_API(API_OFFSET_COMMIT, 2, 10, offset_commit_access, fail_offset_commit, offset_commit_order, &NOT_AUDITED),
+    {RPC_API(API_OFFSET_COMMIT, 2, 10, offset_commit_access, fail_offset_commit, offset_commit_order,
+             &AUDIT_OFFSET_COMMIT),
      handle_offset_commit},
     {RPC_API(API_OFFSET_FETCH, 1, 10, rpc_per_resource, rpc_fail_by_closing, rpc_order_same_api, &NOT_AUDITED),
      handle_offset_fetch},

@@ -239,6 +239,7 @@ static void commit(struct request *request, const struct reset *reset)
     struct offset_commit_request body = {.group_id = reset->group.row.id,
                                          .generation_id_or_member_epoch = -1,
                                          .member_id = STRING(""),
+                                         .reset = true,
                                          .topics = arena_need(request->arena, reset->count + 1, sizeof(*body.topics))};
     const struct offset_commit_response *response;
 
@@ -254,6 +255,7 @@ static void commit(struct request *request, const struct reset *reset)
                                                                    .committed_offset = reset->plans[i].offset,
                                                                    .committed_leader_epoch = -1,
                                                                    .committed_metadata = STRING("")};
+        rows[i].former_offset = reset_former_offset(&reset->positions[i]);
     }
     response = request_call(request, node_server((int32_t)reset->group.row.coordinator),
                             &(struct api_call){API_OFFSET_COMMIT, 8, true, &body, NULL});
@@ -285,6 +287,7 @@ static void set_start_offsets(struct request *request, const struct reset *reset
         body.topics[body.topics_count - 1].partitions_count++;
         rows[i].partition_index = reset->positions[i].partition;
         rows[i].start_offset = reset->plans[i].offset;
+        rows[i].former_offset = reset_former_offset(&reset->positions[i]);
     }
     const struct alter_share_group_offsets_response *response =
         request_call(request, node_server((int32_t)reset->group.row.coordinator),

@@ -11,6 +11,7 @@
 #include "common/metadata/image.h"
 #include "common/mirror/mirror.h"
 #include "common/rpc/client_ids.h"
+#include "common/rpc/server/audit/change.h"
 #include "common/sasl/scram.h"
 #include "common/tier/tier.h"
 #include "common/wire/error.h"
@@ -20,21 +21,18 @@
 #include "wire/alter_configs.h"
 #include "wire/alter_partition_reassignments.h"
 #include "wire/alter_replica_log_dirs.h"
-#include "wire/alter_share_group_offsets.h"
 #include "wire/alter_user_scram_credentials.h"
 #include "wire/create_acls.h"
 #include "wire/create_delegation_token.h"
 #include "wire/create_partitions.h"
 #include "wire/create_topics.h"
 #include "wire/delete_acls.h"
-#include "wire/delete_groups.h"
 #include "wire/delete_records.h"
-#include "wire/delete_share_group_offsets.h"
 #include "wire/delete_topics.h"
 #include "wire/elect_leaders.h"
 #include "wire/expire_delegation_token.h"
 #include "wire/incremental_alter_configs.h"
-#include "wire/offset_delete.h"
+#include "wire/offset_commit.h"
 #include "wire/remove_raft_voter.h"
 #include "wire/renew_delegation_token.h"
 #include "wire/unregister_broker.h"
@@ -50,11 +48,7 @@
 #define FINGERPRINT_BYTES 9
 #define FEATURE_UPGRADE 1
 
-/* Declares `item` for each element of a message's array. */
-#define EACH(item, array)                                                                          \
-    for (const __typeof__(*(array)) *(item) = (array); array##_count > 0 && (item) < (array) + array##_count; (item)++)
-
-/* The same for the details of a resource, as far as the record has room for them. */
+/* Like EACH, for the details of a resource, as far as the record has room for them. */
 #define EACH_DETAIL(change, item, array) EACH(item, array) if (has_room(change))
 
 /* What the response says about one resource. */
@@ -64,25 +58,6 @@ struct result {
     int16_t error;
     bool listed;    /* see is_first_mention */
     int64_t offset; /* DeleteRecords: the highest that the request names, as an unsigned number so that -1 wins */
-};
-
-struct change {
-    const void *body;
-    const void *response;
-    struct audit_record *record;
-    struct json_writer *json;
-    struct arena arena;
-    struct map results;
-    size_t start;  /* of the resources in the record */
-    int16_t error; /* of the request as a whole */
-    bool open;     /* a resource's object is open */
-    bool failing;  /* the last resource has failed, or counts as such for the size limit */
-    bool by_node;  /* see struct audit_kind */
-    bool untried;  /* see struct rpc_request */
-    uint32_t succeeded;
-    uint32_t failed;
-    uint32_t omitted; /* of the failed */
-    uint32_t unknown;
 };
 
 /* --- results --- */
@@ -130,7 +105,7 @@ static int16_t error_of(const struct change *change, struct string name, int64_t
 }
 
 /* If a response has several results for one resource, it has changed if any of them is a success. */
-static void note(struct change *change, struct string name, int64_t number, int16_t error)
+void change_note(struct change *change, struct string name, int64_t number, int16_t error)
 {
     const struct result key = {.name = name, .number = number, .error = error};
     struct result *found = map_find(&change->results, result_hash(&key), result_equal, &key);
@@ -144,7 +119,7 @@ static void note(struct change *change, struct string name, int64_t number, int1
     }
 }
 
-static void note_whole(struct change *change, int16_t error)
+void change_note_whole(struct change *change, int16_t error)
 {
     if (error != ERROR_NONE) {
         change->error = error;
@@ -202,7 +177,7 @@ static bool resource(struct change *change, const char *type, struct string name
     return true;
 }
 
-static bool noted_resource(struct change *change, const char *type, struct string name)
+bool change_resource(struct change *change, const char *type, struct string name)
 {
     return resource(change, type, name, error_of(change, name, 0));
 }
@@ -217,7 +192,7 @@ static bool partition(struct change *change, struct string topic, int32_t index,
     return listed;
 }
 
-static bool noted_partition(struct change *change, struct string topic, int32_t index)
+bool change_partition(struct change *change, struct string topic, int32_t index)
 {
     return (!change->by_node || is_first_mention(change, topic, index)) &&
            partition(change, topic, index, error_of(change, topic, index));
@@ -290,7 +265,7 @@ static void alter_configs(struct change *change)
     const struct alter_configs_response *response = change->response;
 
     EACH(result, response->responses) {
-        note(change, result->resource_name, result->resource_type, result->error_code);
+        change_note(change, result->resource_name, result->resource_type, result->error_code);
     }
     EACH(item, body->resources) {
         if (config_resource(change, item->resource_type, item->resource_name)) {
@@ -391,7 +366,7 @@ static void incremental_alter_configs(struct change *change)
     const struct incremental_alter_configs_response *response = change->response;
 
     EACH(result, response->responses) {
-        note(change, result->resource_name, result->resource_type, result->error_code);
+        change_note(change, result->resource_name, result->resource_type, result->error_code);
     }
     EACH(item, body->resources) {
         if (config_resource(change, item->resource_type, item->resource_name)) {
@@ -414,10 +389,10 @@ static void create_topics(struct change *change)
     const struct create_topics_response *response = change->response;
 
     EACH(result, response->topics) {
-        note(change, result->name, 0, result->error_code);
+        change_note(change, result->name, 0, result->error_code);
     }
     EACH(topic, body->topics) {
-        if (noted_resource(change, "Topic", topic->name)) {
+        if (change_resource(change, "Topic", topic->name)) {
             json_member_number(change->json, "partitions",
                                topic->assignments_count > 0 ? topic->assignments_count : topic->num_partitions);
             json_member_number(change->json, "replication_factor",
@@ -455,10 +430,10 @@ static void create_partitions(struct change *change)
     const struct create_partitions_response *response = change->response;
 
     EACH(result, response->results) {
-        note(change, result->name, 0, result->error_code);
+        change_note(change, result->name, 0, result->error_code);
     }
     EACH(topic, body->topics) {
-        if (noted_resource(change, "Topic", topic->name)) {
+        if (change_resource(change, "Topic", topic->name)) {
             json_member_number(change->json, "partitions", topic->count);
         }
     }
@@ -470,7 +445,7 @@ static void elect_leaders(struct change *change)
     const struct elect_leaders_request *body = change->body;
     const struct elect_leaders_response *response = change->response;
 
-    note_whole(change, response->error_code);
+    change_note_whole(change, response->error_code);
     EACH(topic, response->replica_election_results) {
         EACH(result, topic->partition_result) {
             if (partition(change, topic->topic, result->partition_id, result->error_code)) {
@@ -485,15 +460,15 @@ static void alter_partition_reassignments(struct change *change)
     const struct alter_partition_reassignments_request *body = change->body;
     const struct alter_partition_reassignments_response *response = change->response;
 
-    note_whole(change, response->error_code);
+    change_note_whole(change, response->error_code);
     EACH(topic, response->responses) {
         EACH(result, topic->partitions) {
-            note(change, topic->name, result->partition_index, result->error_code);
+            change_note(change, topic->name, result->partition_index, result->error_code);
         }
     }
     EACH(topic, body->topics) {
         EACH(item, topic->partitions) {
-            if (noted_partition(change, topic->name, item->partition_index)) {
+            if (change_partition(change, topic->name, item->partition_index)) {
                 json_member_text(change->json, "operation", item->replicas_count < 0 ? "cancel" : "set");
                 begin_list(change, "replicas");
                 EACH_DETAIL(change, replica, item->replicas) {
@@ -512,7 +487,7 @@ static void delete_records(struct change *change)
 
     EACH(topic, response->topics) {
         EACH(result, topic->partitions) {
-            note(change, topic->name, result->partition_index, result->error_code);
+            change_note(change, topic->name, result->partition_index, result->error_code);
         }
     }
     EACH(topic, body->topics) {
@@ -528,7 +503,7 @@ static void delete_records(struct change *change)
         EACH(item, topic->partitions) {
             const struct result *found = result_of(change, topic->name, item->partition_index);
 
-            if (noted_partition(change, topic->name, item->partition_index)) {
+            if (change_partition(change, topic->name, item->partition_index)) {
                 json_member_number(change->json, "offset", found != NULL ? found->offset : item->offset);
             }
         }
@@ -542,7 +517,7 @@ static void alter_replica_log_dirs(struct change *change)
 
     EACH(topic, response->results) {
         EACH(result, topic->partitions) {
-            note(change, topic->topic_name, result->partition_index, result->error_code);
+            change_note(change, topic->topic_name, result->partition_index, result->error_code);
         }
     }
     EACH(directory, body->dirs) {
@@ -571,80 +546,6 @@ static void write_txn_markers(struct change *change)
     }
 }
 
-/* --- groups --- */
-
-static void delete_groups(struct change *change)
-{
-    const struct delete_groups_request *body = change->body;
-    const struct delete_groups_response *response = change->response;
-
-    EACH(result, response->results) {
-        note(change, result->group_id, 0, result->error_code);
-    }
-    EACH(group, body->groups_names) {
-        if (is_first_mention(change, *group, 0)) {
-            (void)noted_resource(change, "Group", *group);
-        }
-    }
-}
-
-static void offset_delete(struct change *change)
-{
-    const struct offset_delete_request *body = change->body;
-    const struct offset_delete_response *response = change->response;
-
-    note_whole(change, response->error_code);
-    EACH(topic, response->topics) {
-        EACH(result, topic->partitions) {
-            note(change, topic->name, result->partition_index, result->error_code);
-        }
-    }
-    EACH(topic, body->topics) {
-        EACH(item, topic->partitions) {
-            if (noted_partition(change, topic->name, item->partition_index)) {
-                audit_record_string(change->record, "group", body->group_id);
-            }
-        }
-    }
-}
-
-static void alter_share_group_offsets(struct change *change)
-{
-    const struct alter_share_group_offsets_request *body = change->body;
-    const struct alter_share_group_offsets_response *response = change->response;
-
-    note_whole(change, response->error_code);
-    EACH(topic, response->responses) {
-        EACH(result, topic->partitions) {
-            note(change, topic->topic_name, result->partition_index, result->error_code);
-        }
-    }
-    EACH(topic, body->topics) {
-        EACH(item, topic->partitions) {
-            if (noted_partition(change, topic->topic_name, item->partition_index)) {
-                audit_record_string(change->record, "group", body->group_id);
-                json_member_number(change->json, "offset", item->start_offset);
-            }
-        }
-    }
-}
-
-static void delete_share_group_offsets(struct change *change)
-{
-    const struct delete_share_group_offsets_request *body = change->body;
-    const struct delete_share_group_offsets_response *response = change->response;
-
-    note_whole(change, response->error_code);
-    EACH(result, response->responses) {
-        note(change, result->topic_name, 0, result->error_code);
-    }
-    EACH(topic, body->topics) {
-        if (is_first_mention(change, topic->topic_name, 0) && noted_resource(change, "Topic", topic->topic_name)) {
-            audit_record_string(change->record, "group", body->group_id);
-        }
-    }
-}
-
 /* --- the cluster --- */
 
 static void update_features(struct change *change)
@@ -652,12 +553,12 @@ static void update_features(struct change *change)
     const struct update_features_request *body = change->body;
     const struct update_features_response *response = change->response;
 
-    note_whole(change, response->error_code);
+    change_note_whole(change, response->error_code);
     EACH(result, response->results) {
-        note(change, result->feature, 0, result->error_code);
+        change_note(change, result->feature, 0, result->error_code);
     }
     EACH(update, body->feature_updates) {
-        if (noted_resource(change, "Feature", update->feature)) {
+        if (change_resource(change, "Feature", update->feature)) {
             json_member_number(change->json, "level", update->max_version_level);
             json_member_bool(change->json, "downgrade",
                              update->allow_downgrade || update->upgrade_type != FEATURE_UPGRADE);
@@ -705,7 +606,7 @@ static void credential(struct change *change, struct string user, const char *op
 {
     const bool known = mechanism == SASL_SCRAM_SHA_256 || mechanism == SASL_SCRAM_SHA_512;
 
-    if (noted_resource(change, "User", user)) {
+    if (change_resource(change, "User", user)) {
         json_member_text(change->json, "operation", operation);
         json_member_text(change->json, "mechanism", known ? sasl_mechanism_name((enum sasl_mechanism)mechanism) : NULL);
     }
@@ -717,11 +618,11 @@ static void alter_user_scram_credentials(struct change *change)
     const struct alter_user_scram_credentials_response *response = change->response;
 
     EACH(result, response->results) {
-        note(change, result->user, 0, result->error_code);
+        change_note(change, result->user, 0, result->error_code);
     }
     /* An oversized request gets one result, for no user. */
     if (response->results_count == 1 && response->results[0].user.size == 0) {
-        note_whole(change, response->results[0].error_code);
+        change_note_whole(change, response->results[0].error_code);
     }
     EACH(deletion, body->deletions) {
         credential(change, deletion->name, "delete", deletion->mechanism);
@@ -751,7 +652,7 @@ static void create_acls(struct change *change)
     const struct create_acls_response *response = change->response;
 
     EACH(result, response->results) {
-        note(change, STRING_NULL, result - response->results, result->error_code);
+        change_note(change, STRING_NULL, result - response->results, result->error_code);
     }
     EACH(item, body->creations) {
         (void)acl(change,
@@ -768,7 +669,7 @@ static void delete_acls(struct change *change)
     const struct delete_acls_response *response = change->response;
 
     EACH(result, response->filter_results) {
-        note(change, STRING_NULL, result - response->filter_results, result->error_code);
+        change_note(change, STRING_NULL, result - response->filter_results, result->error_code);
         EACH(item, result->matching_acls) {
             (void)acl(change,
                       &(struct acl){item->resource_name, item->principal, item->host, item->resource_type,
@@ -827,7 +728,7 @@ static void alter_client_quotas(struct change *change)
         EACH(part, result->entity) {
             entity += entity_part_hash(part->entity_type, part->entity_name);
         }
-        note(change, STRING_NULL, (int64_t)entity, result->error_code);
+        change_note(change, STRING_NULL, (int64_t)entity, result->error_code);
     }
     EACH(entry, body->entries) {
         uint64_t entity = 0;
@@ -920,18 +821,14 @@ const struct audit_kind AUDIT_CREATE_PARTITIONS = {.describe = create_partitions
 const struct audit_kind AUDIT_CREATE_DELEGATION_TOKEN = {.describe = create_delegation_token};
 const struct audit_kind AUDIT_RENEW_DELEGATION_TOKEN = {.describe = renew_delegation_token};
 const struct audit_kind AUDIT_EXPIRE_DELEGATION_TOKEN = {.describe = expire_delegation_token};
-const struct audit_kind AUDIT_DELETE_GROUPS = {.describe = delete_groups, .by_node = true};
 const struct audit_kind AUDIT_ELECT_LEADERS = {.describe = elect_leaders};
 const struct audit_kind AUDIT_INCREMENTAL_ALTER_CONFIGS =
     {.describe = incremental_alter_configs, VALIDATES(incremental_alter_configs)};
 const struct audit_kind AUDIT_ALTER_PARTITION_REASSIGNMENTS = {.describe = alter_partition_reassignments};
-const struct audit_kind AUDIT_OFFSET_DELETE = {.describe = offset_delete, .by_node = true};
 const struct audit_kind AUDIT_ALTER_CLIENT_QUOTAS = {.describe = alter_client_quotas, VALIDATES(alter_client_quotas)};
 const struct audit_kind AUDIT_ALTER_USER_SCRAM_CREDENTIALS = {.describe = alter_user_scram_credentials};
 const struct audit_kind AUDIT_UPDATE_FEATURES = {.describe = update_features, VALIDATES(update_features)};
 const struct audit_kind AUDIT_UNREGISTER_BROKER = {.describe = unregister_broker};
-const struct audit_kind AUDIT_ALTER_SHARE_GROUP_OFFSETS = {.describe = alter_share_group_offsets, .by_node = true};
-const struct audit_kind AUDIT_DELETE_SHARE_GROUP_OFFSETS = {.describe = delete_share_group_offsets, .by_node = true};
 const struct audit_kind AUDIT_ADD_RAFT_VOTER = {.describe = add_raft_voter};
 const struct audit_kind AUDIT_REMOVE_RAFT_VOTER = {.describe = remove_raft_voter};
 const struct audit_kind AUDIT_UNREGISTER_CONTROLLER = {.describe = unregister_controller};
@@ -943,6 +840,10 @@ bool audit_is_change(const struct rpc_request *request)
     /* Coordinators' markers end ordinary transactions. Only a caller that counts as a member can claim to be one. */
     if (kind == &AUDIT_WRITE_TXN_MARKERS) {
         return !rpc_request_is_from_member(request) || !string_is(request->client_id, RPC_MARKER_CLIENT_ID);
+    }
+    /* Version 10 has no topic names, and no reset uses it. */
+    if (kind == &AUDIT_OFFSET_COMMIT) {
+        return ((const struct offset_commit_request *)request->body)->reset && request->version < 10;
     }
     return kind->describe != NULL &&
            (kind->validate_only == 0 || !*(const bool *)((const char *)request->body + kind->validate_only));

@@ -10,6 +10,7 @@ import { known } from "../../ui/page";
 import { Notice } from "../../ui/states";
 import { type Column, PagedTable } from "../../ui/table";
 import { Name, Text } from "../../ui/text";
+import { rememberReset } from "./undo_reset";
 
 type Request = BodyOf<"post", "/group/offsets">;
 type Result = Schema<"ResetResult">;
@@ -116,7 +117,10 @@ export function ResetOffsets({ id, topics, onClose }: { id: string; topics: stri
         const apply = !!ready && preview.request === queryString(body);
         if (apply && performance.now() - preview.time < READING_MS) return undefined;
         const result = await send("post", "/group/offsets", { query: { id }, body: { ...body, apply } });
-        if (result.applied) return `Reset ${plural(result.items.length, "offset")} of group ${id}.`;
+        if (result.applied) {
+            rememberReset(id, result.items);
+            return `Reset ${plural(result.items.length, "offset")} of group ${id}.`;
+        }
         setPreview({ request: queryString(body), result, time: performance.now() });
         return undefined;
     };

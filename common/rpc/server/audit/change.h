@@ -1,0 +1,40 @@
+/* What audit_changes.c and audit_groups.c share in order to describe a change. Internal to this folder. */
+#ifndef RPC_AUDIT_CHANGE_H
+#define RPC_AUDIT_CHANGE_H
+
+#include "common/base/map.h"
+#include "common/rpc/server/audit/audit_changes.h"
+
+/* Declares `item` for each element of a message's array. */
+#define EACH(item, array)                                                                          \
+    for (const __typeof__(*(array)) *(item) = (array); array##_count > 0 && (item) < (array) + array##_count; (item)++)
+
+struct change {
+    const void *body;
+    const void *response;
+    struct audit_record *record;
+    struct json_writer *json;
+    struct arena arena;
+    struct map results;
+    size_t start;  /* of the resources in the record */
+    int16_t error; /* of the request as a whole */
+    bool open;     /* a resource's object is open */
+    bool failing;  /* the last resource has failed, or counts as such for the size limit */
+    bool by_node;  /* see struct audit_kind */
+    bool untried;  /* see struct rpc_request */
+    uint32_t succeeded;
+    uint32_t failed;
+    uint32_t omitted; /* of the failed */
+    uint32_t unknown;
+};
+
+/* Notes the response's error for a resource; `number` tells resources of one name apart. */
+void change_note(struct change *change, struct string name, int64_t number, int16_t error);
+/* Notes an error of the request as a whole. */
+void change_note_whole(struct change *change, int16_t error);
+/* Counts a resource with its noted error, and opens its object for further members. False: it is not listed. */
+bool change_resource(struct change *change, const char *type, struct string name);
+/* Likewise for a partition. */
+bool change_partition(struct change *change, struct string topic, int32_t index);
+
+#endif
