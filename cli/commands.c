@@ -63,6 +63,7 @@ static const struct option topic_restore_options[] = {
     {"before", 0, "TIME", "take the newest copies from before this time, such as 2026-12-24T18:30, 2h (ago) or now"},
     {"as", 0, "NAME", "the name of the new topic"},
     {"replicas", 'r', "N", "replication factor (default: the original's)"},
+    {"force", 0, NULL, "restore it even if a log directory gets too full"},
     DRY_OPTION,
     NO_OPTION,
 };
@@ -621,8 +622,8 @@ const struct command command_table[] = {
     {"topic undelete", "NAME", 1, 1, "Bring a topic back from the store", NULL, topic_undelete_options,
      topic_undelete_examples, topic_undelete_command},
     {"topic restore", "NAME", 1, 1, "Bring an earlier copy of a backed-up topic back as a new topic",
-     "The topic itself does not change. topic describe lists its copies, and remote.backup.retention.ms\n"
-     "says how long they stay. The new topic has the same settings, but unlimited retention.",
+     "The topic itself does not change. topic describe lists its copies, and how long they stay.\n"
+     "The new topic has the same settings, but unlimited retention. The command waits for the download.",
      topic_restore_options, topic_restore_examples, topic_restore_command},
     {"topic grow", "NAME", 1, 1, "Add partitions to a topic",
      "A group with auto.offset.reset=latest skips the records that reach a new partition before it does.\n"

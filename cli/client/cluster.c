@@ -1,6 +1,7 @@
 /* See cluster.h. */
 #include "cli/client/cluster.h"
 
+#include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/metadata/records.h"
 #include "common/metadata/image.h"
@@ -328,7 +329,7 @@ struct partition_counts cluster_partition_counts(struct server *node, const stru
             partition_counts_add(&counts, partition_health_of(&row, 0));
         }
     }
-    if (counts.under_replicated == 0) {
+    if (counts.under_replicated == 0 && counts.offline == 0) {
         return counts;
     }
     const struct describe_cluster_response *body = server_query(node, API_DESCRIBE_CLUSTER, &request, &reply);
@@ -337,6 +338,8 @@ struct partition_counts cluster_partition_counts(struct server *node, const stru
         counts.under_replicated = body->partition_counts->under_replicated;
         counts.under_min_isr = body->partition_counts->under_min_isr;
         counts.adding = body->partition_counts->adding;
+        counts.restoring = int64_min(body->partition_counts->restoring, counts.offline);
+        counts.offline -= counts.restoring;
     }
     reply_deinit(&reply);
     return counts;

@@ -10,14 +10,18 @@
 #include <stdlib.h>
 
 #define TOPICS_PER_REQUEST 500
+#define BACKUP_RETENTION_MIN_MS 86400000
 
 enum topic_key {
-    KEY_MIN_ISR, KEY_DURABILITY, KEY_UNCLEAN, KEY_BACKUP, KEY_TIERED, KEY_DISABLED, KEY_LAG_MS, KEY_LAG_BYTES, KEY_COUNT
+    KEY_MIN_ISR, KEY_DURABILITY, KEY_UNCLEAN, KEY_BACKUP, KEY_TIERED, KEY_DISABLED, KEY_LAG_MS, KEY_LAG_BYTES,
+    KEY_BACKUP_RETENTION, /* 0.6.0 lacks the keys from here on */
+    KEY_COUNT
 };
 
 static const char *const topic_keys[KEY_COUNT] = {
     "min.insync.replicas",   "durability",              "unclean.leader.election.enable", "remote.backup.enable",
-    "remote.storage.enable", "remote.log.copy.disable", "remote.copy.lag.ms",             "remote.copy.lag.bytes"};
+    "remote.storage.enable", "remote.log.copy.disable", "remote.copy.lag.ms",             "remote.copy.lag.bytes",
+    "remote.backup.retention.ms"};
 
 bool production_options_valid(const struct cli *cli)
 {
@@ -60,10 +64,11 @@ static struct production_server fetch_server(const struct member *member, struct
 static void read_topic_configs(const struct describe_configs_response_results *result, struct production_topic *topic)
 {
     struct string values[KEY_COUNT];
+    int64_t retention_ms;
 
     for (size_t key = 0; key < KEY_COUNT; key++) {
         values[key] = configs_value(result, topic_keys[key]);
-        if (values[key].data == NULL) {
+        if (values[key].data == NULL && key < KEY_BACKUP_RETENTION) {
             return;
         }
     }
@@ -72,6 +77,9 @@ static void read_topic_configs(const struct describe_configs_response_results *r
     topic->fsync = string_is(values[KEY_DURABILITY], "fsync");
     topic->unclean_election = string_is(values[KEY_UNCLEAN], "true");
     topic->copied = string_is(values[KEY_BACKUP], "true");
+    topic->brief_backups = !string_is(values[KEY_TIERED], "true") && values[KEY_BACKUP_RETENTION].data != NULL &&
+                           config_read_number(values[KEY_BACKUP_RETENTION], INT64_MAX, &retention_ms) &&
+                           retention_ms < BACKUP_RETENTION_MIN_MS;
     topic->uploaded = string_is(values[KEY_TIERED], "true") && string_is(values[KEY_DISABLED], "false") &&
                       (string_is(values[KEY_LAG_MS], "0") || string_is(values[KEY_LAG_BYTES], "0"));
 }

@@ -37,7 +37,7 @@ static const struct check {
     {"tls", OF_SERVERS, "all listeners use TLS"},
     {"certificate", OF_SERVERS, "no certificate expires within 30 days"},
     {"backup", OF_SERVERS | OF_TOPICS | OF_ACTIVE, "the store has recent backups of the metadata and group offsets"},
-    {"topic_backup", OF_SERVERS | OF_TOPICS, "every topic is tiered or has a recent copy in the store"},
+    {"topic_backup", OF_SERVERS | OF_TOPICS, "every topic is tiered, or has a recent copy and those of a day"},
     {"metrics", OF_SERVERS, "all servers offer their metrics to other machines"},
     {"scrapes", OF_SERVERS, "the metrics of all servers were read in the last 5 minutes"},
 };
@@ -50,7 +50,7 @@ enum rule_id {
     DEFAULT_DURABILITY, TOPIC_DURABILITY, DEFAULT_UNCLEAN, TOPIC_UNCLEAN,
     NO_RACK, FEW_RACKS, DRAINED_RACK, TOPIC_PLACEMENT, SHARED_HOST,
     ANONYMOUS, PRESUMES_MEMBERS, NO_AUTHORIZER, ALLOWS_EVERYONE, PUBLIC_ACL, PLAINTEXT, STORE_PLAINTEXT, EXPIRES,
-    NO_STORE, OTHER_STORE, METADATA_BACKUP, OFFSETS_BACKUP, TOPIC_UNCOVERED, TOPIC_COPIES,
+    NO_STORE, OTHER_STORE, METADATA_BACKUP, OFFSETS_BACKUP, TOPIC_UNCOVERED, TOPIC_COPIES, BRIEF_BACKUPS,
     NO_HTTP, HTTP_LOOPBACK, NOT_SCRAPED,
     RULE_COUNT
 };
@@ -142,6 +142,8 @@ static const struct rule {
                          "remote.log.copy.disable and remote.copy.lag.ms"},
     [TOPIC_COPIES] = {"topic_backup", "no recent copy is confirmed for some partitions with remote.backup.enable",
                       backup_advice},
+    [BRIEF_BACKUPS] = {"topic_backup", "earlier backups stay for less than a day, so a mistake may be noticed too late",
+                       "millrace config set cluster remote.backup.retention.ms=1d, and unset it on these topics"},
     [NO_HTTP] = {"metrics", "there is no HTTP listener", "set http.port to a free port"},
     [HTTP_LOOPBACK] = {"metrics", "metrics are served on loopback only",
                        "set http.host=0.0.0.0, http.ssl.enable=true and http.authentication=basic"},
@@ -280,6 +282,7 @@ static void judge_topic(struct verdict *verdict, const struct production_topic *
     flag_if(verdict, !topic->fsync, TOPIC_DURABILITY, name, key);
     flag_if(verdict, topic->unclean_election, TOPIC_UNCLEAN, name, key);
     flag_if(verdict, !metadata->is_internal && !topic->copied && !topic->uploaded, TOPIC_UNCOVERED, name, key);
+    flag_if(verdict, topic->copied && topic->brief_backups, BRIEF_BACKUPS, name, key);
 }
 
 /* --- servers --- */

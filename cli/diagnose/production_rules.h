@@ -27,6 +27,7 @@ struct production_topic {
     bool fsync;
     bool unclean_election;
     bool copied;   /* remote.backup.enable */
+    bool brief_backups; /* remote.backup.retention.ms is less than a day, and the topic is not tiered */
     bool uploaded; /* it is tiered, and its uploads are neither disabled nor delayed */
 };
 

@@ -1,24 +1,22 @@
-/* millrace topic undelete, restore and ls --deleted, and the purge of deleted topics (common/tier/tier.h). */
+/* millrace topic undelete and ls --deleted, and the purge of deleted topics (common/tier/tier.h). */
 #include "cli/topic/deleted_topics.h"
 
 #include "cli/client/cluster.h"
 #include "cli/client/configs.h"
 #include "cli/client/tier_status.h"
-#include "cli/text/position.h"
 #include "cli/text/times.h"
-#include "cli/text/zone.h"
+#include "cli/topic/backup_download.h"
 #include "cli/topic/copy_time.h"
 #include "cli/topic/topic_commands.h"
 #include "common/base/memory.h"
 #include "common/tier/tier.h"
 #include "common/wire/error.h"
 #include "wire/describe_cluster.h"
-#include "wire/incremental_alter_configs.h"
 
 #include <inttypes.h>
 
 #define ENDPOINT_NODES 1
-#define COPIES_POLL_MS 200
+#define ERASURE_POLL_MS 200
 
 /* NULL after an error line. A server of an earlier release has no tiered topics, and responds with the count -1. */
 static const struct describe_cluster_response *ask_deleted(struct server *server, struct reply *reply)
@@ -32,17 +30,6 @@ static const struct describe_cluster_response *ask_deleted(struct server *server
     body = server_call_or_complain(server, "list deleted topics", API_DESCRIBE_CLUSTER, &request, reply);
     return body != NULL && server_check(server, "list deleted topics", body->error_code, body->error_message) ? body
                                                                                                               : NULL;
-}
-
-/* NULL after an error line; otherwise the response is for tier_change_result_of. */
-static const void *send_tier_change(struct server *server, struct tier_change change, bool dry, struct reply *reply)
-{
-    struct incremental_alter_configs_request request;
-
-    tier_change_request(&request, &change);
-    request.validate_only = dry;
-    return server_call_or_complain(server, tier_operation_name(change.operation), API_INCREMENTAL_ALTER_CONFIGS,
-                                   &request, reply);
 }
 
 /* --- topic ls --deleted --- */
@@ -140,86 +127,6 @@ static const struct tier_tombstone *choose_deleted(const struct describe_cluster
     return count == 1 ? chosen : NULL;
 }
 
-/* Waits until the controller has looked up the copy of each partition. NULL after --timeout without progress. */
-static const struct tier_report *await_copies(struct session *session, struct uuid topic_id, struct reply *reply)
-{
-    const uint32_t timeout_ms = session->cli->timeout_ms;
-    uint64_t progress_ns = env_now_ns(session->env);
-    int32_t pending = INT32_MAX;
-    struct server *node;
-
-    while (!session->interrupted && env_now_ns(session->env) - progress_ns < timeout_ms * NS_PER_MS &&
-           (node = session_find_node(session)) != NULL) {
-        reply_deinit(reply);
-        const struct tier_report *report =
-            tier_status_ask(node, (struct tier_query){.undeleted = topic_id}, timeout_ms, reply);
-
-        if (report != NULL && report->copies_pending == 0) {
-            return report;
-        }
-        if (report != NULL && report->copies_pending > 0 && report->copies_pending < pending) {
-            pending = report->copies_pending;
-            progress_ns = env_now_ns(session->env);
-        }
-        session_sleep(session, COPIES_POLL_MS);
-    }
-    return NULL;
-}
-
-/* Prints an error line if there are any partitions. */
-static void complain_of_partitions(struct string name, const char *state, const char *fault, const int32_t *partitions,
-                                   int32_t count)
-{
-    struct buffer list = {0};
-
-    for (int32_t i = 0; i < count; i++) {
-        buffer_append_format(&list, "%s%" PRId32, i > 0 ? ", " : "", partitions[i]);
-    }
-    if (count > 0) {
-        cli_error("topic %.*s %s, but these partitions %s: %.*s", STRING_ARGS(name), state, fault, (int)list.size,
-                  (const char *)list.data);
-    }
-    buffer_deinit(&list);
-}
-
-/* False after an error line, unless every partition is known to have the copy that was asked for. `state` is a verb for
- * the topic. */
-static bool check_copies(struct string name, const char *state, const struct tier_report *copies)
-{
-    if (copies == NULL) {
-        cli_error("topic %.*s %s, but whether the store has its records is not known yet", STRING_ARGS(name), state);
-        cli_hint("the controller keeps looking; see millrace status, and millrace topic describe %.*s --offsets",
-                 STRING_ARGS(name));
-        return false;
-    }
-    complain_of_partitions(name, state, "have no complete copy and are empty", copies->without_copy,
-                           copies->without_copy_count);
-    complain_of_partitions(name, state, "may lack records, because a newer copy is damaged or incomplete",
-                           copies->with_older_copy, copies->with_older_copy_count);
-    return copies->without_copy_count <= 0 && copies->with_older_copy_count <= 0;
-}
-
-static void partitions_json(struct json_writer *json, const char *name, const int32_t *partitions, int32_t count)
-{
-    json_name(json, name);
-    json_begin_array(json);
-    for (int32_t i = 0; i < count; i++) {
-        json_number(json, partitions[i]);
-    }
-    json_end_array(json);
-}
-
-static void copy_faults_json(struct json_writer *json, const struct tier_report *copies)
-{
-    if (copies == NULL) {
-        json_member_text(json, "partitions_without_copy", NULL);
-        json_member_text(json, "partitions_with_older_copy", NULL);
-        return;
-    }
-    partitions_json(json, "partitions_without_copy", copies->without_copy, copies->without_copy_count);
-    partitions_json(json, "partitions_with_older_copy", copies->with_older_copy, copies->with_older_copy_count);
-}
-
 static void print_copy_times(const struct tier_report *copies)
 {
     const bool span = copies->oldest_copy_ms != copies->newest_copy_ms;
@@ -233,12 +140,16 @@ static void print_copy_times(const struct tier_report *copies)
     }
 }
 
-/* `copies` is NULL if they are unknown, and for a tiered topic. */
+/* `download` is all zero for a dry run, and for a tiered topic. */
 static void print_undeleted(struct cli *cli, const struct tier_tombstone *topic,
-                            const struct tier_change_result *result, const struct tier_report *copies)
+                            const struct tier_change_result *result, const struct backup_download *download)
 {
+    const struct tier_report *copies = download->report;
+    const int64_t records = copies != NULL ? copies->copy_records : topic->records;
+    const int64_t bytes = copies != NULL ? copies->copy_bytes : topic->bytes;
+    char content[BACKUP_CONTENT_TEXT_MAX];
     const bool dry = arguments_has(&cli->arguments, "dry-run");
-    char text[SIZE_TEXT_MAX];
+    char text[UUID_TEXT_SIZE + 1];
     char age[DURATION_TEXT_MAX];
 
     if (topic->backup_incomplete) {
@@ -251,11 +162,11 @@ static void print_undeleted(struct cli *cli, const struct tier_tombstone *topic,
         json_member_string(json, "name", result->name);
         json_member_text(json, "topic_id", dry ? NULL : uuid_format(result->topic_id, text));
         json_member_number(json, "partitions", topic->partition_count);
-        json_member_known(json, "records", topic->records);
-        json_member_known(json, "bytes", topic->bytes);
+        json_member_known(json, "records", records);
+        json_member_known(json, "bytes", bytes);
         json_member_known(json, "max_timestamp", topic->max_timestamp);
         json_member_bool(json, "backup_incomplete", topic->backup_incomplete);
-        copy_faults_json(json, copies);
+        backup_download_json(download, json);
         cli_json_end(cli);
         return;
     }
@@ -263,20 +174,19 @@ static void print_undeleted(struct cli *cli, const struct tier_tombstone *topic,
         if (dry) {
             cli_note("%.*s can be undeleted; a dry run does not look for its copies", STRING_ARGS(result->name));
         } else if (copies != NULL && copies->without_copy_count < topic->partition_count) {
-            cli_note("%.*s: %" PRId32 " of %" PRId32 " partitions undeleted from their newest whole copies; each gets "
-                     "a leader when its copy is downloaded",
+            cli_note("%.*s: %" PRId32 " of %" PRId32 " partitions undeleted from their newest whole copies%s%s",
                      STRING_ARGS(result->name), topic->partition_count - copies->without_copy_count,
-                     topic->partition_count);
+                     topic->partition_count, records >= 0 ? "; " : "",
+                     records >= 0 ? backup_content_format(records, bytes, content) : "");
             print_copy_times(copies);
             cli_note("records that are newer than the copies are missing, if there were any, and new records take "
                      "their offsets");
         }
         return;
     }
-    cli_note("%.*s %s: %" PRId32 " partition%s, %" PRId64 " record%s%s%s", STRING_ARGS(result->name),
-             dry ? "can be undeleted" : "undeleted", topic->partition_count, topic->partition_count == 1 ? "" : "s",
-             topic->records, topic->records == 1 ? "" : "s", topic->bytes >= 0 ? ", " : "",
-             topic->bytes >= 0 ? size_format(topic->bytes, text) : "");
+    cli_note("%.*s %s: %" PRId32 " partition%s, %s", STRING_ARGS(result->name), dry ? "can be undeleted" : "undeleted",
+             topic->partition_count, topic->partition_count == 1 ? "" : "s",
+             backup_content_format(records, bytes, content));
     cli_note("records that had not been uploaded are missing, if there were any, and new records take their offsets");
     if (topic->max_timestamp >= 0 && topic->max_timestamp <= topic->deleted_ms) {
         cli_note("the newest record is from %s before the deletion",
@@ -289,26 +199,28 @@ static int undelete_topic(struct server *server, const struct tier_tombstone *to
     struct cli *cli = server->session->cli;
     const bool dry = arguments_has(&cli->arguments, "dry-run");
     struct reply reply;
-    const void *body = send_tier_change(server, change, dry, &reply);
+    const void *body = tier_change_send(server, change, dry, &reply);
     const struct tier_change_result result =
         body != NULL ? tier_change_result_of(body) : (struct tier_change_result){.error_code = ERROR_NETWORK_EXCEPTION};
+    struct backup_download download = {0};
     bool complete = false;
 
     if (result.error_code == ERROR_NONE && dry) {
-        print_undeleted(cli, topic, &result, NULL);
+        print_undeleted(cli, topic, &result, &download);
         complete = true;
     } else if (result.error_code == ERROR_NONE) {
         const char *name = change.new_name.size > 0 ? change.new_name.data : cli->arguments.values[0];
         const bool copied = topic->records < 0;
-        struct reply lookup = {0};
-        const struct tier_report *copies = copied ? await_copies(cli->session, result.topic_id, &lookup) : NULL;
 
-        print_undeleted(cli, topic, &result, copies);
+        if (copied) {
+            backup_download_await(cli->session, result.topic_id, &download);
+        }
+        print_undeleted(cli, topic, &result, &download);
         if (!cli->json) {
             cli_note("restart idempotent producers that have kept running: they can fail if records are missing");
         }
-        complete = !copied || check_copies(result.name, "exists again", copies);
-        reply_deinit(&lookup);
+        complete = !copied || backup_download_check(&download, result.name, "exists again");
+        backup_download_deinit(&download);
         cluster_settle(cli->session, &name, 1, true);
     } else if (result.error_code == ERROR_TOPIC_ALREADY_EXISTS) {
         cli_error("cannot undelete topic %.*s: %.*s", STRING_ARGS(topic->name), STRING_ARGS(result.error_message));
@@ -359,144 +271,6 @@ int topic_undelete_command(struct cli *cli)
     }
     reply_deinit(&reply);
     return code;
-}
-
-/* --- topic restore --- */
-
-/* `copies` is NULL if they are unknown. */
-static void print_restored(struct cli *cli, int32_t partitions, const struct tier_change_result *result,
-                           const struct tier_report *copies)
-{
-    const bool dry = arguments_has(&cli->arguments, "dry-run");
-    const int32_t restored = copies != NULL ? partitions - copies->without_copy_count : 0;
-    char oldest[TIME_TEXT_MAX];
-    char newest[TIME_TEXT_MAX];
-
-    if (cli->json) {
-        struct json_writer *json = cli_json_begin(cli);
-        char id[UUID_TEXT_SIZE + 1];
-
-        json_member_string(json, "name", result->name);
-        json_member_text(json, "topic_id", dry ? NULL : uuid_format(result->topic_id, id));
-        json_member_number(json, "partitions", partitions);
-        json_member_known(json, "oldest_copy_ms", restored > 0 ? copies->oldest_copy_ms : -1);
-        json_member_known(json, "newest_copy_ms", restored > 0 ? copies->newest_copy_ms : -1);
-        copy_faults_json(json, copies);
-        cli_json_end(cli);
-    } else if (dry) {
-        cli_note("%.*s can be restored; a dry run does not look for the copies", STRING_ARGS(result->name));
-    } else if (restored > 0) {
-        const bool span = copies->oldest_copy_ms != copies->newest_copy_ms;
-
-        cli_note("%.*s: %" PRId32 " of %" PRId32 " partitions restored from copies of %s%s%s; each gets a leader when "
-                 "its copy is downloaded",
-                 STRING_ARGS(result->name), restored, partitions, copy_time_format(copies->oldest_copy_ms, oldest),
-                 span ? " to " : "", span ? copy_time_format(copies->newest_copy_ms, newest) : "");
-    }
-    if (result->may_expire) {
-        cli_note("warning: %.*s has a limited retention, as a topic policy may require, so its records can expire",
-                 STRING_ARGS(result->name));
-    } else if (!cli->json && restored > 0) {
-        cli_note("its retention is unlimited: delete it when you are done");
-    }
-}
-
-static void explain_not_restored(struct string topic, const struct tier_change_result *result)
-{
-    cli_error("cannot restore topic %.*s: %.*s", STRING_ARGS(topic),
-              STRING_ARGS(result->error_message.size > 0 ? result->error_message
-                                                         : string_of(kafka_error_name(result->error_code))));
-    if (result->error_code == ERROR_TOPIC_ALREADY_EXISTS) {
-        cli_hint("choose another name with --as");
-    } else if (result->error_code == ERROR_TOPIC_AUTHORIZATION_FAILED) {
-        cli_hint("this needs Read on the topic, and Create on the new name");
-    } else if (result->error_code == ERROR_INVALID_REPLICATION_FACTOR) {
-        cli_hint("ask for fewer replicas with --replicas, or add nodes: millrace node ls");
-    } else if (result->error_code == ERROR_INVALID_REQUEST && result->name.size == 0) {
-        cli_hint("servers of 0.6.0 or earlier cannot restore a topic: upgrade them, and then run millrace upgrade");
-    } else if (result->error_code == ERROR_POLICY_VIOLATION) {
-        cli_hint("the copies, if there are any, are listed by: millrace topic describe %.*s", STRING_ARGS(topic));
-    }
-}
-
-static bool restore_topic(struct server *server, const struct metadata_response_topics *topic,
-                          struct tier_change change)
-{
-    struct cli *cli = server->session->cli;
-    const bool dry = arguments_has(&cli->arguments, "dry-run");
-    struct reply reply;
-    struct reply lookup = {0};
-    const void *body = send_tier_change(server, change, dry, &reply);
-    bool complete = false;
-
-    if (body != NULL) {
-        const struct tier_change_result result = tier_change_result_of(body);
-        const bool created = result.error_code == ERROR_NONE && !dry;
-        const struct tier_report *copies = created ? await_copies(cli->session, result.topic_id, &lookup) : NULL;
-
-        if (result.error_code == ERROR_NONE) {
-            print_restored(cli, topic->partitions_count, &result, copies);
-            complete = dry || check_copies(result.name, "was created", copies);
-        } else {
-            explain_not_restored(topic->name, &result);
-        }
-        if (created) {
-            cluster_settle(cli->session, &change.new_name.data, 1, true);
-        }
-    }
-    reply_deinit(&lookup);
-    reply_deinit(&reply);
-    return complete;
-}
-
-int topic_restore_command(struct cli *cli)
-{
-    const char *before = arguments_value(&cli->arguments, "before");
-    const char *new_name = arguments_value(&cli->arguments, "as");
-    struct tier_change change = tier_change_of(TIER_RESTORE, UUID_ZERO);
-    struct reply reply = {0};
-    int64_t replicas;
-    bool restored = false;
-
-    if (before == NULL || new_name == NULL || new_name[0] == '\0') {
-        cli_error("topic restore needs --before TIME and --as NAME");
-        cli_hint("the copies are listed by: millrace topic describe %s", cli->arguments.values[0]);
-        return EXIT_USAGE;
-    }
-    if (!moment_parse(before, 0, &change.before_ms)) {
-        cli_error("--before: \"%s\" is not a time such as 2026-12-24T18:30 (UTC), a duration such as 2h, or now",
-                  before);
-        return EXIT_USAGE;
-    }
-    if (!cli_option_integer(cli, "replicas", 1, METADATA_REPLICAS_MAX, -1, &replicas)) {
-        return EXIT_USAGE;
-    }
-    if (time_lacks_zone(before)) {
-        cli_note(ZONE_NOTE, before);
-    }
-    struct server *admin = cli_admin(cli);
-    struct server *server = admin != NULL ? session_metadata(cli->session) : NULL;
-
-    if (server == NULL || !moment_parse(before, env_wall_ms(cli->session->env), &change.before_ms)) {
-        return EXIT_FAILED;
-    }
-    const struct metadata_response *body = cluster_topics(server, cli->arguments.values, 1, &reply);
-
-    if (body == NULL || body->topics_count != 1) {
-        server_complain(server, "find the topic", reply.call.status);
-    } else if (body->topics->partitions_count == 0) {
-        cli_topic_error("restore", body->topics->name, server->name, body->topics->error_code, STRING_NULL);
-        if (body->topics->error_code == ERROR_UNKNOWN_TOPIC_OR_PARTITION) {
-            cli_hint("a deleted topic must first be undeleted: millrace topic ls --deleted");
-        }
-    } else {
-        change.topic_id = body->topics->topic_id;
-        change.new_name = string_of(new_name);
-        change.replication_factor = (int16_t)replicas;
-        restored = restore_topic(admin, body->topics, change);
-    }
-    reply_deinit(&reply);
-    return restored ? EXIT_DONE : EXIT_FAILED;
 }
 
 /* --- topic delete --- */
@@ -593,7 +367,7 @@ void deleted_topics_warn_of_pending(struct session *session, const char *const *
 static int16_t purge_deleted(struct server *server, const struct tier_tombstone *topic)
 {
     struct reply reply;
-    const void *body = send_tier_change(server, tier_change_of(TIER_PURGE, topic->topic_id), false, &reply);
+    const void *body = tier_change_send(server, tier_change_of(TIER_PURGE, topic->topic_id), false, &reply);
     int16_t error = ERROR_NETWORK_EXCEPTION;
 
     if (body != NULL) {
@@ -646,7 +420,7 @@ static bool await_erasure(struct session *session, struct string name, struct uu
         if (done || failed) {
             return done;
         }
-        session_sleep(session, COPIES_POLL_MS);
+        session_sleep(session, ERASURE_POLL_MS);
     }
 }
 

@@ -321,11 +321,13 @@ static void print_copies(struct cli *cli, const struct tier_backup_status *backu
     struct table table;
 
     if (backup->points_count > 0) {
-        table_init(&table, "COPY-BEFORE PARTITIONS> RECORDS>");
+        table_init(&table, "COPY-BEFORE PARTITIONS> RECORDS> SIZE> KEPT-UNTIL");
         for (int32_t i = 0; i < backup->points_count; i++) {
             table_cell(&table, "%s", copy_time_format(backup->points[i].before_ms, time));
             table_cell(&table, "%" PRId32, backup->points[i].partitions);
             table_cell(&table, "%" PRId64, backup->points[i].records);
+            table_size(&table, backup->points[i].bytes);
+            table_cell(&table, "%s", copy_time_format_until(backup->points[i].kept_ms, time));
         }
         cli_table_end(cli, &table);
     }

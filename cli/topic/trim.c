@@ -26,6 +26,7 @@ struct trim {
     bool refused; /* for a reason that holds for the whole topic, and which has been reported */
     bool failed;
     int64_t copied_ms;      /* the latest time of a whole copy with deleted records; 0: there is none */
+    int64_t kept_ms;        /* all those copies stay until then; 0: a node of 0.7.0 has not said */
     int32_t gaps;           /* partitions whose deleted records the store may lack, ... */
     struct buffer gap_text; /* ... and why, for the first one */
 };
@@ -69,6 +70,9 @@ static void print_trimmed(struct trim *trim, const struct delete_records_respons
     }
     trim->failed = trim->failed || answer->error_code != ERROR_NONE;
     trim->copied_ms = int64_max(trim->copied_ms, answer->copied_ms);
+    if (answer->kept_ms > 0) {
+        trim->kept_ms = trim->kept_ms > 0 ? int64_min(trim->kept_ms, answer->kept_ms) : answer->kept_ms;
+    }
     if (answer->backup_gap.data != NULL && trim->gaps++ == 0) {
         text_append_shown(&trim->gap_text, answer->backup_gap);
     }
@@ -79,6 +83,7 @@ static void print_trimmed(struct trim *trim, const struct delete_records_respons
         json_member_number(json, "start_offset", answer->low_watermark);
         if (answer->copied_ms > 0) {
             json_member_number(json, "copied_ms", answer->copied_ms);
+            json_member_known(json, "kept_ms", answer->kept_ms > 0 ? answer->kept_ms : -1);
         }
         json_end_object(json);
     } else if (answer->error_code == ERROR_NONE) {
@@ -176,7 +181,9 @@ static void print_backup(const struct trim *trim)
                  trim->gaps, trim->gaps == 1 ? "" : "s", (int)trim->gap_text.size, (const char *)trim->gap_text.data);
     }
     if (trim->copied_ms > 0 && trim->copied_ms < INT64_MAX && !trim->cli->json) {
-        cli_note("the records stay in the store for remote.backup.retention.ms, and until two more backups are made");
+        if (trim->kept_ms > 0) {
+            cli_note("the records stay in the store at least until %s", copy_time_format_until(trim->kept_ms, before));
+        }
         cli_note("to get the records back: millrace topic restore %.*s --before %s --as %.*s-old", STRING_ARGS(topic),
                  copy_time_format(trim->copied_ms + 1, before), STRING_ARGS(topic));
     }

@@ -118,8 +118,8 @@ static const struct config_definition topic_rows[] = {
     CONFIG_INT32("remote.backup.topic.interval.ms", MS, OWN, "3600000", 100, INT32_MAX,
                  "How often topics with remote.backup.enable are copied to the store."),
     CONFIG_INT64("remote.backup.retention.ms", MS, DYNAMIC | OWN, "0", 0, INT64_MAX,
-                 "Time for which a whole copy can still be restored after a newer one has replaced it. The newest two "
-                 "always stay."),
+                 "Time for which a whole copy can still be restored after a newer one has replaced it. It is at least "
+                 "remote.backup.topic.interval.ms."),
     CONFIG_INT32("remote.restore.nodes", PLAIN, DYNAMIC | OWN, "1", 1, INT32_MAX,
                  "How many nodes a cluster that is restored from the store waits for before it places the replicas. "
                  "The restore sets it. Only the value for the whole cluster counts."),

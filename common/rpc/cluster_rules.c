@@ -5,8 +5,10 @@
 #include "common/config/addresses.h"
 #include "common/config/cluster/topic_config.h"
 #include "common/metadata/image.h"
+#include "common/metadata/restore.h"
 #include "common/rpc/directory_problems.h"
 #include "common/rpc/verdict.h"
+#include "common/tier/tier.h"
 #include "common/wire/error.h"
 #include "wire/describe_quorum.h"
 
@@ -58,6 +60,12 @@ bool partition_is_unwritable(const struct image *image, const struct partition_i
     return false;
 }
 
+bool partition_is_restoring(const struct image *image, const struct topic_image *topic,
+                            const struct partition_image *partition)
+{
+    return image_partition_awaits_restore(image, partition) && tier_is_undeleting(image, topic_image_id(topic));
+}
+
 void partition_counts_add(struct partition_counts *counts, enum partition_health health)
 {
     counts->offline += health == PARTITION_HEALTH_OFFLINE;
@@ -89,6 +97,10 @@ void partition_counts_add_topic(struct partition_counts *counts, const struct im
     int32_t min_isr = 0; /* needed only if a replica is missing */
 
     for (int32_t i = 0; topic_image_partition(topic, i, &partition); i++) {
+        if (partition_is_restoring(image, topic, &partition)) {
+            counts->restoring++;
+            continue;
+        }
         if (min_isr == 0 && partition.isr_count < partition.replica_count) {
             min_isr = min_isr_of(counts, image, config, topic_image_name(topic));
         }
@@ -113,6 +125,16 @@ void problems_add_partitions(struct problems *problems, const struct partition_c
         problems_add(problems, PROBLEM_UNDER_MIN_ISR,
                      "%" PRId64 " partition%s too few in-sync replicas to accept writes", counts->under_min_isr,
                      counts->under_min_isr == 1 ? " has" : "s have");
+    }
+}
+
+void problems_add_restoring_topic(struct problems *problems, const struct image *image)
+{
+    if (tier_undeleting_at(image, 0) != NULL) {
+        problems_add(problems, PROBLEM_RESTORE_WAITS,
+                     "topic %.*s was undeleted or restored, and its backup is being downloaded: if that fails, the "
+                     "controller logs copy_lookup_failed, or the nodes log copy_download_failed",
+                     STRING_ARGS(topic_image_name(tier_undeleting_at(image, 0))));
     }
 }
 

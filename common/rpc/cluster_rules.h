@@ -28,6 +28,7 @@ struct partition_counts {
     int64_t under_replicated; /* of those with a leader */
     int64_t under_min_isr;    /* of the under-replicated ones */
     int64_t adding;           /* healthy, but a replica that a reassignment adds is not in sync yet */
+    int64_t restoring;        /* not counted as offline: see partition_is_restoring */
     int32_t default_min_isr;  /* private to partition_counts_add_topic; 0: not resolved yet */
 };
 
@@ -38,6 +39,10 @@ enum partition_health partition_health_of(const struct partition_image *partitio
  * directories that the metadata does not record. The directory is the problem, so such partitions are not counted. */
 bool partition_is_unwritable(const struct image *image, const struct partition_image *partition,
                              const struct problem_list *reported);
+/* Whether the partition is of a topic that was undeleted or restored, and waits for its first leader. That is work in
+ * progress, which the problem restore_waits reports. */
+bool partition_is_restoring(const struct image *image, const struct topic_image *topic,
+                            const struct partition_image *partition);
 void partition_counts_add(struct partition_counts *counts, enum partition_health health);
 /* Adds all partitions of a topic. `config` is the server's file, for the default of min.insync.replicas. All calls
  * for one `counts` must pass the same image and file. */
@@ -45,9 +50,11 @@ void partition_counts_add_topic(struct partition_counts *counts, const struct im
                                 const struct topic_image *topic);
 
 void problems_add_partitions(struct problems *problems, const struct partition_counts *counts);
+/* For the first topic that was undeleted or restored, and still waits for its records. */
+void problems_add_restoring_topic(struct problems *problems, const struct image *image);
 void problems_add_fenced_node(struct problems *problems, int32_t id);
 void problems_add_no_nodes(struct problems *problems);
-/* What the three functions above find in the metadata. Visits every partition. */
+/* Finds fenced nodes, the lack of any, and the problems of partitions in the metadata. Visits every partition. */
 void problems_add_metadata(struct problems *problems, const struct image *image, const struct config *config);
 
 /* A voter as the active controller sees it. A negative age means never. */

@@ -2,6 +2,7 @@
 #include "common/tier/copies.h"
 
 #include "common/base/assert.h"
+#include "common/base/hash.h"
 #include "common/metadata/restore.h"
 
 bool whole_copy_is_automatic(struct string topic)
@@ -16,10 +17,20 @@ bool inventory_has_object(const struct store_inventory *inventory, const struct 
     return item != NULL && item->size == entry->bytes + entry->index_size;
 }
 
-static bool copy_is_complete(const struct store_inventory *inventory, const struct manifest *manifest)
+int64_t whole_copy_object_digest(const char *name)
 {
+    return (int64_t)(hash_string(string_of(name)) >> 1) | 1;
+}
+
+static bool copy_is_complete(const struct whole_copy_search *search, const struct manifest *manifest)
+{
+    const int64_t damaged = search->filter.damaged_object;
+
     for (uint32_t i = 0; i < manifest->objects.count; i++) {
-        if (!inventory_has_object(inventory, &manifest->objects.entries[i])) {
+        const struct object_entry *entry = &manifest->objects.entries[i];
+
+        if (!inventory_has_object(search->inventory, entry) ||
+            (damaged != 0 && whole_copy_object_digest(entry->name.text) == damaged)) {
             return false;
         }
     }
@@ -39,16 +50,16 @@ enum status whole_copy_next(struct whole_copy_search *search, struct store *stor
         }
         const enum status status = manifest_load(store, call, name, manifest);
 
-        if (status == STATUS_OK && search->before_ms > 0 && manifest->written_ms >= search->before_ms) {
+        if (status == STATUS_OK && search->filter.before_ms > 0 && manifest->written_ms >= search->filter.before_ms) {
             manifest_deinit(manifest);
             search->skipped = 0; /* those were written later still */
             continue;
         }
-        if (status == STATUS_OK && copy_is_complete(search->inventory, manifest)) {
+        if (status == STATUS_OK && copy_is_complete(search, manifest)) {
             return STATUS_OK;
         }
         manifest_deinit(manifest);
-        if (status != STATUS_OK && (search->strict || !store_status_is_damage(status))) {
+        if (status != STATUS_OK && (search->filter.strict || !store_status_is_damage(status))) {
             return status;
         }
         search->skipped++;
@@ -72,7 +83,7 @@ bool whole_copy_location(const struct image *image, const struct store_location 
 }
 
 enum status whole_copy_find(struct store *store, struct store_call *call, const struct image *image,
-                            const struct store_location *own, bool strict, int64_t before_ms, struct whole_copy *copy)
+                            const struct store_location *own, struct whole_copy_filter filter, struct whole_copy *copy)
 {
     struct store_inventory inventory = {0};
     struct store_location location;
@@ -82,8 +93,7 @@ enum status whole_copy_find(struct store *store, struct store_call *call, const 
     *copy = (struct whole_copy){0};
     for (size_t i = 0; status == STATUS_OK && whole_copy_location(image, own, i, &location); i++) {
         status = store_inventory_load(&inventory, store, call, store_folder_of_partition(&location).text);
-        struct whole_copy_search search = {
-            .inventory = &inventory, .position = inventory.count, .strict = strict, .before_ms = before_ms};
+        struct whole_copy_search search = {.inventory = &inventory, .position = inventory.count, .filter = filter};
         struct manifest manifest = {0};
         struct store_key key;
 

@@ -10,13 +10,22 @@
 /* Whether this is an internal topic that every cluster with a store copies: group offsets or the state of queues. */
 bool whole_copy_is_automatic(struct string topic);
 
+/* A positive number that stands for the object with this name. */
+int64_t whole_copy_object_digest(const char *name);
+
+/* Which copies count; all zero: all complete ones. */
+struct whole_copy_filter {
+    bool strict;            /* a manifest that cannot be read fails the search, and is not skipped */
+    int64_t before_ms;      /* if positive, only copies that were written before this time count */
+    int64_t damaged_object; /* a copy that has the object with this digest is skipped */
+};
+
 /* Goes through the copies of one partition, from the newest to the oldest. */
 struct whole_copy_search {
     const struct store_inventory *inventory; /* of the partition's folder of copies */
     size_t position;                   /* its count at first; then the index of the manifest that was found */
     uint32_t skipped;                  /* the copies so far that are damaged, incomplete or of a later format */
-    bool strict;                       /* a manifest that cannot be read fails the search, and is not skipped */
-    int64_t before_ms;                 /* if positive, only copies that were written before this time count */
+    struct whole_copy_filter filter;
 };
 
 /* Loads the next complete copy into `manifest`, which must be empty. Blocks. END: there is none. */
@@ -34,10 +43,9 @@ struct whole_copy {
     uint32_t skipped;         /* as in struct whole_copy_search */
 };
 
-/* Finds the partition's newest complete copy in those folders. Blocks. `strict` and `before_ms` are as in struct
- * whole_copy_search. */
+/* Finds the partition's newest complete copy in those folders. Blocks. */
 MUST_USE enum status whole_copy_find(struct store *store, struct store_call *call, const struct image *image,
-                                     const struct store_location *own, bool strict, int64_t before_ms,
+                                     const struct store_location *own, struct whole_copy_filter filter,
                                      struct whole_copy *copy);
 
 /* Whether the inventory has the data object, with its full size. */

@@ -16,7 +16,7 @@ struct partition_copy {
 
 /* What a restore at the time that the merge has reached would find of a partition. */
 struct partition_state {
-    int64_t records;
+    struct tier_copy copy;
     size_t round; /* of its last copy, from 1; 0: it has none */
 };
 
@@ -26,6 +26,41 @@ void copy_list_add(struct copy_list *list, struct tier_copy copy)
         list->copies[list->count++] = copy;
     }
     list->oldest_ms = list->oldest_ms > 0 ? int64_min(list->oldest_ms, copy.written_ms) : copy.written_ms;
+}
+
+bool copy_list_choose(const struct copy_list *list, int64_t before_ms, struct tier_copy *copy)
+{
+    *copy = (struct tier_copy){0};
+    for (int32_t i = 0; i < list->count; i++) {
+        if (list->copies[i].written_ms < before_ms) {
+            *copy = list->copies[i];
+            return true;
+        }
+    }
+    return list->oldest_ms >= before_ms;
+}
+
+bool tier_restore_preview(const struct image *image, const struct topic_image *topic, int64_t before_ms,
+                          struct tier_restore_point *preview)
+{
+    *preview = (struct tier_restore_point){.oldest_ms = -1, .kept_ms = -1};
+    for (int32_t i = 0; i < topic_image_partition_count(topic); i++) {
+        const struct copy_list list = tier_copy_list(image, (struct topic_partition){topic_image_id(topic), i});
+        struct tier_copy copy;
+
+        if (!copy_list_choose(&list, before_ms, &copy)) {
+            return false;
+        }
+        if (copy.written_ms > 0) {
+            preview->oldest_ms =
+                preview->partitions++ > 0 ? int64_min(preview->oldest_ms, copy.written_ms) : copy.written_ms;
+            preview->before_ms = int64_max(preview->before_ms, copy.written_ms + 1);
+            preview->records += copy.records;
+            preview->bytes = preview->bytes < 0 || tier_copy_bytes(copy) < 0 ? -1 : preview->bytes + copy.bytes;
+            preview->undecided += copy.undecided;
+        }
+    }
+    return true;
 }
 
 static int compare_written(const void *left, const void *right)
@@ -68,37 +103,46 @@ static int64_t gather_copies(const struct image *image, const struct topic_image
 
 /* Appends a restore point for each round of the sorted copies. A round also ends before a partition's second copy, and
  * before the first copy that has lost records, because the moment before a loss is the one that users look for. */
-static void merge_rounds(const struct partition_copy *copies, size_t count, int32_t partitions, struct buffer *points)
+static void merge_rounds(const struct partition_copy *copies, size_t count, int32_t partitions, int64_t retention_ms,
+                         struct buffer *points)
 {
     struct partition_state *states = memory_alloc_zero((size_t)partitions, sizeof(*states));
-    struct tier_restore_point point = {0};
+    struct tier_restore_point point = {.oldest_ms = -1};
+    int64_t known_bytes = 0;
+    int32_t unknown_sizes = 0;
     size_t round = 1;
     bool round_has_loss = false;
 
     for (size_t i = 0; i < count; i++) {
         const struct tier_copy copy = copies[i].copy;
         struct partition_state *state = &states[copies[i].partition];
-        const bool loss = copy.records < state->records;
+        const bool loss = copy.records < state->copy.records;
 
         if (i > 0 && copy.written_ms >= point.before_ms &&
             (copy.written_ms - point.before_ms > ROUND_PAUSE_MS || state->round == round ||
              (loss && !round_has_loss))) {
+            point.kept_ms = copy.written_ms + int64_min(retention_ms, INT64_MAX - copy.written_ms);
             buffer_append(points, &point, sizeof(point));
             round++;
             round_has_loss = false;
         }
         round_has_loss |= loss;
+        known_bytes += copy.bytes - state->copy.bytes;
+        unknown_sizes += (tier_copy_bytes(copy) < 0) - (tier_copy_bytes(state->copy) < 0);
         point.before_ms = copy.written_ms + 1;
         point.partitions += state->round == 0;
-        point.records += copy.records - state->records;
-        *state = (struct partition_state){copy.records, round};
+        point.records += copy.records - state->copy.records;
+        point.bytes = unknown_sizes > 0 ? -1 : known_bytes;
+        point.undecided += copy.undecided - state->copy.undecided;
+        *state = (struct partition_state){copy, round};
     }
+    point.kept_ms = -1;
     buffer_append(points, &point, sizeof(point));
     memory_free(states);
 }
 
 struct tier_backup_status tier_backup_status_of(const struct image *image, const struct topic_image *topic,
-                                                struct arena *arena)
+                                                int64_t retention_ms, struct arena *arena)
 {
     struct tier_backup_status status = {.topic_id = topic_image_id(topic), .oldest_ms = -1};
     struct buffer copies = {0};
@@ -108,7 +152,7 @@ struct tier_backup_status tier_backup_status_of(const struct image *image, const
 
     if (count > 0) {
         qsort(copies.data, count, sizeof(struct partition_copy), compare_written);
-        merge_rounds((const void *)copies.data, count, topic_image_partition_count(topic), &rounds);
+        merge_rounds((const void *)copies.data, count, topic_image_partition_count(topic), retention_ms, &rounds);
     }
     const struct tier_restore_point *points = (const void *)rounds.data;
     size_t left = rounds.size / sizeof(*points);
@@ -136,6 +180,8 @@ void tier_backup_status_json(const struct tier_backup_status *status, struct jso
         json_member_number(json, "before_ms", status->points[i].before_ms);
         json_member_number(json, "partitions", status->points[i].partitions);
         json_member_number(json, "records", status->points[i].records);
+        json_member_known(json, "bytes", status->points[i].bytes);
+        json_member_known(json, "kept_ms", status->points[i].kept_ms);
         json_end_object(json);
     }
     json_end_array(json);

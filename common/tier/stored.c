@@ -27,6 +27,8 @@
 #define KEY_LOG_START STRING("log.start")
 #define KEY_BACKUP_ANSWER STRING("backup.answer")
 #define KEY_COPIES STRING("copies")
+#define KEY_COPY_DETAILS STRING("copies.details")
+#define KEY_REJECTED_COPY STRING("undelete.rejected")
 #define KEY_FORMER_COPIES STRING("copies.former")
 #define KEY_RESTORE_SOURCE STRING("restore.source")
 #define PREFIX_FORMER "former:"
@@ -209,11 +211,26 @@ static void take_copies(struct string value, struct copy_list *list)
     list->oldest_ms = oldest_ms;
 }
 
+/* Release 0.7.0 replaces a list and leaves its details, so they count only if they have the list's time. */
+static void take_copy_details(struct string value, struct copy_list *list)
+{
+    if (value.data == NULL || take_number(&value) != list->current_ms) {
+        return;
+    }
+    list->policy = take_number(&value);
+    list->policy_ms = take_number(&value);
+    for (int32_t i = 0; i < list->count; i++) {
+        list->copies[i].bytes = take_number(&value);
+        list->copies[i].undecided = (int32_t)take_number(&value);
+    }
+}
+
 struct copy_list tier_copy_list(const struct image *image, struct topic_partition partition)
 {
     struct copy_list list = {0};
 
     take_copies(get(image, partition_resource(partition), KEY_COPIES), &list);
+    take_copy_details(get(image, partition_resource(partition), KEY_COPY_DETAILS), &list);
     if (tier_kept_copies_expiry(image, partition.topic_id) >= 0) {
         take_copies(get(image, partition_resource(partition), KEY_FORMER_COPIES), &list);
     }
@@ -364,23 +381,31 @@ int64_t tier_undeleted_copy_end(const struct image *image, struct topic_partitio
     return tier_undeleted_has_copy(image, partition) ? tier_undelete_offset(image, partition) : 0;
 }
 
-int64_t tier_undeleted_copy_ms(const struct image *image, struct topic_partition partition)
+struct chosen_copy tier_chosen_copy(const struct image *image, struct topic_partition partition)
 {
     struct string value = get(image, partition_resource(partition), KEY_UNDELETE_COPY);
+    struct chosen_copy chosen = {0};
 
     (void)take_word(&value); /* the name */
     (void)take_word(&value); /* the first offset */
-    return take_number(&value);
+    chosen.written_ms = take_number(&value);
+    chosen.skipped = take_number(&value) != 0;
+    chosen.records = value.size > 0 ? take_number(&value) : -1;
+    chosen.bytes = value.size > 0 ? take_number(&value) : -1;
+    chosen.undecided = (int32_t)take_number(&value);
+    for (size_t i = 0; i < UNDECIDED_NAMED_MAX; i++) {
+        chosen.producer_ids[i] = take_number(&value);
+    }
+    return chosen;
 }
 
-bool tier_undeleted_skipped_copy(const struct image *image, struct topic_partition partition)
+struct rejected_copy tier_rejected_copy(const struct image *image, struct topic_partition partition)
 {
-    struct string value = get(image, partition_resource(partition), KEY_UNDELETE_COPY);
+    struct string value = get(image, partition_resource(partition), KEY_REJECTED_COPY);
+    struct rejected_copy rejected = {.written_ms = take_number(&value)};
 
-    (void)take_word(&value); /* the name */
-    (void)take_word(&value); /* the first offset */
-    (void)take_word(&value); /* the time */
-    return take_number(&value) != 0;
+    rejected.object = take_number(&value);
+    return rejected;
 }
 
 struct restored_partition tier_download(const struct image *image, struct topic_partition partition)
@@ -535,6 +560,16 @@ void tier_copy_list_store(struct record_list *records, const struct image *image
     }
     put(records, image, partition_resource(partition), former ? KEY_FORMER_COPIES : KEY_COPIES,
         (struct string){(const char *)value.data, value.size});
+    if (!former && list->policy != 0) {
+        buffer_clear(&value);
+        buffer_append_format(&value, "%" PRId64 " %" PRId64 " %" PRId64, list->current_ms, list->policy,
+                             list->policy_ms);
+        for (int32_t i = 0; i < list->count; i++) {
+            buffer_append_format(&value, " %" PRId64 " %" PRId32, list->copies[i].bytes, list->copies[i].undecided);
+        }
+        put(records, image, partition_resource(partition), KEY_COPY_DETAILS,
+            (struct string){(const char *)value.data, value.size});
+    }
     buffer_deinit(&value);
 }
 
@@ -586,15 +621,33 @@ void tier_undelete_offset_store(struct record_list *records, const struct image 
 }
 
 void tier_download_store(struct record_list *records, const struct image *image, struct topic_partition partition,
-                         const struct restored_partition *download, int64_t written_ms, bool skipped)
+                         const struct restored_partition *download, const struct chosen_copy *chosen)
 {
+    struct buffer value = {0};
+
     ASSERT(tier_undelete_offset(image, partition) < 0); /* replicas must not download different copies */
     tier_undelete_offset_store(records, image, partition, download->end_offset);
-    if (download->copy.size > 0) {
-        put(records, image, partition_resource(partition), KEY_UNDELETE_COPY,
-            arena_format(records->arena, "%.*s %" PRId64 " %" PRId64 " %d", STRING_ARGS(download->copy),
-                         download->first_offset, written_ms, skipped));
+    if (download->copy.size == 0) {
+        return;
     }
+    buffer_append_format(&value, "%.*s %" PRId64 " %" PRId64 " %d %" PRId64 " %" PRId64 " %" PRId32,
+                         STRING_ARGS(download->copy), download->first_offset, chosen->written_ms, chosen->skipped,
+                         chosen->records, chosen->bytes, chosen->undecided);
+    for (int32_t i = 0; i < chosen->undecided && i < UNDECIDED_NAMED_MAX; i++) {
+        buffer_append_format(&value, " %" PRId64, chosen->producer_ids[i]);
+    }
+    put(records, image, partition_resource(partition), KEY_UNDELETE_COPY,
+        (struct string){(const char *)value.data, value.size});
+    buffer_deinit(&value);
+}
+
+void tier_download_reject(struct record_list *records, const struct image *image, struct topic_partition partition,
+                          struct rejected_copy rejected)
+{
+    put(records, image, partition_resource(partition), KEY_UNDELETE_OFFSET, STRING_NULL);
+    put(records, image, partition_resource(partition), KEY_UNDELETE_COPY, STRING_NULL);
+    put(records, image, partition_resource(partition), KEY_REJECTED_COPY,
+        arena_format(records->arena, "%" PRId64 " %" PRId64, rejected.written_ms, rejected.object));
 }
 
 void tier_undeleting_store(struct record_list *records, const struct image *image, struct uuid topic_id,

@@ -38,9 +38,12 @@ void tier_former_id_store(struct record_list *records, const struct image *image
                           struct uuid former_id);
 void tier_undelete_offset_store(struct record_list *records, const struct image *image,
                                 struct topic_partition partition, int64_t offset);
-/* For tier_download, tier_undelete_offset, tier_undeleted_copy_ms and tier_undeleted_skipped_copy. */
+/* For tier_download, tier_undelete_offset and tier_chosen_copy. */
 void tier_download_store(struct record_list *records, const struct image *image, struct topic_partition partition,
-                         const struct restored_partition *download, int64_t written_ms, bool skipped);
+                         const struct restored_partition *download, const struct chosen_copy *chosen);
+/* Undoes that, so that another copy is looked up. */
+void tier_download_reject(struct record_list *records, const struct image *image, struct topic_partition partition,
+                          struct rejected_copy rejected);
 /* It must end no later than the topic. */
 void tier_undeleting_store(struct record_list *records, const struct image *image, struct uuid topic_id,
                            bool undeleting);

@@ -153,11 +153,8 @@ static void check_restore(const struct machine *machine, struct problems *proble
                      machine_restore_awaits(machine), machine_restore_awaits(machine));
     } else if (image_restore_is_pending(machine->image)) {
         report_waiting_partition(machine->image, problems);
-    } else if (tier_undeleting_at(machine->image, 0) != NULL) {
-        problems_add(problems, PROBLEM_RESTORE_WAITS,
-                     "topic %.*s was undeleted or restored, and its whole copies are being downloaded: if that fails, "
-                     "the controller logs copy_lookup_failed, or the nodes log copy_download_failed",
-                     STRING_ARGS(topic_image_name(tier_undeleting_at(machine->image, 0))));
+    } else {
+        problems_add_restoring_topic(problems, machine->image);
     }
     problems_add_restore(problems, machine->image);
 }

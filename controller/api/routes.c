@@ -98,13 +98,31 @@ static bool is_about_mirrors(const struct rpc_request *request)
     return body->mirror_changes_count > 0 || body->mirror_task_count > 0;
 }
 
+static void prepare_restore(struct decision *decision, struct balancer *balancer, const struct topic_image *original)
+{
+    const int32_t count = topic_image_partition_count(original);
+    int64_t *sizes = arena_need(decision->arena, (size_t)count, sizeof(*sizes));
+
+    decision->capacity = balancer_capacity(balancer, decision->arena, CAPACITY_MANUAL);
+    decision->partition_sizes = sizes;
+    for (int32_t i = 0; i < count; i++) {
+        sizes[i] = balancer_partition_size(balancer, topic_image_id(original), i);
+    }
+}
+
 /* Mirrors and undeleted topics need replicas. */
 static void prepare_changes(struct decision *decision, struct rpc_request *request)
 {
     const struct incremental_alter_configs_request *body = request->body;
+    const bool restores = body->tier_change_count > 0 && body->tier_change->operation == TIER_RESTORE;
+    const struct topic_image *original =
+        restores ? image_topic_by_id(decision->image, body->tier_change->topic_id) : NULL;
 
     if (is_about_mirrors(request) || body->tier_change_count > 0) {
         prepare_placement(decision, request);
+    }
+    if (original != NULL && api_machine(request)->balancer != NULL) {
+        prepare_restore(decision, api_machine(request)->balancer, original);
     }
 }
 

@@ -33,6 +33,7 @@ static const struct route routes[] = {
     CHANGE("POST", "/topics/*/messages", produce_message, MESSAGE_MEMBERS),
     CHANGE("DELETE", "/topics/*/messages", empty_topic, NULL),
     SHOW("/topics/*/keys", list_hot_keys, READ, ACL_DESCRIBE),
+    CHANGE("POST", "/topics/*/restore", restore_topic, "name before_ms replication_factor force validate_only"),
     SHOW("/deleted-topics", list_deleted_topics, READ, 0),
     CHANGE("DELETE", "/deleted-topics/*", purge_topic, NULL),
     CHANGE("POST", "/deleted-topics/*/undelete", undelete_topic, "name replication_factor"),

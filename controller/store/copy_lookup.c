@@ -73,12 +73,15 @@ static enum status lookup_partition(const struct copy_lookup *lookup, struct sto
                                             .topic = restores ? source.topic_id : found->partition.topic_id,
                                             .partition = found->partition.index,
                                             .copy = true};
+    const struct rejected_copy rejected = tier_rejected_copy(lookup->image, found->partition);
+    const struct whole_copy_filter filter = {.strict = !restores,
+                                             .before_ms = rejected.written_ms > 0 ? rejected.written_ms
+                                                                                  : source.before_ms,
+                                             .damaged_object = rejected.object};
     const enum status status = restores ? STATUS_OK : lookup_fence(lookup, &location, store, call);
 
     found->copy = (struct whole_copy){0};
-    return status == STATUS_OK
-               ? whole_copy_find(store, call, lookup->image, &location, !restores, source.before_ms, &found->copy)
-               : status;
+    return status == STATUS_OK ? whole_copy_find(store, call, lookup->image, &location, filter, &found->copy) : status;
 }
 
 enum status copy_lookup_run(struct copy_lookup *lookup, struct store *store, struct store_call *call)
@@ -101,6 +104,22 @@ enum status copy_lookup_run(struct copy_lookup *lookup, struct store *store, str
     return failure;
 }
 
+static struct chosen_copy describe_choice(const struct whole_copy *copy, int64_t start_offset, bool rejected)
+{
+    const struct manifest *manifest = &copy->manifest;
+    struct chosen_copy chosen = {.written_ms = manifest->written_ms,
+                                 .skipped = copy->skipped > 0 || rejected,
+                                 .records = manifest->end_offset - int64_max(manifest->start_offset, start_offset),
+                                 .bytes = (int64_t)manifest_bytes(manifest)};
+
+    /* After an undelete, transactions that a trim had cut are still listed, although their records may be gone. */
+    chosen.undecided = chosen.records > 0 ? (int32_t)manifest->open_count : 0;
+    for (int32_t i = 0; i < chosen.undecided && i < UNDECIDED_NAMED_MAX; i++) {
+        chosen.producer_ids[i] = manifest->open[i].producer_id;
+    }
+    return chosen;
+}
+
 static void lookup_record(const struct decision *decision, const struct found_copy *found)
 {
     const struct manifest *manifest = &found->copy.manifest;
@@ -109,10 +128,12 @@ static void lookup_record(const struct decision *decision, const struct found_co
         .end_offset = manifest->end_offset,
         .first_offset = manifest->objects.count > 0 ? manifest->objects.entries[0].base_offset : manifest->start_offset,
         .copy = string_of(found->copy.name.text)};
+    const bool rejected = tier_rejected_copy(decision->image, found->partition).written_ms > 0;
     struct log_start start = deleted;
 
-    /* New records reuse the offsets of deleted ones that the copy does not reach. */
-    start.offset = int64_min(deleted.offset, manifest->end_offset);
+    /* New records reuse the offsets of deleted ones that the copy does not reach. A restored topic has no deleted
+     * records, but may have the log start of a rejected copy. */
+    start.offset = rejected ? 0 : int64_min(deleted.offset, manifest->end_offset);
     /* DeleteRecords had cut the copy's first batch, and a restored topic inherits no log start that says so. */
     if (download.first_offset < manifest->start_offset && start.offset < manifest->start_offset) {
         struct partition_image row = {0};
@@ -124,8 +145,9 @@ static void lookup_record(const struct decision *decision, const struct found_co
     if (start.offset != deleted.offset) {
         record_list_add_log_start(decision->records, decision->arena, found->partition, start);
     }
-    tier_download_store(decision->records, decision->image, found->partition, &download, manifest->written_ms,
-                        found->copy.skipped > 0);
+    const struct chosen_copy chosen = describe_choice(&found->copy, start.offset, rejected);
+
+    tier_download_store(decision->records, decision->image, found->partition, &download, &chosen);
     trace_info("copy_chosen", T_UUID("topic_id", found->partition.topic_id), T_INT("partition", found->partition.index),
                T_INT("end", manifest->end_offset), T_INT("copied_ms", manifest->written_ms),
                T_UINT("incomplete", found->copy.skipped));
@@ -136,7 +158,9 @@ void copy_lookup_decide(const struct copy_lookup *lookup, const struct decision 
     const struct found_copy *found = (const void *)lookup->found.data;
 
     for (size_t i = 0; i < lookup->found.size / sizeof(*found); i++) {
-        if (tier_undelete_offset(decision->image, found[i].partition) < 0) {
+        if (tier_undelete_offset(decision->image, found[i].partition) < 0 &&
+            tier_rejected_copy(decision->image, found[i].partition).written_ms ==
+                tier_rejected_copy(lookup->image, found[i].partition).written_ms) {
             lookup_record(decision, &found[i]);
         }
     }

@@ -154,7 +154,8 @@ static enum status survey_find_copy(struct partition_search *search, const struc
                                     const struct store_location *location)
 {
     struct whole_copy copy;
-    const enum status status = whole_copy_find(search->store, search->call, image, location, false, 0, &copy);
+    const enum status status =
+        whole_copy_find(search->store, search->call, image, location, (struct whole_copy_filter){0}, &copy);
     const bool found = copy.name.text[0] != '\0';
 
     search->name = copy.name;

@@ -7,13 +7,15 @@
 
 static enum backup_outcome request_advance(struct backups *backups, const struct partition *partition, int64_t request)
 {
+    struct backup_progress progress = {0};
+
     if (partition_is_tiered(partition)) {
         tier_upload_now(partition);
+        progress = backups_progress(backups, partition, request);
     } else if (tier_backup_is_enabled(backups->shard->image, string_of(partition->topic->name))) {
-        copy_schedule_expedite(&backups->schedules[1], partition, request);
+        progress = copy_removals_before_deletion(&backups->schedules[1], partition, request);
+        progress.failed |= backups_obstacle(backups->shard) != NULL;
     }
-    const struct backup_progress progress = backups_progress(backups, partition, request);
-
     if (progress.stored) {
         return progress.held_back ? BACKUP_HELD_BACK : BACKUP_STORED;
     }
@@ -72,14 +74,4 @@ void backups_serve_requests(void *context)
     if (owed) {
         env_timer_start(backups->shard->env, &backups->request_timer, REQUEST_POLL_NS);
     }
-}
-
-enum backup_outcome backups_before_trim(struct backups *backups, const struct partition *partition,
-                                        struct trim_backup *trim)
-{
-    ASSERT(partition->state == PARTITION_ONLINE && partition->role.leader && trim->end <= partition->high_watermark);
-    if (backups->stopping || backups_obstacle(backups->shard) != NULL) {
-        return BACKUP_FAILED;
-    }
-    return copy_schedule_before_trim(&backups->schedules[1], partition, trim);
 }

@@ -43,6 +43,7 @@ void backups_destroy(struct shard *shard)
     copy_schedule_deinit(&backups->schedules[0]);
     copy_schedule_deinit(&backups->schedules[1]);
     map_deinit(&backups->downloads.all);
+    buffer_deinit(&backups->downloads.restarted);
     buffer_deinit(&backups->deferred);
     memory_free(backups);
     shard->backups = NULL;
@@ -63,6 +64,9 @@ void backups_on_image(struct shard *shard)
         }
     }
     buffer_deinit(&deferred);
+    if (tier_undeleting_at(shard->image, 0) == NULL) {
+        buffer_clear(&backups->downloads.restarted);
+    }
     backups_watch_metadata(backups);
     copy_schedule_begin(&backups->schedules[0]);
     copy_schedule_begin(&backups->schedules[1]);
@@ -75,15 +79,19 @@ void backups_on_image(struct shard *shard)
 bool backups_withhold_end(struct backups *backups, const struct partition *partition)
 {
     const struct topic_partition key = {partition->topic->id, partition->index};
+    const struct image *image = backups->shard->image;
+    const struct topic_image *topic = image_topic_by_id(image, key.topic_id);
+    struct partition_image row;
 
     ASSERT(partition->state == PARTITION_ONLINE && partition->role.leader_id < 0);
     if (partition->role.isr_count > 0 || partition->role.has_eligible) {
         return false; /* a restore clears both */
     }
     /* Partitions are opened before the shard gets the image that they come from, and an undeleted one before the
-     * controller has chosen its copy. */
-    if (image_topic_by_id(backups->shard->image, key.topic_id) == NULL ||
-        tier_undelete_offset(backups->shard->image, key) < 0) {
+     * controller has chosen its copy. A newer leader epoch than the image's means that the copy was rejected. */
+    if (topic == NULL || tier_undelete_offset(image, key) < 0 ||
+        (tier_is_undeleting(image, key.topic_id) && topic_image_partition(topic, key.index, &row) &&
+         row.leader_epoch < partition->role.leader_epoch)) {
         buffer_append(&backups->deferred, &key, sizeof(key));
         return true;
     }
@@ -110,6 +118,12 @@ struct backups_status backups_status(const struct backups *backups)
 bool backups_are_failing(const struct backups *backups)
 {
     return backups->schedules[0].failing > 0 || backups->schedules[1].failing > 0;
+}
+
+bool backups_downloads(const struct backups *backups, int64_t *bytes)
+{
+    *bytes += (int64_t)backups->downloads.bytes;
+    return backups->downloads.failing > 0;
 }
 
 uint32_t backups_stored(const struct backups *backups, bool internal, uint64_t *oldest_ns)

@@ -22,18 +22,25 @@ void backups_on_image(struct shard *shard);
  * again when that is settled. The election waits for every replica's report. */
 bool backups_withhold_end(struct backups *backups, const struct partition *partition);
 
-/* The backup that precedes one partition's DeleteRecords. The caller zeroes it, and sets the first two fields. */
+/* The backup that precedes one partition's DeleteRecords. The caller zeroes it, and sets the first three fields. */
 struct trim_backup {
+    int64_t offset;    /* the first record that stays */
     int64_t end;       /* the copy must have the records below this offset, which is at most the high watermark */
     bool manual;       /* otherwise it gets no copy if the partition is trimmed routinely, as by Kafka Streams */
     uint64_t since_ns; /* of the first call */
-    int64_t copied_ms; /* with BACKUP_STORED: when that copy was written */
+    int64_t copied_ms; /* with BACKUP_STORED: when that copy was written, ... */
+    int64_t kept_ms;   /* ... and until when it stays at least */
 };
 
 /* For an online partition with remote.backup.enable that the shard leads. Starts the copy if one is needed. Repeat the
  * call while it returns BACKUP_PENDING, or give up. */
 enum backup_outcome backups_before_trim(struct backups *backups, const struct partition *partition,
                                         struct trim_backup *trim);
+
+/* As `removable_end` in struct replica_set_options, for any online partition. Starts the copy if one is needed.
+ * `lacks_space`: the disk of one of the replicas is full. */
+int64_t backups_removable_end(struct backups *backups, const struct partition *partition, int64_t end,
+                              bool lacks_space);
 
 struct backups_status {
     /* The longest time since a partition that the shard leads was last known to be fully copied, or since the shard has
@@ -57,6 +64,8 @@ bool backups_have_stopped(const struct backups *backups);
 void backups_find_problems(const struct backups *backups, struct problems *problems);
 /* On any thread: whether the last copy of a partition has failed. */
 bool backups_are_failing(const struct backups *backups);
+/* On any thread: adds the bytes that the shard has downloaded, and returns whether one of its downloads is failing. */
+bool backups_downloads(const struct backups *backups, int64_t *bytes);
 /* On any thread: how many of the partitions that the shard leads it has copied, as of its last pass over the internal
  * topics or the others. Lowers *oldest_ns to the time of the oldest of those copies. */
 uint32_t backups_stored(const struct backups *backups, bool internal, uint64_t *oldest_ns);

@@ -1,6 +1,7 @@
 /* What the files of this folder share: backups.c is the component, copy_schedule.c decides when a partition is copied,
- * copy_upload.c makes one copy, copy_download.c restores partitions, backup_requests.c serves the deletions that wait
- * for a backup, and backup_report.c reports what is late. */
+ * copy_removals.c asks for copies before records are removed, copy_upload.c makes one copy, copy_download.c restores
+ * partitions, backup_requests.c answers the deletions that wait for a backup, and backup_report.c reports what is
+ * late. */
 #ifndef BACKUP_BACKUPS_PRIVATE_H
 #define BACKUP_BACKUPS_PRIVATE_H
 
@@ -27,6 +28,7 @@ struct copy_upload {
     bool prunes_before;
     bool prunes_after;
     int64_t retention_ms; /* for how long a copy stays after the next one was written */
+    int64_t removal_end;  /* the records below it are about to be removed, so the copy notes their open transactions */
     /* Called once, never inside copy_upload_start. CLOSED: the shard stops, has lost the leadership, or has truncated
      * the log. Otherwise `task.call.problem` explains a failure. */
     void (*done)(struct copy_upload *upload, enum status status);
@@ -40,6 +42,8 @@ struct copy_upload {
     bool lacks_records;  /* the newest copy has records that the log has lost */
     bool cleanup_failed; /* the copy is stored, but older ones are not deleted; `task.call.problem` says why */
     struct copy_list kept; /* after a success, without `current_ms`; only the newest copy without `prunes_after` */
+    int64_t start_offset;  /* likewise: of the copy */
+    int64_t cut_end;       /* likewise: as in struct copy_target */
 
     /* Private. */
     struct buffer inherited; /* of struct store_name: the folders of former ids and clusters that may be erased */
@@ -54,6 +58,7 @@ struct copy_upload {
     bool damaged;              /* the slice has bad bytes, or cannot be read */
     bool last;                 /* the slice reaches the high watermark */
     bool before_cut;           /* the log had records that a reversal discards, when `next` was begun */
+    bool extends;              /* `next` continues `previous`, under its time */
     bool in_grace;             /* of a takeover: see struct tier_ownership */
     bool pinned;               /* a restore is reading the topic's copies */
     int64_t expired_ms;        /* copies that were replaced before this time go, except for the newest ones */
@@ -105,12 +110,10 @@ void copy_schedule_begin(struct copy_schedule *schedule);
 void copy_schedule_stop(struct copy_schedule *schedule);
 void copy_schedule_deinit(struct copy_schedule *schedule);
 bool copy_schedule_is_idle(const struct copy_schedule *schedule);
-/* Has a backed-up partition that the shard leads copied as soon as possible, unless a copy of it is in progress, or an
- * attempt for the request at this offset has ended. Repeat the call until copy_schedule_progress has a result. */
-void copy_schedule_expedite(struct copy_schedule *schedule, const struct partition *partition, int64_t request);
-/* For backups_before_trim. */
-enum backup_outcome copy_schedule_before_trim(struct copy_schedule *schedule, const struct partition *partition,
-                                              struct trim_backup *trim);
+/* Has a backed-up partition that the shard leads copied for the deletion of its topic, whose request is at this offset.
+ * Repeat the call until the result is `stored` or `failed`. `held_back`: a transaction has stayed open. */
+struct backup_progress copy_removals_before_deletion(struct copy_schedule *schedule, const struct partition *partition,
+                                                     int64_t request);
 /* Includes the schedule's partitions in `copy_age_ms`, `unconfirmed` and `overdue`. */
 void copy_schedule_measure(const struct copy_schedule *schedule, struct backups_status *status);
 struct backup_progress copy_schedule_progress(const struct copy_schedule *schedule, const struct partition *partition,
@@ -120,7 +123,10 @@ struct copy_downloads {
     struct map all;      /* of struct copy_download */
     struct list waiting; /* those that have not begun, or have failed */
     size_t active;       /* the others */
+    struct buffer restarted; /* of struct restarted_log, in copy_download.c */
     struct env_timer timer;
+    _Atomic uint64_t bytes;   /* this and the next are for backups_downloads */
+    _Atomic uint32_t failing;
     char error[STORE_PROBLEM_MAX];
 };
 

@@ -2,8 +2,12 @@
  *
  * Such a partition has no leader, so nobody else reads or writes its log. The log's end is the only state of a
  * download, and a restarted node goes on from there. All replicas append the same bytes, including the markers that
- * abort the copy's open transactions, so any of them can be elected and the others have nothing to truncate. */
+ * abort the copy's open transactions, so any of them can be elected and the others have nothing to truncate.
+ *
+ * If the copy of a restored topic is damaged, the controller chooses an older one. A log may then hold a part of the
+ * rejected copy, so each process empties it once. */
 #include "common/base/memory.h"
+#include "common/env/disk.h"
 #include "common/metadata/restore.h"
 #include "common/metadata/restored_partitions.h"
 #include "common/store/envelope.h"
@@ -11,6 +15,7 @@
 #include "storage-node/backup/backups_private.h"
 #include "storage-node/backup/offset_caps.h"
 #include "storage-node/log/markers.h"
+#include "storage-node/log_dirs/directories.h"
 #include "storage-node/server/shard/service.h"
 #include "storage-node/tier/tier.h"
 
@@ -21,13 +26,27 @@
 /* While the log is being written, synced or opened. */
 #define DOWNLOAD_POLL_NS (5 * NS_PER_MS)
 #define DOWNLOAD_RETRY_NS NS_PER_SECOND
+/* After so many failures in a row, the damage is in the store and has not happened on the way. */
+#define DAMAGED_READS_MAX 3
+/* The download of a restored topic leaves this share of its disk to the other topics: the controller's check may have
+ * been forced, or its figures outdated. A copy that takes only a hundredth of the free space goes on. */
+#define SPARED_PERCENT 10
+
+/* A log that was empty after the rejection that began this leader epoch. */
+struct restarted_log {
+    struct topic_partition key;
+    int32_t leader_epoch;
+};
 
 struct copy_download {
     struct backups *backups;
     struct topic_partition key;
     struct list link; /* in `waiting` */
     struct env_timer timer;
-    bool failed; /* it has been logged */
+    bool failed;  /* it has been logged */
+    bool failing; /* its last attempt has failed */
+    uint32_t damaged_reads;
+    int32_t leader_epoch; /* in which `name` was chosen */
 
     /* The worker's, while the task runs. */
     struct store_task task;
@@ -37,6 +56,8 @@ struct copy_download {
     bool loaded;
     struct object_footer footer; /* of the object with this index, if it has chunks */
     uint32_t footer_index;
+    const char *spared;   /* the log directory whose free space is checked; NULL: none */
+    int64_t object;       /* whole_copy_object_digest of the object that was read last */
     int64_t offset;       /* the log's end */
     struct buffer result; /* batches from there on */
 };
@@ -48,6 +69,7 @@ static enum status download_chunk(struct copy_download *download, uint32_t index
     struct store_task *task = &download->task;
     const struct object_entry *entry = &download->manifest.objects.entries[index];
 
+    download->object = whole_copy_object_digest(entry->name.text);
     if (download->footer.chunk_count == 0 || download->footer_index != index) {
         object_footer_deinit(&download->footer);
         download->footer_index = index;
@@ -64,6 +86,16 @@ static enum status download_chunk(struct copy_download *download, uint32_t index
                : envelope_explain(&task->call, entry->name.text, STATUS_CORRUPT);
 }
 
+static bool download_lacks_space(const struct copy_download *download)
+{
+    struct disk_space space;
+
+    return download->spared != NULL &&
+           disk_space(download->backups->shard->env->disk, download->spared, &space) == STATUS_OK &&
+           space.usable < space.total / 100 * SPARED_PERCENT &&
+           space.usable / 100 < manifest_bytes(&download->manifest);
+}
+
 static enum status download_work(struct store_task *task)
 {
     struct copy_download *download = CONTAINER_OF(task, struct copy_download, task);
@@ -75,9 +107,15 @@ static enum status download_work(struct store_task *task)
     struct buffer chunk = {0};
 
     download->loaded = status == STATUS_OK;
+    download->object = whole_copy_object_digest(name);
     buffer_clear(&download->result);
     if (status != STATUS_OK || index == download->manifest.objects.count) {
         return status;
+    }
+    if (download_lacks_space(download)) {
+        return store_fail(&task->call, STATUS_NO_SPACE,
+                          "less than %d %% of the disk of %s is free: free some space, or delete the restored topic",
+                          SPARED_PERCENT, download->spared);
     }
     status = download_chunk(download, index, &chunk);
     if (status == STATUS_OK) {
@@ -97,21 +135,41 @@ static bool download_has_key(const void *value, const void *key)
     return a->index == b->index && uuid_equal(a->topic_id, b->topic_id);
 }
 
+static bool log_may_have_rejected_copy(const struct backups *backups, const struct partition *partition)
+{
+    const struct topic_partition key = {partition->topic->id, partition->index};
+    const struct restarted_log *logs = (const void *)backups->downloads.restarted.data;
+
+    for (size_t i = 0; i < backups->downloads.restarted.size / sizeof(*logs); i++) {
+        if (uuid_equal(logs[i].key.topic_id, key.topic_id) && logs[i].key.index == key.index &&
+            logs[i].leader_epoch == partition->role.leader_epoch) {
+            return false;
+        }
+    }
+    return tier_is_undeleting(backups->shard->image, key.topic_id) &&
+           tier_rejected_copy(backups->shard->image, key).written_ms > 0;
+}
+
 /* Whether the partition's log, which is open, lacks something of a copy or has not stored it as its class requires. */
-static bool download_is_needed(const struct image *image, const struct partition *partition,
+static bool download_is_needed(const struct backups *backups, const struct partition *partition,
                                struct restored_partition *restored)
 {
-    const struct topic_image *topic = image_topic_by_id(image, partition->topic->id);
+    const struct image *image = backups->shard->image;
+    const struct topic_partition key = {partition->topic->id, partition->index};
+    const struct topic_image *topic = image_topic_by_id(image, key.topic_id);
     const int64_t end = partition_log_end_offset(partition->log);
     struct partition_image row;
 
-    *restored = tier_download(image, (struct topic_partition){partition->topic->id, partition->index});
-    if (restored->copy.size == 0 || partition->role.leader_id >= 0 || topic == NULL ||
-        !topic_image_partition(topic, partition->index, &row) || !image_partition_awaits_restore(image, &row)) {
+    *restored = tier_download(image, key);
+    if (partition->role.leader_id >= 0 || topic == NULL || !topic_image_partition(topic, partition->index, &row) ||
+        !image_partition_awaits_restore(image, &row) || tier_undelete_offset(image, key) < 0 ||
+        (tier_is_undeleting(image, key.topic_id) && row.leader_epoch < partition->role.leader_epoch)) {
         return false;
     }
-    return end < restored->end_offset || partition_kept_end(partition) < end ||
-           partition_log_copied_transactions(partition->log, restored->end_offset, NULL, 0) > 0;
+    return log_may_have_rejected_copy(backups, partition) ||
+           (restored->copy.size > 0 &&
+            (end < restored->end_offset || partition_kept_end(partition) < end ||
+             partition_log_copied_transactions(partition->log, restored->end_offset, NULL, 0) > 0));
 }
 
 static void download_drop_memory(struct copy_download *download)
@@ -123,9 +181,16 @@ static void download_drop_memory(struct copy_download *download)
     buffer_init(&download->result);
 }
 
+static void download_set_failing(struct copy_download *download, bool failing)
+{
+    download->backups->downloads.failing += (uint32_t)failing - (uint32_t)download->failing;
+    download->failing = failing;
+}
+
 static void download_free(struct copy_download *download)
 {
     ASSERT(!download->task.running && download->image == NULL);
+    download_set_failing(download, false);
     env_timer_stop(download->backups->shard->env, &download->timer);
     list_remove(&download->link);
     (void)map_remove(&download->backups->downloads.all,
@@ -173,12 +238,14 @@ static void download_fail(struct copy_download *download, const char *why)
                     T_INT("partition", download->key.index), T_TEXT("why", why));
     }
     download->failed = true;
+    download_set_failing(download, true);
     download_postpone(download);
 }
 
 /* Appends the batches from the log's end on, and writes them, because the log borrows them until then. */
 static void download_append(struct copy_download *download, struct partition *partition, struct bytes batches)
 {
+    const size_t size = batches.size;
     int64_t end = partition_log_end_offset(partition->log);
     enum status status = STATUS_OK;
     struct batch_header header;
@@ -197,6 +264,8 @@ static void download_append(struct copy_download *download, struct partition *pa
         partition_log_end_offset(partition->log) != end) {
         download_fail(download, "the log cannot be written: its directory may be full");
     } else {
+        download->backups->downloads.bytes += size;
+        download_set_failing(download, false);
         env_timer_start(download->backups->shard->env, &download->timer, 0);
     }
 }
@@ -227,6 +296,20 @@ static struct partition *download_partition(const struct copy_download *download
     return replica_set_find(&download->backups->shard->replicas, download->key.topic_id, download->key.index);
 }
 
+/* Repeated with each further failure, because a report may be lost. */
+static void download_report_damage(const struct copy_download *download)
+{
+    const struct shard *shard = download->backups->shard;
+
+    if (!uuid_is_zero(tier_restore_source(shard->image, download->key.topic_id).topic_id)) {
+        tier_send_backup_report(shard, &(struct tier_backup_report){.topic_id = download->key.topic_id,
+                                                                    .partition_index = download->key.index,
+                                                                    .leader_epoch = download->leader_epoch,
+                                                                    .request = -1,
+                                                                    .damaged_object = download->object});
+    }
+}
+
 static void download_done(struct store_task *task, enum status status)
 {
     struct copy_download *download = CONTAINER_OF(task, struct copy_download, task);
@@ -234,16 +317,21 @@ static void download_done(struct store_task *task, enum status status)
 
     image_unref(download->image);
     download->image = NULL;
+    download->damaged_reads = store_status_is_damage(status) ? download->damaged_reads + 1 : 0;
     if (download->backups->stopping) {
         download_free(download);
     } else if (status != STATUS_OK) {
+        if (download->damaged_reads >= DAMAGED_READS_MAX) {
+            download_report_damage(download);
+        }
         if (status == STATUS_NOT_FOUND) {
             (void)!store_fail(&task->call, status, "%s; if the original runs, it has replaced that copy: restore again",
                               task->call.problem);
         }
         download_fail(download, task->call.problem);
     } else if (partition != NULL && partition->state == PARTITION_ONLINE && !partition->held &&
-               partition->role.leader_id < 0 && partition_log_end_offset(partition->log) == download->offset) {
+               partition->role.leader_id < 0 && partition->role.leader_epoch == download->leader_epoch &&
+               partition_log_end_offset(partition->log) == download->offset) {
         download_append(download, partition, buffer_bytes(&download->result));
     } else {
         env_timer_start(download->backups->shard->env, &download->timer, 0);
@@ -285,6 +373,23 @@ static void download_finish(struct copy_download *download, const struct partiti
     }
 }
 
+/* Empties the log, or notes that it is empty. If it is busy, the next poll tries again. */
+static void download_restart(struct copy_download *download, struct partition *partition, int64_t first_offset)
+{
+    struct backups *backups = download->backups;
+    const struct restarted_log restarted = {download->key, partition->role.leader_epoch};
+
+    if (partition_log_start_offset(partition->log) == first_offset &&
+        partition_log_end_offset(partition->log) == first_offset) {
+        buffer_append(&backups->downloads.restarted, &restarted, sizeof(restarted));
+    } else {
+        (void)replica_set_cut(
+            &backups->shard->replicas, partition,
+            &(struct replica_cut){.reason = DISCARD_DOWNLOAD, .offset = first_offset, .restart = true});
+    }
+    env_timer_start(backups->shard->env, &download->timer, DOWNLOAD_POLL_NS);
+}
+
 static void download_continue(void *context)
 {
     struct copy_download *download = context;
@@ -302,17 +407,23 @@ static void download_continue(void *context)
     }
     const int64_t end = partition_log_end_offset(partition->log);
 
-    if (!download_is_needed(shard->image, partition, &restored)) {
+    if (download->leader_epoch != partition->role.leader_epoch) {
+        download_drop_memory(download);
+        download->leader_epoch = partition->role.leader_epoch;
+        download->damaged_reads = 0;
+    }
+    if (!download_is_needed(download->backups, partition, &restored)) {
         download_finish(download, partition);
     } else if (partition_kept_end(partition) < end) {
         env_timer_start(shard->env, &download->timer, DOWNLOAD_POLL_NS);
-    } else if (end < restored.end_offset && partition_log_start_offset(partition->log) != restored.first_offset) {
-        /* The log is new, or a power failure has taken its first segments. If it is busy, the next poll tries again. */
-        (void)replica_set_cut(
-            &shard->replicas, partition,
-            &(struct replica_cut){.reason = DISCARD_DOWNLOAD, .offset = restored.first_offset, .restart = true});
-        env_timer_start(shard->env, &download->timer, DOWNLOAD_POLL_NS);
+    } else if (log_may_have_rejected_copy(download->backups, partition) ||
+               (end < restored.end_offset && partition_log_start_offset(partition->log) != restored.first_offset)) {
+        /* In the second case the log is new, or a power failure has taken its first segments. */
+        download_restart(download, partition, restored.first_offset);
     } else if (end < restored.end_offset || !download->loaded) {
+        download->spared = uuid_is_zero(tier_restore_source(shard->image, download->key.topic_id).topic_id)
+                               ? NULL
+                               : directories_path(shard->service->directories, partition->directory);
         download_fetch(download, &restored, end);
     } else {
         download_abort_transactions(download, partition, restored.end_offset);
@@ -325,7 +436,7 @@ bool copy_downloads_add(struct backups *backups, const struct partition *partiti
     const uint64_t hash = topic_partition_hash(key.topic_id, key.index);
     struct restored_partition restored;
 
-    if (!download_is_needed(backups->shard->image, partition, &restored)) {
+    if (!download_is_needed(backups, partition, &restored)) {
         return false;
     }
     if (!backups->stopping && map_find(&backups->downloads.all, hash, download_has_key, &key) == NULL) {

@@ -6,7 +6,7 @@
 #include "common/tier/copies.h"
 #include "common/tier/ownership.h"
 #include "common/trace/trace.h"
-#include "storage-node/backup/backups_private.h"
+#include "storage-node/backup/copy_target.h"
 #include "storage-node/server/shard/service.h"
 #include "storage-node/tier/tier.h"
 
@@ -15,47 +15,6 @@
 #define RETRY_MAX_NS (300 * NS_PER_SECOND)
 /* An unchanged log is copied again after so many intervals, which replaces objects that the store has lost. */
 #define COPY_SKIPS_MAX 5
-/* The copies that DeleteRecords of other clients than ours may cause between two periodic ones. */
-#define TRIM_COPIES_MAX 3
-
-/* What tells whether a log has changed. */
-struct copy_extent {
-    int64_t start;
-    int64_t end;
-    uint64_t bytes;
-};
-
-/* A partition that the shard leads in `leader_epoch`. */
-struct copy_target {
-    struct topic_partition key;
-    int32_t leader_epoch;
-    int32_t generation; /* of the store: after a repair or a takeover, its copy may be gone */
-    bool erase;    /* its topic is no longer copied */
-    bool finished; /* its last copy, or the erasing, has succeeded */
-    bool stored;   /* any of its copies has */
-    bool running;  /* a job has it */
-    struct list urgent_link;
-    bool failing;
-    bool cleanup_failing;
-    bool awaits_recopy; /* see copy_awaits_recopy; as of the last pass */
-    bool loss_accepted; /* by a repair after `loss_ns`: an earlier one was meant for another loss */
-    uint64_t loss_ns;   /* when its log was found to lack records of its newest copy; 0: it was not */
-    uint32_t skips;
-    uint32_t trim_copies;
-    uint64_t pass;    /* the last one that saw it */
-    uint64_t due_ns;
-    uint64_t backoff_ns;
-    uint64_t unpruned_ns; /* when the first copy since the last pruning was begun; 0: there is none */
-    uint64_t begun_ns; /* of the last attempt */
-    uint64_t whole_ns; /* the store has everything that was committed then; at first, when the target was found */
-    struct copy_extent extent; /* at the last attempt */
-    int64_t request;           /* the schedule's, at the last attempt */
-    int64_t stored_request;    /* likewise at `whole_ns` */
-    int64_t stored_end;        /* the high watermark at `whole_ns` */
-    int64_t whole_ms;          /* `whole_ns` by the wall clock */
-    int64_t oldest_ms;         /* this and the next are those of a struct copy_list */
-    struct buffer copies;
-};
 
 static bool target_has_key(const void *value, const void *key)
 {
@@ -91,8 +50,7 @@ static void target_release(struct copy_schedule *schedule, struct copy_target *t
     buffer_deinit(&target->copies);
 }
 
-/* A target that is running may still be that of an earlier leader epoch. */
-static struct copy_target *target_of(struct copy_schedule *schedule, const struct partition *partition, bool erase)
+struct copy_target *copy_target_of(struct copy_schedule *schedule, const struct partition *partition, bool erase)
 {
     const struct topic_partition key = {partition->topic->id, partition->index};
     const struct tier_ownership ownership = tier_ownership_of(schedule->backups->shard->image);
@@ -136,6 +94,8 @@ static void target_report(const struct copy_schedule *schedule, const struct cop
                        .leader_epoch = target->leader_epoch,
                        .current_ms = target->whole_ms,
                        .oldest_ms = target->oldest_ms,
+                       .policy = target->whole.policy,
+                       .policy_ms = target->policy_ms,
                        .copies = (void *)target->copies.data,
                        .copies_count = (int32_t)(target->copies.size / sizeof(struct tier_copy))});
     }
@@ -149,7 +109,7 @@ static void target_note_whole(const struct copy_schedule *schedule, struct copy_
     target->whole_ns = since_ns;
     target->whole_ms = env_wall_ms(env) - (int64_t)((env_now_ns(env) - since_ns) / NS_PER_MS);
     target->stored_request = target->request;
-    target->stored_end = target->extent.end;
+    target->whole = target->extent;
     target->due_ns = since_ns + schedule->interval_ns;
     target_report(schedule, target);
 }
@@ -238,6 +198,8 @@ static void schedule_copied(struct copy_upload *upload, enum status status)
         target->stored = !target->erase;
         target->skips = 0;
         target->backoff_ns = 0;
+        target->cut_end = upload->cut_end;
+        target->extent.start = upload->start_offset; /* an extended copy is not one of the log as it is */
         target_note_copies(target, upload);
         target_note_whole(schedule, target, target->begun_ns);
     } else if (status != STATUS_CLOSED) {
@@ -262,9 +224,8 @@ static bool target_accepts_loss(const struct copy_target *target, const struct s
     return target->loss_accepted || (target->loss_ns > 0 && waited_ms >= topic_config_undelete_ms(sources));
 }
 
-/* A copy that a deletion waits for is `urgent`. It leaves the pruning to the next periodic copy, an interval later,
- * unless the leader has yet to list its copies, or deletions keep postponing that copy. Even then it spares the copies
- * of the last interval, so that a few trims do not displace the one from before a mistake. */
+/* A copy that a removal waits for is `urgent`. It leaves the pruning to the next periodic copy, an interval later,
+ * unless the leader has yet to list its copies, or removals keep postponing that copy. */
 static void job_start(struct copy_job *job, struct copy_target *target, const char *topic, bool urgent)
 {
     struct shard *shard = job->schedule->backups->shard;
@@ -273,8 +234,6 @@ static void job_start(struct copy_job *job, struct copy_target *target, const ch
                                                  .config = shard->service->config,
                                                  .broker_id = shard->node_id,
                                                  .topic = string_of(topic)};
-    const int64_t retention_ms =
-        job->schedule->internal ? 0 : topic_config_integer(&sources, "remote.backup.retention.ms");
 
     ASSERT(!job->upload.running && !target->running); /* two copies would prune each other's objects */
     target->running = true;
@@ -286,7 +245,8 @@ static void job_start(struct copy_job *job, struct copy_target *target, const ch
         .leader_epoch = target->leader_epoch,
         .erase = target->erase,
         .accepts_loss = target_accepts_loss(target, shard, &sources),
-        .retention_ms = urgent ? int64_max(retention_ms, (int64_t)(interval_ns / NS_PER_MS)) : retention_ms,
+        .retention_ms = job->schedule->internal ? 0 : topic_config_backup_retention_ms(&sources),
+        .removal_end = target->removal_end,
         .prunes_before = !urgent && !target->finished,
         .prunes_after = !urgent || !target->stored ||
                         (target->unpruned_ns > 0 && target->begun_ns - target->unpruned_ns > interval_ns),
@@ -301,19 +261,23 @@ static bool schedule_visit(struct copy_job *job, const struct partition *partiti
 {
     struct copy_schedule *schedule = job->schedule;
     struct shard *shard = schedule->backups->shard;
-    struct copy_target *target = target_of(schedule, partition, erase);
+    struct copy_target *target = copy_target_of(schedule, partition, erase);
     const uint64_t now_ns = env_now_ns(shard->env);
     const int64_t deletion = tier_backup_request_of(shard->image, target->key.topic_id).offset;
     const int64_t request = int64_max(schedule->request, deletion);
     const bool periodic = job == &schedule->jobs[0];
-    const bool urgent = !erase && (!periodic || deletion > target->request);
+    const bool decided = copy_target_is_decided(target, partition);
+    const bool urgent = !erase && (!periodic || decided || deletion > target->request);
 
     ASSERT(partition->role.leader);
     if (target->running) {
         return false;
     }
     target->awaits_recopy = copy_awaits_recopy(partition);
-    if (request > target->request || !periodic) {
+    if (!erase && !schedule->internal) {
+        copy_target_note_policy(target, shard, partition);
+    }
+    if (request > target->request || !periodic || (decided && target->backoff_ns == 0)) {
         target->due_ns = target->backoff_ns = 0;
     }
     /* Records that are in the store cannot be decoded without their schemas, so a new schema does not wait. */
@@ -328,18 +292,27 @@ static bool schedule_visit(struct copy_job *job, const struct partition *partiti
         target_report(schedule, target);
         return false;
     }
-    const struct copy_extent extent = {partition_log_start_offset(partition->log), partition->high_watermark,
-                                       partition_log_size(partition->log)};
+    if (deletion > target->request) {
+        target->removal_end = partition->high_watermark;
+        target->request_ns = now_ns;
+    }
+    const struct copy_extent extent = {
+        .start = partition_log_start_offset(partition->log),
+        .end = partition->high_watermark,
+        .bytes = partition_log_size(partition->log),
+        .covered_end = int64_max(partition_stable_end(partition), target->removal_end),
+        .policy = target->policy};
+    const bool unchanged = extent.start == target->extent.start && extent.end == target->extent.end &&
+                           extent.bytes == target->extent.bytes && extent.covered_end == target->extent.covered_end;
 
     target->request = int64_max(target->request, request);
     target->trim_copies = periodic ? 0 : target->trim_copies;
-    if (target->finished && target->skips < COPY_SKIPS_MAX && extent.start == target->extent.start &&
-        extent.end == target->extent.end && extent.bytes == target->extent.bytes) {
+    target->extent = extent;
+    if (target->finished && target->skips < COPY_SKIPS_MAX && unchanged && !decided) {
         target->skips++;
         target_note_whole(schedule, target, now_ns);
         return false;
     }
-    target->extent = extent;
     target->begun_ns = now_ns;
     job_start(job, target, partition->topic->name, urgent);
     return true;
@@ -365,53 +338,12 @@ static void schedule_dispatch(struct copy_schedule *schedule)
     }
 }
 
-static void schedule_queue(struct copy_schedule *schedule, struct copy_target *target)
+void copy_target_queue(struct copy_schedule *schedule, struct copy_target *target)
 {
     if (!target->running && list_empty(&target->urgent_link)) {
         list_append(&schedule->urgent, &target->urgent_link);
         schedule_dispatch(schedule);
     }
-}
-
-static bool target_has_failed(const struct copy_target *target)
-{
-    return !target->running && target->backoff_ns > 0;
-}
-
-void copy_schedule_expedite(struct copy_schedule *schedule, const struct partition *partition, int64_t request)
-{
-    struct copy_target *target = target_of(schedule, partition, false);
-
-    if (target->request < request || (!target->finished && !target_has_failed(target))) {
-        schedule_queue(schedule, target);
-    }
-}
-
-enum backup_outcome copy_schedule_before_trim(struct copy_schedule *schedule, const struct partition *partition,
-                                              struct trim_backup *trim)
-{
-    struct copy_target *target = target_of(schedule, partition, false);
-    const uint64_t now_ns = env_now_ns(schedule->backups->shard->env);
-    const bool first = trim->since_ns == 0;
-
-    trim->since_ns = first ? now_ns : trim->since_ns;
-    if (target->stored && target->stored_end >= trim->end && target->copies.size > 0 &&
-        target->leader_epoch == partition->role.leader_epoch) {
-        trim->copied_ms = ((const struct tier_copy *)(const void *)target->copies.data)->written_ms;
-        /* One time restores all partitions only if none is copied without its records before the others are copied. */
-        if (trim->manual && target->finished && target->due_ns < now_ns + schedule->interval_ns / 4) {
-            target->due_ns = target->whole_ns + schedule->interval_ns + (schedule->interval_ns / 4);
-        }
-        return BACKUP_STORED;
-    }
-    if (target_has_failed(target) && target->begun_ns >= trim->since_ns) {
-        return BACKUP_FAILED;
-    }
-    if (first && !trim->manual && target->trim_copies++ >= TRIM_COPIES_MAX) {
-        return BACKUP_HELD_BACK;
-    }
-    schedule_queue(schedule, target);
-    return BACKUP_PENDING;
 }
 
 /* Forgets the targets that the pass has not seen, and publishes the totals of the others. */
@@ -587,7 +519,7 @@ struct backup_progress copy_schedule_progress(const struct copy_schedule *schedu
         .stored = target != NULL && target->stored && target->stored_request >= request,
         .working = working,
         .failed = copy_awaits_recopy(partition) ||
-                  (target != NULL && target->request >= request && target_has_failed(target)),
+                  (target != NULL && target->request >= request && copy_target_has_failed(target)),
         .error = copy_awaits_recopy(partition)         ? "it is a reversed mirror that is still being copied again"
                  : target != NULL && target->failing ? schedule->error
                                                      : NULL};

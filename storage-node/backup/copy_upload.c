@@ -3,7 +3,10 @@
  *     find the previous copy --> for each piece of a segment: reuse or store an object --> manifest --> prune
  *
  * The copy ends at the high watermark of its last read, not of its first. Compaction may remove a record that is not
- * copied yet, and the record that replaces it must then be in the copy. */
+ * copied yet, and the record that replaces it must then be in the copy.
+ *
+ * A trim may remove the first records of a transaction that is still open. The copy before it lists such transactions,
+ * and the next copy extends that one: it keeps all its objects and its time. A restore then finds the markers. */
 #include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/env/disk.h"
@@ -12,15 +15,18 @@
 #include "common/tier/ownership.h"
 #include "storage-node/backup/backups_private.h"
 #include "storage-node/log/log_damage.h"
+#include "storage-node/log/markers.h"
 #include "storage-node/tier/tier.h"
 
 #define COPY_OBJECT_BYTES THRESHOLD("backup.object_bytes", (size_t)16 << 20, 1000, 20000)
-/* Whatever remote.backup.retention.ms is. */
+/* However old they are, so that there is one to fall back on. */
 #define COPIES_KEPT 2
 /* So many objects of the previous copy that fit into one are merged. Each periodic copy of a slow partition adds a
  * small object, and every manifest lists them all. */
 #define COPY_MERGE_OBJECTS THRESHOLD("backup.merge_objects", 200U, 2, 8)
 #define COPY_CLOCK_SKEW_MS 60000
+/* An older copy is not extended. Transactions last for 15 minutes at most by default, unless they hang. */
+#define COPY_EXTENSION_MAX_MS 3600000
 
 /* --- on a worker --- */
 
@@ -52,6 +58,14 @@ static enum status upload_check_epochs(struct copy_upload *upload, const struct 
     return STATUS_OK;
 }
 
+static struct tier_copy listed_copy(const struct manifest *manifest)
+{
+    return (struct tier_copy){.written_ms = manifest->written_ms,
+                              .records = manifest->end_offset - manifest->start_offset,
+                              .bytes = (int64_t)manifest_bytes(manifest),
+                              .undecided = (int32_t)manifest->open_count};
+}
+
 /* Lists the complete copies that stay, marks their objects, and makes the newest one `previous`. Sets *doubtful if one
  * that would stay for its retention cannot be read now. That ends when the copy after it has expired. Without
  * `all` it stops after the newest. */
@@ -61,11 +75,12 @@ static enum status upload_find_copies(struct copy_upload *upload, struct whole_c
     const struct store_inventory *inventory = search->inventory;
     enum status status = STATUS_OK;
     bool retained = false; /* the next copy was replaced within the retention */
+    int64_t next_ms = -1;  /* when that was written */
 
     manifest_deinit(&upload->previous);
     upload->previous_epoch = -1;
     upload->kept = (struct copy_list){0};
-    for (int i = 0; i == 0 || (all && (i < COPIES_KEPT || retained)); i++) {
+    while (upload->kept.count == 0 || (all && (upload->kept.count < COPIES_KEPT || retained))) {
         const uint32_t skipped = search->skipped;
         struct manifest manifest = {0};
         struct store_key key;
@@ -75,14 +90,19 @@ static enum status upload_find_copies(struct copy_upload *upload, struct whole_c
         if (status != STATUS_OK) {
             break;
         }
+        if (manifest.written_ms == next_ms && manifest.open_count > 0) {
+            manifest_deinit(&manifest); /* the next copy has extended it */
+            continue;
+        }
+        next_ms = manifest.written_ms;
         retained = manifest.written_ms >= upload->expired_ms;
-        copy_list_add(&upload->kept,
-                      (struct tier_copy){manifest.written_ms, manifest.end_offset - manifest.start_offset});
+        copy_list_add(&upload->kept, listed_copy(&manifest));
         kept[search->position] = true;
         for (uint32_t j = 0; j < manifest.objects.count; j++) {
             keep_name(inventory, kept, manifest.objects.entries[j].name.text);
         }
-        if (i == 0 && store_name_parse(string_of(inventory->items[search->position].name.text), &key)) {
+        if (upload->kept.count == 1 &&
+            store_name_parse(string_of(inventory->items[search->position].name.text), &key)) {
             upload->previous = manifest;
             upload->previous_epoch = key.epoch;
         } else {
@@ -197,9 +217,10 @@ static enum status upload_object_work(struct store_task *task)
 static void upload_list_own_copy(struct copy_upload *upload)
 {
     const struct copy_list found = upload->kept;
-    const struct tier_copy own = {upload->next.written_ms, upload->next.end_offset - upload->next.start_offset};
+    const struct tier_copy own = listed_copy(&upload->next);
 
     if (found.count > 0 && found.copies[0].written_ms == own.written_ms) {
+        upload->kept.copies[0] = own;
         return;
     }
     upload->kept = (struct copy_list){0};
@@ -291,9 +312,46 @@ static void upload_rewind(struct copy_upload *upload, const struct partition *pa
     const int64_t sequence = upload->next.sequence;
 
     manifest_deinit(&upload->next);
+    upload->extends = false;
     upload->next.sequence = sequence;
     upload->next.start_offset = upload->next.end_offset = partition_log_start_offset(partition->log);
     upload->purged_end = partition_log_purged_end(partition->log);
+}
+
+/* Begins the manifest with the previous copy, if that awaits markers and the log continues it. */
+static void upload_extend(struct copy_upload *upload, const struct partition *partition)
+{
+    const struct manifest *previous = &upload->previous;
+    const int64_t sequence = upload->next.sequence;
+
+    if (previous->open_count > 0 && upload->next.start_offset <= previous->end_offset &&
+        upload->purged_end <= previous->end_offset &&
+        env_wall_ms(upload->shard->env) - previous->written_ms < COPY_EXTENSION_MAX_MS) {
+        manifest_deinit(&upload->next);
+        manifest_copy(&upload->next, previous);
+        upload->next.sequence = sequence;
+        upload->extends = true;
+        upload->removal_end = int64_max(upload->removal_end, partition_log_start_offset(partition->log));
+    }
+}
+
+static void note_open_transaction(void *context, int64_t producer_id)
+{
+    const struct open_transaction open = {.producer_id = producer_id, .aborted = true};
+
+    buffer_append(context, &open, sizeof(open));
+}
+
+/* Call when the copy's last piece is read, because the log forgets a transaction once its marker is committed. */
+static void upload_note_undecided(struct copy_upload *upload, const struct partition *partition)
+{
+    const int64_t end = int64_min(upload->removal_end, partition->high_watermark);
+    struct buffer open = {0};
+
+    partition_log_undecided(partition->log, end, partition->high_watermark, note_open_transaction, &open);
+    manifest_set_open(&upload->next, (const void *)open.data, (uint32_t)(open.size / sizeof(struct open_transaction)));
+    upload->cut_end = open.size > 0 ? end : 0;
+    buffer_deinit(&open);
 }
 
 static void upload_continue(void *context);
@@ -353,11 +411,18 @@ static enum status upload_read(struct copy_upload *upload, const struct partitio
                                         .bytes_max = COPY_OBJECT_BYTES};
     const enum status status =
         offset < read.end ? partition_read(partition, &read, &upload->cold, &upload->slice) : STATUS_END;
+    const bool found = status == STATUS_OK && upload->slice.file != NULL;
 
-    if (status != STATUS_OK || upload->slice.file == NULL) {
-        return status == STATUS_OK ? STATUS_END : status;
+    if (!found && status != STATUS_OK && status != STATUS_END) {
+        return status;
     }
-    upload->last = upload->slice.next_offset >= read.end;
+    upload->last = !found || upload->slice.next_offset >= read.end;
+    if (upload->last) {
+        upload_note_undecided(upload, partition);
+    }
+    if (!found) {
+        return STATUS_END;
+    }
     upload->entry = (struct object_entry){
         .base_offset = upload->slice.first_offset < offset ? upload->slice.first_offset : offset,
         .end_offset = upload->slice.next_offset,
@@ -442,7 +507,8 @@ static void upload_continue(void *context)
     } else if (status == STATUS_END) {
         ASSERT(!upload->erase && upload->next.pages.count == 0 && upload->next.garbage_count == 0);
         upload_note_last_epoch(&upload->next, partition->log);
-        upload->next.written_ms = upload_time(upload);
+        upload->next.written_ms = upload->extends ? upload->previous.written_ms : upload_time(upload);
+        upload->start_offset = upload->next.start_offset;
         upload->pinned = tier_is_being_restored(upload->shard->image, upload->partition.topic_id);
         upload->name = upload_name(upload, STORE_KIND_MANIFEST, upload->next.sequence);
         upload_run(upload, upload_finish_work, upload_end);
@@ -468,8 +534,9 @@ static void upload_begun(struct store_task *task, enum status status)
         upload->previous_epoch = -1; /* the cut replaces records within one leader epoch */
     }
     upload->before_cut = partition_has_doomed_tail(partition);
-    upload->lacks_records = log_lacks_records_of(partition->log, &upload->previous, needed_end - 1) &&
-                            !copy_is_of_former_owner(upload, partition->log);
+    const bool differs = log_lacks_records_of(partition->log, &upload->previous, needed_end - 1);
+
+    upload->lacks_records = differs && !copy_is_of_former_owner(upload, partition->log);
     if (upload->lacks_records && !upload->accepts_loss) {
         upload_end(task, store_fail(&task->call, STATUS_TRUNCATED,
                                     "the log has lost records that its copy has, up to offset %lld, so no new copy is "
@@ -479,6 +546,9 @@ static void upload_begun(struct store_task *task, enum status status)
         return;
     }
     upload_rewind(upload, partition);
+    if (!differs && needed_end == upload->previous.end_offset) {
+        upload_extend(upload, partition);
+    }
     upload_continue(upload);
 }
 

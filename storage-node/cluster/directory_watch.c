@@ -3,6 +3,7 @@
 
 #include "common/base/arena.h"
 #include "common/base/memory.h"
+#include "common/rpc/problem_table.h"
 #include "common/trace/trace.h"
 #include "storage-node/log/segment/segment_name.h"
 #include "storage-node/log_dirs/directories.h"
@@ -101,7 +102,7 @@ static void watched_publish(struct watched_directory *directory)
     atomic_store(&directory->written_per_second, health->written_per_second);
     atomic_store(&directory->low_on_space, health->low_on_space);
     atomic_store(&directory->nearly_full,
-                 health->space.usable < health->space.total / 100 * DIRECTORY_FREE_PERCENT_MIN);
+                 health->space.usable < health->space.total / 100 * DISK_FREE_PERCENT_MIN);
     atomic_store(&directory->state, (int8_t)health->state);
     if (health->state >= DIRECTORY_FULL && !directory->warned) {
         directory->warned = true;
@@ -192,6 +193,14 @@ bool directory_watch_finds_hang(const struct directory_watch *watch)
         }
     }
     return false;
+}
+
+bool directory_watch_lacks_space(const struct directory_watch *watch, size_t index)
+{
+    const struct watched_directory *directory = &watch->directories[index];
+
+    ASSERT(index < watch->count);
+    return atomic_load(&directory->low_on_space) || atomic_load(&directory->state) == DIRECTORY_FULL;
 }
 
 const char *directory_watch_nearly_full(const struct directory_watch *watch, size_t index)

@@ -9,8 +9,6 @@
 #include "common/env/env.h"
 #include "storage-node/cluster/directory_health.h"
 
-#define DIRECTORY_FREE_PERCENT_MIN 5
-
 struct arena;
 struct broker_heartbeat_request;
 struct directories;
@@ -31,8 +29,10 @@ struct directory_watch *directory_watch_start(const struct directory_watch_optio
 void directory_watch_drop(struct directory_watch *watch, size_t directory);
 /* Whether any directory hangs. */
 bool directory_watch_finds_hang(const struct directory_watch *watch);
-/* Its path if less than DIRECTORY_FREE_PERCENT_MIN of a directory's disk is free, but it is not full; else NULL. */
+/* Its path if less than DISK_FREE_PERCENT_MIN of a directory's disk is free, but it is not full; else NULL. */
 const char *directory_watch_nearly_full(const struct directory_watch *watch, size_t index);
+/* Whether the directory is full, or will be in a moment. */
+bool directory_watch_lacks_space(const struct directory_watch *watch, size_t index);
 /* Sets `request->disks`, with memory from `arena`. */
 void directory_watch_report(const struct directory_watch *watch, struct arena *arena,
                             struct broker_heartbeat_request *request);

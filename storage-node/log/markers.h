@@ -27,6 +27,11 @@ bool partition_log_fences_producer(const struct partition_log *log, int64_t prod
 bool partition_log_superseded_transaction(const struct partition_log *log, int64_t producer_id, int32_t epoch,
                                           struct transaction_marker *marker);
 
+/* Calls `each` with the producer of every transaction that has records below `offset`, and no marker below
+ * `high_watermark`. A producer with several such transactions is named for each. */
+void partition_log_undecided(const struct partition_log *log, int64_t offset, int64_t high_watermark,
+                             void (*each)(void *context, int64_t producer_id), void *context);
+
 /* For a promoted mirror, whose records below `copied_end` come from another cluster. No coordinator ends the
  * transactions that are open and have no later record. Fills in abort markers, without timestamps, for at most
  * `capacity` of them, and returns how many there are in all if `markers` is NULL, or else how many it has filled in. */

@@ -321,6 +321,10 @@ bool partition_log_expire_committed(struct partition_log *log, int64_t now_ms, i
  * high_watermark goes. True if log_start_offset moved. */
 bool partition_log_retain(struct partition_log *log, int64_t now_ms, int64_t high_watermark,
                           struct log_expired *expired);
+/* The offset to which those two would move the log start offset at most. */
+int64_t partition_log_retention_end(const struct partition_log *log, int64_t now_ms, int64_t high_watermark);
+/* The base offset of the active segment, which compaction leaves alone. */
+int64_t partition_log_active_base(const struct partition_log *log);
 /* Limits in the place of retention.ms and retention.bytes, whatever the cleanup policy is. -1: none. */
 struct retention_limits {
     int64_t ms;

@@ -174,6 +174,22 @@ int64_t partition_log_first_unstable(const struct partition_log *log, int64_t hi
     return first;
 }
 
+void partition_log_undecided(const struct partition_log *log, int64_t offset, int64_t high_watermark,
+                             void (*each)(void *context, int64_t producer_id), void *context)
+{
+    for (const struct producer *producer = log->producers.first_open;
+         producer != NULL && producer->txn_first_offset < offset; producer = producer->opened_after) {
+        each(context, producer->id);
+    }
+    for (size_t i = 0; i < log->transactions.count; i++) {
+        const struct completed_transaction *completed = &log->transactions.completed[i];
+
+        if (completed->marker_offset >= high_watermark && completed->first_offset < offset) {
+            each(context, completed->producer_id);
+        }
+    }
+}
+
 bool partition_log_in_transaction(const struct partition_log *log, int64_t producer_id, int16_t producer_epoch)
 {
     return producer_state_in_transaction(&log->producers, producer_id, producer_epoch);

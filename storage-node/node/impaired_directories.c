@@ -1,6 +1,7 @@
 /* Connects the node to the states of log directories (decision 96): what its watch measures, which followers its
- * leaders keep out of the ISR, and what it reports to `status`. */
+ * leaders keep out of the ISR, whether expired records can wait for a backup, and what it reports to `status`. */
 #include "common/rpc/directory_problems.h"
+#include "storage-node/backup/backups.h"
 #include "storage-node/cluster/directory_watch.h"
 #include "storage-node/cluster/stall_watch.h"
 #include "storage-node/node/node_private.h"
@@ -65,6 +66,32 @@ bool shard_follower_is_dispensable(void *context, const struct partition *partit
         }
     }
     return false;
+}
+
+static bool partition_lacks_space(const struct shard *shard, const struct partition *partition)
+{
+    const struct directory_watch *watch = node_of_shard(shard)->directory_watch;
+    const struct topic_image *topic = image_topic_by_id(shard->image, partition->topic->id);
+    enum directory_state states[METADATA_REPLICAS_MAX];
+    struct partition_image row;
+    bool lacks = watch != NULL && directory_watch_lacks_space(watch, partition->directory);
+
+    if (topic != NULL && topic_image_partition(topic, partition->index, &row) &&
+        image_replica_states(shard->image, &row, states)) {
+        for (int16_t i = 0; i < row.replica_count; i++) {
+            lacks |= states[i] == DIRECTORY_FULL;
+        }
+    }
+    return lacks;
+}
+
+int64_t shard_removable_end(void *context, const struct partition *partition, int64_t end)
+{
+    const struct shard *shard = context;
+
+    return shard->image != NULL
+               ? backups_removable_end(shard->backups, partition, end, partition_lacks_space(shard, partition))
+               : INT64_MAX;
 }
 
 /* The metadata records neither state for the only node's disk, nor a hang of all disks. */

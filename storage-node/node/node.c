@@ -333,6 +333,7 @@ void shard_create_replicas(struct shard *shard)
         .no_end_markers = !config_boolean(config, "log.end.marker.enable"),
         .isr_proposed = shard_isr_proposed,
         .is_dispensable = shard_follower_is_dispensable,
+        .removable_end = shard_removable_end,
         .records_lost = shard_records_lost,
         .set_aside = shard_records_set_aside,
         .wait_expired = shard_wait_expired,

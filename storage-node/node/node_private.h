@@ -213,7 +213,9 @@ void node_create_watch(struct node *node);
 /* See stall_watch_is_blocked. */
 bool node_is_blocked(const struct node *node);
 
-/* impaired_directories.c: sets node->directory_watch. */
+/* impaired_directories.c: as `removable_end` in struct replica_set_options. */
+int64_t shard_removable_end(void *context, const struct partition *partition, int64_t end);
+/* Sets node->directory_watch. */
 void node_watch_directories(struct node *node);
 /* The callback `is_dispensable` of a shard's replica set. */
 bool shard_follower_is_dispensable(void *context, const struct partition *partition, int32_t id);

@@ -46,6 +46,9 @@ struct topic_state {
     struct topic_config config; /* what handlers look at */
     struct log_config log;      /* what its logs do, from the same values */
     uint32_t references;        /* partitions */
+    bool policy_changed;        /* `policy` has had another value on this loop */
+    int64_t policy;             /* a digest of the settings by which records are removed; never 0 */
+    uint64_t policy_ns;         /* since when the loop has that value */
 };
 
 enum partition_state {
@@ -224,6 +227,7 @@ struct partition {
     struct list missing_link;    /* partition_commit.c: in host->missing */
     struct list unacked_link;    /* partition_commit.c: in host->unacked or host->unacked_due */
     struct list active_link;     /* set/replica_care.c: in a list of logs that need maintenance soon */
+    int64_t held_expiry;         /* set/replica_care.c: the records below it have expired, but wait; 0: none do */
     struct list compaction_link; /* set/replica_compaction.c: in the queue of logs to compact */
     int64_t last_record_epochs;  /* set/replica_last_record.c: nothing is left to do in the leader epochs below */
     int64_t lost_end;            /* shared_loss.c: see shared_loss_set_end */

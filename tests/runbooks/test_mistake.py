@@ -21,7 +21,7 @@ def test_mistake(network, workload):
     workload.progress()
     workload.stop()
     count = sum(end_offsets(site).values())
-    for _ in range(3):  # as a faulty script would; the good copy is then no longer among the newest two
+    for _ in range(3):  # as a faulty script would
         site.run('topic', 'empty', PLAIN, '--yes')
         site.run('produce', PLAIN, input='wrong\n')
     site.run('topic', 'empty', PLAIN, '--yes')
@@ -32,7 +32,7 @@ def test_mistake(network, workload):
     page.values = {'orders': PLAIN, 'payments': TRANSACTIONAL}
     page.follow('Signs', wait=True)
     copies = page.follow('2.')
-    good = re.search(rf'(?m)^(\S+Z) +{PARTITIONS} +{count}$', copies)
+    good = re.search(rf'(?m)^(\S+Z) +{PARTITIONS} +{count} ', copies)
     assert good, f'no copy has all {count} records:\n{copies}'
     page.values[EXAMPLE_TIME] = good[1]
     page.follow('3.', '4.', 'A deleted topic', 'Check')

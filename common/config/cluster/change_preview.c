@@ -291,6 +291,13 @@ static bool stops_tiering(const struct change_preview *preview, struct arena *ar
            (!tiered.after.known || tiered.after.value.integer == 0);
 }
 
+static bool is_enabled(const struct change_preview *preview, const char *key, struct arena *arena)
+{
+    const struct transition flag = transition_of(preview, key, arena);
+
+    return flag.after.known && flag.after.value.integer != 0;
+}
+
 static void find_deletions(struct change_preview *preview, struct arena *arena)
 {
     const struct transition age = transition_of(preview, "retention.ms", arena);
@@ -312,6 +319,10 @@ static void find_deletions(struct change_preview *preview, struct arena *arena)
     }
     if (policy.changed && has_policy(&policy.after, "compact") && !has_policy(&policy.before, "compact")) {
         warn(preview, arena, "Compaction will delete all but the latest record of each key.", "");
+    }
+    if (preview->warning != NULL && of_topic && !preview->creates &&
+        is_enabled(preview, "remote.backup.enable", arena) && !is_enabled(preview, "remote.storage.enable", arena)) {
+        warn(preview, arena, "They are backed up first, unless the store is down or a disk is full.", "");
     }
     if (of_topic && !preview->creates && stops_tiering(preview, arena)) {
         warn(preview, arena, "The records that are only in the store will be deleted.", "");

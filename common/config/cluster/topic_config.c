@@ -170,8 +170,8 @@ static const struct topic_config_definition definitions[] = {
                     "store brings its records back. The default is log.remote.backup.enable."),
      {{0}}},
     {CONFIG_INT64("remote.backup.retention.ms", CONFIG_UNIT_MS, DYNAMIC | CONFIG_FLAG_OWN, "0", 0, INT64_MAX,
-                  "Time for which a whole copy can still be restored after a newer one has replaced it. The newest two "
-                  "always stay."),
+                  "Time for which a whole copy can still be restored after a newer one has replaced it. It is at least "
+                  "remote.backup.topic.interval.ms."),
      SYNONYM("remote.backup.retention.ms")},
     {CONFIG_INT64("remote.copy.lag.bytes", CONFIG_UNIT_BYTES, DYNAMIC, "-1", -1, INT64_MAX,
                   "Bytes that must follow records for them to be uploaded before remote.copy.lag.ms; -1 means the "

@@ -164,6 +164,9 @@ MUST_USE enum status topic_config_agree(const struct topic_config_sources *sourc
 int64_t topic_config_integer(const struct topic_config_sources *sources, const char *name);
 /* remote.undelete.ms, capped by log.remote.undelete.max.ms. */
 int64_t topic_config_undelete_ms(const struct topic_config_sources *sources);
+/* For how long a backup of the topic stays after the next one was written: remote.backup.retention.ms, but at least the
+ * interval of the backups. `sources` needs a server's file. */
+int64_t topic_config_backup_retention_ms(const struct topic_config_sources *sources);
 enum topic_durability topic_config_durability(const struct topic_config_sources *sources);
 
 static inline bool topic_config_validates_schemas(const struct topic_config *config)

@@ -360,6 +360,14 @@ int64_t topic_config_integer(const struct topic_config_sources *sources, const c
     return integer;
 }
 
+int64_t topic_config_backup_retention_ms(const struct topic_config_sources *sources)
+{
+    const int64_t wanted_ms = topic_config_integer(sources, "remote.backup.retention.ms");
+    const int64_t interval_ms = config_int32(sources->config, "remote.backup.topic.interval.ms");
+
+    return wanted_ms > interval_ms ? wanted_ms : interval_ms;
+}
+
 int64_t topic_config_undelete_ms(const struct topic_config_sources *sources)
 {
     const int64_t wanted_ms = topic_config_integer(sources, "remote.undelete.ms");

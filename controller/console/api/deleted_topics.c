@@ -1,4 +1,5 @@
-/* The tombstones of tiered topics: listing, undeleting and erasing them. */
+/* What the store keeps of topics: listing, undeleting and erasing deleted ones, and restoring earlier backups. */
+#include "common/tier/earlier_copies.h"
 #include "common/tier/tier.h"
 #include "common/wire/error.h"
 #include "controller/console/api/handlers.h"
@@ -59,19 +60,26 @@ static struct outcome tier_change_outcome(const void *response)
     return (struct outcome){result.error_code, result.error_message};
 }
 
-/* Applies `change` to the tombstone that the path names. NULL if the request has failed. */
-static const void *change_tombstone(struct request *request, struct tier_change change)
+/* NULL if the request has failed. */
+static const void *send_tier_change(struct request *request, struct tier_change change, bool validate_only)
 {
     struct incremental_alter_configs_request body;
 
-    if (uuid_parse(request->name, &change.topic_id) != STATUS_OK) {
-        (void)request_check(request, ERROR_UNKNOWN_TOPIC_ID, STRING_NULL);
-    }
     tier_change_request(&body, &change);
+    body.validate_only = validate_only;
     return request_change(
         request,
         &(struct api_call){API_INCREMENTAL_ALTER_CONFIGS, TIER_REQUEST_VERSION, true, &body, tier_change_outcome},
-        false);
+        validate_only);
+}
+
+/* Applies `change` to the tombstone that the path names. */
+static const void *change_tombstone(struct request *request, struct tier_change change)
+{
+    if (uuid_parse(request->name, &change.topic_id) != STATUS_OK) {
+        (void)request_check(request, ERROR_UNKNOWN_TOPIC_ID, STRING_NULL);
+    }
+    return send_tier_change(request, change, false);
 }
 
 /* The undeleted topic, once this controller knows what its partitions return with; until then NULL. */
@@ -89,32 +97,39 @@ static const struct topic_image *settled_topic(const struct image *image, struct
 
 static void write_partitions_without_copy(struct request *request, const struct topic_image *topic)
 {
+    const char *warning = NULL;
     bool any = false;
 
     json_name(request->json, "partitions_without_copy");
     json_begin_array(request->json);
     for (int32_t i = 0; i < topic_image_partition_count(topic); i++) {
-        if (!tier_undeleted_has_copy(request->loop.image, (struct topic_partition){topic_image_id(topic), i})) {
+        const struct topic_partition partition = {topic_image_id(topic), i};
+        const struct chosen_copy copy = tier_chosen_copy(request->loop.image, partition);
+
+        if (!tier_undeleted_has_copy(request->loop.image, partition)) {
             json_number(request->json, i);
             any = true;
+        } else if (copy.skipped) {
+            warning = "The topic may lack records, because a newer copy is damaged or incomplete.";
+        } else if (copy.undecided > 0 && warning == NULL) {
+            warning = "The backup lacks the outcome of transactions that were open, so they count as aborted.";
         }
     }
     json_end_array(request->json);
-    if (any) {
-        json_member_text(request->json, "warning",
-                         "The topic exists again, but the partitions that have no complete copy are empty.");
+    warning = any ? "The topic exists again, but the partitions that have no complete copy are empty." : warning;
+    if (warning != NULL) {
+        json_member_text(request->json, "warning", warning);
     }
 }
 
-static void respond_undeleted(struct request *request, struct uuid id)
+/* Waits until the partitions' copies are chosen, and writes their faults as members of an open object. */
+static void write_copy_faults(struct request *request, struct uuid id)
 {
     const struct topic_image *topic;
 
     do {
         topic = settled_topic(request->loop.image, id);
     } while (topic == NULL && request_retry(request));
-    json_begin_object(request->json);
-    json_member_bool(request->json, "ok", true);
     if (topic == NULL) {
         json_member_text(request->json, "warning",
                          "The topic exists again, but whether the store has its records is not known yet. A partition "
@@ -122,7 +137,6 @@ static void respond_undeleted(struct request *request, struct uuid id)
     } else if (!tier_is_enabled(request->loop.image, topic_image_name(topic))) {
         write_partitions_without_copy(request, topic);
     }
-    json_end_object(request->json);
 }
 
 void undelete_topic(struct request *request)
@@ -136,8 +150,41 @@ void undelete_topic(struct request *request)
     const void *response = change_tombstone(request, change);
 
     if (response != NULL) {
-        respond_undeleted(request, tier_change_result_of(response).topic_id);
+        json_begin_object(request->json);
+        json_member_bool(request->json, "ok", true);
+        write_copy_faults(request, tier_change_result_of(response).topic_id);
+        json_end_object(request->json);
     }
+}
+
+void restore_topic(struct request *request)
+{
+    const struct topic_image *topic = request_topic(request, request->name, ACL_DESCRIBE);
+    struct tier_change change = tier_change_of(TIER_RESTORE, topic != NULL ? topic_image_id(topic) : UUID_ZERO);
+    const bool validate_only = body_flag(request, "validate_only");
+
+    change.new_name = body_text(request, "name", TOPIC_NAME_LENGTH_MAX, REQUIRED);
+    change.before_ms = body_integer(request, "before_ms", (struct bounds){1, INT64_MAX, 0}, REQUIRED);
+    change.replication_factor =
+        (int16_t)body_integer(request, "replication_factor", (struct bounds){1, INT16_MAX, -1}, OPTIONAL);
+    change.skip_space_check = body_flag(request, "force");
+    const void *response = send_tier_change(request, change, validate_only);
+
+    if (response == NULL) {
+        return;
+    }
+    const struct tier_change_result result = tier_change_result_of(response);
+    const bool listed = result.preview_count > 0 && result.preview->partitions > 0;
+
+    json_begin_object(request->json);
+    json_member_bool(request->json, "ok", true);
+    json_member_known(request->json, "records", listed ? result.preview->records : -1);
+    json_member_known(request->json, "bytes", listed ? result.preview->bytes : -1);
+    json_member_known(request->json, "copied_ms", listed ? result.preview->before_ms - 1 : -1);
+    if (!validate_only) {
+        write_copy_faults(request, result.topic_id);
+    }
+    json_end_object(request->json);
 }
 
 void purge_topic(struct request *request)

@@ -95,6 +95,7 @@ void fail_over_mirrors(struct request *request);
 void list_deleted_topics(struct request *request);
 void undelete_topic(struct request *request);
 void purge_topic(struct request *request);
+void restore_topic(struct request *request);
 
 /* users.c */
 void list_users(struct request *request);

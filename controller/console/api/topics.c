@@ -74,7 +74,9 @@ static void write_topic_tiering(struct request *request, const struct topic_imag
     json_member_string(request->json, "upload_problem",
                        shown ? tier_uploads_problem(sample->tier, 1, request->arena) : STRING_NULL);
     if (tier_has_copies(sources.image, topic) && tier_has_earlier_copies(sources.image)) {
-        const struct tier_backup_status backup = tier_backup_status_of(sources.image, topic, request->arena);
+        const int64_t retention_ms = topic_config_backup_retention_ms(&sources);
+        const struct tier_backup_status backup =
+            tier_backup_status_of(sources.image, topic, retention_ms, request->arena);
 
         json_name(request->json, "backup");
         tier_backup_status_json(&backup, request->json);

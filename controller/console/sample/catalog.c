@@ -211,7 +211,9 @@ static void add_topic(struct catalog *catalog, const struct topic_image *topic, 
         const enum partition_health by_replicas = partition_health_of(&partition, settings->min_insync_replicas);
 
         totals->by_health[health]++;
-        partition_counts_add(&totals->counts, by_replicas);
+        if (!partition_is_restoring(catalog->dataset.image, topic, &partition)) {
+            partition_counts_add(&totals->counts, by_replicas);
+        }
         worst = health > worst ? health : worst;
         row.replication_factor = p == 0 ? settled_replicas(&partition) : row.replication_factor;
         add_count(&row.messages, messages_of(measured));

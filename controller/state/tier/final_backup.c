@@ -1,14 +1,18 @@
 /* See final_backup.h. */
 #include "controller/state/tier/final_backup.h"
 
+#include "common/base/ids.h"
+#include "common/base/integers.h"
+#include "common/metadata/restore.h"
 #include "common/tier/stored.h"
 
 #include "wire/alter_partition.h"
 
 /* A node that is still waiting repeats its request within this time after the limit. */
 #define REPEAT_MARGIN_MS 3000
-/* Of a partition's records in a list, so that the sum over a topic cannot overflow. */
+/* Of a partition's figures in a list, so that their sums over a topic cannot overflow. */
 #define COPY_RECORDS_MAX (INT64_MAX >> 20)
+#define COPY_UNDECIDED_MAX 1000
 
 /* Why the topic's leaders would make no backup; NULL: they do. */
 static const char *backup_obstacle(const struct image *image, const struct topic_image *topic)
@@ -27,8 +31,8 @@ static bool request_is_current(const struct decision *decision, struct backup_re
     const struct backup_wait *wait = decision->backup_wait;
     const int64_t age_ms = decision->now_ms - request.requested_ms;
 
-    return wait->held ? request.offset > wait->since_offset
-                      : request.offset > 0 && age_ms >= 0 && age_ms <= wait->limit_ms + REPEAT_MARGIN_MS;
+    return wait->tracked ? request.offset > wait->since_offset
+                         : request.offset > 0 && age_ms >= 0 && age_ms <= wait->limit_ms + REPEAT_MARGIN_MS;
 }
 
 static const char *gap_reason(enum backup_outcome outcome, bool has_leader)
@@ -37,7 +41,7 @@ static const char *gap_reason(enum backup_outcome outcome, bool has_leader)
     case BACKUP_FAILED:
         return "the backup has failed; see millrace doctor";
     case BACKUP_HELD_BACK:
-        return "an open transaction or remote.log.copy.disable held records back";
+        return "a transaction was still open, or remote.log.copy.disable held records back";
     default:
         return has_leader ? "the backup did not finish in time" : "there was no leader";
     }
@@ -51,7 +55,7 @@ int64_t final_backup_waited_ms(const struct decision *decision, const struct top
     if (wait == NULL || backup_obstacle(decision->image, topic) != NULL) {
         return 0;
     }
-    if (wait->held) {
+    if (wait->tracked) {
         return wait->waited_ms;
     }
     return request_is_current(decision, request) ? decision->now_ms - request.requested_ms : -1;
@@ -111,22 +115,44 @@ static bool time_is_valid(int64_t time_ms)
 static void note_copies(const struct decision *decision, struct topic_partition partition,
                         const struct tier_backup_report *report)
 {
-    struct copy_list list = {.current_ms = report->current_ms};
+    struct copy_list list = {.current_ms = report->current_ms, .policy = report->policy};
 
     for (int32_t i = 0; i < report->copies_count; i++) {
-        const struct tier_copy copy = report->copies[i];
+        struct tier_copy copy = report->copies[i];
 
+        copy.bytes = copy.bytes > 0 && copy.bytes <= COPY_RECORDS_MAX ? copy.bytes : 0;
+        copy.undecided = (int32_t)int64_max(int64_min(copy.undecided, COPY_UNDECIDED_MAX), 0);
         if (time_is_valid(copy.written_ms) && copy.records >= 0 && copy.records <= COPY_RECORDS_MAX) {
             copy_list_add(&list, copy);
         }
     }
+    list.policy_ms = time_is_valid(report->policy_ms) ? report->policy_ms : 0;
     list.oldest_ms = time_is_valid(report->oldest_ms) ? report->oldest_ms : list.oldest_ms;
     tier_copy_list_store(decision->records, decision->image, partition, &list, false);
+}
+
+/* Only a restore goes on to an older copy. After an undelete, the new leader would erase the newer one. The new leader
+ * epoch voids the log ends that other replicas have reported, and makes them begin again. */
+static void reject_copy(const struct decision *decision, struct topic_partition partition, struct partition_image row,
+                        int64_t object)
+{
+    const struct image *image = decision->image;
+    const int64_t written_ms = tier_chosen_copy(image, partition).written_ms;
+
+    if (written_ms > 0 && tier_is_undeleting(image, partition.topic_id) &&
+        image_partition_awaits_restore(image, &row) && row.leader_epoch < INT32_MAX - 1 &&
+        !uuid_is_zero(tier_restore_source(image, partition.topic_id).topic_id)) {
+        tier_download_reject(decision->records, image, partition, (struct rejected_copy){written_ms, object});
+        row.leader_epoch++;
+        row.partition_epoch++;
+        record_list_add_partition(decision->records, partition.topic_id, partition.index, &row);
+    }
 }
 
 void final_backup_note_reports(const struct decision *decision, const struct alter_partition_request *request)
 {
     const struct image *image = decision->image;
+    bool rejected = false; /* one for each request, because a second report may be of the same partition */
 
     for (int32_t i = 0; i < request->backup_reports_count && tier_has_earlier_copies(image); i++) {
         const struct tier_backup_report *report = &request->backup_reports[i];
@@ -134,11 +160,18 @@ void final_backup_note_reports(const struct decision *decision, const struct alt
         const struct topic_image *topic = image_topic_by_id(image, report->topic_id);
         struct partition_image row;
 
-        if (topic == NULL || !topic_image_partition(topic, partition.index, &row) || row.leader != request->broker_id ||
+        if (topic == NULL || !topic_image_partition(topic, partition.index, &row) ||
             row.leader_epoch != report->leader_epoch || !tier_was_used(image, report->topic_id)) {
             continue;
         }
-        if (report->request == 0) {
+        if (report->damaged_object != 0) {
+            if (!rejected && ids_have(row.replicas, row.replica_count, request->broker_id)) {
+                reject_copy(decision, partition, row, report->damaged_object);
+                rejected = true;
+            }
+        } else if (row.leader != request->broker_id) {
+            continue;
+        } else if (report->request == 0) {
             note_copies(decision, partition, report);
         } else if (report->request == tier_backup_request_of(image, report->topic_id).offset &&
                    report->outcome > BACKUP_PENDING && report->outcome <= BACKUP_FAILED) {

@@ -21,7 +21,8 @@ struct final_backup final_backup_of(const struct decision *decision, const struc
                                     int64_t waited_ms);
 /* Asks the topic's leaders for a backup, unless none can be made, or this deletion has asked and `renew` is false. */
 void final_backup_request(const struct decision *decision, const struct topic_image *topic, bool renew);
-/* Records the backup_reports of present leaders, and ignores the others. The sender's broker epoch has been checked. */
+/* Records the backup_reports of present leaders, and those of replicas about damaged copies. The sender's broker epoch
+ * has been checked. */
 void final_backup_note_reports(const struct decision *decision, const struct alter_partition_request *request);
 
 #endif

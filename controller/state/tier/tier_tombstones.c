@@ -9,6 +9,7 @@
 #include "common/tier/stored.h"
 #include "controller/state/dead_letter_config.h"
 #include "controller/state/tier/final_backup.h"
+#include "controller/state/tier/restore_space.h"
 #include "controller/state/topics/topic_table.h"
 
 #include "wire/create_topics.h"
@@ -16,6 +17,8 @@
 
 /* The listed copies of all partitions that an undeletion carries over, so that it fits into one metadata batch. */
 #define INHERITED_COPIES_MAX 16000
+/* By so much the clocks of the sender and of a leader may be ahead of the controller's. */
+#define RESTORE_CLOCK_SKEW_MS 60000
 
 /* --- deletion --- */
 
@@ -320,8 +323,12 @@ static bool undelete(const struct tier_step *step)
 }
 
 /* Why the topic has no copy from before the time; NULL: it may have one. */
-static const char *restore_refusal(const struct image *image, const struct topic_image *topic, int64_t before_ms)
+static const char *restore_refusal(const struct decision *decision, const struct topic_image *topic, int64_t before_ms)
 {
+    const struct image *image = decision->image;
+    int64_t latest_ms = decision->now_ms;
+    bool has_earlier = false;
+
     if (!tier_has_earlier_copies(image)) {
         return "This needs " FEATURE_STORE " 3. Upgrade all servers, then run `millrace upgrade`.";
     }
@@ -332,12 +339,15 @@ static const char *restore_refusal(const struct image *image, const struct topic
         return "The topic has no copies, because remote.backup.enable is off.";
     }
     for (int32_t i = 0; i < topic_image_partition_count(topic); i++) {
-        /* A partition that has no list yet may have copies. */
-        if (tier_copy_list(image, (struct topic_partition){topic_image_id(topic), i}).oldest_ms < before_ms) {
-            return NULL;
-        }
+        const struct copy_list list = tier_copy_list(image, (struct topic_partition){topic_image_id(topic), i});
+
+        has_earlier |= list.oldest_ms < before_ms; /* a partition that has no list yet may have copies */
+        latest_ms = int64_max(latest_ms, list.copies[0].written_ms);
     }
-    return "The topic has no copy from before that time.";
+    if (before_ms - RESTORE_CLOCK_SKEW_MS > latest_ms) {
+        return "That time is in the future. A time without a zone is read as UTC.";
+    }
+    return has_earlier ? NULL : "The topic has no copy from before that time.";
 }
 
 /* With the original's retention, the restored records might expire at once: it may be the very mistake. Only a policy
@@ -413,7 +423,8 @@ static bool restore(struct tier_step *step)
         return refuse_step(step, ERROR_INVALID_REQUEST, STRING("A restore needs a time after 1970 and a new name."));
     }
     if (!is_restored(step)) {
-        const char *refusal = restore_refusal(decision->image, original, source.before_ms);
+        const char *refusal = restore_refusal(decision, original, source.before_ms);
+        const size_t first = decision->records->count;
 
         if (refusal != NULL) {
             return refuse_step(step, ERROR_POLICY_VIOLATION, string_of(refusal));
@@ -421,8 +432,18 @@ static bool restore(struct tier_step *step)
         if (!create_restored(step)) {
             return false;
         }
+        const struct string lack = step->change->skip_space_check ? STRING_NULL
+                                                                  : restore_space_refusal(decision, source, first);
+
+        if (lack.data != NULL) {
+            step->result->topic_id = UUID_ZERO;
+            return refuse_step(step, ERROR_POLICY_VIOLATION, lack);
+        }
         tier_restore_source_store(decision->records, decision->image, step->result->topic_id, source);
     }
+    step->result->preview = arena_need(decision->arena, 1, sizeof(*step->result->preview));
+    step->result->preview_count = tier_restore_preview(decision->image, original, source.before_ms,
+                                                       step->result->preview);
     step->result->name = arena_copy_string(decision->arena, step->change->new_name);
     return true;
 }

@@ -1,6 +1,7 @@
 /* Periodic care for the logs of a loop: soon after an append, and rarely for all. A part of it in each turn. */
 #include "storage-node/replica/set/replica_set.h"
 
+#include "common/base/integers.h"
 #include "common/trace/trace.h"
 #include "storage-node/replica/remote_log.h"
 #include "storage-node/replica/set/replica_power_loss.h"
@@ -50,18 +51,25 @@ static bool partition_retains_itself(const struct partition *partition)
            (remote == NULL || remote->pointer.start_offset == remote->pointer.end_offset);
 }
 
-/* Returns what it has cost. */
-static uint32_t partition_retain(struct partition *partition, int64_t now_ms)
+/* Expired records below `limit` that have to wait for a backup are noted in `held_expiry`. Returns what it has cost. */
+static uint32_t partition_retain(struct partition *partition, int64_t now_ms, int64_t limit)
 {
     struct partition_log *log = partition->log;
     struct log_expired expired;
 
-    if (!replica_may_expire(partition) || !partition_retains_itself(partition)) {
+    partition->held_expiry = 0;
+    /* Past `limit`, the caller's records are gone, and later ones have yet to ask for their backup. */
+    if (!replica_may_expire(partition) || !partition_retains_itself(partition) ||
+        partition_log_start_offset(log) >= limit) {
         return 0;
     }
-    const bool deleted = partition_log_retain(log, now_ms, partition->high_watermark, &expired);
+    const int64_t end = int64_min(partition_log_retention_end(log, now_ms, partition->high_watermark), limit);
+    const int64_t bound = int64_min(replica_removable_end(partition, end), partition->high_watermark);
+    const bool deleted = partition_log_retain(log, now_ms, bound, &expired);
 
-    if (partition->role.replica_count > 1 && partition_log_expire_committed(log, now_ms, partition->high_watermark)) {
+    partition->held_expiry = bound < end ? end : 0;
+    if ((partition->role.replica_count > 1 || bound < partition->high_watermark) &&
+        partition_log_expire_committed(log, now_ms, bound)) {
         expired.old = true;
     } else if (!deleted) {
         return 0;
@@ -103,6 +111,9 @@ static uint32_t replica_set_care_for(struct partition *partition, int64_t now_ms
         cost += partition_maintain(partition, now_ms);
         cost += (uint32_t)partition_log_expire_producers(partition->log) / PRODUCERS_PER_COST;
         partition_advance(partition);
+    }
+    if (partition->state == PARTITION_ONLINE && partition->held_expiry > 0) {
+        cost += partition_retain(partition, now_ms, partition->held_expiry);
     }
     replica_set_inspect(partition);
     return cost + LOOK_COST;
@@ -208,6 +219,7 @@ static bool replica_set_needs_care(struct replica_set *set, struct partition *pa
     if (partition->state != PARTITION_ONLINE) {
         return false;
     }
+    busy |= partition->held_expiry > 0;
     busy |= replica_repair_review(partition);
     busy |= partition_review_isr(partition);
     busy |= !replica_journal_add(set, partition);
@@ -282,9 +294,9 @@ static uint32_t replica_set_check_one(struct replica_walk *walk, struct partitio
     }
     cost = replica_set_care_for(partition, env_wall_ms(walk->set->env));
     if (partition->state == PARTITION_ONLINE) {
-        cost += partition_retain(partition, env_wall_ms(walk->set->env));
+        cost += partition_retain(partition, env_wall_ms(walk->set->env), INT64_MAX);
     }
-    if (replica_set_compact(walk->set, partition, env_wall_ms(walk->set->env)) ||
+    if (replica_set_compact(walk->set, partition, env_wall_ms(walk->set->env)) || partition->held_expiry > 0 ||
         (partition->state == PARTITION_ONLINE && !partition_log_quiet(partition->log))) {
         replica_set_activate(partition);
     }

@@ -3,6 +3,7 @@
  *
  * Only a few loops compact at a time, because they share the memory for keys, and a log is rewritten once for each map
  * that its keys fill. A loop passes its permit on after each log, round-robin. */
+#include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/trace/trace.h"
 #include "storage-node/replica/set/replica_last_record.h"
@@ -52,7 +53,14 @@ static enum compaction_need partition_compaction_need(struct partition *partitio
     }
     partition_log_set_replicated_end(partition->log,
                                      partition->role.replica_count > 1 ? partition->purge.replicated_end : INT64_MAX);
-    return partition_log_compaction_need(partition->log, now_ms, partition->high_watermark);
+    const enum compaction_need need = partition_log_compaction_need(partition->log, now_ms, partition->high_watermark);
+
+    if (need != COMPACTION_NOW) {
+        return need;
+    }
+    const int64_t end = int64_min(partition_log_active_base(partition->log), partition_stable_end(partition));
+
+    return replica_removable_end(partition, end) < end ? COMPACTION_LATER : COMPACTION_NOW;
 }
 
 static void replica_set_compact_next(struct replica_set *set);

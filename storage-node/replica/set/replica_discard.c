@@ -58,6 +58,15 @@ bool replica_may_expire(const struct partition *partition)
     return partition->role.replica_count <= 1 || (partition->role.leader && !partition->set->unregistered);
 }
 
+int64_t replica_removable_end(const struct partition *partition, int64_t end)
+{
+    const struct replica_set_options *options = &partition->set->options;
+
+    return options->removable_end != NULL && end > partition_log_start_offset(partition->log)
+               ? options->removable_end(options->context, partition, end)
+               : INT64_MAX;
+}
+
 void replica_set_report_aside(struct replica_set *set, const char *path, const char *why)
 {
     trace_warn("records_set_aside", T_TEXT("path", path), T_TEXT("why", why));

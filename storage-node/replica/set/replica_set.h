@@ -79,6 +79,9 @@ struct replica_set_options {
     void (*isr_proposed)(void *context, struct partition *partition, const struct isr_member *isr, size_t count);
     /* Whether follower `id` is on an impaired log directory, and the ISR does not need it. May be NULL. */
     bool (*is_dispensable)(void *context, const struct partition *partition, int32_t id);
+    /* Retention or compaction is about to remove records below `end`. Returns the offset below which it may. While that
+     * is less than `end`, the call is repeated every second. NULL: it always may. */
+    int64_t (*removable_end)(void *context, const struct partition *partition, int64_t end);
     struct throttle *move_throttle; /* of moves between log directories; NULL: none. Shared */
     void *context;
 };
@@ -238,6 +241,8 @@ void replica_set_add_recovered_tail(const struct partition *partition, char *pat
 void replica_set_review_recovered_tails(struct replica_set *set);
 /* Whether retention may delete records by this node's clock and settings (G4 of discard_rules.h). */
 bool replica_may_expire(const struct partition *partition);
+/* Asks options.removable_end, if the online partition has records below `end`. */
+int64_t replica_removable_end(const struct partition *partition, int64_t end);
 /* Takes the partition out: waiters end, the log closes as soon as no sync is in flight. If `remove`, its directory is
  * retired and its files are removed on a worker. */
 void replica_set_close(struct replica_set *set, struct partition *partition, bool remove);

@@ -4,6 +4,9 @@
 #include "common/base/memory.h"
 #include "common/metadata/topic_partition.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
 static bool topic_state_is(const void *value, const void *key)
 {
     return uuid_equal(((const struct topic_state *)value)->id, *(const struct uuid *)key);
@@ -12,6 +15,18 @@ static bool topic_state_is(const void *value, const void *key)
 static struct topic_state *replica_set_topic(const struct replica_set *set, struct uuid topic_id)
 {
     return map_find(&set->topics, hash_bytes(topic_id.data, sizeof(topic_id.data)), topic_state_is, &topic_id);
+}
+
+/* The digest is stored in the metadata, so it must be the same on every machine. */
+static int64_t policy_of(const struct log_config *log)
+{
+    char text[128];
+    const int size = snprintf(text, sizeof(text), "%" PRId64 " %" PRId64 " %" PRId64 " %" PRId64,
+                              log->delete_old ? log->retention_ms : -1, log->delete_old ? log->retention_bytes : -1,
+                              log->compact ? log->min_compaction_lag_ms : -1,
+                              log->compact ? log->delete_retention_ms : -1);
+
+    return (int64_t)(hash_bytes(text, (size_t)size) >> 32) + 1;
 }
 
 struct topic_state *replica_set_topic_acquire(struct replica_set *set, const struct replica_options *options)
@@ -24,6 +39,8 @@ struct topic_state *replica_set_topic_acquire(struct replica_set *set, const str
         topic->name = memory_copy_text(options->topic.data, options->topic.size);
         topic->config = *options->config;
         topic->log = *options->log;
+        topic->policy = policy_of(options->log);
+        topic->policy_ns = env_now_ns(set->env);
         set->validating_topics += topic_config_validates_schemas(&topic->config);
         map_insert(&set->topics, hash_bytes(topic->id.data, sizeof(topic->id.data)), topic);
     }
@@ -54,6 +71,11 @@ void replica_set_configure(struct replica_set *set, struct uuid topic_id, int32_
     set->validating_topics += topic_config_validates_schemas(config);
     topic->config = *config;
     topic->log = *log;
+    if (topic->policy != policy_of(log)) {
+        topic->policy = policy_of(log);
+        topic->policy_ns = env_now_ns(set->env);
+        topic->policy_changed = true;
+    }
     for (int32_t i = 0; i < partition_count; i++) {
         struct partition *partition = replica_set_find(set, topic_id, i);
 

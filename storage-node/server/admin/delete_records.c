@@ -102,11 +102,13 @@ static enum backup_outcome deletion_poll_backup(struct shard *shard, const struc
     if (deletion->backup.since_ns == 0) {
         deletion->backup = (struct trim_backup){.end = partition->high_watermark, .manual = body->manual};
     }
+    deletion->backup.offset = deletion->offset;
     deletion->backup.end = int64_max(deletion->backup.end, deletion->offset);
     const enum backup_outcome outcome = backups_before_trim(shard->backups, partition, &deletion->backup);
 
     deletion->has_copies = outcome == BACKUP_PENDING;
     deletion->answer->copied_ms = deletion->backup.copied_ms;
+    deletion->answer->kept_ms = deletion->backup.kept_ms;
     if (outcome == BACKUP_FAILED) {
         deletion->answer->backup_gap = STRING("the backup has failed; see millrace doctor");
     }

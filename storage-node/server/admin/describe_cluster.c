@@ -155,7 +155,10 @@ static void count_partitions(struct rpc_request *request, const struct shard *sh
     response->partition_counts_count = 1;
     response->partition_counts = arena_need(&request->arena, 1, sizeof(*response->partition_counts));
     *response->partition_counts = (struct describe_cluster_response_partition_counts){
-        .under_replicated = counts.under_replicated, .under_min_isr = counts.under_min_isr, .adding = counts.adding};
+        .under_replicated = counts.under_replicated,
+        .under_min_isr = counts.under_min_isr,
+        .adding = counts.adding,
+        .restoring = counts.restoring};
 }
 
 void handle_describe_cluster(struct rpc_request *request)

@@ -5,6 +5,7 @@
 #include "common/config/cluster/topic_config.h"
 #include "common/metadata/restore.h"
 #include "common/metadata/topic_name.h"
+#include "common/rpc/cluster_rules.h"
 #include "common/rpc/server/apis/store_check.h"
 #include "common/rpc/server/auth/authorizer.h"
 #include "common/rpc/server/image_request.h"
@@ -23,6 +24,7 @@
 
 /* Further partitions of a response only say that they have an error. */
 #define TIER_ERROR_TEXTS_MAX 1000
+#define UNDECIDED_LISTED_MAX 20
 
 static struct tier_report *tier_report_in(const struct rpc_request *request)
 {
@@ -151,6 +153,7 @@ static bool copies_are_failing(const struct shard *shard)
 static void report_copies(struct rpc_request *request, const struct image *image)
 {
     struct tier_report *report = tier_report_in(request);
+    const struct config *config = shard_of_request(request)->service->config;
     const bool *named = tiering_named_topics(request, image);
 
     report->backups = arena_need(&request->arena, image_topic_count(image) + 1, sizeof(*report->backups));
@@ -159,7 +162,11 @@ static void report_copies(struct rpc_request *request, const struct image *image
 
         if ((named == NULL || named[i]) && tier_has_copies(image, topic) &&
             rpc_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, topic_image_name(topic))) {
-            report->backups[report->backups_count++] = tier_backup_status_of(image, topic, &request->arena);
+            const struct topic_config_sources sources = {
+                .image = image, .config = config, .broker_id = -1, .topic = topic_image_name(topic)};
+
+            report->backups[report->backups_count++] =
+                tier_backup_status_of(image, topic, topic_config_backup_retention_ms(&sources), &request->arena);
         }
     }
     rpc_request_complete(request);
@@ -167,10 +174,33 @@ static void report_copies(struct rpc_request *request, const struct image *image
 
 /* --- an undeleted or restored topic --- */
 
-static void note_copy_time(struct tier_report *report, int64_t written_ms)
+static void note_chosen_copy(struct tier_report *report, int32_t partition, const struct chosen_copy *copy)
 {
-    report->oldest_copy_ms = report->oldest_copy_ms > 0 ? int64_min(report->oldest_copy_ms, written_ms) : written_ms;
-    report->newest_copy_ms = int64_max(report->newest_copy_ms, written_ms);
+    report->oldest_copy_ms =
+        report->oldest_copy_ms > 0 ? int64_min(report->oldest_copy_ms, copy->written_ms) : copy->written_ms;
+    report->newest_copy_ms = int64_max(report->newest_copy_ms, copy->written_ms);
+    if (copy->skipped) {
+        report->with_older_copy[report->with_older_copy_count++] = partition;
+    }
+    if (copy->records < 0 || report->copy_records < 0 ||
+        __builtin_add_overflow(report->copy_records, copy->records, &report->copy_records) ||
+        __builtin_add_overflow(report->copy_bytes, copy->bytes, &report->copy_bytes)) {
+        report->copy_records = report->copy_bytes = -1;
+    }
+    report->undecided = (int32_t)int64_min((int64_t)report->undecided + copy->undecided, INT32_MAX);
+    for (int32_t i = 0; i < copy->undecided && i < UNDECIDED_NAMED_MAX; i++) {
+        if (report->undecided_list_count < UNDECIDED_LISTED_MAX) {
+            report->undecided_list[report->undecided_list_count++] =
+                (struct tier_undecided){.partition = partition, .producer_id = copy->producer_ids[i]};
+        }
+    }
+}
+
+static void report_downloads(struct tier_report *report, const struct service *service)
+{
+    for (size_t i = 0; i < service->shard_count; i++) {
+        report->downloads_failing |= backups_downloads(service->shards[i].backups, &report->downloaded_bytes);
+    }
 }
 
 static void report_undeleted(struct rpc_request *request, const struct image *image)
@@ -186,18 +216,22 @@ static void report_undeleted(struct rpc_request *request, const struct image *im
         const int32_t count = topic_image_partition_count(topic);
 
         report->copies_pending = 0;
+        report->copy_records = report->copy_bytes = 0;
+        report->undecided_list = arena_need(&request->arena, UNDECIDED_LISTED_MAX, sizeof(*report->undecided_list));
         report->without_copy = arena_need(&request->arena, (size_t)count, sizeof(*report->without_copy));
         report->with_older_copy = arena_need(&request->arena, (size_t)count, sizeof(*report->with_older_copy));
         for (struct topic_partition partition = {id, 0}; partition.index < count; partition.index++) {
+            const struct chosen_copy copy = tier_chosen_copy(image, partition);
+            struct partition_image row;
+
+            report->downloads_pending +=
+                topic_image_partition(topic, partition.index, &row) && partition_is_restoring(image, topic, &row);
             if (tier_undelete_offset(image, partition) < 0) {
                 report->copies_pending++;
             } else if (!tier_undeleted_has_copy(image, partition)) {
                 report->without_copy[report->without_copy_count++] = partition.index;
             } else {
-                note_copy_time(report, tier_undeleted_copy_ms(image, partition));
-                if (tier_undeleted_skipped_copy(image, partition)) {
-                    report->with_older_copy[report->with_older_copy_count++] = partition.index;
-                }
+                note_chosen_copy(report, partition.index, &copy);
             }
         }
     }
@@ -319,6 +353,7 @@ void describe_tiering(struct rpc_request *request)
         rpc_request_hold_back(request);
         rpc_request_look(request, shard->image, image_partition_count(shard->image), backup_plan);
     } else if (!uuid_is_zero(query->undeleted)) {
+        report_downloads(report, shard->service);
         rpc_request_hold_back(request);
         rpc_request_look(request, shard->image, image_partition_count(shard->image), report_undeleted);
     } else if (query->copies) {

@@ -255,10 +255,10 @@ static void a_nearly_full_disk_is_a_notice(void **state)
 
     (void)state;
     begin(NULL);
-    for (int percent = 94; percent <= 96; percent += 2) {
+    for (int percent = 84; percent <= 86; percent += 2) {
         sim_disk_volume(node(row().leader), "/data", total, total / 100 * (uint64_t)percent);
         wait_seconds(5);
-        assert_int_equal(leader_reports("disk_nearly_full"), percent > 95);
+        assert_int_equal(leader_reports("disk_nearly_full"), percent > 85);
     }
     sim_disk_volume(node(row().leader), "/data", total, 0);
     wait_seconds(5);

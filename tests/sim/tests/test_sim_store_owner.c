@@ -632,7 +632,7 @@ static int64_t copy_end(void)
 
     location.copy = true;
     assert_int_equal(whole_copy_find(sim_store_of(site.store, NULL), &(struct store_call){0}, peek_image(site.cluster),
-                                     &location, true, 0, &copy),
+                                     &location, (struct whole_copy_filter){.strict = true}, &copy),
                      STATUS_OK);
     const int64_t end = copy.manifest.end_offset;
 

@@ -456,7 +456,8 @@ static void a_role_says_where_an_undeleted_copy_ends(void **state)
     tier_undeleting_store(&maker->records, maker->image, maker_topic_id(1), true);
     go_on(fixture);
     tier_download_store(&maker->records, maker->image, (struct topic_partition){maker_topic_id(1), 0},
-                        &(struct restored_partition){.copy = STRING("copy"), .end_offset = 42}, 0, false);
+                        &(struct restored_partition){.copy = STRING("copy"), .end_offset = 42},
+                        &(struct chosen_copy){0});
     tier_undeleting_store(&maker->records, maker->image, maker_topic_id(1), false);
     maker_lead(maker, 1, 0, NODE);
     go_on(fixture);

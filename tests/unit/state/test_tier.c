@@ -4,6 +4,7 @@
 #include "common/base/buffer.h"
 #include "common/config/cluster/topic_config.h"
 #include "common/metadata/restore.h"
+#include "common/metadata/topic_pins.h"
 #include "common/tier/stored.h"
 #include "controller/state/mirror/mirror_table.h"
 #include "controller/state/partitions/partition_table.h"
@@ -11,6 +12,7 @@
 #include "controller/state/tier/tier_table.h"
 
 #include "wire/alter_partition.h"
+#include "wire/api_keys.h"
 #include "wire/update_features.h"
 
 #include <stdio.h>
@@ -614,12 +616,25 @@ static void report_backup(struct fixture *fixture, int32_t sender, int32_t index
     commit(fixture);
 }
 
+/* Each record has 100 bytes. */
+static struct tier_copy listed_copy(int64_t written_ms, int64_t records)
+{
+    return (struct tier_copy){.written_ms = written_ms, .records = records, .bytes = 100 * records};
+}
+
+static struct tier_backup_status backup_status(struct fixture *fixture)
+{
+    return tier_backup_status_of(fixture->image, image_topic_by_name(fixture->image, STRING("c")), DAY_MS,
+                                 &fixture->arena);
+}
+
 static void report_copies(struct fixture *fixture, int32_t index, struct tier_copy newer, struct tier_copy older)
 {
     struct tier_copy copies[] = {newer, older};
 
     report_backup(fixture, -1, index,
-                  (struct tier_backup_report){.current_ms = newer.written_ms, .copies = copies, .copies_count = 2});
+                  (struct tier_backup_report){
+                      .current_ms = newer.written_ms, .policy = 1, .copies = copies, .copies_count = 2});
 }
 
 /* Decides a deletion that a node has forwarded. Each letter of `names` is a topic. Returns whether it waits. */
@@ -700,23 +715,24 @@ static void the_copies_of_one_round_make_one_restore_point(void **state)
     set_store_level(fixture, STORE_VERSION_WITH_EARLIER_COPIES);
     must_create(fixture, "c", 2);
     ACCEPTED(CONFIG_TOPIC, "c", "remote.backup.enable", "true");
-    report_copies(fixture, 0, (struct tier_copy){5000, 0}, (struct tier_copy){1000, 10});
-    struct tier_backup_status status =
-        tier_backup_status_of(fixture->image, image_topic_by_name(fixture->image, STRING("c")), &fixture->arena);
+    report_copies(fixture, 0, listed_copy(5000, 0), listed_copy(1000, 10));
+    struct tier_backup_status status = backup_status(fixture);
 
     assert_int_equal(status.backed_up_ms, -1);
-    report_copies(fixture, 1, (struct tier_copy){900000, 3}, (struct tier_copy){1200, 20});
-    status = tier_backup_status_of(fixture->image, image_topic_by_name(fixture->image, STRING("c")), &fixture->arena);
+    report_copies(fixture, 1, listed_copy(900000, 3), listed_copy(1200, 20));
+    status = backup_status(fixture);
     assert_true(status.backed_up_ms == 5000 && status.oldest_ms == 1000 && !status.has_more);
     assert_int_equal(status.points_count, 3);
     assert_true(status.points[0].before_ms == 900001 && status.points[0].records == 3);
     assert_true(status.points[1].before_ms == 5001 && status.points[1].records == 20);
     assert_true(status.points[2].before_ms == 1201 && status.points[2].records == 30);
     assert_int_equal(status.points[2].partitions, 2);
+    assert_true(status.points[2].bytes == 3000 && status.points[2].kept_ms == 5000 + DAY_MS);
+    assert_int_equal(status.points[0].kept_ms, -1);
 
     /* The last moment before partition 0 was emptied is a point of its own. */
-    report_copies(fixture, 1, (struct tier_copy){4000, 25}, (struct tier_copy){1200, 20});
-    status = tier_backup_status_of(fixture->image, image_topic_by_name(fixture->image, STRING("c")), &fixture->arena);
+    report_copies(fixture, 1, listed_copy(4000, 25), listed_copy(1200, 20));
+    status = backup_status(fixture);
     assert_true(status.points[1].before_ms == 4001 && status.points[1].records == 35);
 }
 
@@ -729,7 +745,7 @@ static void a_restore_needs_a_copy_and_the_right_to_read(void **state)
     change.before_ms = 1001;
     set_store_level(fixture, STORE_VERSION_WITH_EARLIER_COPIES);
     ACCEPTED(CONFIG_TOPIC, "c", "retention.ms", "5");
-    report_copies(fixture, 0, (struct tier_copy){5000, 0}, (struct tier_copy){1000, 10});
+    report_copies(fixture, 0, listed_copy(5000, 0), listed_copy(1000, 10));
     allow_bob(fixture, ACL_CREATE, "mine");
     allow_bob(fixture, ACL_DELETE, "c");
     assert_int_equal(change_as_bob(fixture, change).error_code, ERROR_TOPIC_AUTHORIZATION_FAILED);
@@ -751,6 +767,50 @@ static void a_restore_needs_a_copy_and_the_right_to_read(void **state)
     decide(fixture);
     assert_true(decide_change(fixture, change).may_expire);
     assert_true(string_is(image_config(fixture->image, CONFIG_TOPIC, STRING("other"), STRING("retention.ms")), "5"));
+}
+
+static void a_restore_tells_what_it_brings_back_and_refuses_the_future(void **state)
+{
+    struct fixture *fixture = *state;
+    struct tier_change change = tier_change_of(TIER_RESTORE, create_copied(fixture, "c"));
+
+    change.new_name = STRING("mine");
+    set_store_level(fixture, STORE_VERSION_WITH_EARLIER_COPIES);
+    report_copies(fixture, 0, listed_copy(5000, 0), listed_copy(1000, 10));
+    change.before_ms = 3600000;
+    decide(fixture);
+    fixture->decision.now_ms = 6000;
+    assert_non_null(strstr(decide_change(fixture, change).error_message.data, "future"));
+    change.before_ms = 4000;
+    decide(fixture);
+    const struct tier_change_result result = decide_change(fixture, change);
+
+    assert_int_equal(result.preview_count, 1);
+    assert_true(result.preview->records == 10 && result.preview->bytes == 1000 && result.preview->oldest_ms == 1000);
+}
+
+static void a_repeated_deletion_spares_a_new_topic_of_the_name(void **state)
+{
+    struct fixture *fixture = *state;
+    struct delete_topics_request_topics topic = {.name = STRING("a")};
+    const struct delete_topics_request request = {.topics_count = 1, .topics = &topic};
+    struct backup_wait wait = {.limit_ms = BACKUP_WAIT_MS, .tracked = true};
+    struct delete_topics_response response;
+    struct arena arena;
+
+    arena_init(&arena, SIZE_MAX / 2);
+    wait.topic_ids = topic_pins_take(API_DELETE_TOPICS, &request, fixture->image, &arena);
+    assert_false(topic_pins_are_broken(wait.topic_ids, API_DELETE_TOPICS, &request, fixture->image));
+    delete_topic(fixture, "a", false);
+    must_create(fixture, "a", 1);
+    assert_true(topic_pins_are_broken(wait.topic_ids, API_DELETE_TOPICS, &request, fixture->image));
+    decide(fixture);
+    fixture->decision.backup_wait = &wait;
+    topic_table_delete(&fixture->decision, 6, &request, &response);
+    fixture->decision.backup_wait = NULL;
+    assert_int_equal(response.responses->error_code, ERROR_UNKNOWN_TOPIC_OR_PARTITION);
+    assert_int_equal(fixture->records.count, 0);
+    arena_deinit(&arena);
 }
 
 static void requests_about_the_store_need_rights_and_the_feature(void **state)
@@ -854,6 +914,8 @@ int run_tier_tests(void)
         TEST(the_topics_of_a_deletion_have_one_deadline),
         TEST(the_copies_of_one_round_make_one_restore_point),
         TEST(a_restore_needs_a_copy_and_the_right_to_read),
+        TEST(a_restore_tells_what_it_brings_back_and_refuses_the_future),
+        TEST(a_repeated_deletion_spares_a_new_topic_of_the_name),
         TEST(requests_about_the_store_need_rights_and_the_feature),
         TEST(the_feature_level_and_the_store_guard_tiering),
         TEST(a_tiered_mirror_is_truncated_only_to_its_cut_and_never_compacted),
