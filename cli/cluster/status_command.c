@@ -432,7 +432,7 @@ static void add_notice_of(struct health *health, struct string place, enum probl
                                                                   .server_id = -1});
 }
 
-/* A mirror's problems are only notices: a lost source must not stop a rolling restart of its replacement.
+/* These notices have the details. The nodes themselves report what makes the cluster Unhealthy.
  * Returns whether the node has answered. */
 static bool look_at_mirrors(struct session *session, struct mirror_status_call *mirrors, struct health *health)
 {

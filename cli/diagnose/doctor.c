@@ -6,6 +6,7 @@
 #include "cli/diagnose/diagnose_commands.h"
 #include "cli/diagnose/findings.h"
 #include "cli/diagnose/inventory.h"
+#include "cli/diagnose/pinned_settings.h"
 #include "cli/diagnose/policy_check.h"
 #include "cli/diagnose/production.h"
 #include "cli/diagnose/production_rules.h"
@@ -507,6 +508,7 @@ static bool check_mirrors(struct doctor *doctor, struct server *node)
                      "link %.*s: %.*s", STRING_ARGS(remark->link), STRING_ARGS(remark->message));
     }
     standby_check(node, &mirrors.view, findings);
+    pinned_settings_check(node, &mirrors.view, findings);
     mirror_status_deinit(&mirrors);
     return answered;
 }

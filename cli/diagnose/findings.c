@@ -18,7 +18,6 @@
 /* The default of log.message.timestamp.after.max.ms. */
 #define SKEW_ERROR_MS 3600000
 /* As in the generated alert. */
-#define DISK_FREE_MIN 0.15
 #define DISK_REPORTED_BYTES_PER_SECOND 100000
 #define OPEN_FILES_MIN 16384
 #define CONNECTIONS_USED_MAX 0.8
@@ -372,7 +371,7 @@ void judge_directory(struct findings *findings, int32_t node,
     } else {
         const double free_share = (double)directory->usable_bytes / (double)directory->total_bytes;
 
-        add_measurement(findings, free_share < DISK_FREE_MIN, PROBLEM_DISK_NEARLY_FULL, "disk",
+        add_measurement(findings, 100 * free_share < DISK_FREE_PERCENT_MIN, PROBLEM_DISK_NEARLY_FULL, "disk",
                         arena_format(&findings->arena, "the disk of %.*s is %.0f%% full",
                                      STRING_ARGS(directory->log_dir), 100 - 100 * free_share));
     }

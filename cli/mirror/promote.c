@@ -242,12 +242,26 @@ static bool seal_link(struct mirror_run *run)
     return true;
 }
 
+/* The first mirror_load_topics of a promotion or failover. */
+static bool load_for_cut_over(struct mirror_run *run)
+{
+    run->cuts_over = true;
+    if (!mirror_load_topics(run, true)) {
+        return false;
+    }
+    if (run->left_out > 0) {
+        cli_note("notice: the source has deleted %zu topic%s, whose mirrors stay read-only; to use one: millrace "
+                 "mirror failover %s TOPIC", run->left_out, plural_s((int64_t)run->left_out), run->link.data);
+    }
+    return true;
+}
+
 static int promote_mirrors(struct mirror_run *run)
 {
     const uint32_t timeout_ms =
         arguments_global(&run->cli->arguments, "timeout") != NULL ? run->cli->timeout_ms : PROMOTE_DEFAULT_MS;
 
-    if (!mirror_load_topics(run, true)) {
+    if (!load_for_cut_over(run)) {
         return EXIT_FAILED;
     }
     if (run->status.view.topic_count == 0) {
@@ -357,7 +371,7 @@ static int fail_over(struct mirror_run *run)
 {
     struct cli *cli = run->cli;
 
-    if (!mirror_load_topics(run, true)) {
+    if (!load_for_cut_over(run)) {
         return EXIT_FAILED;
     }
     struct mirror_change_list changes = mirror_state_changes(&run->status.view, MIRROR_FAILOVER, &run->arena);

@@ -32,7 +32,7 @@ struct rule {
 };
 
 /* Fills `rule` with the alert for a problem of the table; its texts are static or in `arena`. False: there is none,
- * because the problem is a notice or no server can see it. */
+ * because the problem is a notice, no server can see it, or generate_alerts.c has its alert. */
 bool problem_alert(enum problem_id id, struct arena *arena, struct rule *rule);
 
 #endif

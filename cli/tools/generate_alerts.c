@@ -50,6 +50,9 @@ static const struct rule recordings[] = {
     age " <= on (group) group_left () max by (group) (" ALLOWED_LAG "{millrace_cluster=\"\"}) or "                     \
     WITH_CLUSTER(age) " <= on (group, millrace_cluster) group_left () "                                                \
     "max by (group, millrace_cluster) (" ALLOWED_LAG "))"
+/* The primary reports the groups and queues that a standby only copies. */
+#define UNLESS_MIRRORED " unless on (job, instance, group) millrace_group_mirrored"
+#define OWN_QUEUES(series) "(" series " unless on (job, instance, queue) millrace_queue_mirrored)"
 /* A group's series move with its coordinator and are missing meanwhile, which must not restart an alert. */
 #define PER_GROUP(series) "max_over_time(" PER_CLUSTER_AND("group", "max", series) "[2m:])"
 #define QUEUE_REMEDY "check its workers: millrace queue describe {{ $labels.queue }}"
@@ -103,7 +106,7 @@ static const struct rule alerts[] = {
                  "millrace_group_lag_seconds > 300 and delta(millrace_group_lag[10m]) > 0 unless "
                  "(kafka_consumergroup_group_max_lag_seconds <= 300 and "
                  "delta((millrace_group_lag - kafka_consumergroup_group_sum_lag)[10m:]) <= 0)"
-                 UNLESS_ALLOWED("millrace_group_lag_seconds"),
+                 UNLESS_ALLOWED("millrace_group_lag_seconds") UNLESS_MIRRORED,
                  "10m", "warning",
                  "group {{ $labels.group }} is {{ $value | humanizeDuration }} behind and its lag is growing",
                  "find the partitions: millrace group lag {{ $labels.group }}; for a topic that it no longer reads: "
@@ -112,26 +115,29 @@ static const struct rule alerts[] = {
     ALERT("MillraceGroupStalled",
           PER_GROUP("kafka_consumergroup_group_max_lag_seconds > 300 and "
                     "changes(millrace_group_oldest_unread_offset[5m]) == 0"
-                    UNLESS_ALLOWED("kafka_consumergroup_group_max_lag_seconds")),
+                    UNLESS_ALLOWED("kafka_consumergroup_group_max_lag_seconds") UNLESS_MIRRORED),
           "10m", "warning",
           "group {{ $labels.group }} has stopped at a record that is {{ $value | humanizeDuration }} old",
           "check its consumers: millrace group describe {{ $labels.group }}; if it is no longer used: "
           "millrace group delete {{ $labels.group }}"),
-    SERVER_ALERT("MillraceGroupRecordsDeleted", "millrace_group_deleted_records > 0", "1m", "warning",
-                 "up to {{ $value }} records were deleted before group {{ $labels.group }} read them",
+    SERVER_ALERT("MillraceGroupRecordsDeleted", "millrace_group_deleted_records > 0" UNLESS_MIRRORED, "1m",
+                 "warning", "up to {{ $value }} records were deleted before group {{ $labels.group }} read them",
                  "find the partitions: millrace group lag {{ $labels.group }}; raise their retention; the alert ends "
                  "when the group commits there, or with: millrace group seek"),
     SERVER_ALERT("MillraceLagUnknown", "millrace_omitted_groups{reason=\"unknown\"} > 0", "15m", "warning",
                  "the lag of {{ $value }} groups on {{ $labels.instance }} is unknown, so no alert tells if it grows",
                  "find the groups and the reason: millrace group lag"),
-    ALERT("MillraceQueueStuck", PER_QUEUE("max", "millrace_queue_oldest_due_seconds") " > 900", "5m", "warning",
-          "a job of queue {{ $labels.queue }} has waited {{ $value | humanizeDuration }} for a worker", QUEUE_REMEDY),
-    ALERT("MillraceQueueNearRetention", PER_QUEUE("max", "millrace_queue_retention_used_ratio") " > 0.5", "1m",
-          "critical",
+    ALERT("MillraceQueueStuck", PER_QUEUE("max", OWN_QUEUES("millrace_queue_oldest_due_seconds")) " > 900", "5m",
+          "warning", "a job of queue {{ $labels.queue }} has waited {{ $value | humanizeDuration }} for a worker",
+          QUEUE_REMEDY),
+    ALERT("MillraceQueueNearRetention", PER_QUEUE("max", OWN_QUEUES("millrace_queue_retention_used_ratio")) " > 0.5",
+          "1m", "critical",
           "unfinished jobs of queue {{ $labels.queue }} have used {{ $value | humanizePercentage }} of their retention",
           "raise retention.ms or retention.bytes of its topic before they are deleted, and " QUEUE_REMEDY),
-    ALERT("MillraceQueueJobsDeleted", HAS_RISEN(QUEUE_DELETED, "min_over_time(" QUEUE_DELETED "[17m:])"), "1m",
-          "critical",
+    ALERT("MillraceQueueJobsDeleted",
+          HAS_RISEN(QUEUE_DELETED, "min_over_time(" QUEUE_DELETED "[17m:])")
+          " unless " PER_QUEUE("max", "millrace_queue_mirrored"),
+          "1m", "critical",
           "retention or a trim has deleted unfinished jobs of queue {{ $labels.queue }}, {{ $value }} so far",
           "send them again, raise the retention of its topic, and " QUEUE_REMEDY),
     ALERT("MillraceQueueDeadLetters", PER_QUEUE("sum", "millrace_queue_dead_letters") " > 0", "5m", "warning",

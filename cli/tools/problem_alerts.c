@@ -14,6 +14,7 @@ struct alert_override {
     const char *severity;
     const char *unless; /* what another alert reports; its series have only the labels of their target */
     const char *also;   /* what else raises the alert, with the same labels */
+    bool written;       /* generate_alerts.c has its alert, which uses other series */
 };
 
 static const struct alert_override overrides[PROBLEM_COUNT] = {
@@ -45,6 +46,10 @@ static const struct alert_override overrides[PROBLEM_COUNT] = {
     [PROBLEM_REMOTE_UNREADABLE] = {.severity = WARNING},
     [PROBLEM_STORE_DIFFERS] = {.severity = WARNING},
     [PROBLEM_STORE_GUEST] = {.severity = WARNING},
+    [PROBLEM_STORE_GONE] = {.written = true},
+    [PROBLEM_MIRROR_STOPPED] = {.written = true},
+    [PROBLEM_MIRROR_STALLED] = {.written = true},
+    [PROBLEM_MIRROR_STRANDED] = {.written = true},
     /* Clients are served meanwhile. */
     [PROBLEM_CERTIFICATE_REFUSED] = {.severity = WARNING},
     [PROBLEM_UNKNOWN_PARTITIONS] = {.severity = WARNING},
@@ -98,7 +103,7 @@ bool problem_alert(enum problem_id id, struct arena *arena, struct rule *rule)
     /* If such a problem lasts, MillraceDown or MillraceActiveController usually pages for its cause. */
     const bool planned = (kind->flags & PROBLEM_DURING_RESTART) != 0;
 
-    if (kind->severity != PROBLEM_UNHEALTHY || kind->source == PROBLEM_OF_CLIENT) {
+    if (kind->severity != PROBLEM_UNHEALTHY || kind->source == PROBLEM_OF_CLIENT || override->written) {
         return false;
     }
     *rule = (struct rule){

@@ -13,7 +13,8 @@ static const struct {
     {"none", "the partition is not stopped", "nothing needs to be done"},
     {"diverged", "the source has lost or replaced records that were copied", RECOPY},
     {"recreated", "the source topic was deleted and created again", RECOPY},
-    {"deleted", "the source no longer has the partition", "fail the topic over, or delete it"},
+    {"deleted", "the source no longer has the partition",
+     "delete the mirror if that is intended; it goes on by itself if the source's topic is undeleted"},
     {"other_cluster", "the link's file leads to another cluster", "correct the file and run `millrace mirror resume`"},
     {"compacted", "the source may have compacted away a tombstone or transaction marker that was not copied",
      "delete the topic and add it again, or accept the risk with `millrace mirror resume --force`"},
@@ -42,7 +43,7 @@ const char *mirror_operation_name(int8_t operation)
     static const char *const names[MIRROR_OPERATION_COUNT] = {
         NULL,      "add",    "set",  "remove",    "seal",     "pause",  "resume", "promote", "failover",
         "reverse", "create", "grow", "configure", "complete", "cancel", "raise",  "stop",    "note",
-        "accept",  "configure_group"};
+        "accept",  "configure_group", "follow"};
 
     return name_in(names, ARRAY_COUNT(names), operation);
 }

@@ -44,8 +44,8 @@ enum mirror_state { MIRROR_NONE, MIRROR_COPYING, MIRROR_PAUSED, MIRROR_PROMOTING
 enum mirror_stop {
     MIRROR_STOP_NONE,
     MIRROR_STOP_DIVERGED,        /* the source has lost or replaced records that were copied */
-    MIRROR_STOP_RECREATED,       /* the source topic has another id, or other records */
-    MIRROR_STOP_DELETED,         /* the source topic or partition is gone */
+    MIRROR_STOP_RECREATED,       /* the source has a new topic of that name */
+    MIRROR_STOP_DELETED,         /* the source topic is gone, which is ordinary; see MIRROR_FOLLOW */
     MIRROR_STOP_OTHER_CLUSTER,   /* the link's file leads to a cluster with another id */
     MIRROR_STOP_COMPACTED,       /* the source may have removed a tombstone or marker that was not copied */
     MIRROR_STOP_OLD_FORMAT,      /* a batch of format 0 or 1 */
@@ -100,6 +100,10 @@ enum mirror_operation {
      * empty. `topic`, topic_id and generation name a mirror that the group reads, so that a delayed request has no
      * effect after the cut-over. Controllers of release 0.6.0 refuse it with INVALID_REQUEST. */
     MIRROR_CONFIGURE_GROUP,
+    /* The agent's, on a mirror whose source topic has gone, when the source has a topic of that name again: topic_id,
+     * generation. With source_id, the mirror goes on with that topic. Without, the topic is a new one, and the stop
+     * becomes MIRROR_STOP_RECREATED. Controllers of release 0.7.0 refuse it with INVALID_REQUEST. */
+    MIRROR_FOLLOW,
     MIRROR_OPERATION_COUNT
 };
 
@@ -123,6 +127,12 @@ const char *mirror_stop_remedy(int8_t stop);
 static inline bool mirror_is_read_only(int8_t state)
 {
     return state != MIRROR_NONE && state != MIRROR_PROMOTED;
+}
+
+/* Whether the stop says that the source's topic is gone, and not that something is wrong with its records. */
+static inline bool mirror_stop_is_of_topic(int8_t stop)
+{
+    return stop == MIRROR_STOP_DELETED || stop == MIRROR_STOP_RECREATED;
 }
 
 /* Whether half of the lead over the source's epoch is used up, so that MIRROR_RAISE is due. */

@@ -82,7 +82,7 @@ static bool explain_verdict(const struct mirror_partition_view *partition, struc
 
     remark->problem = mirror_verdict_is_problem(partition->figures.verdict);
     remark->name = string_of(mirror_verdict_name(partition->figures.verdict));
-    if (partition->figures.verdict == MIRROR_VERDICT_STOPPED) {
+    if (partition->figures.verdict == MIRROR_VERDICT_STOPPED || partition->figures.verdict == MIRROR_VERDICT_DELETED) {
         if (stored->stop_offset >= 0) {
             (void)snprintf(subject, size, " at offset %" PRId64, stored->stop_offset);
         }

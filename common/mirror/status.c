@@ -212,6 +212,10 @@ static void derive_partition(const struct mirror_topic *topic, struct mirror_par
         figures->verdict = MIRROR_VERDICT_PROMOTED;
         return;
     }
+    if (partition->stored.stop == MIRROR_STOP_DELETED) {
+        figures->verdict = MIRROR_VERDICT_DELETED;
+        return;
+    }
     figures->stopped = partition->stored.stop != MIRROR_STOP_NONE;
     figures->undrained = topic->state == MIRROR_PROMOTING && live->drained_generation != topic->generation;
     figures->last_lag_records = distance(live->end_offset, live->source_end);
@@ -294,8 +298,11 @@ static void derive(const struct mirror_view *view)
     }
     for (size_t i = 0; i < view->link_count; i++) {
         struct mirror_link_view *link = &view->links[i];
-        const bool cut_over = link->stored->sealed && link->figures.verdict == MIRROR_VERDICT_PROMOTED;
+        const bool cut_over = link->stored->sealed && link->figures.verdict <= MIRROR_VERDICT_DELETED;
 
+        if (link->figures.verdict == MIRROR_VERDICT_DELETED) {
+            link->figures.verdict = cut_over ? MIRROR_VERDICT_PROMOTED : MIRROR_VERDICT_CAUGHT_UP;
+        }
         if (link->differences.unaccepted > 0) {
             escalate(&link->figures, MIRROR_VERDICT_DIFFERS);
         }
@@ -369,8 +376,8 @@ int64_t mirror_source_end(const struct mirror_topic *topic, const struct mirror_
 
 const char *mirror_verdict_name(enum mirror_verdict verdict)
 {
-    static const char *const names[] = {"promoted", "caught_up", "catching_up", "promoting", "paused",
-                                        "unknown",  "differs",   "stalled",     "stranded",  "stopped"};
+    static const char *const names[] = {"promoted", "deleted", "caught_up", "catching_up", "promoting", "paused",
+                                        "unknown",  "differs", "stalled",   "stranded",    "stopped"};
 
     return names[verdict];
 }

@@ -13,6 +13,7 @@
 /* In ascending order of urgency. That of a topic or link is the most urgent among its parts. */
 enum mirror_verdict {
     MIRROR_VERDICT_PROMOTED,
+    MIRROR_VERDICT_DELETED, /* the source's topic is gone, and the mirror keeps its records; never of a link */
     MIRROR_VERDICT_CAUGHT_UP,
     MIRROR_VERDICT_CATCHING_UP,
     MIRROR_VERDICT_PROMOTING,
@@ -29,7 +30,7 @@ struct mirror_figures {
     enum mirror_verdict verdict;
     int32_t partitions;
     int32_t unreported;      /* partitions whose leader has not reported */
-    int32_t stopped;
+    int32_t stopped;         /* without those whose source is deleted */
     int32_t undrained;       /* partitions that keep a promotion from completing */
     int64_t lag_records;     /* in offsets; unknown unless the source's end is current */
     int64_t last_lag_records; /* the same when the source last responded, however long ago: what a failover may lose */

@@ -242,7 +242,7 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "log-directories.md#disk-failures"},
     [PROBLEM_DISK_NEARLY_FULL] = {
         "disk_nearly_full", PROBLEM_NOTICE, PROBLEM_OF_SERVER, 0,
-        "Less than 5 % of the disk of a log directory is free. The command doctor warns from 15 % on.",
+        "Less than 15 % of the disk of a log directory is free.",
         "grow the disk, delete a topic, reduce retention, or move replicas: millrace move plan TOPIC --from NODE",
         "runbooks/full-disk.md"},
     [PROBLEM_DISK_SATURATED] = {
@@ -310,6 +310,11 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "A server cannot use the object store.",
         "see the cause: millrace doctor",
         "tiering.md#when-the-store-fails"},
+    [PROBLEM_STORE_GONE] = {
+        "store_unusable", PROBLEM_UNHEALTHY, PROBLEM_OF_SERVER, 0,
+        "A node has been unable to use the object store for a minute, so it makes no backups and uploads nothing.",
+        "see the cause: millrace doctor",
+        "tiering.md#when-the-store-fails"},
     [PROBLEM_UPLOADS_BEHIND] = {
         "uploads_behind", PROBLEM_NOTICE, PROBLEM_OF_CLIENT, 0,
         "Uploads of a tiered partition fail or are overdue.",
@@ -370,6 +375,21 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "A link does not copy from its source.",
         "see the cause and what to do: millrace mirror status",
         "mirroring.md#states"},
+    [PROBLEM_MIRROR_STOPPED] = {
+        "mirror_stopped", PROBLEM_UNHEALTHY, PROBLEM_OF_SERVER, 0,
+        "A mirror has stopped, because further copying would make it incorrect.",
+        "see the cause and what to do: millrace mirror status",
+        "mirroring.md#states"},
+    [PROBLEM_MIRROR_STALLED] = {
+        "mirror_stalled", PROBLEM_UNHEALTHY, PROBLEM_OF_SERVER, 0,
+        "A mirror has been unable to copy from its source for five minutes.",
+        "see the cause and what to do: millrace mirror status",
+        "mirroring.md#states"},
+    [PROBLEM_MIRROR_STRANDED] = {
+        "mirror_stranded", PROBLEM_UNHEALTHY, PROBLEM_OF_SERVER, 0,
+        "The source of a link has records that the promoted topics lack.",
+        "see the cause and what to do: millrace mirror status",
+        "mirroring.md#differences"},
 
     /* Security */
     [PROBLEM_CERTIFICATE_REFUSED] = {

@@ -89,6 +89,7 @@ enum problem_id {
     PROBLEM_REMOTE_UNREADABLE,
     PROBLEM_STORE_DIFFERS,
     PROBLEM_STORE_UNUSABLE,
+    PROBLEM_STORE_GONE,
     PROBLEM_UPLOADS_BEHIND,
     PROBLEM_REMOTE_RECORDS_LOST,
     PROBLEM_BACKUP_OVERDUE,
@@ -101,6 +102,9 @@ enum problem_id {
     PROBLEM_DELETION_PAUSED,
     PROBLEM_OLD_CLUSTER_KEPT,
     PROBLEM_MIRROR_PROBLEM,
+    PROBLEM_MIRROR_STOPPED,
+    PROBLEM_MIRROR_STALLED,
+    PROBLEM_MIRROR_STRANDED,
     /* Security */
     PROBLEM_CERTIFICATE_REFUSED,
     PROBLEM_CERTIFICATE_EXPIRED,
@@ -121,6 +125,9 @@ enum problem_id {
     PROBLEM_SCHEMAS_PARTITIONED,
     PROBLEM_COUNT
 };
+
+/* A disk with less free space is nearly full, for `status`, `doctor` and the alert MillraceDiskFull. */
+#define DISK_FREE_PERCENT_MIN 15
 
 enum problem_flag {
     PROBLEM_DURING_RESTART = 1,  /* a planned rolling restart causes it for a while */

@@ -33,6 +33,7 @@ struct lag_row {
     bool uncommitted;  /* members subscribe to the topic, but the partition has no offset; `committed` is -1 */
     bool hidden;       /* not to be reported: see lag_rows_prepare */
     bool abandoned;    /* the group has members, and none subscribes to the topic */
+    bool mirrored;     /* the topic is a mirror, and no client has committed the offset in this cluster */
 };
 
 struct members_row {
@@ -45,6 +46,7 @@ struct queue_row {
     struct share_position position;
     struct share_backlog backlog; /* zeroed until the leader has answered */
     int32_t leader;               /* -1: none */
+    bool mirrored;                /* the topic is a mirror */
 };
 
 struct lag_table {

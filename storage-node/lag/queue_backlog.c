@@ -4,6 +4,7 @@
 #include "common/base/integers.h"
 #include "common/base/threshold.h"
 #include "common/metadata/image.h"
+#include "common/mirror/mirror.h"
 #include "wire/read_share_group_state_summary.h"
 
 #define BACKLOG_REQUEST_ROWS THRESHOLD("lag.backlogs_per_request", 500, 1, 3)
@@ -72,8 +73,10 @@ void queue_rows_read(const struct share_table *table, const struct image *image,
         struct partition_image partition;
 
         if (topic != NULL && topic_image_partition(topic, share->key.partition, &partition)) {
-            const struct queue_row row = {.position = position_of_stored(share, now_ms, arena),
-                                          .leader = partition.leader};
+            const struct queue_row row = {
+                .position = position_of_stored(share, now_ms, arena),
+                .leader = partition.leader,
+                .mirrored = mirror_is_read_only((int8_t)mirror_topic_state(image, topic_image_name(topic)))};
 
             buffer_append(rows, &row, sizeof(row));
         }

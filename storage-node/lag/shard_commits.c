@@ -4,6 +4,7 @@
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/mirror/mirror.h"
+#include "storage-node/coordinator/group/copied_offsets.h"
 #include "storage-node/coordinator/transaction/transaction_coordinator.h"
 #include "storage-node/lag/queue_backlog.h"
 
@@ -51,17 +52,22 @@ static void scan_add(void *context, struct string group, const struct committed_
                      const struct committed_offset *offset)
 {
     const struct shard_commits *share = context;
+    const struct image *image = share->shard->image;
 
     /* Offsets can outlive their topic, whose lag is then not unknown but gone. */
-    if (image_topic_by_name(share->shard->image, topic->name) == NULL) {
+    if (image_topic_by_name(image, topic->name) == NULL) {
         return;
     }
+    const bool mirrored = mirror_is_read_only((int8_t)mirror_topic_state(image, topic->name)) &&
+                          !copied_offsets_is_own(image, topic->name, offset);
+
     scan_append(context, (struct lag_row){.group = group,
                                           .topic = topic->name,
                                           .topic_id = offset->topic_id,
                                           .partition = offset->partition,
                                           .committed = offset->offset,
-                                          .markers = may_have_markers(share->shard->image, topic->name)});
+                                          .markers = may_have_markers(image, topic->name),
+                                          .mirrored = mirrored});
 }
 
 static size_t scan_add_uncommitted(void *context, struct string group, struct string name,

@@ -9,6 +9,7 @@
 /* The size of the series of a group, and of each of its topics, without the names. */
 #define GROUP_BYTES 340
 #define TOPIC_BYTES 70
+#define MIRRORED_BYTES 36
 
 /* The lag of a group, or of one of its topics. */
 struct lag_sum {
@@ -22,6 +23,7 @@ struct lag_sum {
     int64_t oldest_offset; /* the commit of its partition */
     int64_t committed; /* of a topic: the sum of its offsets */
     bool abandoned;    /* likewise: see struct lag_row */
+    bool local;        /* not all its rows are `mirrored` */
     size_t first; /* of a group: its topics */
     size_t count;
 };
@@ -70,6 +72,7 @@ static void sum_row(struct lag_sum *sum, const struct lag_row *row, bool exports
 
     lag_total_add(&sum->total, lag_row_lag(row, now_ms));
     sum->abandoned = row->abandoned;
+    sum->local |= !row->mirrored;
     sum->committed += int64_min(int64_max(row->committed, 0), INT64_MAX - sum->committed);
     if (exports && exported.records >= 0) {
         lag_total_add(&sum->exported, exported);
@@ -127,7 +130,7 @@ static size_t groups_that_fit(const struct lag_sums *sums)
     for (size_t i = 0; i < sums->group_count; i++) {
         const struct lag_sum *group = &sums->groups[i];
 
-        bytes += GROUP_BYTES + 7 * group->group.size;
+        bytes += GROUP_BYTES + 7 * group->group.size + (group->local ? 0 : MIRRORED_BYTES + group->group.size);
         for (size_t j = 0; j < group->count; j++) {
             bytes += TOPIC_BYTES + group->group.size + sums->topics[group->first + j].topic.size;
         }
@@ -192,6 +195,9 @@ static void write_groups(const struct lag_sums *sums, size_t count, struct expos
          write_lag},
         {METRIC_GAUGE, "millrace_group_deleted_records",
          "Records after the group's commits that retention or a trim has deleted, until it commits again.", write_lag},
+        {METRIC_GAUGE, "millrace_group_mirrored",
+         "1 if all the group's offsets are copies from a mirror's source, which has the alerts; otherwise omitted.",
+         write_lag},
     };
 
     for (size_t k = 0; k < ARRAY_COUNT(FAMILIES); k++) {
@@ -201,7 +207,8 @@ static void write_groups(const struct lag_sums *sums, size_t count, struct expos
             const int64_t values[ARRAY_COUNT(FAMILIES)] = {
                 group->total.records, group->total.ms_max, exported.records, exported.records_max, exported.ms_max,
                 group->oldest_ms > 0 ? group->oldest_offset : KAFKA_UNKNOWN,
-                group->deleted > 0 || exported.records >= 0 ? group->deleted : KAFKA_UNKNOWN};
+                group->deleted > 0 || exported.records >= 0 ? group->deleted : KAFKA_UNKNOWN,
+                group->local ? KAFKA_UNKNOWN : 1};
 
             FAMILIES[k].write(out, &(struct metric_label){"group", group->group}, 1, values[k]);
         }

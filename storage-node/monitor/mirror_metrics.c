@@ -106,7 +106,7 @@ static void measure_partitions(const struct mirror_view *view, const struct mirr
         if (!string_equal(topic->stored->link, link->stored->name)) {
             continue;
         }
-        has_mirrors = has_mirrors || mirror_is_read_only(topic->stored->state);
+        has_mirrors |= mirror_is_read_only(topic->stored->state) && topic->figures.verdict != MIRROR_VERDICT_DELETED;
         for (int32_t j = 0; j < topic->stored->partition_count; j++) {
             const struct mirror_figures *figures = &topic->partitions[j].figures;
 

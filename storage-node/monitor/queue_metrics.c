@@ -13,7 +13,9 @@
 #define QUEUE_LINE_BYTES 18
 
 /* In the order in which they decide who stays on a full page. */
-enum queue_value { QUEUE_RETENTION, QUEUE_AGE, QUEUE_DELETED, QUEUE_DEAD, QUEUE_DUE, QUEUE_SCHEDULED, QUEUE_VALUES };
+enum queue_value {
+    QUEUE_RETENTION, QUEUE_AGE, QUEUE_DELETED, QUEUE_DEAD, QUEUE_DUE, QUEUE_SCHEDULED, QUEUE_MIRRORED, QUEUE_VALUES
+};
 
 static const struct queue_family {
     const char *name;
@@ -30,6 +32,8 @@ static const struct queue_family {
     {"millrace_queue_dead_letters", "Unresolved records in the queue's dead-letter topic.", 0, false},
     {"millrace_queue_backlog", "Jobs that are due and unfinished: waiting, in flight or in a retry delay.", 0, false},
     {"millrace_queue_scheduled_jobs", "Jobs that are not due yet; omitted if there are none.", 1, false},
+    {"millrace_queue_mirrored", "1 if the queue's topics are mirrors, whose source has the alerts; otherwise omitted.",
+     1, false},
 };
 
 struct queue_sum {
@@ -56,7 +60,7 @@ static struct queue_sum *queue_sum_need(struct queue_sums *sums, struct string n
 
     if (sum == NULL) {
         sum = &sums->each[sums->count++];
-        *sum = (struct queue_sum){.name = name, .values = {-1, -1, -1, -1, -1, -1}};
+        *sum = (struct queue_sum){.name = name, .values = {-1, -1, -1, -1, -1, -1, -1}};
         map_insert(&sums->by_name, hash, sum);
     }
     return sum;
@@ -201,7 +205,11 @@ void queue_metrics_write(const struct node_view *view, struct arena *arena, stru
 
     map_init(&sums.by_name);
     for (size_t i = 0; i < rows; i++) {
-        queue_add_backlog(queue_sum_need(&sums, view->lag->queues[i].position.group_id), &view->lag->queues[i].backlog);
+        const struct queue_row *row = &view->lag->queues[i];
+        struct queue_sum *sum = queue_sum_need(&sums, row->position.group_id);
+
+        queue_add_backlog(sum, &row->backlog);
+        sum->values[QUEUE_MIRRORED] = sum->values[QUEUE_MIRRORED] != 0 && row->mirrored;
     }
     queue_add_all_letters(view, groups, &sums);
     map_deinit(&sums.by_name);

@@ -2,6 +2,7 @@
  * state on the first loop and must be cheap: it runs for every `status`. */
 #include "common/config/cluster/internal_topics.h"
 #include "common/metadata/restore.h"
+#include "common/rpc/cluster_rules.h"
 #include "common/rpc/offline_partitions.h"
 #include "common/rpc/problems.h"
 #include "common/rpc/server/apis/listener_problems.h"
@@ -9,6 +10,7 @@
 #include "common/security/keystore.h"
 #include "storage-node/backup/backups.h"
 #include "storage-node/cluster/directory_watch.h"
+#include "storage-node/mirror/agent/agent.h"
 #include "storage-node/node/node_private.h"
 #include "storage-node/node/sync_method.h"
 #include "storage-node/schemas/schema_reader.h"
@@ -112,6 +114,19 @@ static void check_copies(const struct service *service, struct problems *problem
     }
 }
 
+static void check_stranded_records(const struct shard *shard, struct problems *problems)
+{
+    for (size_t i = 0; shard->mirror_agents != NULL && i < mirror_link_count(shard->image); i++) {
+        const struct string link = mirror_link_name_at(shard->image, i);
+
+        if (mirror_agents_stranded(shard->mirror_agents, link) > 0) {
+            problems_add(problems, PROBLEM_MIRROR_STRANDED,
+                         "the source has records that the promoted topics lack: see millrace mirror status %.*s",
+                         STRING_ARGS(link));
+        }
+    }
+}
+
 static void check_free_space(const struct node *node, struct problems *problems)
 {
     for (size_t i = 0; node->directory_watch != NULL && i < directories_count(node->service.directories); i++) {
@@ -121,7 +136,7 @@ static void check_free_space(const struct node *node, struct problems *problems)
             problems_add(problems, PROBLEM_DISK_NEARLY_FULL,
                          "less than %d %% of the disk of %s is free: grow the disk, reduce retention, or move "
                          "partitions",
-                         DIRECTORY_FREE_PERCENT_MIN, path);
+                         DISK_FREE_PERCENT_MIN, path);
         }
     }
 }
@@ -160,6 +175,8 @@ void node_find_problems(struct service *service, struct problems *problems)
     if (image_restore_is_pending(node->image)) {
         problems_add(problems, PROBLEM_RESTORE_WAITS,
                      "a restore has not finished: status with --controllers shows what it waits for");
+    } else {
+        problems_add_restoring_topic(problems, node->image);
     }
     /* It visits every partition, and a scrape would discard the result. */
     if (problems->response != NULL) {
@@ -172,6 +189,7 @@ void node_find_problems(struct service *service, struct problems *problems)
     problems_add_security(problems, node->options.config, node->image, false);
     check_internal_topics(node->image, problems);
     check_copies(service, problems);
+    check_stranded_records(&service->shards[0], problems);
     dead_letters_find_problems(&service->shards[0], problems);
     schema_reader_find_problems(&service->shards[0], problems);
     tier_report_problems(&service->shards[0], problems);

@@ -9,6 +9,8 @@
 
 #include <inttypes.h>
 
+#define STORE_GONE_NS (60 * NS_PER_SECOND)
+
 /* Whether the repair of the present generation has found a loss. */
 static bool report_has_loss(const struct shard *shard, const struct partition *partition)
 {
@@ -162,7 +164,7 @@ struct backup_progress tier_report_backup(const struct partition *partition, int
         .error = leader->error};
 }
 
-/* An outage is only a notice until a backup or an upload is overdue. */
+/* A short outage is only a notice. */
 void tier_report_problems(const struct shard *shard, struct problems *problems)
 {
     const char *problem = tier_store_problem(shard);
@@ -170,7 +172,10 @@ void tier_report_problems(const struct shard *shard, struct problems *problems)
     if (problem != NULL && shard->tier->marker.differs) {
         problems_add(problems, PROBLEM_STORE_DIFFERS, "uploads nothing: %s", problem);
     } else if (problem != NULL) {
-        problems_add(problems, PROBLEM_STORE_UNUSABLE, "cannot use the object store: %s", problem);
+        const bool lasts = env_now_ns(shard->env) - shard->tier->marker.problem_ns >= STORE_GONE_NS;
+
+        problems_add(problems, lasts ? PROBLEM_STORE_GONE : PROBLEM_STORE_UNUSABLE, "cannot use the object store: %s",
+                     problem);
     } else if (tier_ownership_problem(shard) != NULL) {
         problems_add(problems,
                      shard->tier->ownership.role == TIER_GUEST ? PROBLEM_STORE_GUEST : PROBLEM_STORE_NOT_OWNED,

@@ -183,6 +183,7 @@ static void marker_done(struct store_task *task, enum status status)
         marker->differs = marker->marked;
         marker->same = false;
     }
+    marker->problem_ns = marker->problem[0] != '\0' ? marker->problem_ns : env_now_ns(tier->env);
     (void)snprintf(marker->problem, sizeof(marker->problem), "%s", task->call.problem);
     marker->due_ns = env_now_ns(tier->env) + store_backoff_ns(++marker->failures, env_random(tier->env));
 }

@@ -58,6 +58,7 @@ struct tier {
         uint64_t pinged_ns;       /* when the checks began to succeed without an answer; 0: they have not */
         uint64_t due_ns;
         uint32_t failures; /* in a row */
+        uint64_t problem_ns; /* since when there has been a `problem` */
         char problem[STORE_PROBLEM_MAX]; /* empty: the last check has succeeded */
     } marker;
 

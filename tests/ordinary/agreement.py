@@ -4,11 +4,13 @@ import http.client
 import json
 
 from cluster import await_equal
-from prometheus import problem_table
+from prometheus import OWN_ALERTS, problem_table
 from suite import HANG_SECONDS
 
 # The alert for overdue backups leaves a node to this one, if it fires there.
-COVERED_BY = {'MillraceUploadsOverdue': 'backup_overdue'}
+COVERED_BY = {'MillraceUploadsOverdue': 'backup_overdue'} | {alert: name for name, alert in OWN_ALERTS.items()}
+# The servers report these after minutes, but the alerts here fire at once.
+REPORTED_LATER = {'mirror_stalled', 'store_unusable'}
 # Without an active controller, the console says just that.
 IMPLIED_BY_NO_CONTROLLER = {'no_quorum', 'controller_unreachable'}
 
@@ -36,6 +38,7 @@ def disagreement(prometheus, site, wanted):
     exported = {problem.name for problem in problem_table()
                 if problem.exporter == 'server' or (problem.exporter == 'active controller' and has_quorum)}
     names = views['status']
+    views['alerts'] -= REPORTED_LATER - names
     shown = names if has_quorum else names - IMPLIED_BY_NO_CONTROLLER
     agreed = (views['console'] == shown and views['metrics'] == views['alerts'] == names & exported
               and status.get('healthy') == overview.get('healthy') == (not names))

@@ -26,6 +26,9 @@ INTERVAL = '1s'
 MINUTE_MS = 1000  # in a range
 INSTALL_SECONDS = 900
 FALSE_IN_PREVIOUS_RELEASE = set()  # the alerts that a known fault of that release raises
+# The problems whose alerts use other series than millrace_problem.
+OWN_ALERTS = {'store_unusable': 'MillraceStoreUnusable', 'mirror_stopped': 'MillraceMirrorStopped',
+              'mirror_stalled': 'MillraceMirrorStalled', 'mirror_stranded': 'MillraceMirrorStranded'}
 
 Problem = collections.namedtuple('Problem', 'name unhealthy during_restart exporter sentence remedy')
 

@@ -8,7 +8,7 @@ import shutil
 import subprocess
 import tempfile
 
-from prometheus import generate, generated_rules, problem_table
+from prometheus import OWN_ALERTS, generate, generated_rules, problem_table
 from suite import HANG_SECONDS, ROOT, Failure, Skip, command, expect
 
 HOME = pathlib.Path(ROOT, 'build/promtool')
@@ -145,7 +145,8 @@ def words(text):
 
 
 def each_problem_raises_its_alert():
-    problems = [problem for problem in problem_table() if problem.unhealthy and problem.exporter != 'none']
+    problems = [problem for problem in problem_table()
+                if problem.unhealthy and problem.exporter != 'none' and problem.name not in OWN_ALERTS]
     rules = {rule['labels']['problem']: rule for rule in generated_rules('alerts')
              if 'problem' in rule.get('labels', {})}
     expect('the problems that have an alert', {problem.name for problem in problems}, set(rules))
@@ -230,7 +231,27 @@ def a_stall_outlasts_its_coordinator():
     scenario.run()
 
 
+def a_standby_leaves_its_copies_to_the_primary():
+    """Both clusters have the same stalled group and queue. The standby is promoted in minute 30."""
+    scenario = Scenario(last=50)
+    for name in ('primary', 'standby'):
+        server = Server(scenario, name, f'id-{name}', name)
+        for metric in ('millrace_group_lag_seconds', 'kafka_consumergroup_group_max_lag_seconds',
+                       'millrace_group_oldest_unread_offset', 'millrace_group_deleted_records'):
+            server.exports(metric, 600, group='dead')
+        server.exports('millrace_group_lag', lambda minute: minute, group='dead')
+        server.exports('millrace_queue_oldest_due_seconds', 1000, queue='jobs')
+        server.exports('millrace_queue_retention_used_ratio', 0.9, queue='jobs')
+        server.exports('millrace_queue_deleted_jobs', lambda minute: minute, queue='jobs')
+    server.exports('millrace_group_mirrored', lambda minute: 1 if minute < 30 else None, group='dead')
+    server.exports('millrace_queue_mirrored', lambda minute: 1 if minute < 30 else None, queue='jobs')
+    alerts = ('LagGrows', 'GroupStalled', 'GroupRecordsDeleted', 'QueueStuck', 'QueueNearRetention', 'QueueJobsDeleted')
+    scenario.firing(29, *((alert, 'primary') for alert in alerts), ever=True)
+    scenario.firing(50, *((alert, name) for alert in alerts for name in ('primary', 'standby')))
+    scenario.run()
+
+
 ALL = [clusters_are_told_apart, servers_are_missed_under_any_job, a_rolling_upgrade_raises_nothing,
        each_problem_raises_its_alert, old_servers_keep_their_alerts, nodes_alone_report_missing_replicas,
-       stalled_groups_are_found, a_stall_outlasts_its_coordinator]
+       stalled_groups_are_found, a_stall_outlasts_its_coordinator, a_standby_leaves_its_copies_to_the_primary]
 BY_NAME = {test.__name__: test for test in ALL}

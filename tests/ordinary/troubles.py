@@ -173,10 +173,14 @@ def mirror_troubles(team):
         for node in source.nodes:
             node.start()
     source.run('topic', 'delete', 'doomed', '--yes')
-    with firing(team, site, 'MirrorStopped'):
+    site.run_until_done('mirror', 'status', accepts=lambda output: 'deleted' in output)
+    await_agreement(team.prometheus, site)
+    source.run('topic', 'create', 'doomed')
+    with firing(team, site, 'MirrorStopped', problems=('mirror_stopped',)):
+        source.run('topic', 'delete', 'doomed', '--yes')
         site.run('mirror', 'failover', 'primary', '--yes')
     source.run('produce', 'moved', input='late')
-    with firing(team, site, 'MirrorStranded'):
+    with firing(team, site, 'MirrorStranded', problems=('mirror_stranded',)):
         site.run('mirror', 'accept', 'primary', 'stranded:moved-*')
 
 

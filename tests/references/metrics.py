@@ -133,7 +133,9 @@ class Cluster:
         self.run('produce', 'jobs', '-J', '--delay', '5d', '-p', '1', text=old_job)
         source = json.loads(self.run('dev', 'up', '--dir', 'source', '--controllers', '1', '--nodes', '1', '--port',
                                      str(cluster_port()), '-o', 'json'))['bootstrap']
-        self.run('topic', 'create', 'payments', '--bootstrap', source, '-X', 'security.protocol=PLAINTEXT')
+        at_source = ('--bootstrap', source, '-X', 'security.protocol=PLAINTEXT')
+        self.run('queue', 'create', 'payments', *at_source)
+        self.run('group', 'seek', 'accounting', 'payments', '--to', 'beginning', '--yes', *at_source)
         pathlib.Path(self.directory, '.local/links/old.properties').write_text(f'bootstrap.servers={source}\n')
         self.run('mirror', 'add', 'old', 'payments')
 

@@ -59,9 +59,13 @@ static bool submit_changes(struct request *request, struct mirror_change_list ch
 }
 
 /* The right is checked first, so that a denial does not tell whether the link exists. */
-static bool select_for_change(struct request *request, bool live, struct mirror_selection *selection)
+static bool select_for_change(struct request *request, enum mirror_operation operation,
+                              struct mirror_selection *selection)
 {
-    *selection = (struct mirror_selection){.topic = body_text(request, "topic", TOPIC_NAME_LENGTH_MAX, OPTIONAL)};
+    const bool live = operation == MIRROR_FAILOVER;
+
+    *selection = (struct mirror_selection){.topic = body_text(request, "topic", TOPIC_NAME_LENGTH_MAX, OPTIONAL),
+                                           .cuts_over = operation == MIRROR_PROMOTE || operation == MIRROR_FAILOVER};
     if (selection->topic.data != NULL && selection->topic.size == 0) {
         (void)request_invalid(request, "topic must not be empty; leave it out to change the whole link.");
     }
@@ -79,7 +83,7 @@ static bool pause_or_resume(struct request *request, enum mirror_operation opera
 {
     const bool force = body_flag(request, "force");
 
-    if (!select_for_change(request, false, selection)) {
+    if (!select_for_change(request, operation, selection)) {
         return false;
     }
     const struct mirror_change_list changes = mirror_state_changes(&selection->view, operation, request->arena);
@@ -184,7 +188,7 @@ static bool matches_source(struct request *request, struct mirror_selection *sel
 static bool await_promotion(struct request *request, const struct mirror_selection *selection, int64_t timeout_ms)
 {
     const int64_t deadline_ms = clock_now_ms() + timeout_ms + PROMOTION_GRACE_MS;
-    struct mirror_selection now = {.topic = selection->topic};
+    struct mirror_selection now = {.topic = selection->topic, .cuts_over = true};
     enum mirror_promotion promotion = MIRROR_PROMOTION_RUNNING;
 
     while (promotion == MIRROR_PROMOTION_RUNNING && clock_now_ms() < deadline_ms &&
@@ -221,7 +225,7 @@ void promote_mirrors(struct request *request)
         request, "timeout_ms", (struct bounds){1, PROMOTION_TIMEOUT_MAX_MS, PROMOTION_TIMEOUT_MAX_MS}, OPTIONAL);
     struct mirror_selection selection;
 
-    if (!select_for_change(request, false, &selection)) {
+    if (!select_for_change(request, MIRROR_PROMOTE, &selection)) {
         return;
     }
     const struct mirror_change_list changes = mirror_state_changes(&selection.view, MIRROR_PROMOTE, request->arena);
@@ -254,7 +258,7 @@ void fail_over_mirrors(struct request *request)
     struct json_writer *json = request->json;
     struct mirror_selection selection;
 
-    if (!select_for_change(request, true, &selection)) {
+    if (!select_for_change(request, MIRROR_FAILOVER, &selection)) {
         return;
     }
     struct mirror_change_list changes = mirror_state_changes(&selection.view, MIRROR_FAILOVER, request->arena);

@@ -37,6 +37,7 @@ bool mirror_decide_accept(struct mirror_decision *step);
 
 bool mirror_decide_pause(struct mirror_decision *step);
 bool mirror_decide_resume(struct mirror_decision *step);
+bool mirror_decide_follow(struct mirror_decision *step);
 bool mirror_decide_promote(struct mirror_decision *step);
 bool mirror_decide_failover(struct mirror_decision *step);
 bool mirror_decide_reverse(struct mirror_decision *step);

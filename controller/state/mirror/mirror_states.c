@@ -172,6 +172,30 @@ bool mirror_decide_resume(struct mirror_decision *step)
                        mirror_stop_remedy(MIRROR_STOP_COMPACTED));
 }
 
+/* The leaders verify their last batches again, so a topic that has come back with fewer records stops as diverged. */
+bool mirror_decide_follow(struct mirror_decision *step)
+{
+    const struct decision *decision = &step->decision;
+    const bool continues = !uuid_is_zero(step->change->source_id);
+    struct mirror_partition partition;
+
+    for (int32_t i = 0; i < step->topic.partition_count; i++) {
+        if (mirror_partition_find(decision->image, step->topic.name, i, &partition) &&
+            mirror_stop_is_of_topic(partition.stop)) {
+            partition.stop = MIRROR_STOP_RECREATED;
+            if (continues) {
+                clear_stop(&partition);
+            }
+            mirror_partition_store(decision->records, decision->image, step->topic.name, &partition);
+        }
+    }
+    if (continues) {
+        step->topic.source_id = step->change->source_id;
+        mirror_enter_state(decision, &step->topic, (enum mirror_state)step->topic.state);
+    }
+    return true;
+}
+
 /* --- promotion --- */
 
 bool mirror_decide_promote(struct mirror_decision *step)

@@ -221,7 +221,8 @@ static bool configure_resource(struct mirror_decision *step, enum config_resourc
 
         config->name = change->configs[i].name;
         config->value = change->configs[i].value;
-        if (config->value.size == 0 && (type == CONFIG_GROUP || mirror_config_is_override(config->name))) {
+        if (change->configs[i].inherit ||
+            (config->value.size == 0 && (type == CONFIG_GROUP || mirror_config_is_override(config->name)))) {
             config->config_operation = CONFIG_OPERATION_DELETE;
         }
     }

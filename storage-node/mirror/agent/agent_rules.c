@@ -51,6 +51,62 @@ void agent_report_undescribed(const struct image *image, const struct mirror_top
     }
 }
 
+static bool continues_topic(const struct mirror_topic *mirror, struct uuid id, const struct mirror_report *report)
+{
+    for (int32_t i = 0; i < report->undeleted_count; i++) {
+        if (uuid_equal(report->undeleted[i].topic_id, id) &&
+            uuid_equal(report->undeleted[i].former_id, mirror->source_id)) {
+            return true;
+        }
+    }
+    return !uuid_is_zero(id) && uuid_equal(id, mirror->source_id);
+}
+
+enum namesake agent_judge_namesake(const struct image *image, const struct mirror_topic *mirror,
+                                   const struct metadata_response_topics *source, const struct mirror_report *report)
+{
+    struct mirror_partition partition;
+
+    if (source->partitions_count >= mirror->partition_count && continues_topic(mirror, source->topic_id, report)) {
+        for (int32_t i = 0; i < source->partitions_count; i++) {
+            if (source->partitions[i].leader_id < 0) {
+                return NAMESAKE_CHANGES_NOTHING; /* the download of a large topic must not count as a stall */
+            }
+        }
+        return NAMESAKE_CONTINUES;
+    }
+    for (int32_t i = 0; i < mirror->partition_count; i++) {
+        if (mirror_partition_find(image, mirror->name, i, &partition) && partition.stop == MIRROR_STOP_DELETED) {
+            return NAMESAKE_IS_NEW;
+        }
+    }
+    return NAMESAKE_CHANGES_NOTHING;
+}
+
+static int compare_with_topic(const void *name, const void *topic)
+{
+    return string_compare(*(const struct string *)name, ((const struct mirror_topic *)topic)->name);
+}
+
+const struct mirror_topic *agent_reported_mirror(const struct mirror_report *report, struct string topic)
+{
+    return report->topics_count > 0 ? bsearch(&topic, report->topics, (size_t)report->topics_count,
+                                              sizeof(*report->topics), compare_with_topic)
+                                    : NULL;
+}
+
+bool agent_mirrors_cluster(const struct mirror_report *report, struct string topic, struct string cluster_id)
+{
+    const struct mirror_topic *theirs = agent_reported_mirror(report, topic);
+
+    for (int32_t i = 0; theirs != NULL && mirror_is_read_only(theirs->state) && i < report->links_count; i++) {
+        if (string_equal(report->links[i].name, theirs->link)) {
+            return string_equal(report->links[i].source_cluster_id, cluster_id);
+        }
+    }
+    return false;
+}
+
 const char *agent_topic_refusal(const struct image *image, const struct metadata_response_topics *source)
 {
     if (!topic_name_valid(source->name)) {

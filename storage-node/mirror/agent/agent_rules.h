@@ -18,6 +18,21 @@ bool agent_is_same_topic(const struct mirror_topic *mirror, const struct metadat
  * can tell a recreated topic, whose retention or compaction would delete the records that the mirror has kept. */
 bool agent_follows_topic(const struct image *image, const struct mirror_topic *mirror,
                          const struct metadata_response_topics *source);
+
+enum namesake {
+    NAMESAKE_CHANGES_NOTHING, /* for now */
+    NAMESAKE_CONTINUES,       /* it is the mirror's topic, possibly undeleted, and all its partitions have leaders */
+    NAMESAKE_IS_NEW           /* it is another topic, which the mirror's stops do not say yet */
+};
+
+/* For a mirror that has stopped because its topic has gone, while the source has a topic of that name. `report` is the
+ * source's, and is empty unless that is Millrace. */
+enum namesake agent_judge_namesake(const struct image *image, const struct mirror_topic *mirror,
+                                   const struct metadata_response_topics *source, const struct mirror_report *report);
+/* NULL unless the source's `report` has the topic, as one that is or was a mirror. */
+const struct mirror_topic *agent_reported_mirror(const struct mirror_report *report, struct string topic);
+/* Whether the source's `report` says that its topic is an unpromoted mirror of the cluster with this id. */
+bool agent_mirrors_cluster(const struct mirror_report *report, struct string topic, struct string cluster_id);
 /* Why no mirror of the source topic can be created, as a static clause; NULL: it can. */
 const char *agent_topic_refusal(const struct image *image, const struct metadata_response_topics *source);
 /* For a mirror that the source's metadata does not describe. Unless it is promoted or stopped, adds a finding that

@@ -675,7 +675,7 @@ static void report_access(struct round *round)
     }
 }
 
-const round_step CHECK_STEPS[] = {round_open_source, ask_for_all_topics, list_topics, measure_topics,
-                                  ask_to_check_settings, probe_topics, ask_for_sizes, ask_for_disks,
+const round_step CHECK_STEPS[] = {round_open_source, ask_for_all_topics, round_ask_source_history, list_topics,
+                                  measure_topics, ask_to_check_settings, probe_topics, ask_for_sizes, ask_for_disks,
                                   compare_sizes, compare_checked_groups, report_groups, compare_group_configs,
                                   acl_sync_read, report_access, round_find_cluster_gaps, NULL};

@@ -162,19 +162,11 @@ static void select_leftovers(struct round *round)
     }
 }
 
-static int compare_with_mirror(const void *name, const void *topic)
-{
-    return string_compare(*(const struct string *)name, ((const struct mirror_topic *)topic)->name);
-}
-
 /* NULL if the source's topic has never been a mirror, or the source has not told. */
 static const struct mirror_topic *their_mirror(struct string name, const struct describe_cluster_response *response)
 {
-    if (response == NULL || response->mirror_report_count == 0 || response->mirror_report->topics_count == 0) {
-        return NULL;
-    }
-    return bsearch(&name, response->mirror_report->topics, (size_t)response->mirror_report->topics_count,
-                   sizeof(struct mirror_topic), compare_with_mirror);
+    return response != NULL && response->mirror_report_count > 0 ? agent_reported_mirror(response->mirror_report, name)
+                                                                 : NULL;
 }
 
 /* A source that has become the standby mirrors the topics that are created here, and has nothing of its own in them. */

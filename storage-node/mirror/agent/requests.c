@@ -4,6 +4,7 @@
 #include "common/rpc/server/audit/audit.h"
 #include "common/rpc/server/auth/authorizer.h"
 #include "common/rpc/server/auth/on_behalf.h"
+#include "common/tier/tier.h"
 #include "common/wire/error.h"
 #include "storage-node/mirror/agent/agent.h"
 #include "storage-node/mirror/agent/round.h"
@@ -82,6 +83,29 @@ static void add_live_status(struct rpc_request *request)
     complete_reply(request);
 }
 
+static void report_undeleted_topics(struct rpc_request *request, struct arena *arena, struct mirror_report *report)
+{
+    const struct image *image = shard_of_request(request)->image;
+    struct mirror_report_undeleted row;
+    struct buffer rows = {0};
+
+    for (size_t i = 0; !uuid_is_zero(row.topic_id = tier_used_at(image, i)); i++) {
+        const struct topic_image *topic = image_topic_by_id(image, row.topic_id);
+
+        if (topic == NULL || !rpc_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, topic_image_name(topic))) {
+            continue;
+        }
+        for (size_t k = 0; !uuid_is_zero(row.former_id = tier_former_id_at(image, row.topic_id, k)); k++) {
+            buffer_append(&rows, &row, sizeof(row));
+        }
+    }
+    report->undeleted_count = (int32_t)(rows.size / sizeof(row));
+    if (rows.size > 0) {
+        report->undeleted = memcpy(arena_need(arena, 1, rows.size), rows.data, rows.size);
+    }
+    buffer_deinit(&rows);
+}
+
 void mirror_handle_query(struct rpc_request *request)
 {
     const struct mirror_query *query = ((const struct describe_cluster_request *)request->body)->mirror_query;
@@ -93,6 +117,9 @@ void mirror_handle_query(struct rpc_request *request)
     mirror_report_init(response->mirror_report);
     mirror_report_stored(shard_of_request(request)->image, query, rpc_acl_view(request), &memory->arena,
                          response->mirror_report);
+    if (query->undeleted) {
+        report_undeleted_topics(request, &memory->arena, response->mirror_report);
+    }
     if (query->live) {
         rpc_request_run_on(request, memory->shard->env, add_live_status);
     } else {

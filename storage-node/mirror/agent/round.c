@@ -451,6 +451,6 @@ void round_ask_source_mirrors(struct round *round, void (*take)(struct round *ro
     describe_cluster_request_init(request);
     request->mirror_query = round_alloc(round, 0, sizeof(*request->mirror_query));
     request->mirror_query[request->mirror_query_count++] =
-        (struct mirror_query){.link = STRING(""), .topic = STRING(""), .stored = true};
+        (struct mirror_query){.link = STRING(""), .topic = STRING(""), .stored = true, .undeleted = true};
     round_send(round, &(struct round_call){.call = {.key = API_DESCRIBE_CLUSTER, .request = request}, .take = take});
 }

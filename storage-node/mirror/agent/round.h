@@ -155,6 +155,8 @@ void round_ask_source_mirrors(struct round *round, void (*take)(struct round *ro
 
 /* --- lists of steps --- */
 
+/* Follows round_ask_metadata for all topics: see source_history.c. It adds changes, and narrows `metadata`. */
+void round_ask_source_history(struct round *round);
 extern const round_step TOPIC_SYNC_STEPS[];
 extern const round_step ACL_SYNC_STEPS[];
 extern const round_step GROUP_SYNC_STEPS[];

@@ -85,6 +85,27 @@ static void plan_setting(struct planner *planner, const char *key, struct string
         (struct mirror_change_configs){.name = string_of(key), .value = arena_copy_string(planner->arena, value)};
 }
 
+/* A mirror has a setting of its own only where its source has one, or where the defaults differ. A reversed topic
+ * changes only if its value must, because it is to be as before when it is promoted again. */
+static void plan_copied_setting(struct planner *planner, struct mirror_change_configs wanted)
+{
+    const struct topic_plan_input *input = planner->input;
+    const struct string own =
+        input->exists ? image_config(input->image, CONFIG_TOPIC, input->topic->name, wanted.name) : STRING_NULL;
+    const bool is_default = string_equal(local_value(planner, wanted.name, true).text, wanted.value);
+    const bool source_inherits =
+        input->settings->error_code == ERROR_NONE &&
+        agent_source_setting(input->settings, wanted.name.data).config_source != TOPIC_CONFIG_FROM_TOPIC;
+    const bool has_value = own.data != NULL ? string_equal(own, wanted.value) : is_default;
+    const bool inherits = is_default && source_inherits;
+
+    if (has_value && (planner->reversed || inherits == (own.data == NULL))) {
+        return;
+    }
+    plan_setting(planner, wanted.name.data, wanted.value);
+    planner->plan.changes.items[planner->plan.changes.count - 1].inherit = inherits;
+}
+
 /* --- replicas --- */
 
 /* The fewest of any partition, because a reassignment adds replicas for a while. */
@@ -254,6 +275,11 @@ static void plan_override(struct planner *planner, const char *name)
     if (source_tiered && string_is(key, "remote.backup.enable")) {
         return; /* tiering has replaced the source's backups, but not those of an existing mirror */
     }
+    if (planner->reversed && here.data == NULL &&
+        (setting.config_source != TOPIC_CONFIG_FROM_TOPIC ||
+         string_equal(setting.value, local_value(planner, key, true).text))) {
+        return; /* the source may only have got it from this cluster's defaults */
+    }
     if (is_set &&
         !(parse_setting(planner, key, setting.value, &wanted) && override_applies(planner, key, wanted.text))) {
         return; /* compare_setting reports it */
@@ -401,10 +427,7 @@ struct topic_plan topic_plan_make(const struct topic_plan_input *input, struct a
     plan->changes.items = arena_need(arena, topic_config_count(), sizeof(*plan->changes.items));
     /* A mirror keeps the settings that it has if the source stops telling them. */
     for (int32_t i = 0; i < copied.count && (known || !input->exists); i++) {
-        if (!input->exists || !string_equal(image_config(input->image, CONFIG_TOPIC, name, copied.items[i].name),
-                                            copied.items[i].value)) {
-            plan_setting(&planner, copied.items[i].name.data, copied.items[i].value);
-        }
+        plan_copied_setting(&planner, copied.items[i]);
     }
     if (input->exists) {
         plan->replicas = replicas_of_mirror(image_topic_by_name(input->image, name));

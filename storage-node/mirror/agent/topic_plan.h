@@ -1,6 +1,6 @@
 /* The replicas and settings that a mirror gets, and how they differ from its source's. Pure.
  *
- * The settings of mirror_copied_configs follow the source. Replicas, min.insync.replicas and tiering depend on this
+ * The values of mirror_copied_configs follow the source. Replicas, min.insync.replicas and tiering depend on this
  * cluster's nodes and store, so they are chosen once, at creation, and belong to the operator afterwards. The source
  * topic's other overrides follow it too, each until an operator changes it here. */
 #ifndef MIRROR_TOPIC_PLAN_H

@@ -228,5 +228,5 @@ static void change_topics(struct round *round)
     round_send_changes(round);
 }
 
-const round_step TOPIC_SYNC_STEPS[] = {round_open_source, ask_for_topics, select_topics, copy_acls_first,
-                                       ask_for_settings, change_topics, round_send_changes, NULL};
+const round_step TOPIC_SYNC_STEPS[] = {round_open_source, ask_for_topics, round_ask_source_history, select_topics,
+                                       copy_acls_first, ask_for_settings, change_topics, round_send_changes, NULL};

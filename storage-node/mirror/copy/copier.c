@@ -1,5 +1,6 @@
 /* See copier.h. This file has the component's life cycle, its links and its status. */
 #include "common/base/memory.h"
+#include "common/rpc/problems.h"
 #include "common/rpc/server/auth/on_behalf.h"
 #include "common/rpc/server/quota/quota_ledger.h"
 #include "storage-node/log/log_damage.h"
@@ -14,6 +15,8 @@
 #define TICK_NS (THRESHOLD("mirror.tick_ms", UINT64_C(1000), 100, 500) * NS_PER_MS)
 /* A failure is not reported before it has lasted this long: every election at the source causes one. */
 #define FAILURE_REPORT_NS (3 * NS_PER_SECOND)
+/* The time after which the alert MillraceMirrorStalled fires too. */
+#define STALL_UNHEALTHY_NS (300 * NS_PER_SECOND)
 #define RESPONSE_OVERHEAD_BYTES (16 << 20)
 
 /* --- links --- */
@@ -373,6 +376,35 @@ void mirror_copier_status(struct shard *shard, struct string link, struct string
             if (partition != NULL && partition->role.leader) {
                 partition_describe(partition, rows);
             }
+        }
+    }
+}
+
+static void copy_find_problems(const struct copy *copy, struct problems *problems)
+{
+    const int8_t stop = copy->rules.config.partition.stop;
+    const struct copy_time time = copier_time(copy->copier);
+    const uint64_t since_ns = copy->held != NULL ? copy->held_ns : copy->failing_ns;
+
+    if (stop != MIRROR_STOP_NONE && stop != MIRROR_STOP_DELETED && !problems_have(problems, PROBLEM_MIRROR_STOPPED)) {
+        problems_add(problems, PROBLEM_MIRROR_STOPPED,
+                     "a mirror has stopped, because %s: see millrace mirror status %s", mirror_stop_text(stop),
+                     copy->link->name);
+    }
+    if (time.now_ns - since_ns >= STALL_UNHEALTHY_NS && copy_waiting(copy, time)[0] != '\0' &&
+        !problems_have(problems, PROBLEM_MIRROR_STALLED)) {
+        problems_add(problems, PROBLEM_MIRROR_STALLED,
+                     "mirrors cannot copy from their source: see millrace mirror status %s", copy->link->name);
+    }
+}
+
+void mirror_copier_find_problems(const struct shard *shard, struct problems *problems)
+{
+    LIST_EACH(entry, &shard->copier->links)
+    {
+        LIST_EACH(each, &LIST_ENTRY(entry, struct copy_link, link)->copies)
+        {
+            copy_find_problems(LIST_ENTRY(each, struct copy, link_link), problems);
         }
     }
 }

@@ -26,6 +26,10 @@ void mirror_copier_on_partition(struct shard *shard, struct partition *partition
  * leads. An empty `link` or `topic` selects all. The strings of the rows are static. */
 void mirror_copier_status(struct shard *shard, struct string link, struct string topic, struct buffer *rows);
 
+/* Adds the problems of the partitions that the shard leads: a stop, and a long stall. */
+struct problems;
+void mirror_copier_find_problems(const struct shard *shard, struct problems *problems);
+
 /* What the shard has done for one link. The counters begin at 0 when the link is created or the node starts. */
 struct mirror_copy_counters {
     uint64_t bytes;

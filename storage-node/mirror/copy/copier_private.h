@@ -35,6 +35,7 @@ struct copy {
     uint64_t failing_ns;          /* since when the source has been failing; 0: it is not */
     const char *failure;          /* how; static */
     const char *held;             /* why this cluster keeps it from copying; static, or NULL */
+    uint64_t held_ns;             /* since when it has been held */
     bool denied;                  /* the link's owner may not write to the topic */
     int64_t image_offset;         /* of the image that the configuration is from */
     struct last_batch_read *read; /* waits for the disk; NULL: none does */

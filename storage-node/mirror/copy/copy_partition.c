@@ -426,6 +426,7 @@ void copy_review(struct copy *copy)
     }
     const bool online = copy_read_log(copy, &log);
 
+    copy->held_ns = copy->held != NULL ? copy->held_ns : copier_time(copy->copier).now_ns;
     copy->held = copy_hold(copy);
     copy_account(copy, online ? &log : NULL);
     if (!online || copy->rules.config.state == MIRROR_NONE || copy->partition->set->unregistered) {

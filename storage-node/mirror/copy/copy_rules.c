@@ -487,9 +487,10 @@ enum copy_route_verdict copy_rules_route(struct copy_rules *rules, const struct 
     /* The records of a doomed tail have this cluster's epochs. */
     const int32_t copied_epoch = rules->source.epochs_fell || log->doomed_tail ? -1 : log->last_epoch;
 
+    /* Only the agent can ask whether another topic of the name is a new one, or this one undeleted. */
     if (gone || other) {
         if (doubt_is_certain(rules, time)) {
-            copy_rules_stop(rules, other ? MIRROR_STOP_RECREATED : MIRROR_STOP_DELETED, log->end, "");
+            copy_rules_stop(rules, MIRROR_STOP_DELETED, log->end, "");
         }
         return COPY_ROUTE_NONE;
     }

@@ -6,6 +6,6 @@ millrace_library(server_admin
         describe_tiering.c topic_listing.c waiting_leaders.c
         shard_problems.c client_problems.c
     LINK security
-        backup
+        backup mirror_copy
         scrub node_tier store tier server_shard cluster replica log_dirs rpc config topic_config metadata wire env base)
 target_link_libraries(server_admin PUBLIC node_registry server_transaction)

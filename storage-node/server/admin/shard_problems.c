@@ -4,6 +4,7 @@
 #include "common/rpc/problems.h"
 #include "common/tier/tier.h"
 #include "storage-node/backup/backups.h"
+#include "storage-node/mirror/copy/copier.h"
 #include "storage-node/server/admin/client_problems.h"
 #include "storage-node/server/admin/waiting_leaders.h"
 #include "storage-node/server/shard/service.h"
@@ -16,6 +17,9 @@ void shard_find_problems(struct shard *shard, struct problems *problems)
 
     waiting_leaders_report(&shard->replicas, problems);
     client_problems_report(shard, problems);
+    if (shard->copier != NULL) {
+        mirror_copier_find_problems(shard, problems);
+    }
     if (has_store) {
         backups_find_problems(shard->backups, problems);
     }

@@ -117,8 +117,7 @@ static const char *topic_lack(const struct pair *pair, const struct image *sourc
         return "M15: the mirror of a deleted topic stops";
     }
     if (topic.partition_count != topic_image_partition_count(original) ||
-        (retention.data != NULL &&
-         !string_equal(retention, image_config(image, CONFIG_TOPIC, topic.name, STRING("retention.ms"))))) {
+        (retention.data != NULL && !pair_has_setting(pair, pair_mirror(pair), &topic, "retention.ms", retention))) {
         return "M14: a topic has the source's partitions and settings";
     }
     for (int32_t i = 0; lack == NULL && i < topic.partition_count; i++) {

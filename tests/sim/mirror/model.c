@@ -132,8 +132,7 @@ static void model_compare_topic(struct model *model, const char *name)
     for (size_t i = 0; i < ARRAY_COUNT(keys); i++) {
         const struct string value = image_config(source, CONFIG_TOPIC, copy.name, string_of(keys[i]));
 
-        if (value.data != NULL &&
-            !string_equal(value, image_config(image, CONFIG_TOPIC, copy.name, string_of(keys[i])))) {
+        if (value.data != NULL && !pair_has_setting(model->pair, 1 - model->source, &copy, keys[i], value)) {
             model_add(model, MODEL_SETTING, name, hash_string(value) + i);
         }
     }

@@ -2,6 +2,7 @@
 #include "tests/sim/mirror/pair.h"
 
 #include "common/base/assert.h"
+#include "common/config/cluster/topic_config.h"
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/checkers/watch.h"
 #include "tests/sim/clients/mover.h"
@@ -436,6 +437,20 @@ const struct topic_image *pair_topic(const struct pair *pair, unsigned site, con
     const struct image *image = peek_image(pair->sites[site].cluster);
 
     return image != NULL ? image_topic_by_name(image, string_of(name)) : NULL;
+}
+
+bool pair_has_setting(const struct pair *pair, unsigned site, const struct mirror_topic *copy, const char *key,
+                      struct string value)
+{
+    const struct image *image = peek_image(pair->sites[site].cluster);
+    const struct string own = image_config(image, CONFIG_TOPIC, copy->name, string_of(key));
+
+    if (own.data != NULL || (copy->cut_epoch < 0 && copy->past_cut_epoch < 0)) {
+        return string_equal(value, own);
+    }
+    return pair->plan.longer_default && site == 0 && strcmp(key, "retention.ms") == 0
+               ? string_is(value, "2592000000")
+               : string_is(value, topic_config_find(string_of(key))->definition.standard);
 }
 
 const struct partition *pair_leader(const struct pair *pair, unsigned site, const char *name, int32_t partition)

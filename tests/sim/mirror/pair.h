@@ -7,6 +7,7 @@
 #define SIM_PAIR_H
 
 #include "common/metadata/image.h"
+#include "common/mirror/mirror.h"
 #include "tests/sim/tier/bucket.h"
 
 #define SITES 2
@@ -136,6 +137,9 @@ bool pair_is_ready(void *pair);
 
 /* The results of these two are as those of peek.h; NULL: it does not exist, or no controller is active. */
 const struct topic_image *pair_topic(const struct pair *pair, unsigned site, const char *name);
+/* Whether the copy at this site has the value that its source sets. A reversed topic may have it by default. */
+bool pair_has_setting(const struct pair *pair, unsigned site, const struct mirror_topic *copy, const char *key,
+                      struct string value);
 /* The replica that leads in the newest leader epoch. */
 const struct partition *pair_leader(const struct pair *pair, unsigned site, const char *name, int32_t partition);
 

@@ -241,7 +241,7 @@ static void another_topic_id_stops_the_partition(void **state)
     assert_int_equal(route(scene, ERROR_NONE, 8, 3), COPY_ROUTE_NONE);
     pass_ms(scene, 20000);
     assert_int_equal(route(scene, ERROR_NONE, 8, 3), COPY_ROUTE_NONE);
-    assert_stops(scene, MIRROR_STOP_RECREATED, 10);
+    assert_stops(scene, MIRROR_STOP_DELETED, 10); /* the agent finds out whether the other topic is a new one */
 }
 
 static void a_recreated_topic_without_an_id_does_not_overtake_the_copy(void **state)

@@ -87,6 +87,8 @@ static void a_node_reports_the_partitions_that_it_leads(void **state)
     assert_true(page_has(fixture, "state=\"catching_up\"} 2\n"));
     assert_true(page_has(fixture, "state=\"unknown\"} 0\n"));
     fixture->stopped.stop = MIRROR_STOP_DELETED;
+    assert_true(page_has(fixture, "state=\"deleted\"} 1\n") && page_has(fixture, "state=\"stopped\"} 0\n"));
+    fixture->stopped.stop = MIRROR_STOP_DIVERGED;
     fixture->stopped.lost_records = 4;
     fixture->live[1].waiting = STRING("connection refused");
     assert_true(page_has(fixture, "state=\"stopped\"} 1\n"));

@@ -82,7 +82,7 @@ groups:
           summary: '{{ $labels.millrace_cluster }}: one key of {{ $labels.topic }}-{{ $labels.partition }} has over a quarter of the traffic of its topic'
           description: 'find the key and its producer: millrace top {{ $labels.topic }}; only the producer can spread a key'
       - alert: MillraceLagGrows
-        expr: '(millrace_group_lag_seconds > 300 and delta(millrace_group_lag[10m]) > 0 unless (kafka_consumergroup_group_max_lag_seconds <= 300 and delta((millrace_group_lag - kafka_consumergroup_group_sum_lag)[10m:]) <= 0) unless on (job, instance, group) (millrace_group_lag_seconds <= on (group) group_left () max by (group) (millrace:group:allowed_lag_seconds{millrace_cluster=""}) or (millrace_group_lag_seconds) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info <= on (group, millrace_cluster) group_left () max by (group, millrace_cluster) (millrace:group:allowed_lag_seconds))) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info'
+        expr: '(millrace_group_lag_seconds > 300 and delta(millrace_group_lag[10m]) > 0 unless (kafka_consumergroup_group_max_lag_seconds <= 300 and delta((millrace_group_lag - kafka_consumergroup_group_sum_lag)[10m:]) <= 0) unless on (job, instance, group) (millrace_group_lag_seconds <= on (group) group_left () max by (group) (millrace:group:allowed_lag_seconds{millrace_cluster=""}) or (millrace_group_lag_seconds) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info <= on (group, millrace_cluster) group_left () max by (group, millrace_cluster) (millrace:group:allowed_lag_seconds)) unless on (job, instance, group) millrace_group_mirrored) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info'
         for: 10m
         labels:
           severity: warning
@@ -90,7 +90,7 @@ groups:
           summary: '{{ $labels.millrace_cluster }}: group {{ $labels.group }} is {{ $value | humanizeDuration }} behind and its lag is growing'
           description: 'find the partitions: millrace group lag {{ $labels.group }}; for a topic that it no longer reads: millrace group delete-offsets {{ $labels.group }} TOPIC'
       - alert: MillraceGroupStalled
-        expr: 'max_over_time(max by (millrace_cluster, millrace_cluster_id, group) ((kafka_consumergroup_group_max_lag_seconds > 300 and changes(millrace_group_oldest_unread_offset[5m]) == 0 unless on (job, instance, group) (kafka_consumergroup_group_max_lag_seconds <= on (group) group_left () max by (group) (millrace:group:allowed_lag_seconds{millrace_cluster=""}) or (kafka_consumergroup_group_max_lag_seconds) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info <= on (group, millrace_cluster) group_left () max by (group, millrace_cluster) (millrace:group:allowed_lag_seconds))) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info)[2m:])'
+        expr: 'max_over_time(max by (millrace_cluster, millrace_cluster_id, group) ((kafka_consumergroup_group_max_lag_seconds > 300 and changes(millrace_group_oldest_unread_offset[5m]) == 0 unless on (job, instance, group) (kafka_consumergroup_group_max_lag_seconds <= on (group) group_left () max by (group) (millrace:group:allowed_lag_seconds{millrace_cluster=""}) or (kafka_consumergroup_group_max_lag_seconds) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info <= on (group, millrace_cluster) group_left () max by (group, millrace_cluster) (millrace:group:allowed_lag_seconds)) unless on (job, instance, group) millrace_group_mirrored) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info)[2m:])'
         for: 10m
         labels:
           severity: warning
@@ -98,7 +98,7 @@ groups:
           summary: '{{ $labels.millrace_cluster }}: group {{ $labels.group }} has stopped at a record that is {{ $value | humanizeDuration }} old'
           description: 'check its consumers: millrace group describe {{ $labels.group }}; if it is no longer used: millrace group delete {{ $labels.group }}'
       - alert: MillraceGroupRecordsDeleted
-        expr: '(millrace_group_deleted_records > 0) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info'
+        expr: '(millrace_group_deleted_records > 0 unless on (job, instance, group) millrace_group_mirrored) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info'
         for: 1m
         labels:
           severity: warning
@@ -114,7 +114,7 @@ groups:
           summary: '{{ $labels.millrace_cluster }}: the lag of {{ $value }} groups on {{ $labels.instance }} is unknown, so no alert tells if it grows'
           description: 'find the groups and the reason: millrace group lag'
       - alert: MillraceQueueStuck
-        expr: 'max by (millrace_cluster, millrace_cluster_id, queue) ((millrace_queue_oldest_due_seconds) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info) > 900'
+        expr: 'max by (millrace_cluster, millrace_cluster_id, queue) (((millrace_queue_oldest_due_seconds unless on (job, instance, queue) millrace_queue_mirrored)) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info) > 900'
         for: 5m
         labels:
           severity: warning
@@ -122,7 +122,7 @@ groups:
           summary: '{{ $labels.millrace_cluster }}: a job of queue {{ $labels.queue }} has waited {{ $value | humanizeDuration }} for a worker'
           description: 'check its workers: millrace queue describe {{ $labels.queue }}'
       - alert: MillraceQueueNearRetention
-        expr: 'max by (millrace_cluster, millrace_cluster_id, queue) ((millrace_queue_retention_used_ratio) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info) > 0.5'
+        expr: 'max by (millrace_cluster, millrace_cluster_id, queue) (((millrace_queue_retention_used_ratio unless on (job, instance, queue) millrace_queue_mirrored)) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info) > 0.5'
         for: 1m
         labels:
           severity: critical
@@ -130,7 +130,7 @@ groups:
           summary: '{{ $labels.millrace_cluster }}: unfinished jobs of queue {{ $labels.queue }} have used {{ $value | humanizePercentage }} of their retention'
           description: 'raise retention.ms or retention.bytes of its topic before they are deleted, and check its workers: millrace queue describe {{ $labels.queue }}'
       - alert: MillraceQueueJobsDeleted
-        expr: 'sum by (millrace_cluster, millrace_cluster_id, queue) ((millrace_queue_deleted_jobs) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info) > (max_over_time(sum by (millrace_cluster, millrace_cluster_id, queue) ((millrace_queue_deleted_jobs) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info)[1h:1m] offset 15m) or min_over_time(sum by (millrace_cluster, millrace_cluster_id, queue) ((millrace_queue_deleted_jobs) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info)[17m:]))'
+        expr: 'sum by (millrace_cluster, millrace_cluster_id, queue) ((millrace_queue_deleted_jobs) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info) > (max_over_time(sum by (millrace_cluster, millrace_cluster_id, queue) ((millrace_queue_deleted_jobs) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info)[1h:1m] offset 15m) or min_over_time(sum by (millrace_cluster, millrace_cluster_id, queue) ((millrace_queue_deleted_jobs) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info)[17m:])) unless max by (millrace_cluster, millrace_cluster_id, queue) ((millrace_queue_mirrored) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info)'
         for: 1m
         labels:
           severity: critical

@@ -9,6 +9,7 @@ type Figures = Schema<"MirrorFigures">;
 
 const VERDICTS: Record<Figures["verdict"], [Tone, string]> = {
     promoted: ["idle", "Promoted"],
+    deleted: ["idle", "Deleted at the source"],
     caught_up: ["good", "Caught up"],
     catching_up: ["busy", "Catching up"],
     promoting: ["busy", "Promoting"],
@@ -26,7 +27,7 @@ export function Verdict({ of: { verdict } }: { of: Figures }) {
 }
 
 /** Promoted topics have no lag, so their figures are not shown. */
-export const copies = ({ verdict }: Figures) => verdict !== "promoted" && verdict !== "stranded";
+export const copies = ({ verdict }: Figures) => !["promoted", "deleted", "stranded"].includes(verdict);
 
 const copied = (share: number) => (
     <span class="gauge">
