@@ -98,6 +98,10 @@ bool machine_apply(struct machine *machine, uint64_t index, uint64_t term, struc
         machine_fail(machine, "a batch of the metadata log cannot be replayed", status);
         return false;
     }
+    const struct snapshot_bytes *served = machine->snapshots.newest;
+    const bool ready = served != NULL && served->image == NULL;
+
+    metadata_log_keep_after(&machine->log, ready ? served->end_offset : 0, ready ? served->data.size : 0);
     metadata_log_append(&machine->log, entry, image_offset(machine->image) + 1, index);
     return true;
 }

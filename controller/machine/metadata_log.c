@@ -42,6 +42,21 @@ static void drop_oldest(struct metadata_log *log)
     log->start_offset = list_empty(&log->blocks) ? log->end_offset : oldest_block(log)->marks[0].base_offset;
 }
 
+void metadata_log_keep_after(struct metadata_log *log, int64_t offset, size_t bytes)
+{
+    log->served_offset = offset;
+    log->served_bytes = bytes;
+}
+
+/* For a log with more than one block. */
+static bool oldest_is_awaited(const struct metadata_log *log)
+{
+    const struct metadata_block *next = LIST_ENTRY(log->blocks.next->next, struct metadata_block, link);
+
+    return log->served_bytes > 0 && log->start_offset <= log->served_offset &&
+           next->marks[0].base_offset > log->served_offset && log->bytes <= log->bytes_max + log->served_bytes;
+}
+
 void metadata_log_reset(struct metadata_log *log, int64_t offset)
 {
     while (!list_empty(&log->blocks)) {
@@ -85,7 +100,7 @@ void metadata_log_append(struct metadata_log *log, struct bytes batch, int64_t e
     memcpy(block->data + block->size, batch.data, batch.size);
     block->size += batch.size;
     log->end_offset = end_offset;
-    while (log->bytes > log->bytes_max && oldest_block(log) != block) {
+    while (log->bytes > log->bytes_max && oldest_block(log) != block && !oldest_is_awaited(log)) {
         drop_oldest(log);
     }
 }
@@ -108,7 +123,7 @@ void metadata_log_note_snapshot(struct metadata_log *log)
         /* A node that has replayed up to that snapshot registers with the checksum of its last batch. */
         const struct metadata_block *kept = block_of(log, log->snapshot_offset - 1);
 
-        while (oldest_block(log) != kept) {
+        while (oldest_block(log) != kept && !oldest_is_awaited(log)) {
             drop_oldest(log);
         }
     }

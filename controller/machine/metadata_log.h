@@ -38,6 +38,8 @@ struct metadata_log {
     int64_t start_offset;
     int64_t end_offset;      /* of the next batch */
     int64_t snapshot_offset; /* `end_offset` at the last snapshot */
+    int64_t served_offset;   /* this and the next: see metadata_log_keep_after */
+    size_t served_bytes;
 };
 
 void metadata_log_init(struct metadata_log *log, size_t bytes_max);
@@ -46,6 +48,9 @@ void metadata_log_deinit(struct metadata_log *log);
 void metadata_log_reset(struct metadata_log *log, int64_t offset);
 /* Copies the batch, which begins at end_offset and ends before `end_offset`. */
 void metadata_log_append(struct metadata_log *log, struct bytes batch, int64_t end_offset, uint64_t index);
+/* Nodes are downloading a snapshot of `bytes` that ends at `offset`; 0 bytes: none are. The batches after it stay, up
+ * to that size beyond `bytes_max`. Otherwise a node whose download outlasts them would need snapshots for ever. */
+void metadata_log_keep_after(struct metadata_log *log, int64_t offset, size_t bytes);
 /* Call when a snapshot is taken. Drops the blocks that the previous snapshot covers, as the quorum does with its
  * entries, so that memory follows the rate of changes and not the uptime. */
 void metadata_log_note_snapshot(struct metadata_log *log);

@@ -250,6 +250,25 @@ static void old_batches_go_but_not_under_a_reader(void **state)
     metadata_log_deinit(&log);
 }
 
+static void the_log_stays_behind_a_snapshot_that_nodes_download(void **state)
+{
+    struct metadata_log log;
+
+    (void)state;
+    metadata_log_init(&log, 1 << 20);
+    fill_log(&log, 0, 10);
+    metadata_log_keep_after(&log, 20, 16 << 20);
+    for (int64_t end = 20; end < 8020; end += 2000) {
+        fill_log(&log, end, 1000);
+        metadata_log_note_snapshot(&log);
+    }
+    assert_true(log.bytes > 1 << 20 && log.start_offset <= 20);
+    /* A node that never finishes costs a bounded amount of memory. */
+    fill_log(&log, 8020, (17 << 20) / BATCH_SIZE);
+    assert_true(log.bytes <= 1 << 20 && log.start_offset > 20);
+    metadata_log_deinit(&log);
+}
+
 static void the_log_reaches_back_to_the_previous_snapshot(void **state)
 {
     struct metadata_log log;
@@ -733,6 +752,7 @@ int main(void)
         cmocka_unit_test(the_log_is_read_from_any_offset),
         cmocka_unit_test(a_first_batch_larger_than_asked_for_is_given_all_the_same),
         cmocka_unit_test(old_batches_go_but_not_under_a_reader),
+        cmocka_unit_test(the_log_stays_behind_a_snapshot_that_nodes_download),
         cmocka_unit_test(the_log_reaches_back_to_the_previous_snapshot),
         cmocka_unit_test(an_index_of_the_quorum_is_an_end_of_the_log),
         TEST(who_needs_a_snapshot_waits_until_a_worker_has_made_it),
