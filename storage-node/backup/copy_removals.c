@@ -3,7 +3,8 @@
  *     what removes them                  waits for a copy                 for at most
  *     the deletion of the topic          always                           half of the request's timeout
  *     DeleteRecords                      unless it is routine             likewise
- *     retention and compaction           after a change of their policy   POLICY_WATCH_MS */
+ *     retention and compaction           after a change of their policy,  POLICY_WATCH_MS
+ *                                        and before the first copy */
 #include "common/base/integers.h"
 #include "common/config/cluster/topic_config.h"
 #include "storage-node/backup/copy_target.h"
@@ -149,7 +150,10 @@ int64_t backups_removable_end(struct backups *backups, const struct partition *p
     const int64_t covered_end = target->leader_epoch == partition->role.leader_epoch ? target->whole.covered_end : 0;
 
     /* The time may be that of another node's clock. */
-    if (target->policy_ms == 0 || age_ms >= POLICY_WATCH_MS || age_ms <= -POLICY_WATCH_MS) {
+    const bool watched = target->policy_ms != 0 && age_ms < POLICY_WATCH_MS && age_ms > -POLICY_WATCH_MS;
+
+    /* Until the first copy, the metadata has no policy that would reveal a change. */
+    if (!watched && (target->stored || tier_copy_list(shard->image, target->key).count > 0)) {
         return INT64_MAX;
     }
     if (end <= covered_end) {

@@ -70,7 +70,7 @@ enum namesake agent_judge_namesake(const struct image *image, const struct mirro
     if (source->partitions_count >= mirror->partition_count && continues_topic(mirror, source->topic_id, report)) {
         for (int32_t i = 0; i < source->partitions_count; i++) {
             if (source->partitions[i].leader_id < 0) {
-                return NAMESAKE_CHANGES_NOTHING; /* the download of a large topic must not count as a stall */
+                return NAMESAKE_RETURNS; /* the download of a large topic must not count as a stall */
             }
         }
         return NAMESAKE_CONTINUES;

@@ -21,11 +21,12 @@ bool agent_follows_topic(const struct image *image, const struct mirror_topic *m
 
 enum namesake {
     NAMESAKE_CHANGES_NOTHING, /* for now */
+    NAMESAKE_RETURNS,         /* it is the mirror's topic, but not all its partitions have leaders yet */
     NAMESAKE_CONTINUES,       /* it is the mirror's topic, possibly undeleted, and all its partitions have leaders */
     NAMESAKE_IS_NEW           /* it is another topic, which the mirror's stops do not say yet */
 };
 
-/* For a mirror that has stopped because its topic has gone, while the source has a topic of that name. `report` is the
+/* For a mirror whose topic has gone, while the source has a topic of that name. `report` is the
  * source's, and is empty unless that is Millrace. */
 enum namesake agent_judge_namesake(const struct image *image, const struct mirror_topic *mirror,
                                    const struct metadata_response_topics *source, const struct mirror_report *report);

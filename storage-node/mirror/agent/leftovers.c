@@ -170,10 +170,13 @@ static const struct mirror_topic *their_mirror(struct string name, const struct 
 }
 
 /* A source that has become the standby mirrors the topics that are created here, and has nothing of its own in them. */
-static bool copies_our_topic(const struct round *round, const struct mirror_topic *theirs)
+static bool copies_our_topic(const struct round *round, const struct mirror_topic *theirs,
+                             const struct describe_cluster_response *response)
 {
     return theirs != NULL && mirror_is_read_only(theirs->state) &&
-           image_topic_by_id(round->image, theirs->source_id) != NULL;
+           (image_topic_by_id(round->image, theirs->source_id) != NULL ||
+            agent_mirrors_cluster(response->mirror_report, theirs->name,
+                                  string_of(round->agents->shard->service->cluster_id)));
 }
 
 /* Whether the source's topic has become a mirror after the promotion, so that its records are this cluster's. */
@@ -200,7 +203,7 @@ static void drop_reversed_topics(struct round *round, struct round_call *call)
             for (int32_t k = 0; k < topic->mirror.partition_count; k++) {
                 store_stranded_end(round, &topic->mirror, k, -1);
             }
-        } else if (topic->kind == NULL || !copies_our_topic(round, theirs)) {
+        } else if (topic->kind == NULL || !copies_our_topic(round, theirs, response)) {
             round->leftovers[count++] = *topic;
         }
     }

@@ -18,7 +18,7 @@ static bool may_get_a_mirror(const struct round *round, const struct metadata_re
            (round->link.topics_count == 0 || mirror_link_expects_topic(&round->link, source->name));
 }
 
-/* The mirror of the source's topic if it has stopped because its own topic has gone; otherwise NULL. */
+/* The mirror of the source's topic if its own topic has gone, which its leaders may not know yet; otherwise NULL. */
 static const struct mirror_topic *orphaned_mirror(const struct round *round,
                                                   const struct metadata_response_topics *source)
 {
@@ -26,15 +26,16 @@ static const struct mirror_topic *orphaned_mirror(const struct round *round,
     struct mirror_partition partition;
 
     for (int32_t i = 0; mirror != NULL && mirror_is_read_only(mirror->state) && i < mirror->partition_count; i++) {
-        if (mirror_partition_find(round->image, mirror->name, i, &partition) &&
-            mirror_stop_is_of_topic(partition.stop)) {
+        if (!agent_is_same_topic(mirror, source) || (mirror_partition_find(round->image, mirror->name, i, &partition) &&
+                                                     mirror_stop_is_of_topic(partition.stop))) {
             return topic_is_described(source) ? mirror : NULL;
         }
     }
     return NULL;
 }
 
-static void follow_topic(struct round *round, const struct mirror_topic *mirror,
+/* Returns whether the topic was undeleted. */
+static bool follow_topic(struct round *round, const struct mirror_topic *mirror,
                          const struct metadata_response_topics *source, const struct mirror_report *report)
 {
     struct mirror_change change = mirror_topic_change(MIRROR_FOLLOW, mirror);
@@ -43,13 +44,16 @@ static void follow_topic(struct round *round, const struct mirror_topic *mirror,
     case NAMESAKE_CONTINUES:
         change.source_id = source->topic_id;
         round_change(round, &change);
-        break;
+        return true;
+    case NAMESAKE_RETURNS:
+        return true;
     case NAMESAKE_IS_NEW:
         round_change(round, &change);
         break;
     case NAMESAKE_CHANGES_NOTHING:
         break;
     }
+    return false;
 }
 
 static void take_history(struct round *round, struct round_call *call)
@@ -68,8 +72,8 @@ static void take_history(struct round *round, struct round_call *call)
         const struct metadata_response_topics *source = &round->metadata->topics[i];
         const struct mirror_topic *mirror = orphaned_mirror(round, source);
 
-        if (mirror != NULL && answered) {
-            follow_topic(round, mirror, source, report);
+        if (mirror != NULL && answered && follow_topic(round, mirror, source, report)) {
+            continue; /* it counts as deleted until its mirror follows it, and not as a new topic */
         }
         if (!may_get_a_mirror(round, source) || !agent_mirrors_cluster(report, source->name, cluster_id)) {
             metadata->topics[metadata->topics_count++] = *source;

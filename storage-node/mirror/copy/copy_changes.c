@@ -53,7 +53,10 @@ static void changes_done(void *context)
         const struct mirror_change *change = &changes->call.changes[i];
         const int16_t error = changes->call.results[i].error_code;
 
-        if (error == ERROR_NONE && change->operation == MIRROR_STOP) {
+        if (error == ERROR_NONE && change->operation == MIRROR_STOP && change->partition.stop == MIRROR_STOP_DELETED) {
+            trace_info("mirror_source_deleted", T_STRING("topic", change->topic),
+                       T_INT("partition", change->partition.index), T_INT("offset", change->partition.stop_offset));
+        } else if (error == ERROR_NONE && change->operation == MIRROR_STOP) {
             trace_error("mirror_stopped", T_STRING("topic", change->topic), T_INT("partition", change->partition.index),
                         T_INT("offset", change->partition.stop_offset),
                         T_TEXT("why", mirror_stop_text(change->partition.stop)));
