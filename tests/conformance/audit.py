@@ -128,6 +128,13 @@ def changes_on_the_node(cluster):
         expect(f'{api} without a coordinator', 'change_failure', cluster.records(NODE, api=api)[0]['event'])
 
 
+def a_reset_names_the_former_offsets(cluster):
+    for position in ('beginning', 'end'):
+        cluster.run('group', 'seek', 'auditors', 'orders', '-p', '0', '--to', position, '--yes')
+    first, second = (record['resources'][-1] for record in cluster.records(NODE, api='OffsetCommit'))
+    expect('the former offsets', (None, first['offset']), (first.get('former_offset'), second['former_offset']))
+
+
 def denials(cluster):
     with cluster.login('alice', ALICE) as alice:
         create_topics(alice, 'forbidden')
@@ -242,7 +249,7 @@ def run(suite):
         cluster.set_password('admin', ADMIN)
         cluster.set_password('alice', ALICE)
         for test in (authentications, metadata_changes, changes_on_the_node, denials, floods, unwritable_file,
-                     no_secret, restarts, fair_parts, unknown_outcome):
+                     a_reset_names_the_former_offsets, no_secret, restarts, fair_parts, unknown_outcome):
             suite.test(test.__name__.replace('_', ' '), test, cluster)
     finally:
         cluster.stop_all()

@@ -187,6 +187,17 @@ class GroupCommands:
             expect_in('warning', reason, done.stderr)
         expect('warning', False, 'warning' in self.call('group', 'seek', 'g1', 'orders', '--to=1', '--dry-run').stderr)
 
+    def a_wrong_seek_is_undone_by_the_printed_command(self):
+        def seek(*words):
+            done = self.call('group', 'seek', *words, '--yes')
+            return [row['to'] for row in json.loads(done.stdout)['partitions']], done.stderr
+
+        seek('slipped', 'orders', '--to=2')
+        offsets, notes = seek('slipped', 'orders', '--to=end')
+        expect('the wrong offsets', [RECORDS], offsets)
+        expect('the former offsets', [2], seek(*notes.split('group seek')[1].splitlines()[0].split())[0])
+        self.call('group', 'delete', 'slipped', '--yes')
+
     def repeated_options_select_all(self):
         self.call('topic', 'create', 'three', '--partitions', '3')
         for words in (('group', 'seek', 'g1', 'three', '--to=end', '--dry-run'), ('topic', 'empty', 'three', '--yes')):
@@ -294,6 +305,7 @@ def run(suite):
                          commands.lag_follows_every_change, commands.groups_are_sorted, commands.errors_name_the_item,
                          commands.refused_seek_has_no_result, commands.delete_prints_json,
                          commands.seek_warns_of_clamps, commands.lag_counts_partitions_without_a_commit,
+                         commands.a_wrong_seek_is_undone_by_the_printed_command,
                          commands.repeated_options_select_all, commands.seek_says_that_it_creates_a_group,
                          commands.transactions_are_listed_with_all_coordinators,
                          commands.settings_come_from_a_node, commands.a_slow_scrape_is_current,

@@ -129,6 +129,9 @@ def an_undelete_names_empty_partitions(world):
     before_ms = world.api.must('DELETE', '/topics/copied/messages')['restore_before_ms']
     await_equal('the last backup', True, lambda: any(
         copy['before_ms'] >= before_ms for copy in world.api.get('/topics/copied')['backup']['copies']))
+    world.api.must('POST', '/topics/copied/restore', {'name': 'copied-old', 'before_ms': before_ms})
+    await_equal('the restored records', 'one\n', lambda: world.run('consume', 'copied-old', '--from=beginning', '-e'))
+    world.run('topic', 'delete', 'copied-old', '--purge', '--yes')
     expect('the backup before the deletion', True, world.api.must('DELETE', '/topics/copied')['backed_up'])
     for path in manifests(1):
         path.unlink()

@@ -337,8 +337,10 @@ def recreated_topics_stop(pair, stops):
         pair.mirror('resume', 'remade', names[0])
     except Failure as failure:  # the partition can stop before the command looks at it again
         expect_in('why resume has failed', 'still stopped', str(failure))
-    for topic, reasons in zip(names, (stops, (*stops, 'deleted', 'diverged')), strict=True):
-        expect_in(f'why {topic} has stopped', pair.await_partition('remade', topic, 'stop')['stop'], reasons)
+    for topic, reasons in zip(names, (stops, (*stops, 'diverged')), strict=True):
+        # A leader may see only that its topic has gone. The link's next comparison finds the new one.
+        wait_until(f'{topic} to stop as one of {reasons}', HANG_SECONDS, lambda topic=topic, reasons=reasons:
+                   pair.await_partition('remade', topic, 'stop')['stop'] in reasons)
         expect(f'records of {topic}', numbers(1, 3), pair.target.read(topic))
     expect('healthy', False, pair.status('remade')['healthy'])
 

@@ -133,7 +133,7 @@ class Undelete(LoadedCluster):
         for _ in range(3):
             self.run('produce', 'ledger', input='new\n')
             self.run('store', 'backup')
-        self.run('topic', 'restore', *undo)
+        expect_in('the preview', '1000 records', self.attempt('topic', 'restore', *undo).stderr)
         await_equal('the restored records', records, lambda: self.records('ledger-old'))
         expect('the live records', ['new'] * 3, self.records('ledger'))
 
@@ -143,7 +143,8 @@ class Undelete(LoadedCluster):
         self.run('topic', 'restore', 'ledger', '--before', str(listed['before_ms']), '--as', 'listed')
         await_equal('the records of a listed copy', listed['records'], lambda: len(self.records('listed')))
         for words, text in ((('2020-01-01T00:00Z', '--as', 'x'), 'no copy from before'),
-                            (('now', '--as', 'listed'), '--as'), (('soon', '--as', 'x'), 'is not a time')):
+                            (('now', '--as', 'listed'), '--as'), (('soon', '--as', 'x'), 'is not a time'),
+                            (('2999-01-01T00:00Z', '--as', 'x'), 'future')):
             done = self.attempt('topic', 'restore', 'ledger', '--before', *words)
             expect(f'a refusal in {done.stderr!r}', (True, True), (done.returncode != 0, text in done.stderr))
 
@@ -172,6 +173,13 @@ class Undelete(LoadedCluster):
         expect('the result', (1, [0]), (done.returncode, json.loads(done.stdout)['partitions_with_older_copy']))
         expect_in('the error', 'damaged or incomplete: 0', done.stderr)
         self.run('topic', 'restore', 'bills', '--before', str(copies()[2]['before_ms']), '--as', 'bills-old')
+
+        second = sorted(self.copy_folder('bills').glob('data/*'))[1]
+        second.write_bytes(bytes(second.stat().st_size))
+        done = self.attempt('topic', 'restore', 'bills', '--before', str(copies()[1]['before_ms']), '--as', 'bills-one')
+        expect(f'the result with a damaged data object: {done.stderr}', (1, ['one']),
+               (done.returncode, self.records('bills-one')))
+        self.run('topic', 'delete', 'bills-one', '--purge', '--yes')
 
     def a_restore_counts_against_the_mutation_quota(self):
         restore = ('topic', 'restore', 'bills-new', '--before', 'now', '--as')

@@ -169,6 +169,11 @@ async function resetAndDelete(tab, cluster) {
     assert.equal(await committed(), 100);
     await sleep(READING_MS);
     await tab.submit("Reset offsets");
+    await tab.press("Undo the reset");
+    await tab.see("millrace group seek --offsets 0=100 replayer replay", tab.dialog);
+    await tab.submit("Return to them");
+    assert.equal(await committed(), 100);
+    await cluster.run("group seek --offsets 0=70 replayer replay");
     assert.equal(
         await cluster.run("consume replay -G replayer -e"),
         lines(30, (n) => 70 + n),

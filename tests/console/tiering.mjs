@@ -54,9 +54,13 @@ async function emptyAndRestore(tab, cluster) {
     await tab.see("To get the messages back");
     await tab.go("topics/ledger/backups");
     const row = tab.main.getByRole("row").filter({ has: tab.main.page().getByRole("cell", { name: /^70$/ }) });
-    const command = await row.first().locator("code").innerText();
+    await row.first().waitFor();
     await tab.inspect("tiering-backups");
-    await cluster.run(command.replace("millrace ", ""));
+    await row.first().getByRole("button").click();
+    await tab.see("A new topic gets the 70 messages", tab.dialog);
+    await tab.submit("Restore");
+    await tab.see("Topic ledger-old is being restored.");
+    await cluster.run("status --wait");
     assert.equal((await cluster.run("consume ledger-old --from beginning --exit")).trim().split("\n").length, 70);
 }
 

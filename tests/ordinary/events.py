@@ -1,5 +1,6 @@
 """The events. Each takes the team, uses only the manual's commands, and ends with all servers started and the
 applications on the primary. `Team.verify` runs after each."""
+import itertools
 import secrets
 import shutil
 
@@ -7,6 +8,7 @@ from cluster import await_equal, wait_until
 from ledger import GROUP, ONE_IN_SYNC, PARTITIONS, PLAIN, TIERED, TOPICS, TRANSACTIONAL
 from machines import cut_power, kill, stop
 from mirror_pair import Side
+from mistakes import MISTAKES
 from ports import free_port
 from processes import BIN
 from secured_site import SecuredSite
@@ -165,6 +167,19 @@ def trims(team):
     ledger.starts |= starts
 
 
+def mistakes(team):
+    """During a rolling restart, each mistake of the runbook is made and undone, and nobody is paged."""
+    with team.prometheus.no_page():
+        for machine, mistake in zip(itertools.cycle(team.shuffled(team.primary.machines)), team.shuffled(MISTAKES)):
+            for server in machine.servers:
+                stop(server)
+            undo = mistake(team)
+            for server in machine.servers:
+                server.start()
+            undo()
+            team.primary.await_healthy()
+
+
 def store_key(team):
     """The store's key is replaced, and then the servers' credentials file. No server restarts."""
     store = team.store
@@ -227,6 +242,7 @@ def follow(site, source):
 def failover(team):
     """The primary is lost with its applications, and the standby takes over. Then everything moves back."""
     primary, standby, workload = team.primary, team.standby, team.workload
+    description = primary.description()
     cut_power(primary.machines)
     workload.kill()
     # This is the only real loss of the year: records and group offsets that may not have been copied yet.
@@ -246,6 +262,7 @@ def failover(team):
     follow(standby, primary)
     for site in team.sites:
         site.run('store', 'backup')  # a reversal shortens logs, which must not stop their backups
+    await_equal('the description of the primary', description, primary.description)
 
 
 def new_topics(team):
@@ -306,8 +323,8 @@ def restore(team):
 
 
 IN_ANY_ORDER = [restarts, kills, reboots, shutdown, power_failure, new_disk, moved_directories, new_addresses,
-                full_disk, hung_disk, slow_disk, trims, new_topics, idle_applications, store_key, new_credentials,
-                failover]
+                full_disk, hung_disk, slow_disk, trims, mistakes, new_topics, idle_applications, store_key,
+                new_credentials, failover]
 BY_NAME = {event.__name__: event for event in (upgrade, *IN_ANY_ORDER, restore)}
 
 

@@ -7,6 +7,7 @@ import subprocess
 import time
 
 from cluster import NO_PERIODIC_ELECTION
+from ledger import QUEUE
 from machines import Machine
 from ports import free_port
 from processes import BIN, Cluster
@@ -17,6 +18,7 @@ from suite import HANG_SECONDS, Failure, command
 SHARED_SETTINGS = {'default.replication.factor': 3, 'min.insync.replicas': 2, 'remote.backup.interval.ms': 60_000,
                    'remote.backup.topic.interval.ms': 60_000}
 NODE_SETTINGS = {'num.loops': 2, 'log.roll.ms': 20_000, 'log.wal.file.bytes': 4 << 20,
+                 'log.retention.check.interval.ms': 5000,
                  'offsets.topic.num.partitions': 3, 'transaction.state.log.num.partitions': 2,
                  'share.coordinator.state.topic.num.partitions': 2, 'remote.upload.interval.ms': 10_000,
                  'remote.local.keep.ms': 0, 'remote.log.manager.task.interval.ms': 1000,
@@ -121,6 +123,16 @@ class Site(Cluster):
 
     def prefer_leaders(self):
         self.run_until_done('leader', 'prefer')  # fails while a stall of the machine keeps a replica out of the ISR
+
+    def description(self):
+        """All that an operator has configured, by subject."""
+        commands = [('config', 'get', 'cluster'), ('quota', 'ls'), ('config', 'get', 'group', QUEUE),
+                    *(('config', 'get', 'topic', name) for name in self.topics())]
+        return {' '.join(words): self.json(*words) for words in commands} | {
+            'topics': {row['name']: (row['topic_id'], row['partitions'], row['replicas'])
+                       for row in self.json('topic', 'ls')['topics'] if not row['internal']},
+            'deleted topics': {row['topic_id'] for row in self.json('topic', 'ls', '--deleted')['deleted_topics']
+                               if not row['erasing']}}
 
     def topics(self):
         return {topic['name'] for topic in self.json('topic', 'ls')['topics'] if not topic['internal']}

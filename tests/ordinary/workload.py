@@ -77,16 +77,20 @@ class Workload:
         now = time.monotonic_ns()
         await_equal('progress', [], stalled)
 
-    def compare(self, site):
-        """Reads all topics from `site`, which must have, or be about to copy, all that was acknowledged so far."""
-        with self.lock:
-            expected = {name: list(records) for name, records in self.ledger.records.items()}
-        ends = [[*name, records[-1].offset + 1] for name, records in expected.items()]
+    def read(self, site, ends):
+        """The committed records of [[topic, partition, minimum end], ...], by partition."""
         read = collections.defaultdict(list)
         output = command([*self.program, 'read', site.bootstrap, json.dumps(ends)], HANG_SECONDS,
                          env=environment_for(site))
         for topic, number, *record in json.loads(output):
             read[topic, number].append(Record(*record))
+        return read
+
+    def compare(self, site):
+        """Reads all topics from `site`, which must have, or be about to copy, all that was acknowledged so far."""
+        with self.lock:
+            expected = {name: list(records) for name, records in self.ledger.records.items()}
+        read = self.read(site, [[*name, records[-1].offset + 1] for name, records in expected.items()])
         with self.lock:
             found = [text for name in expected for text in self.ledger.differences(name, expected[name], read[name])]
         expect(f'differences between the ledger and {site.name}', [], found)

@@ -38,17 +38,19 @@ endforeach()
 millrace_test(test_sim_excuses SOURCES tests/checkers/test_sim_excuses.c LINK sim_cluster sim LABEL sim)
 millrace_test(test_sim_scale SOURCES tests/test_sim_scale.c LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 millrace_test(test_sim_schemas SOURCES tests/test_sim_schemas.c LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
-millrace_test(test_sim_store_trouble SOURCES tests/test_sim_store_trouble.c
+millrace_test(test_sim_store_trouble SOURCES tests/store/test_sim_store_trouble.c
     LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 millrace_test(test_sim_tiering SOURCES tests/test_sim_tiering.c LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 if(MILLRACE_TESTS)
     millrace_searches(test_sim_tiering)
 endif()
-millrace_test(test_sim_store_owner SOURCES tests/test_sim_store_owner.c
+millrace_test(test_sim_store_owner SOURCES tests/store/test_sim_store_owner.c
     LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
-millrace_test(test_sim_store_undo SOURCES tests/test_sim_store_undo.c
+millrace_test(test_sim_store_undo SOURCES tests/store/test_sim_store_undo.c
     LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
-millrace_test(test_sim_store_restore SOURCES tests/test_sim_store_restore.c
+millrace_test(test_sim_store_removals SOURCES tests/store/test_sim_store_removals.c
+    LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
+millrace_test(test_sim_store_restore SOURCES tests/store/test_sim_store_restore.c
     LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 
 # The same run twice, on all workloads: seeds 1 to 5 and no more, so that a commit stays quick. Nights run --seeds 1..100000.
@@ -80,6 +82,7 @@ else()
     sim_seeds(search registry 1..60)
     sim_seeds(search tier 1..40 41..80)
     sim_seeds(search tier 812000698..812000698) # one response makes a damaged follower due, and pauses it
+    sim_seeds(search tier 815080804..815080804) # a node needs longer for a metadata snapshot than the log keeps its tail
 endif()
 
 # Scenarios as they are written down, and three that must be found wrong, with their place.

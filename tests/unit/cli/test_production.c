@@ -249,6 +249,8 @@ static void backups_must_exist_and_be_recent(void **state)
     expect("backup(controller 1) topic_backup(node 1)");
     partitions[ORDERS].leader_id = 2;
     expect("topic_backup(node 2)");
+    topics[ORDERS].brief_backups = true;
+    expect("topic_backup(topic orders)");
     topics[ORDERS].copied = false;
     expect("topic_backup(topic orders)");
     topics[ORDERS].copied = false;

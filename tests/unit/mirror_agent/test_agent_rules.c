@@ -106,6 +106,28 @@ static void a_topic_that_may_be_recreated_is_not_followed(void **state)
     assert_true(agent_follows_topic(maker->image, &mirror, &source));
 }
 
+static void only_the_undeleted_topic_continues_a_mirror(void **state)
+{
+    struct image_maker *maker = &((struct fixture *)*state)->maker;
+    const struct mirror_topic mirror = {.name = STRING("orders"), .partition_count = 1, .source_id = {.data = {7}}};
+    struct metadata_response_topics_partitions row = {.leader_id = -1};
+    const struct metadata_response_topics source = {
+        .topic_id = {.data = {8}}, .partitions = &row, .partitions_count = 1};
+    struct mirror_report_undeleted undeleted = {.topic_id = source.topic_id, .former_id = {.data = {6}}};
+    const struct mirror_report report = {.undeleted = &undeleted, .undeleted_count = 1};
+    struct mirror_partition stopped;
+
+    mirror_partition_init(&stopped);
+    stopped.stop = MIRROR_STOP_DELETED;
+    mirror_partition_store(&maker->records, maker->image, mirror.name, &stopped);
+    maker_apply(maker);
+    assert_int_equal(agent_judge_namesake(maker->image, &mirror, &source, &report), NAMESAKE_IS_NEW);
+    undeleted.former_id = mirror.source_id;
+    assert_int_equal(agent_judge_namesake(maker->image, &mirror, &source, &report), NAMESAKE_RETURNS);
+    row.leader_id = 1;
+    assert_int_equal(agent_judge_namesake(maker->image, &mirror, &source, &report), NAMESAKE_CONTINUES);
+}
+
 static void a_mirror_that_the_source_hides_makes_the_comparison_partial(void **state)
 {
     struct fixture *fixture = *state;
@@ -275,6 +297,7 @@ int main(void)
         TEST(effective_settings_are_copied_and_the_others_are_named),
         TEST(without_the_right_to_read_settings_a_mirror_keeps_all_records),
         TEST(a_topic_that_may_be_recreated_is_not_followed),
+        TEST(only_the_undeleted_topic_continues_a_mirror),
         TEST(a_mirror_that_the_source_hides_makes_the_comparison_partial),
         TEST(an_offset_is_capped_at_the_end_of_the_copy),
         TEST(topics_of_one_promotion_complete_together),

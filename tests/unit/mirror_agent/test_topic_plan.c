@@ -266,9 +266,53 @@ static void a_mirror_keeps_its_backups_when_its_source_becomes_tiered(void **sta
     assert_int_equal(plan_with(fixture, "remote.storage.enable", "false", OWN).changes.count, 1);
 }
 
+/* What the plan does with retention.ms, whose default here is a week. */
+static const char *retention_after(struct fixture *fixture, const char *value, int8_t source)
+{
+    const struct topic_plan plan = plan_with(fixture, "retention.ms", value, source);
+
+    for (int32_t i = 0; i < plan.changes.count; i++) {
+        if (string_is(plan.changes.items[i].name, "retention.ms")) {
+            return plan.changes.items[i].inherit ? "inherited" : plan.changes.items[i].value.data;
+        }
+    }
+    return "unchanged";
+}
+
+static void a_mirror_inherits_what_its_source_inherits(void **state)
+{
+    struct fixture *fixture = *state;
+
+    assert_string_equal(retention_after(fixture, "604800000", INHERITED), "unchanged");
+    assert_string_equal(retention_after(fixture, "604800000", OWN), "604800000");
+    assert_string_equal(retention_after(fixture, "1000", INHERITED), "1000");
+    maker_add_topic(&fixture->maker, "t", 1, 1, 1);
+    maker_add_config(&fixture->maker, CONFIG_TOPIC, "t", "retention.ms", "604800000");
+    maker_apply(&fixture->maker);
+    assert_string_equal(retention_after(fixture, "604800000", INHERITED), "inherited");
+    assert_string_equal(retention_after(fixture, "604800000", OWN), "unchanged");
+}
+
+static void a_reversed_topic_gains_no_setting_that_it_does_not_need(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct mirror_topic reversed = {.name = STRING("t"), .state = MIRROR_COPYING, .cut_epoch = 500};
+
+    maker_add_topic(&fixture->maker, "t", 1, 1, 1);
+    mirror_topic_store(&fixture->maker.records, fixture->maker.image, &reversed);
+    maker_apply(&fixture->maker);
+    assert_string_equal(retention_after(fixture, "604800000", OWN), "unchanged");
+    assert_string_equal(retention_after(fixture, "1000", OWN), "1000");
+    maker_add_config(&fixture->maker, CONFIG_TOPIC, "t", "retention.ms", "604800000");
+    maker_apply(&fixture->maker);
+    assert_string_equal(retention_after(fixture, "604800000", INHERITED), "unchanged");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_mirror_inherits_what_its_source_inherits, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_reversed_topic_gains_no_setting_that_it_does_not_need, setup, teardown),
         cmocka_unit_test_setup_teardown(a_mirror_keeps_its_backups_when_its_source_becomes_tiered, setup, teardown),
         cmocka_unit_test_setup_teardown(a_missing_default_for_backups_is_one_loss, setup, teardown),
         cmocka_unit_test_setup_teardown(validation_is_copied_only_with_the_schemas_of_the_source, setup, teardown),

@@ -399,6 +399,29 @@ static void a_stop_stays_until_an_operator_resumes(void **state)
     assert_int_equal(stored_partition(fixture).synced_end, -1);
 }
 
+static void only_a_stop_for_a_deleted_topic_ends_by_itself(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct uuid undeleted = {.data = {9}};
+    struct mirror_change change;
+
+    assert_int_equal(stop_partition(fixture, MIRROR_STOP_DELETED), ERROR_NONE);
+    change = change_of(fixture, MIRROR_FOLLOW, "a");
+    change.source_id = UUID_ZERO;
+    assert_int_equal(send_change(fixture, change), ERROR_NONE);
+    assert_int_equal(stored_partition(fixture).stop, MIRROR_STOP_RECREATED);
+    change = change_of(fixture, MIRROR_FOLLOW, "a");
+    change.source_id = undeleted;
+    assert_int_equal(send_change(fixture, change), ERROR_NONE);
+    assert_int_equal(stored_partition(fixture).stop, MIRROR_STOP_NONE);
+    assert_true(uuid_equal(stored(fixture, "a").source_id, undeleted));
+    assert_int_equal(stop_partition(fixture, MIRROR_STOP_DIVERGED), ERROR_NONE);
+    change = change_of(fixture, MIRROR_FOLLOW, "a");
+    change.source_id = undeleted;
+    assert_int_equal(send_change(fixture, change), ERROR_NONE);
+    assert_int_equal(stored_partition(fixture).stop, MIRROR_STOP_DIVERGED);
+}
+
 static void other_requests_cannot_change_what_follows_the_source(void **state)
 {
     struct fixture *fixture = *state;
@@ -424,7 +447,7 @@ static void other_requests_cannot_change_what_follows_the_source(void **state)
 static void a_link_configures_a_group_only_until_the_cut_over(void **state)
 {
     struct fixture *fixture = *state;
-    struct mirror_change_configs config = {STRING("errors.deadletterqueue.topic.name"), STRING("a")};
+    struct mirror_change_configs config = {.name = STRING("errors.deadletterqueue.topic.name"), .value = STRING("a")};
     struct mirror_change change = change_of(fixture, MIRROR_CONFIGURE_GROUP, "a");
 
     change.group_id = STRING("g");
@@ -445,9 +468,10 @@ static void a_link_configures_a_group_only_until_the_cut_over(void **state)
 static void a_copied_dead_letter_topic_opens_schemas_only_for_a_real_queue(void **state)
 {
     struct fixture *fixture = *state;
-    struct mirror_change_configs configs[] = {{STRING(GROUP_CONFIG_DEAD_LETTER_TOPIC), STRING("dlq.g")},
-                                              {STRING("errors.deadletterqueue.copy.record.enable"), STRING("true")},
-                                              {STRING(GROUP_CONFIG_DEAD_LETTER_VERIFIED), STRING("true")}};
+    struct mirror_change_configs configs[] = {
+        {.name = STRING(GROUP_CONFIG_DEAD_LETTER_TOPIC), .value = STRING("dlq.g")},
+        {.name = STRING("errors.deadletterqueue.copy.record.enable"), .value = STRING("true")},
+        {.name = STRING(GROUP_CONFIG_DEAD_LETTER_VERIFIED), .value = STRING("true")}};
     struct mirror_change change = change_of(fixture, MIRROR_CONFIGURE_GROUP, "a");
 
     change.group_id = STRING("g");
@@ -774,6 +798,7 @@ int run_mirror_tests(void)
         TEST(only_the_current_attempt_promotes),
         TEST(raises_and_failovers_change_only_the_epochs),
         TEST(a_stop_stays_until_an_operator_resumes),
+        TEST(only_a_stop_for_a_deleted_topic_ends_by_itself),
         TEST(other_requests_cannot_change_what_follows_the_source),
         TEST(a_link_configures_a_group_only_until_the_cut_over),
         TEST(a_copied_dead_letter_topic_opens_schemas_only_for_a_real_queue),

@@ -1,15 +1,9 @@
 /* Backups before deletions, and the retention and restore of earlier copies. One second stands for an hour. */
 #include "common/tier/backup_state.h"
-#include "common/tier/earlier_copies.h"
-#include "tests/sim/tests/store_rig.h"
+#include "tests/sim/tests/store/store_rig.h"
 
 #define RETENTION "remote.backup.retention.ms"
 #define HOURS_PER_DAY 24
-
-static struct copy_list listed(const struct rig *rig, const char *topic)
-{
-    return tier_copy_list(image_of(rig), (struct topic_partition){id_of(rig, topic), 0});
-}
 
 static size_t manifests(const struct site *site, const char *topic)
 {
@@ -37,23 +31,6 @@ static const struct partition *leader_of(const struct rig *rig, const char *topi
 
     assert_true(peek_row(rig->scene.cluster, id_of(rig, topic), 0, &row));
     return peek_replica(rig->scene.cluster, row.leader, id_of(rig, topic), 0);
-}
-
-static void send_change(struct rig *rig, struct tier_change change)
-{
-    struct incremental_alter_configs_request request;
-
-    tier_change_request(&request, &change);
-    ask(rig, to_any_node(), API_INCREMENTAL_ALTER_CONFIGS, TIER_REQUEST_VERSION, &request, tier_change_error);
-}
-
-static void start_restore(struct rig *rig, const char *topic, int64_t before_ms, const char *name)
-{
-    struct tier_change change = tier_change_of(TIER_RESTORE, id_of(rig, topic));
-
-    change.before_ms = before_ms;
-    change.new_name = string_of(name);
-    send_change(rig, change);
 }
 
 static const struct delete_topics_response_responses *delete_by_name(struct rig *rig, int16_t version)

@@ -5,6 +5,7 @@
 #include "common/config/config.h"
 #include "common/metadata/restore.h"
 #include "common/tier/copies.h"
+#include "common/tier/earlier_copies.h"
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/tests/client_rig.h"
 #include "tests/sim/world/store.h"
@@ -33,6 +34,7 @@ struct site {
     struct buffer report; /* of the last restore, with a zero byte */
     struct config_problem problem;
     size_t removed; /* data objects of whole copies */
+    const char *const *node_settings;
 };
 
 static const char *const CONTROLLER_SETTINGS[] = {"remote.backup.interval.ms=1000", NULL};
@@ -52,7 +54,7 @@ static inline void add_cluster(struct site *site, struct rig *rig, const char *m
     rig->scene.world = site->world;
     rig->scene.cluster = cluster_create(site->world, &(struct cluster_options){
         .mark = mark, .id = id, .controllers = 1, .nodes = nodes, .loops = 2, .store = site->store,
-        .controller_settings = CONTROLLER_SETTINGS, .node_settings = NODE_SETTINGS});
+        .controller_settings = CONTROLLER_SETTINGS, .node_settings = site->node_settings});
     rig->scene.hosts[0] = sim_process_name(cluster_node(rig->scene.cluster, 0));
 }
 
@@ -81,10 +83,11 @@ static inline void await_service(struct rig *rig)
     sim_run_for(rig->scene.world, SETTLE_NS);
 }
 
-static inline int setup(void **state)
+static inline int setup_with(void **state, const char *const *node_settings)
 {
     struct site *site = memory_alloc_zero(1, sizeof(*site));
 
+    site->node_settings = node_settings;
     site->world = sim_world_create(&(struct sim_options){.seed = 1, .narrate = getenv("SIM_NARRATE") != NULL});
     site->store = sim_store_create(site->world);
     add_cluster(site, &site->old, NULL, NULL, OLD_NODES);
@@ -93,6 +96,11 @@ static inline int setup(void **state)
     add_client(&site->old, "client");
     *state = site;
     return 0;
+}
+
+static inline int setup(void **state)
+{
+    return setup_with(state, NODE_SETTINGS);
 }
 
 static inline int teardown(void **state)
@@ -198,6 +206,28 @@ static inline struct store_name copies_of(const struct rig *rig, const char *top
 
     assert_int_equal(uuid_parse(STRING(CLUSTER_ID), &location.cluster), STATUS_OK);
     return store_folder_of_kind(&location, kind);
+}
+
+static inline struct copy_list listed(const struct rig *rig, const char *topic)
+{
+    return tier_copy_list(image_of(rig), (struct topic_partition){id_of(rig, topic), 0});
+}
+
+static inline void send_change(struct rig *rig, struct tier_change change)
+{
+    struct incremental_alter_configs_request request;
+
+    tier_change_request(&request, &change);
+    ask(rig, to_any_node(), API_INCREMENTAL_ALTER_CONFIGS, TIER_REQUEST_VERSION, &request, tier_change_error);
+}
+
+static inline void start_restore(struct rig *rig, const char *topic, int64_t before_ms, const char *name)
+{
+    struct tier_change change = tier_change_of(TIER_RESTORE, id_of(rig, topic));
+
+    change.before_ms = before_ms;
+    change.new_name = string_of(name);
+    send_change(rig, change);
 }
 
 #endif

@@ -11,7 +11,7 @@
 #include "storage-node/backup/backups_private.h"
 #include "storage-node/node/node_private.h"
 #include "tests/sim/checkers/peek.h"
-#include "tests/sim/tests/store_rig.h"
+#include "tests/sim/tests/store/store_rig.h"
 #include "tests/sim/tier/twin.h"
 #include "tests/sim/world/store.h"
 #include "wire/delete_records.h"

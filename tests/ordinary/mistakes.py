@@ -1,0 +1,111 @@
+"""The mistakes of docs/runbooks/mistake.md. Each is made on the primary, and returns the function that undoes it."""
+import time
+
+from cluster import await_equal, wait_until
+from ledger import PARTITIONS, PLAIN, TRANSACTIONAL
+from mirror_pair import Side
+from suite import HANG_SECONDS, expect
+
+RESTORED = f'{TRANSACTIONAL}-old'
+
+
+def printed_command(done, beginning):
+    """The words of the command that a successful one has printed as the way back."""
+    expect(f'the exit code after {done.stderr}', 0, done.returncode)
+    return [*beginning.split(), *done.stderr.split(beginning)[1].splitlines()[0].split()]
+
+
+def describe(site):
+    return site.json('topic', 'describe', TRANSACTIONAL, '--offsets')['topics'][0]
+
+
+def start_offsets(site):
+    return [partition['start_offset'] for partition in describe(site)['partitions']]
+
+
+def expect_restored(team, words, is_lost):
+    """Restores the transactional topic. It must have the committed records for which `is_lost(partition, record)`."""
+    workload = team.workload
+    workload.progress()  # the transaction that was open during the mistake has ended
+    with workload.lock:
+        lost = [[one for one in workload.ledger.records[TRANSACTIONAL, number] if is_lost(number, one)]
+                for number in range(PARTITIONS)]
+    team.primary.run(*words)
+    read = workload.read(team.primary, [[RESTORED, number, ones[-1].offset + 1] for number, ones in enumerate(lost)])
+    for number in range(PARTITIONS):
+        records = read[RESTORED, number]
+        expect(f'records that {RESTORED}-{number} lacks', set(), set(lost[number]) - set(records))
+        expect('aborted records', set(), workload.ledger.aborted & {one.stamp for one in records})
+    # The standby has mirrored the restored topic too, and keeps it until somebody deletes it there.
+    await_equal('the mirror of the restored topic', True, lambda: RESTORED in team.standby.topics())
+    for site in team.sites:
+        site.run('topic', 'delete', RESTORED, '--purge', '--yes')
+    team.standby.run('mirror', 'add', 'primary', RESTORED)
+
+
+def forget_until_now(team):
+    now = time.monotonic_ns()
+    team.workload.keep(lambda name, record: name[0] != TRANSACTIONAL or record.stamp > now)
+    team.workload.progress()
+
+
+def emptied_topic(team):
+    words = printed_command(team.primary.attempt('topic', 'empty', TRANSACTIONAL, '--yes'), 'topic restore')
+    starts = start_offsets(team.primary)
+
+    def undo():
+        expect_restored(team, words, lambda number, record: record.offset < starts[number])
+        forget_until_now(team)
+    return undo
+
+
+def mistyped_retention(team):
+    primary, before, made = team.primary, start_offsets(team.primary), time.monotonic_ns()
+    made_ms = time.time() * 1000
+    primary.run('topic', 'set', TRANSACTIONAL, 'retention.ms=7', '--yes')
+    wait_until('the loss', HANG_SECONDS,
+               lambda: all(now > old for now, old in zip(start_offsets(primary), before, strict=True)))
+    starts = start_offsets(primary)
+
+    def undo():
+        primary.run('config', 'unset', 'topic', TRANSACTIONAL, 'retention.ms')
+        copies = [copy for copy in describe(primary)['backup']['copies'] if copy['before_ms'] > made_ms]
+        fullest = max(copies, key=lambda copy: copy['records'])
+        expect_restored(team, ('topic', 'restore', TRANSACTIONAL, '--before', fullest['before_ms'], '--as', RESTORED),
+                        lambda number, record: record.offset < starts[number] and record.stamp < made)
+        await_equal('the retention of the standby', False,
+                    lambda: 'retention.ms' in team.standby.run('config', 'get', 'topic', TRANSACTIONAL))
+        forget_until_now(team)
+    return undo
+
+
+def deleted_topic(team):
+    primary, standby = team.sites
+    name = f'later-{len(team.later_topics)}'
+    primary.run('topic', 'create', name, '-p', 1, '-r', 2, '--config=remote.backup.enable=true')
+    await_equal('the mirror', True, lambda: name in standby.topics())
+    primary.run('topic', 'delete', name, '--yes')
+
+    def undo():
+        standby.await_healthy(accepts=lambda output: name in output)  # a notice
+        primary.run('topic', 'undelete', name)
+        primary.run('produce', name, input=name)
+        team.later_topics.append(name)
+    return undo
+
+
+def wrong_seek(team):
+    primary, group = team.primary, 'auditors'
+    former = [row['to'] for row in primary.json('group', 'seek', group, PLAIN, '--to=-2', '--yes')['partitions']]
+    words = printed_command(primary.attempt('group', 'seek', group, PLAIN, '--to=end', '--yes'), 'group seek')
+
+    def undo():
+        primary.run(*words, '--yes')
+        primary.await_healthy()
+        await_equal('the offsets', former, lambda: Side(primary.bootstrap).committed(group, PLAIN))
+        for site in team.sites:  # a group that never reads would rightly raise an alert
+            site.attempt('group', 'delete', group, '--yes')
+    return undo
+
+
+MISTAKES = [emptied_topic, mistyped_retention, deleted_topic, wrong_seek]

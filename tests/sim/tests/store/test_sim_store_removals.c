@@ -1,0 +1,296 @@
+/* What a mistake removes between two periodic backups, which are an hour apart here, can be restored. */
+#include "common/tier/backup_state.h"
+#include "tests/sim/tests/store/store_rig.h"
+
+/* The records are from 1970, so every retention removes them. */
+#define SHORT_RETENTION "1000"
+#define VOLUME_BYTES UINT64_C(100000000000)
+
+static int setup_hourly(void **state)
+{
+    static const char *const settings[] = {"offsets.topic.num.partitions=1",
+                                           "transaction.state.log.num.partitions=1",
+                                           "remote.backup.interval.ms=1000",
+                                           "log.retention.check.interval.ms=1000",
+                                           "log.retention.ms=-1",
+                                           NULL};
+
+    return setup_with(state, settings);
+}
+
+static int32_t leader_id(const struct rig *rig, const char *topic)
+{
+    struct partition_image row;
+
+    assert_true(peek_row(rig->scene.cluster, id_of(rig, topic), 0, &row));
+    return row.leader;
+}
+
+static const struct partition *leader_of(const struct rig *rig, const char *topic)
+{
+    return peek_replica(rig->scene.cluster, leader_id(rig, topic), id_of(rig, topic), 0);
+}
+
+/* A topic with one periodic backup, which lacks its records. */
+static struct rig *orders_with(struct site *site, int32_t records)
+{
+    struct rig *rig = &site->old;
+
+    create_topic(rig, "orders", COPIED);
+    sim_run_for(site->world, 3 * SETTLE_NS);
+    assert_int_equal(listed(rig, "orders").count, 1);
+    produce(rig, 0, records, 0);
+    return rig;
+}
+
+static void restore_newest(struct rig *rig)
+{
+    start_restore(rig, "orders", listed(rig, "orders").copies[0].written_ms + 1, "old");
+    sim_run_for(rig->scene.world, 3 * SETTLE_NS);
+}
+
+static void expect_removed_and_restorable(struct rig *rig, int64_t records)
+{
+    sim_run_for(rig->scene.world, 5 * SETTLE_NS);
+    assert_int_equal(partition_start_offset(leader_of(rig, "orders")), records);
+    assert_int_equal(listed(rig, "orders").copies[0].records, records);
+    restore_newest(rig);
+    expect_log(rig, "old", 3, 0, records);
+}
+
+static void a_changed_retention_of_the_topic_waits_for_a_backup(void **state)
+{
+    struct rig *rig = orders_with(*state, 7);
+
+    configure(rig, CONFIG_TOPIC, "orders", "retention.ms", SHORT_RETENTION);
+    expect_removed_and_restorable(rig, 7);
+}
+
+static void a_changed_retention_of_the_cluster_waits_for_a_backup(void **state)
+{
+    struct rig *rig = orders_with(*state, 7);
+
+    configure(rig, CONFIG_BROKER, "", "log.retention.ms", SHORT_RETENTION);
+    expect_removed_and_restorable(rig, 7);
+}
+
+static void a_restart_hides_no_changed_retention(void **state)
+{
+    struct rig *rig = orders_with(*state, 7);
+
+    configure(rig, CONFIG_TOPIC, "orders", "retention.ms", SHORT_RETENTION);
+    for (unsigned i = 0; i < OLD_NODES; i++) {
+        sim_process_crash(cluster_node(rig->scene.cluster, i), SIM_KILL);
+        sim_process_start(cluster_node(rig->scene.cluster, i));
+    }
+    await_service(rig);
+    expect_removed_and_restorable(rig, 7);
+}
+
+static void nothing_expires_before_the_first_backup(void **state)
+{
+    struct rig *rig = &((struct site *)*state)->old;
+
+    configure(rig, CONFIG_BROKER, "", "log.retention.ms", SHORT_RETENTION);
+    create_topic(rig, "orders", COPIED);
+    produce(rig, 0, 7, 0);
+    expect_removed_and_restorable(rig, 7);
+}
+
+static void a_store_that_is_down_only_delays_a_changed_retention(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = orders_with(site, 7);
+
+    sim_store_faults_set(site->store, &(struct sim_store_faults){.down = true});
+    configure(rig, CONFIG_TOPIC, "orders", "retention.ms", SHORT_RETENTION);
+    sim_run_for(site->world, 60 * NS_PER_SECOND);
+    assert_int_equal(partition_start_offset(leader_of(rig, "orders")), 7);
+}
+
+/* Sixty checks of the retention remove records, in the minute after a change. */
+static void continuous_expiry_causes_few_backups(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = orders_with(site, 1);
+
+    configure(rig, CONFIG_TOPIC, "orders", "retention.ms", SHORT_RETENTION);
+    for (int second = 0; second < 60; second++) {
+        produce(rig, 0, 1, 0);
+        sim_run_for(site->world, NS_PER_SECOND);
+    }
+    assert_true(partition_start_offset(leader_of(rig, "orders")) > 20);
+    assert_in_range(sim_store_count(site->store, copies_of(rig, "orders", STORE_KIND_MANIFEST).text), 2, 6);
+}
+
+static void count_aborted(void *context, int64_t producer_id, int64_t first_offset)
+{
+    (void)producer_id;
+    (void)first_offset;
+    ++*(int *)context;
+}
+
+static void expect_outcome_of_trimmed_transaction(struct site *site, bool committed)
+{
+    struct rig *rig = &site->old;
+    int aborted = 0;
+
+    create_topic(rig, "orders", COPIED);
+    sim_run_for(site->world, SETTLE_NS);
+    const int64_t id = begin_transaction(rig);
+
+    produce(rig, 0, 5, id);
+    delete_records(rig, 5);
+    sim_run_for(site->world, SETTLE_NS);
+    assert_int_equal(listed(rig, "orders").copies[0].undecided, 1);
+    ask(rig, to_transaction(), API_END_TXN, 3,
+        &(struct end_txn_request){.transactional_id = TRANSACTION, .producer_id = id, .committed = committed},
+        end_txn_error);
+    sim_run_for(site->world, 3 * SETTLE_NS);
+    assert_int_equal(listed(rig, "orders").copies[0].undecided, 0);
+    restore_newest(rig);
+    expect_log(rig, "old", 3, 0, 6);
+    assert_int_equal(partition_log_aborted(leader_of(rig, "old")->log, 0, 6, count_aborted, &aborted), STATUS_OK);
+    assert_int_equal(aborted, committed ? 0 : 1);
+}
+
+static void a_transaction_that_commits_after_a_trim_is_restored_as_committed(void **state)
+{
+    expect_outcome_of_trimmed_transaction(*state, true);
+}
+
+static void a_transaction_that_aborts_after_a_trim_is_restored_as_aborted(void **state)
+{
+    expect_outcome_of_trimmed_transaction(*state, false);
+}
+
+static void list_data(struct site *site, struct store_inventory *inventory)
+{
+    assert_int_equal(store_inventory_load(inventory, sim_store_of(site->store, NULL), &(struct store_call){0},
+                                          copies_of(&site->old, "orders", STORE_KIND_DATA).text),
+                     STATUS_OK);
+}
+
+static void a_damaged_data_object_gives_the_previous_backup(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = orders_with(site, 3);
+    struct store_inventory before = {0};
+    struct store_inventory after = {0};
+
+    delete_records(rig, 1);
+    list_data(site, &before);
+    sim_run_for(site->world, SETTLE_NS);
+    produce(rig, 0, 4, 0);
+    delete_records(rig, 7);
+    sim_run_for(site->world, SETTLE_NS);
+    list_data(site, &after);
+    assert_true(before.count == 1 && after.count == 2);
+    const bool first_is_old = strcmp(after.items[0].name.text, before.items[0].name.text) == 0;
+
+    assert_true(sim_store_damage(site->store, after.items[first_is_old ? 1 : 0].name.text, SIM_DAMAGE_FLIPPED, 100));
+    restore_newest(rig);
+    expect_log(rig, "old", 3, 0, 3);
+    assert_true(tier_chosen_copy(image_of(rig), (struct topic_partition){id_of(rig, "old"), 0}).skipped);
+    store_inventory_deinit(&before);
+    store_inventory_deinit(&after);
+}
+
+static struct kafka_call waiting_deletion;
+
+static void ignore_response(struct kafka_call *call)
+{
+    (void)call;
+}
+
+static void start_waiting_deletion(struct rig *rig)
+{
+    static struct string names[] = {{"orders", 6}, {"prices", 6}};
+    static const struct delete_topics_request request = {
+        .topic_names = names, .topic_names_count = ARRAY_COUNT(names), .timeout_ms = PATIENCE_MS};
+
+    waiting_deletion = (struct kafka_call){.route = to_any_node(), .key = API_DELETE_TOPICS, .version_max = 5,
+                                           .request = &request, .timeout_ms = PATIENCE_MS, .done = ignore_response};
+    kafka_call_start(&rig->client, &waiting_deletion);
+    finish_job(rig);
+}
+
+/* The second client is another process, since one connection keeps its requests in order. */
+static void a_waiting_deletion_spares_a_new_topic_of_the_same_name(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = orders_with(site, 7);
+    static struct rig other; /* the world outlives this function */
+
+    other.scene = rig->scene;
+    add_client(&other, "other");
+    create_topic(&other, "prices", NULL);
+    sim_store_faults_set(site->store, &(struct sim_store_faults){.slow_per_million = 1000000,
+                                                                 .slow_ns = 3 * NS_PER_SECOND});
+    run(rig, start_waiting_deletion);
+    sim_run_for(site->world, 100 * NS_PER_MS);
+    ask(&other, to_any_node(), API_DELETE_TOPICS, 5,
+        &(struct delete_topics_request){.topic_names = &other.topic, .topic_names_count = 1, .timeout_ms = PATIENCE_MS},
+        delete_topics_error);
+    create_topic(&other, "prices", NULL);
+    assert_non_null(image_topic_by_name(image_of(rig), STRING("orders")));
+    sim_run_for(site->world, 10 * SETTLE_NS);
+    assert_null(image_topic_by_name(image_of(rig), STRING("orders")));
+    assert_non_null(image_topic_by_name(image_of(rig), STRING("prices")));
+}
+
+static void fill_disks(struct rig *rig, uint64_t percent)
+{
+    for (unsigned i = 0; i < OLD_NODES; i++) {
+        sim_disk_volume(cluster_node(rig->scene.cluster, i), "/data", VOLUME_BYTES, VOLUME_BYTES / 100 * percent);
+    }
+}
+
+static void a_restore_spares_the_disks_and_is_no_outage(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = orders_with(site, 20000);
+    struct tier_change change = tier_change_of(TIER_RESTORE, id_of(rig, "orders"));
+    struct incremental_alter_configs_request request;
+
+    delete_records(rig, 20000);
+    fill_disks(rig, 100);
+    sim_run_for(site->world, 10 * SETTLE_NS);
+    change.before_ms = listed(rig, "orders").copies[0].written_ms + 1;
+    change.new_name = STRING("old");
+    tier_change_request(&request, &change);
+    assert_int_not_equal(
+        tier_change_error(ask(rig, to_any_node(), API_INCREMENTAL_ALTER_CONFIGS, TIER_REQUEST_VERSION, &request, NULL)),
+        ERROR_NONE);
+    assert_null(image_topic_by_name(image_of(rig), STRING("old")));
+
+    change.skip_space_check = true;
+    send_change(rig, change);
+    sim_run_for(site->world, 10 * SETTLE_NS);
+    assert_int_equal(leader_id(rig, "old"), -1);
+    assert_null(reported_problem(rig, to_any_node(), "partition_offline").data);
+    fill_disks(rig, 0);
+    sim_run_for(site->world, 3 * SETTLE_NS);
+    expect_log(rig, "old", 3, 0, 20000);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup_hourly, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_changed_retention_of_the_topic_waits_for_a_backup),
+        TEST(a_changed_retention_of_the_cluster_waits_for_a_backup),
+        TEST(a_restart_hides_no_changed_retention),
+        TEST(nothing_expires_before_the_first_backup),
+        TEST(a_store_that_is_down_only_delays_a_changed_retention),
+        TEST(continuous_expiry_causes_few_backups),
+        TEST(a_transaction_that_commits_after_a_trim_is_restored_as_committed),
+        TEST(a_transaction_that_aborts_after_a_trim_is_restored_as_aborted),
+        TEST(a_damaged_data_object_gives_the_previous_backup),
+        TEST(a_waiting_deletion_spares_a_new_topic_of_the_same_name),
+        TEST(a_restore_spares_the_disks_and_is_no_outage),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
