@@ -7,6 +7,7 @@
 #include "common/wire/error.h"
 #include "storage-node/mirror/agent/agent_rules.h"
 #include "storage-node/mirror/agent/round.h"
+#include "storage-node/server/shard/service.h"
 
 #include "wire/describe_cluster.h"
 

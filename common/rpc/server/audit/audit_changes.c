@@ -56,7 +56,7 @@ struct result {
     struct string name;
     int64_t number; /* the partition, or whatever else tells resources of one name apart */
     int16_t error;
-    bool listed;    /* see is_first_mention */
+    bool listed;    /* see change_is_first_mention */
     int64_t offset; /* DeleteRecords: the highest that the request names, as an unsigned number so that -1 wins */
 };
 
@@ -85,8 +85,7 @@ static struct result *result_of(const struct change *change, struct string name,
     return map_find(&change->results, result_hash(&key), result_equal, &key);
 }
 
-/* For the APIs that accept a repeated resource, so that a record is no larger than the change. */
-static bool is_first_mention(const struct change *change, struct string name, int64_t number)
+bool change_is_first_mention(const struct change *change, struct string name, int64_t number)
 {
     struct result *found = result_of(change, name, number);
     const bool first = found == NULL || !found->listed;
@@ -194,7 +193,7 @@ static bool partition(struct change *change, struct string topic, int32_t index,
 
 bool change_partition(struct change *change, struct string topic, int32_t index)
 {
-    return (!change->by_node || is_first_mention(change, topic, index)) &&
+    return (!change->by_node || change_is_first_mention(change, topic, index)) &&
            partition(change, topic, index, error_of(change, topic, index));
 }
 

@@ -16,7 +16,7 @@ static void delete_groups(struct change *change)
         change_note(change, result->group_id, 0, result->error_code);
     }
     EACH(group, body->groups_names) {
-        if (is_first_mention(change, *group, 0)) {
+        if (change_is_first_mention(change, *group, 0)) {
             (void)change_resource(change, "Group", *group);
         }
     }
@@ -102,7 +102,8 @@ static void delete_share_group_offsets(struct change *change)
         change_note(change, result->topic_name, 0, result->error_code);
     }
     EACH(topic, body->topics) {
-        if (is_first_mention(change, topic->topic_name, 0) && change_resource(change, "Topic", topic->topic_name)) {
+        if (change_is_first_mention(change, topic->topic_name, 0) &&
+            change_resource(change, "Topic", topic->topic_name)) {
             audit_record_string(change->record, "group", body->group_id);
         }
     }

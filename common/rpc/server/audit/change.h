@@ -32,6 +32,8 @@ struct change {
 void change_note(struct change *change, struct string name, int64_t number, int16_t error);
 /* Notes an error of the request as a whole. */
 void change_note_whole(struct change *change, int16_t error);
+/* For the APIs that accept a repeated resource, so that a record is no larger than the change. */
+bool change_is_first_mention(const struct change *change, struct string name, int64_t number);
 /* Counts a resource with its noted error, and opens its object for further members. False: it is not listed. */
 bool change_resource(struct change *change, const char *type, struct string name);
 /* Likewise for a partition. */
