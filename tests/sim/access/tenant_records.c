@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/batch/batch_builder.h"
 #include "common/wire/error.h"
+#include "tests/sim/checkers/excuses.h"
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/situations.h"
 #include "wire/end_txn.h"
@@ -281,8 +282,13 @@ static void fetch_judge_records(const struct tenant *tenant, unsigned topic, str
     struct batch_header header;
 
     while (batch_header_read(records, &header) == STATUS_OK && batch_size(&header) <= records.size) {
+        const struct received_records one = {.topic_id = tenancy->topic_ids[topic],
+                                             .offset = tenant->positions[topic],
+                                             .batches = bytes_of(records.data, batch_size(&header))};
+
         /* A client discards a batch that bit rot has damaged. An empty batch, which fills a gap, has no timestamp. */
-        if (!header.control && header.record_count > 0 && batch_crc_matches(records)) {
+        if (ledger_check_batch(&tenant->caller.options.scene->ledger, &one) && !header.control &&
+            header.record_count > 0) {
             ASSERT(header.max_timestamp >= 0 && header.max_timestamp < tenancy->write_count);
             const int64_t reached = tenancy->writes[header.max_timestamp].reached[tenant->server];
 

@@ -130,3 +130,14 @@ bool ledger_excuses(const struct ledger *ledger, const struct received_records *
     }
     return false;
 }
+
+bool ledger_check_batch(const struct ledger *ledger, const struct received_records *received)
+{
+    const bool intact = batch_crc_matches(received->batches);
+
+    if (!intact && !ledger->rot && !ledger_excuses(ledger, received)) {
+        sim_fail(ledger->world, "a client has received a wrong checksum from partition %d, at offset %" PRId64,
+                 received->partition, received->offset);
+    }
+    return intact;
+}

@@ -22,5 +22,8 @@ void ledger_record_damage(struct ledger *ledger, struct uuid topic_id, int32_t p
 /* Whether a batch is damaged, and the first such batch is a recorded one. The client must then discard it and all later
  * ones. A truncated batch counts as damaged. */
 bool ledger_excuses(const struct ledger *ledger, const struct received_records *received);
+/* For `received` with one batch: whether its checksum is right. A wrong one fails the run, unless it is excused or the
+ * disks rot. */
+bool ledger_check_batch(const struct ledger *ledger, const struct received_records *received);
 
 #endif

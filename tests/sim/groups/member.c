@@ -5,6 +5,7 @@
 #include "common/base/memory.h"
 #include "common/batch/record_batch.h"
 #include "common/wire/error.h"
+#include "tests/sim/checkers/excuses.h"
 #include "tests/sim/clients/agent.h"
 #include "tests/sim/session_proof.h"
 #include "wire/fetch.h"
@@ -450,11 +451,13 @@ static void fetch_done(struct rpc_call *call)
         const struct records *records = &response->responses[0].partitions[0].records;
         struct bytes rest = {records->data, records->size};
         struct batch_header header;
-        struct bytes batch;
+        struct received_records one = {.topic_id = ledger_find_name(run->roster->ledger, ROSTER_TOPIC)->id,
+                                       .partition = run->partition,
+                                       .offset = run->positions[run->partition]};
 
-        while (batch_next(&rest, &batch) == STATUS_OK && batch_crc_matches(batch) &&
-               batch_header_read(batch, &header) == STATUS_OK) {
-            run->positions[run->partition] = batch_last_offset(&header) + 1;
+        while (batch_next(&rest, &one.batches) == STATUS_OK && ledger_check_batch(run->roster->ledger, &one) &&
+               batch_header_read(one.batches, &header) == STATUS_OK) {
+            run->positions[run->partition] = one.offset = batch_last_offset(&header) + 1;
         }
     } else {
         agent_refresh(&run->agent);

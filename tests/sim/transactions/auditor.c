@@ -5,6 +5,7 @@
 #include "common/base/memory.h"
 #include "common/batch/control_record.h"
 #include "common/wire/error.h"
+#include "tests/sim/checkers/excuses.h"
 #include "tests/sim/clients/agent.h"
 #include "tests/sim/situations.h"
 #include "wire/fetch.h"
@@ -123,6 +124,16 @@ static void auditor_take_records(struct auditor_run *run, const struct batch_hea
     run->offset = batch_last_offset(header) + 1;
 }
 
+static bool auditor_check(const struct auditor_run *run, struct bytes batch)
+{
+    const struct auditor_options *options = &run->auditor->options;
+
+    return ledger_check_batch(options->ledger, &(struct received_records){.topic_id = options->transfers->topic->id,
+                                                                          .partition = run->partition,
+                                                                          .offset = run->offset,
+                                                                          .batches = batch});
+}
+
 static void auditor_take(struct auditor_run *run)
 {
     const struct fetch_response_responses_partitions *answer = run->answer;
@@ -132,7 +143,7 @@ static void auditor_take(struct auditor_run *run)
 
     run->begun = 0;
     run->aborted_count = 0;
-    while (batch_next(&rest, &batch) == STATUS_OK && batch_crc_matches(batch) &&
+    while (batch_next(&rest, &batch) == STATUS_OK && auditor_check(run, batch) &&
            batch_header_read(batch, &header) == STATUS_OK) {
         const int64_t last = batch_last_offset(&header);
 

@@ -1,5 +1,6 @@
 /* The offset of a transfer: that of its input (read-process-write), or a bookmark. */
 #include "common/wire/error.h"
+#include "tests/sim/checkers/excuses.h"
 #include "tests/sim/transactions/transactor_private.h"
 #include "wire/add_offsets_to_txn.h"
 #include "wire/delete_groups.h"
@@ -94,13 +95,14 @@ static void read_done(struct rpc_call *call)
         const struct records *records = &response->responses[0].partitions[0].records;
         struct bytes rest = {records->data, records->size};
         struct batch_header header;
-        struct bytes batch;
+        struct received_records one = {
+            .topic_id = run->transfers->topic->id, .partition = row->input, .offset = row->from};
 
         row->to = row->from;
-        while (batch_next(&rest, &batch) == STATUS_OK && batch_crc_matches(batch) &&
-               batch_header_read(batch, &header) == STATUS_OK &&
+        while (batch_next(&rest, &one.batches) == STATUS_OK && ledger_check_batch(run->transfers->ledger, &one) &&
+               batch_header_read(one.batches, &header) == STATUS_OK &&
                batch_last_offset(&header) < response->responses[0].partitions[0].last_stable_offset) {
-            row->to = batch_last_offset(&header) + 1;
+            row->to = one.offset = batch_last_offset(&header) + 1;
         }
         run->phase = PHASE_JOIN;
     } else {
