@@ -28,10 +28,12 @@ static bool repeats_default(const struct describe_configs_response_results_confi
     return string_equal(row->value, row->synonyms[1].value);
 }
 
-/* The keys whose removal changes no value, each after a space. Empty unless all copied settings are the topic's own. */
-static struct string needless_keys(const struct describe_configs_response_results *result, struct arena *arena)
+/* What to do about the settings that the topic has from its time as a mirror. Empty unless all copied settings are the
+ * topic's own. One that differs from the default may have been chosen, or the default may have changed since. */
+static struct string advise(const struct describe_configs_response_results *result, struct arena *arena)
 {
-    struct string keys = STRING("");
+    struct string needless = STRING("");
+    struct string different = STRING("");
     size_t own = 0;
     size_t copied;
 
@@ -39,14 +41,31 @@ static struct string needless_keys(const struct describe_configs_response_result
     for (int32_t i = 0; i < result->configs_count; i++) {
         const struct describe_configs_response_results_configs *row = &result->configs[i];
 
-        if (mirror_config_is_copied(row->name) && row->config_source == TOPIC_CONFIG_FROM_TOPIC) {
-            own++;
-            if (repeats_default(row, arena)) {
-                keys = arena_format(arena, "%s %.*s", keys.data, STRING_ARGS(row->name));
-            }
+        if (!mirror_config_is_copied(row->name) || row->config_source != TOPIC_CONFIG_FROM_TOPIC) {
+            continue;
+        }
+        own++;
+        if (string_is(row->name, "cleanup.policy")) {
+            continue; /* a later change of that default should not reach existing topics unasked */
+        }
+        if (repeats_default(row, arena)) {
+            needless = arena_format(arena, "%s %.*s", needless.data, STRING_ARGS(row->name));
+        } else {
+            different =
+                arena_format(arena, "%s %.*s=%.*s", different.data, STRING_ARGS(row->name), STRING_ARGS(row->value));
         }
     }
-    return own == copied ? keys : STRING("");
+    if (own != copied || needless.size == 0) {
+        return STRING("");
+    }
+    const struct string command =
+        arena_format(arena, "millrace config unset topic %.*s%s", STRING_ARGS(result->resource_name), needless.data);
+
+    if (different.size == 0) {
+        return command;
+    }
+    return arena_format(arena, "these differ from the cluster's defaults, so unset those that you have not chosen:%s; "
+                               "and for the others run: %s", different.data, command.data);
 }
 
 /* Adds the topics with needless settings to `*found`. */
@@ -60,13 +79,11 @@ static void check_batch(struct server *node, const struct describe_configs_reque
     arena_init(&arena, SIZE_MAX / 2);
     for (int32_t i = 0; body != NULL && i < body->results_count; i++) {
         const struct string name = body->results[i].resource_name;
-        const struct string keys = needless_keys(&body->results[i], &arena);
+        const struct string advice = advise(&body->results[i], &arena);
 
-        if (keys.size > 0 && (*found)++ < PINNED_TOPICS_NAMED) {
-            const struct string advice =
-                arena_format(&findings->arena, "millrace config unset topic %.*s%s", STRING_ARGS(name), keys.data);
-
-            findings_add(findings, SEVERITY_WARNING, "pinned_settings", advice.data,
+        if (advice.size > 0 && (*found)++ < PINNED_TOPICS_NAMED) {
+            findings_add(findings, SEVERITY_WARNING, "pinned_settings",
+                         arena_copy_string(&findings->arena, advice).data,
                          "%.*s has settings of its own from its time as a mirror, so the cluster's defaults miss it",
                          STRING_ARGS(name));
         }

@@ -18,6 +18,10 @@ from suite import BUILD, HANG_SECONDS, ROOT, command, expect, expect_in
 SMALL = ('--nodes', '1', '--controllers', '1', '--set', 'group.initial.rebalance.delay.ms=0',
          '--set', 'mirror.topics.interval.ms=2000', '--set', 'mirror.groups.interval.ms=1000')
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith('MILLRACE_')}
+COPIED_CONFIGS = ('cleanup.policy', 'compression.type', 'delete.retention.ms', 'delivery.headers.enable',
+                  'errors.deadletterqueue.group.enable', 'max.compaction.lag.ms', 'max.message.bytes',
+                  'message.timestamp.after.max.ms', 'message.timestamp.before.max.ms', 'message.timestamp.type',
+                  'min.cleanable.dirty.ratio', 'min.compaction.lag.ms', 'retention.bytes', 'retention.ms')
 
 
 class Site:
@@ -244,6 +248,25 @@ def a_queue_works_after_a_failover_and_back(stack):
     expect('the configs after the failback', configs(second), configs(first))
     await_equal('the counts after the failback', [(2, 1)], lambda: counts(first))
     expect('the unfinished jobs', '2\n3\n', first.run('consume jobs --queue -c 2').stdout)
+
+
+def doctor_finds_the_settings_that_a_mirror_has_pinned(stack):
+    def advice():
+        return [row['advice'] for row in target.result('doctor', code=None)['findings']
+                if row['check'] == 'pinned_settings']
+
+    source, target = linked_pair(stack, 'orders')
+    target.run('mirror add old orders')
+    target.await_copy(source, 'orders')
+    target.run('mirror failover old --yes')
+    expect('the advice', [], advice())
+    # Up to 0.7.0, every mirror had these keys as its own.
+    defaults = {row['key']: row['value'] for row in target.result('config get topic orders --all')['configs']}
+    target.run('topic set orders --yes ' + ' '.join(f'{key}={defaults[key]}' for key in COPIED_CONFIGS))
+    target.run('config set cluster log.retention.ms=30d')
+    wait_until('the outdated retention', HANG_SECONDS, lambda: 'retention.ms=604800000' in ''.join(advice()))
+    target.run('config unset' + advice()[0].split('config unset')[1])
+    await_equal('the advice', [], advice)
 
 
 def a_link_leaves_local_queues_alone(stack):
@@ -907,6 +930,7 @@ TESTS = (the_manual_works_and_faults_are_named, bad_input_changes_nothing, life_
          differences_fail_until_they_are_accepted, an_absent_replica_brings_back_no_discarded_records,
          mistakes_are_named_before_the_cut_over, a_queue_follows_until_its_first_member,
          a_queue_works_after_a_failover_and_back, doctor_names_what_a_standby_lacks,
+         doctor_finds_the_settings_that_a_mirror_has_pinned,
          a_link_leaves_local_queues_alone, a_grant_locks_no_client_out,
          a_promotion_that_times_out_changes_nothing, a_chain_fails_over_and_returns,
          deletions_follow_and_rights_stay_with_the_link, a_reversal_brings_back_no_right_or_group_in_silence,
