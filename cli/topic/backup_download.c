@@ -91,7 +91,7 @@ static void complain_of_partitions(struct string topic, const char *state, const
     buffer_deinit(&list);
 }
 
-static void complain_of_transactions(struct string topic, const char *state, const struct tier_report *report)
+static void name_transactions(struct string topic, const char *state, const struct tier_report *report, bool lost)
 {
     struct buffer list = {0};
 
@@ -100,14 +100,19 @@ static void complain_of_transactions(struct string topic, const char *state, con
                              report->undecided_list[i].producer_id, report->undecided_list[i].partition);
     }
     buffer_append_format(&list, "%s", report->undecided > report->undecided_list_count ? ", and more" : "");
-    cli_error("topic %.*s %s, but the backup lacks the outcome of these transactions, so they count as aborted: %.*s",
-              STRING_ARGS(topic), state, (int)list.size, (const char *)list.data);
-    cli_hint("their records can be read with: millrace consume %.*s -X isolation.level=read_uncommitted",
-             STRING_ARGS(topic));
+    if (lost) {
+        cli_error("topic %.*s %s, but the backup lacks the outcome of these transactions, so they count as aborted: "
+                  "%.*s", STRING_ARGS(topic), state, (int)list.size, (const char *)list.data);
+        cli_hint("their records can be read with: millrace consume %.*s -X isolation.level=read_uncommitted",
+                 STRING_ARGS(topic));
+    } else {
+        cli_note("warning: these transactions were still open at the time of the backup, so they count as aborted: "
+                 "%.*s", (int)list.size, (const char *)list.data);
+    }
     buffer_deinit(&list);
 }
 
-bool backup_download_check(const struct backup_download *download, struct string topic, const char *state)
+bool backup_download_check(const struct backup_download *download, struct string topic, const char *state, bool cut)
 {
     const struct tier_report *report = download->report;
 
@@ -122,17 +127,17 @@ bool backup_download_check(const struct backup_download *download, struct string
     complain_of_partitions(topic, state, "may lack records, because a newer copy is damaged or incomplete",
                            report->with_older_copy, report->with_older_copy_count);
     if (report->undecided > 0) {
-        complain_of_transactions(topic, state, report);
+        name_transactions(topic, state, report, cut);
     }
     if (report->downloads_pending > 0) {
         cli_error("topic %.*s %s, but %" PRId32 " of its partitions have no leader yet, because %s", STRING_ARGS(topic),
                   state, report->downloads_pending,
                   download->failing ? "the download of the backup fails" : "a replica has not downloaded the backup");
         cli_hint(download->failing ? "check the store and the free disk space; the nodes keep trying, and log the "
-                                     "cause as copy_download_failed"
+                                     "cause as copy_download_failed; after damage, try: millrace topic restore"
                                    : "start the nodes that are down, and then run: millrace status --wait");
     }
-    return report->without_copy_count <= 0 && report->with_older_copy_count <= 0 && report->undecided <= 0 &&
+    return report->without_copy_count <= 0 && report->with_older_copy_count <= 0 && (report->undecided <= 0 || !cut) &&
            report->downloads_pending <= 0;
 }
 

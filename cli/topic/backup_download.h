@@ -22,8 +22,9 @@ void backup_download_await(struct session *session, struct uuid topic_id, struct
 void backup_download_deinit(struct backup_download *download);
 
 /* False after error lines, unless every partition has downloaded the backup that was asked for, and knows the outcomes
- * of its transactions. `state` is a verb for the topic, such as "was created". */
-bool backup_download_check(const struct backup_download *download, struct string topic, const char *state);
+ * of its transactions. Without `cut`, no deletion has removed records of those, and they only cause a warning. `state`
+ * is a verb for the topic, such as "was created". */
+bool backup_download_check(const struct backup_download *download, struct string topic, const char *state, bool cut);
 /* Writes those faults as members of an open object. */
 void backup_download_json(const struct backup_download *download, struct json_writer *json);
 /* "1000 records, 12 KiB", or without the size if `bytes` is negative. Returns `text`. */

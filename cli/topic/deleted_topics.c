@@ -219,7 +219,7 @@ static int undelete_topic(struct server *server, const struct tier_tombstone *to
         if (!cli->json) {
             cli_note("restart idempotent producers that have kept running: they can fail if records are missing");
         }
-        complete = !copied || backup_download_check(&download, result.name, "exists again");
+        complete = !copied || backup_download_check(&download, result.name, "exists again", true);
         backup_download_deinit(&download);
         cluster_settle(cli->session, &name, 1, true);
     } else if (result.error_code == ERROR_TOPIC_ALREADY_EXISTS) {

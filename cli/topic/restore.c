@@ -171,7 +171,7 @@ static bool await_preview(struct server *server, struct string topic, struct tie
     return false;
 }
 
-static bool await_restored(struct cli *cli, int32_t partitions, const struct tier_change_result *result)
+static bool await_restored(struct cli *cli, int32_t partitions, const struct tier_change_result *result, bool cut)
 {
     struct backup_download download = {0};
 
@@ -184,7 +184,7 @@ static bool await_restored(struct cli *cli, int32_t partitions, const struct tie
         print_restored(partitions, result, &restored);
     }
     warn_of_expiry(result);
-    const bool complete = backup_download_check(&download, result->name, "was created");
+    const bool complete = backup_download_check(&download, result->name, "was created", cut);
 
     backup_download_deinit(&download);
     return complete;
@@ -198,6 +198,7 @@ static bool restore_topic(struct server *server, const struct metadata_response_
     struct reply reply = {0};
     struct tier_change_result result;
     bool complete = await_preview(server, topic->name, change, &reply, &result);
+    const bool cut = complete && result.preview_count > 0 && result.preview->undecided > 0;
 
     if (complete && !cli->json) {
         print_preview(topic->name, topic->partitions_count, &result, dry);
@@ -210,7 +211,7 @@ static bool restore_topic(struct server *server, const struct metadata_response_
         }
         warn_of_expiry(&result);
     } else if (complete && send_restore(server, topic->name, change, false, &reply, &result)) {
-        complete = await_restored(cli, topic->partitions_count, &result);
+        complete = await_restored(cli, topic->partitions_count, &result, cut);
         cluster_settle(cli->session, &change.new_name.data, 1, true);
     } else {
         complete = false;

@@ -51,7 +51,7 @@ struct object_aborted {
 struct open_transaction {
     int64_t producer_id;
     int16_t producer_epoch; /* of its last uploaded batch */
-    bool aborted;           /* otherwise it is committed */
+    bool aborted;           /* otherwise it is committed; in a whole copy: a deletion has removed some of its records */
 };
 
 struct object_footer {

@@ -116,7 +116,7 @@ static void merge_rounds(const struct partition_copy *copies, size_t count, int3
     for (size_t i = 0; i < count; i++) {
         const struct tier_copy copy = copies[i].copy;
         struct partition_state *state = &states[copies[i].partition];
-        const bool loss = copy.records < state->copy.records;
+        const bool loss = copy.records < state->copy.records || (copy.bytes > 0 && copy.bytes < state->copy.bytes);
 
         if (i > 0 && copy.written_ms >= point.before_ms &&
             (copy.written_ms - point.before_ms > ROUND_PAUSE_MS || state->round == round ||

@@ -78,5 +78,7 @@ struct rejected_copy {
 };
 
 struct rejected_copy tier_rejected_copy(const struct image *image, struct topic_partition partition);
+/* The `object` for which a restore has last rejected one of this partition's own copies; 0: none. */
+int64_t tier_damaged_object(const struct image *image, struct topic_partition partition);
 
 #endif

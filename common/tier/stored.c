@@ -29,6 +29,7 @@
 #define KEY_COPIES STRING("copies")
 #define KEY_COPY_DETAILS STRING("copies.details")
 #define KEY_REJECTED_COPY STRING("undelete.rejected")
+#define KEY_DAMAGED_OBJECT STRING("copies.damaged")
 #define KEY_FORMER_COPIES STRING("copies.former")
 #define KEY_RESTORE_SOURCE STRING("restore.source")
 #define PREFIX_FORMER "former:"
@@ -408,6 +409,13 @@ struct rejected_copy tier_rejected_copy(const struct image *image, struct topic_
     return rejected;
 }
 
+int64_t tier_damaged_object(const struct image *image, struct topic_partition partition)
+{
+    struct string value = get(image, partition_resource(partition), KEY_DAMAGED_OBJECT);
+
+    return take_number(&value);
+}
+
 struct restored_partition tier_download(const struct image *image, struct topic_partition partition)
 {
     struct restored_partition download = image_restored_partition(image, partition);
@@ -644,6 +652,13 @@ void tier_download_store(struct record_list *records, const struct image *image,
 void tier_download_reject(struct record_list *records, const struct image *image, struct topic_partition partition,
                           struct rejected_copy rejected)
 {
+    const struct topic_partition source = {tier_restore_source(image, partition.topic_id).topic_id, partition.index};
+
+    /* The first rejected copy is the newest, and so the most likely to share its objects with the next one. */
+    if (tier_was_used(image, source.topic_id) && tier_rejected_copy(image, partition).written_ms == 0) {
+        put(records, image, partition_resource(source), KEY_DAMAGED_OBJECT,
+            arena_format(records->arena, "%" PRId64, rejected.object));
+    }
     put(records, image, partition_resource(partition), KEY_UNDELETE_OFFSET, STRING_NULL);
     put(records, image, partition_resource(partition), KEY_UNDELETE_COPY, STRING_NULL);
     put(records, image, partition_resource(partition), KEY_REJECTED_COPY,

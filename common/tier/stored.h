@@ -41,7 +41,7 @@ void tier_undelete_offset_store(struct record_list *records, const struct image 
 /* For tier_download, tier_undelete_offset and tier_chosen_copy. */
 void tier_download_store(struct record_list *records, const struct image *image, struct topic_partition partition,
                          const struct restored_partition *download, const struct chosen_copy *chosen);
-/* Undoes that, so that another copy is looked up. */
+/* Undoes that, so that another copy is looked up, and tells the original's leader of the damage. */
 void tier_download_reject(struct record_list *records, const struct image *image, struct topic_partition partition,
                           struct rejected_copy rejected);
 /* It must end no later than the topic. */

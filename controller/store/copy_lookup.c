@@ -104,11 +104,23 @@ enum status copy_lookup_run(struct copy_lookup *lookup, struct store *store, str
     return failure;
 }
 
-static struct chosen_copy describe_choice(const struct whole_copy *copy, int64_t start_offset, bool rejected)
+/* A manifest that has vanished leaves no trace in the store, but the leader has listed it. */
+static bool lists_newer_copy(const struct image *image, struct topic_partition partition, int64_t written_ms)
+{
+    const struct restore_source source = tier_restore_source(image, partition.topic_id);
+    const bool restores = !uuid_is_zero(source.topic_id);
+    const struct copy_list list =
+        tier_copy_list(image, restores ? (struct topic_partition){source.topic_id, partition.index} : partition);
+    struct tier_copy listed;
+
+    return copy_list_choose(&list, restores ? source.before_ms : INT64_MAX, &listed) && listed.written_ms > written_ms;
+}
+
+static struct chosen_copy describe_choice(const struct whole_copy *copy, int64_t start_offset, bool passed_over)
 {
     const struct manifest *manifest = &copy->manifest;
     struct chosen_copy chosen = {.written_ms = manifest->written_ms,
-                                 .skipped = copy->skipped > 0 || rejected,
+                                 .skipped = copy->skipped > 0 || passed_over,
                                  .records = manifest->end_offset - int64_max(manifest->start_offset, start_offset),
                                  .bytes = (int64_t)manifest_bytes(manifest)};
 
@@ -145,7 +157,8 @@ static void lookup_record(const struct decision *decision, const struct found_co
     if (start.offset != deleted.offset) {
         record_list_add_log_start(decision->records, decision->arena, found->partition, start);
     }
-    const struct chosen_copy chosen = describe_choice(&found->copy, start.offset, rejected);
+    const bool passed_over = rejected || lists_newer_copy(decision->image, found->partition, manifest->written_ms);
+    const struct chosen_copy chosen = describe_choice(&found->copy, start.offset, passed_over);
 
     tier_download_store(decision->records, decision->image, found->partition, &download, &chosen);
     trace_info("copy_chosen", T_UUID("topic_id", found->partition.topic_id), T_INT("partition", found->partition.index),

@@ -29,6 +29,7 @@ struct copy_upload {
     bool prunes_after;
     int64_t retention_ms; /* for how long a copy stays after the next one was written */
     int64_t removal_end;  /* the records below it are about to be removed, so the copy notes their open transactions */
+    int64_t damaged_object; /* tier_damaged_object: if the previous copy has it, none of its objects is reused */
     /* Called once, never inside copy_upload_start. CLOSED: the shard stops, has lost the leadership, or has truncated
      * the log. Otherwise `task.call.problem` explains a failure. */
     void (*done)(struct copy_upload *upload, enum status status);
@@ -58,6 +59,7 @@ struct copy_upload {
     bool damaged;              /* the slice has bad bytes, or cannot be read */
     bool last;                 /* the slice reaches the high watermark */
     bool before_cut;           /* the log had records that a reversal discards, when `next` was begun */
+    bool distrusts;            /* `previous` has `damaged_object` */
     bool extends;              /* `next` continues `previous`, under its time */
     bool in_grace;             /* of a takeover: see struct tier_ownership */
     bool pinned;               /* a restore is reading the topic's copies */
@@ -125,6 +127,7 @@ struct copy_downloads {
     size_t active;       /* the others */
     struct buffer restarted; /* of struct restarted_log, in copy_download.c */
     struct env_timer timer;
+    uint64_t damaged; /* objects that were found to be damaged */
     _Atomic uint64_t bytes;   /* this and the next are for backups_downloads */
     _Atomic uint32_t failing;
     char error[STORE_PROBLEM_MAX];

@@ -7,6 +7,7 @@
  *                                        and before the first copy */
 #include "common/base/integers.h"
 #include "common/config/cluster/topic_config.h"
+#include "common/trace/trace.h"
 #include "storage-node/backup/copy_target.h"
 #include "storage-node/server/shard/service.h"
 
@@ -20,6 +21,8 @@
  * than the default interval of the retention check, which is therefore not delayed. */
 #define POLICY_PAUSE_MIN_MS INT64_C(10000)
 #define POLICY_PAUSE_MAX_MS INT64_C(240000)
+/* A copy that has failed and then stored nothing for so long no longer holds a removal back. */
+#define OUTAGE_MS THRESHOLD("backup.outage_ms", INT64_C(120000), 2000, 20000)
 /* A follower cannot see whether its leader's copy is failing, so it postpones compaction for a shorter time. */
 #define FOLLOWER_WAIT_MS (POLICY_WATCH_MS / 6)
 
@@ -132,6 +135,17 @@ static bool follower_waits(const struct shard *shard, const struct partition *pa
     return copied != 0 ? copied != topic->policy : topic->policy_changed;
 }
 
+static bool gives_up(const struct copy_target *target, const struct shard *shard, bool lacks_space)
+{
+    const int64_t held_ms = elapsed_ms(shard, target->held_ns);
+
+    if (lacks_space || target->awaits_recopy) {
+        return held_ms >= BACKUP_WAIT_MS;
+    }
+    return held_ms >= OUTAGE_MS && (backups_obstacle(shard) != NULL ||
+                                    (target->stuck_ns > 0 && elapsed_ms(shard, target->stuck_ns) >= OUTAGE_MS));
+}
+
 int64_t backups_removable_end(struct backups *backups, const struct partition *partition, int64_t end, bool lacks_space)
 {
     const struct shard *shard = backups->shard;
@@ -147,7 +161,9 @@ int64_t backups_removable_end(struct backups *backups, const struct partition *p
 
     copy_target_note_policy(target, shard, partition);
     const int64_t age_ms = env_wall_ms(shard->env) - target->policy_ms;
-    const int64_t covered_end = target->leader_epoch == partition->role.leader_epoch ? target->whole.covered_end : 0;
+    /* An earlier copy does not count, so that one copy has all records from the time of the change. */
+    const bool current = target->leader_epoch == partition->role.leader_epoch && target->whole.policy == target->policy;
+    const int64_t covered_end = current ? target->whole.covered_end : 0;
 
     /* The time may be that of another node's clock. */
     const bool watched = target->policy_ms != 0 && age_ms < POLICY_WATCH_MS && age_ms > -POLICY_WATCH_MS;
@@ -158,11 +174,16 @@ int64_t backups_removable_end(struct backups *backups, const struct partition *p
     }
     if (end <= covered_end) {
         target->held_ns = 0;
+        target->gave_up = false;
         return covered_end;
     }
     target->held_ns = target->held_ns > 0 ? target->held_ns : env_now_ns(shard->env);
-    if ((lacks_space || target->failing || target->awaits_recopy || backups_obstacle(shard) != NULL) &&
-        elapsed_ms(shard, target->held_ns) >= BACKUP_WAIT_MS) {
+    if (gives_up(target, shard, lacks_space)) {
+        if (!target->gave_up) {
+            trace_warn("removed_without_backup", T_TEXT("topic", partition->topic->name),
+                       T_INT("partition", partition->index), T_INT("offset", covered_end));
+        }
+        target->gave_up = true;
         return INT64_MAX;
     }
     const int64_t pause_ms = elapsed_ms(shard, target->begun_ns);

@@ -152,6 +152,7 @@ static void schedule_note_failure(struct copy_upload *upload)
                     T_INT("partition", upload->partition.index), T_TEXT("why", schedule->error));
     }
     target_set_failing(schedule, job->target, true);
+    job->target->stuck_ns = job->target->stuck_ns > 0 ? job->target->stuck_ns : env_now_ns(upload->shard->env);
 }
 
 /* A leader's first copy covers the whole log, which may take many intervals, and the other partitions wait for it.
@@ -159,8 +160,10 @@ static void schedule_note_failure(struct copy_upload *upload)
 static void schedule_note_advance(struct copy_upload *upload, int64_t offset)
 {
     const struct copy_job *job = CONTAINER_OF(upload, struct copy_job, upload);
-    const struct copy_target *target = job->target;
+    struct copy_target *target = job->target;
 
+    /* A repeated attempt passes the objects of the failed one again, which is no progress. */
+    target->stuck_ns = target->backoff_ns > 0 ? target->stuck_ns : 0;
     if (!target->stored && target->backoff_ns == 0 && offset < target->extent.end) {
         job->schedule->gained_ns = env_now_ns(upload->shard->env);
     }
@@ -197,7 +200,7 @@ static void schedule_copied(struct copy_upload *upload, enum status status)
         target->loss_ns = 0;
         target->stored = !target->erase;
         target->skips = 0;
-        target->backoff_ns = 0;
+        target->backoff_ns = target->stuck_ns = 0;
         target->cut_end = upload->cut_end;
         target->extent.start = upload->start_offset; /* an extended copy is not one of the log as it is */
         target_note_copies(target, upload);
@@ -247,6 +250,7 @@ static void job_start(struct copy_job *job, struct copy_target *target, const ch
         .accepts_loss = target_accepts_loss(target, shard, &sources),
         .retention_ms = job->schedule->internal ? 0 : topic_config_backup_retention_ms(&sources),
         .removal_end = target->removal_end,
+        .damaged_object = target->damaged_object,
         .prunes_before = !urgent && !target->finished,
         .prunes_after = !urgent || !target->stored ||
                         (target->unpruned_ns > 0 && target->begun_ns - target->unpruned_ns > interval_ns),
@@ -267,6 +271,8 @@ static bool schedule_visit(struct copy_job *job, const struct partition *partiti
     const int64_t request = int64_max(schedule->request, deletion);
     const bool periodic = job == &schedule->jobs[0];
     const bool decided = copy_target_is_decided(target, partition);
+    const int64_t damaged_object = tier_damaged_object(shard->image, target->key);
+    const bool damaged = !erase && damaged_object != target->damaged_object;
     const bool urgent = !erase && (!periodic || decided || deletion > target->request);
 
     ASSERT(partition->role.leader);
@@ -277,7 +283,7 @@ static bool schedule_visit(struct copy_job *job, const struct partition *partiti
     if (!erase && !schedule->internal) {
         copy_target_note_policy(target, shard, partition);
     }
-    if (request > target->request || !periodic || (decided && target->backoff_ns == 0)) {
+    if (request > target->request || !periodic || ((decided || damaged) && target->backoff_ns == 0)) {
         target->due_ns = target->backoff_ns = 0;
     }
     /* Records that are in the store cannot be decoded without their schemas, so a new schema does not wait. */
@@ -308,12 +314,13 @@ static bool schedule_visit(struct copy_job *job, const struct partition *partiti
     target->request = int64_max(target->request, request);
     target->trim_copies = periodic ? 0 : target->trim_copies;
     target->extent = extent;
-    if (target->finished && target->skips < COPY_SKIPS_MAX && unchanged && !decided) {
+    if (target->finished && target->skips < COPY_SKIPS_MAX && unchanged && !decided && !damaged) {
         target->skips++;
         target_note_whole(schedule, target, now_ns);
         return false;
     }
     target->begun_ns = now_ns;
+    target->damaged_object = damaged_object;
     job_start(job, target, partition->topic->name, urgent);
     return true;
 }

@@ -52,6 +52,9 @@ struct copy_target {
     int64_t policy;      /* this and the next are as in struct copy_list, but up to date */
     int64_t policy_ms;
     uint64_t held_ns; /* since when retention or compaction has waited for a copy; 0: it does not */
+    bool gave_up;     /* that wait has ended without a copy */
+    uint64_t stuck_ns;      /* the first failure since the last object was stored; 0: there was none */
+    int64_t damaged_object; /* tier_damaged_object, when the last attempt began */
 };
 
 /* Finds or creates the target of a partition that the shard leads. One that is running may still be that of an earlier

@@ -58,12 +58,23 @@ static enum status upload_check_epochs(struct copy_upload *upload, const struct 
     return STATUS_OK;
 }
 
+/* The open transactions of which a deletion has removed records. */
+static int32_t cut_transactions(const struct manifest *manifest)
+{
+    int32_t count = 0;
+
+    for (uint32_t i = 0; i < manifest->open_count; i++) {
+        count += manifest->open[i].aborted;
+    }
+    return count;
+}
+
 static struct tier_copy listed_copy(const struct manifest *manifest)
 {
     return (struct tier_copy){.written_ms = manifest->written_ms,
                               .records = manifest->end_offset - manifest->start_offset,
                               .bytes = (int64_t)manifest_bytes(manifest),
-                              .undecided = (int32_t)manifest->open_count};
+                              .undecided = cut_transactions(manifest)};
 }
 
 /* Lists the complete copies that stay, marks their objects, and makes the newest one `previous`. Sets *doubtful if one
@@ -90,7 +101,7 @@ static enum status upload_find_copies(struct copy_upload *upload, struct whole_c
         if (status != STATUS_OK) {
             break;
         }
-        if (manifest.written_ms == next_ms && manifest.open_count > 0) {
+        if (manifest.written_ms == next_ms && cut_transactions(&manifest) > 0) {
             manifest_deinit(&manifest); /* the next copy has extended it */
             continue;
         }
@@ -182,7 +193,7 @@ static const struct object_entry *upload_candidate(const struct copy_upload *upl
     const uint32_t index = object_list_find(objects, upload->entry.base_offset);
     const struct object_entry *old = index < objects->count ? &objects->entries[index] : NULL;
 
-    return old != NULL && old->base_offset == upload->entry.base_offset &&
+    return old != NULL && !upload->distrusts && old->base_offset == upload->entry.base_offset &&
                    old->end_offset == upload->entry.end_offset && old->bytes == upload->slice.size
                ? old
                : NULL;
@@ -324,7 +335,7 @@ static void upload_extend(struct copy_upload *upload, const struct partition *pa
     const struct manifest *previous = &upload->previous;
     const int64_t sequence = upload->next.sequence;
 
-    if (previous->open_count > 0 && upload->next.start_offset <= previous->end_offset &&
+    if (cut_transactions(previous) > 0 && upload->next.start_offset <= previous->end_offset &&
         upload->purged_end <= previous->end_offset &&
         env_wall_ms(upload->shard->env) - previous->written_ms < COPY_EXTENSION_MAX_MS) {
         manifest_deinit(&upload->next);
@@ -337,20 +348,32 @@ static void upload_extend(struct copy_upload *upload, const struct partition *pa
 
 static void note_open_transaction(void *context, int64_t producer_id)
 {
-    const struct open_transaction open = {.producer_id = producer_id, .aborted = true};
+    const struct open_transaction open = {.producer_id = producer_id};
 
     buffer_append(context, &open, sizeof(open));
+}
+
+static void note_cut_transaction(void *context, int64_t producer_id)
+{
+    const struct buffer *list = context;
+    struct open_transaction *open = (void *)list->data;
+
+    for (size_t i = 0; i < list->size / sizeof(*open); i++) {
+        open[i].aborted |= open[i].producer_id == producer_id;
+    }
 }
 
 /* Call when the copy's last piece is read, because the log forgets a transaction once its marker is committed. */
 static void upload_note_undecided(struct copy_upload *upload, const struct partition *partition)
 {
-    const int64_t end = int64_min(upload->removal_end, partition->high_watermark);
+    const int64_t high_watermark = partition->high_watermark;
+    const int64_t end = int64_min(upload->removal_end, high_watermark);
     struct buffer open = {0};
 
-    partition_log_undecided(partition->log, end, partition->high_watermark, note_open_transaction, &open);
+    partition_log_undecided(partition->log, high_watermark, high_watermark, note_open_transaction, &open);
+    partition_log_undecided(partition->log, end, high_watermark, note_cut_transaction, &open);
     manifest_set_open(&upload->next, (const void *)open.data, (uint32_t)(open.size / sizeof(struct open_transaction)));
-    upload->cut_end = open.size > 0 ? end : 0;
+    upload->cut_end = cut_transactions(&upload->next) > 0 ? end : 0;
     buffer_deinit(&open);
 }
 
@@ -545,8 +568,12 @@ static void upload_begun(struct store_task *task, enum status status)
                                     (long long)upload->previous.end_offset - 1));
         return;
     }
+    for (uint32_t i = 0; i < upload->previous.objects.count && upload->damaged_object != 0; i++) {
+        upload->distrusts |=
+            whole_copy_object_digest(upload->previous.objects.entries[i].name.text) == upload->damaged_object;
+    }
     upload_rewind(upload, partition);
-    if (!differs && needed_end == upload->previous.end_offset) {
+    if (!differs && !upload->distrusts && needed_end == upload->previous.end_offset) {
         upload_extend(upload, partition);
     }
     upload_continue(upload);

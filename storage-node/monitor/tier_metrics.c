@@ -16,6 +16,7 @@ void tier_snapshot_take(struct tier_snapshot *snapshot, const struct shard *shar
     snapshot->usable = tier_readable_store(shard) != NULL && tier_store_problem(shard) == NULL;
     snapshot->uploads = tier_read_counters(shard);
     snapshot->cache = tier_cache_counts(shard->replicas.host.remote);
+    snapshot->cache.damaged += copies.damaged;
     snapshot->store = store_read_counters(shard->service->store);
     snapshot->copy_age_ms = copies.copy_age_ms;
     snapshot->copy_failures = copies.failures;

@@ -173,7 +173,7 @@ async function resetAndDelete(tab, cluster) {
     await tab.see("millrace group seek --offsets 0=100 replayer replay", tab.dialog);
     await tab.submit("Return to them");
     assert.equal(await committed(), 100);
-    await cluster.run("group seek --offsets 0=70 replayer replay");
+    await cluster.run("group seek --offsets 0=70 replayer replay --yes");
     assert.equal(
         await cluster.run("consume replay -G replayer -e"),
         lines(30, (n) => 70 + n),

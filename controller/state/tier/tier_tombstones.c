@@ -252,8 +252,22 @@ static bool returns_tiered(const struct create_topics_request_topics *topic)
     return false;
 }
 
+/* What decides the settings of a topic that is being created. */
+static struct topic_config_sources sources_of(const struct decision *decision,
+                                              const struct create_topics_request_topics *topic)
+{
+    struct config_image *own = arena_need(decision->arena, (size_t)topic->configs_count + 1, sizeof(*own));
+
+    for (int32_t i = 0; i < topic->configs_count; i++) {
+        own[i] = (struct config_image){topic->configs[i].name, topic->configs[i].value};
+    }
+    return (struct topic_config_sources){.image = decision->image, .config = decision->config, .broker_id = -1,
+                                         .topic = topic->name, .overrides = own,
+                                         .override_count = (size_t)topic->configs_count};
+}
+
 /* Moves all that belongs to the tombstone to the new topic `id`. */
-static void inherit(const struct tier_step *step, struct uuid id, bool tiered)
+static void inherit(const struct tier_step *step, struct uuid id, bool tiered, int64_t backup_retention_ms)
 {
     struct record_list *records = step->decision->records;
     const struct image *image = step->decision->image;
@@ -264,7 +278,9 @@ static void inherit(const struct tier_step *step, struct uuid id, bool tiered)
     ASSERT(!step->tombstone.erasing && !tier_was_used(image, id));
     if (!tiered) {
         /* The backups of the metadata still name the old id, so its copies outlast the first new one. */
-        tier_kept_copies_store(records, image, id, expiry_after(step->decision, undelete_ms));
+        const int64_t kept_ms = int64_max(undelete_ms, backup_retention_ms);
+
+        tier_kept_copies_store(records, image, id, expiry_after(step->decision, kept_ms));
     }
     for (size_t i = 0; !uuid_is_zero(former); former = tier_former_id_at(image, old_id, i++)) {
         tier_former_id_store(records, image, id, former);
@@ -316,7 +332,9 @@ static bool undelete(const struct tier_step *step)
     if (!create_successor(step, &undeletion, &topic, tiered)) {
         return false;
     }
-    inherit(step, step->result->topic_id, tiered);
+    const struct topic_config_sources sources = sources_of(decision, &topic);
+
+    inherit(step, step->result->topic_id, tiered, topic_config_integer(&sources, "remote.backup.retention.ms"));
     dead_letter_config_undelete(decision, step->tombstone.topic_id, step->result->topic_id);
     step->result->name = name;
     return true;
@@ -350,7 +368,20 @@ static const char *restore_refusal(const struct decision *decision, const struct
     return has_earlier ? NULL : "The topic has no copy from before that time.";
 }
 
-/* With the original's retention, the restored records might expire at once: it may be the very mistake. Only a policy
+static void suspend_compaction(const struct decision *decision, struct create_topics_request_topics *topic)
+{
+    const struct topic_config_sources sources = sources_of(decision, topic);
+    const struct string never = STRING("9223372036854775807");
+    struct topic_config_value values[TOPIC_CONFIG_VALUES_MAX];
+
+    topic_config_values(&sources, topic_config_find(STRING("cleanup.policy")), decision->arena, values);
+    if (topic_config_policy_has(values[0].text, "compact")) {
+        set_config(topic, (struct config_image){STRING("min.compaction.lag.ms"), never}, decision->arena);
+        set_config(topic, (struct config_image){STRING("max.compaction.lag.ms"), never}, decision->arena);
+    }
+}
+
+/* The original's retention or compaction might remove the records at once: it may be the very mistake. Only a policy
  * that forbids unlimited retention makes the new topic keep it. */
 static bool create_restored(const struct tier_step *step)
 {
@@ -374,6 +405,7 @@ static bool create_restored(const struct tier_step *step)
         if (!step->result->may_expire) {
             set_config(&topic, (struct config_image){STRING("retention.ms"), STRING("-1")}, decision->arena);
             set_config(&topic, (struct config_image){STRING("retention.bytes"), STRING("-1")}, decision->arena);
+            suspend_compaction(decision, &topic);
         }
         if (create_successor(step, decision, &topic, false) || step->result->error_code != ERROR_POLICY_VIOLATION) {
             break;

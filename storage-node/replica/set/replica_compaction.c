@@ -46,7 +46,8 @@ static uint64_t compaction_pause_ns(struct compaction_slot *place, uint64_t move
     return wait_ns < PAUSE_MAX_NS ? wait_ns : PAUSE_MAX_NS;
 }
 
-static enum compaction_need partition_compaction_need(struct partition *partition, int64_t now_ms)
+/* With NOW, sets *bound to the offset up to which the log may be compacted. */
+static enum compaction_need partition_compaction_need(struct partition *partition, int64_t now_ms, int64_t *bound)
 {
     if (partition->state != PARTITION_ONLINE || partition->move != NULL || partition_has_doomed_tail(partition)) {
         return COMPACTION_NONE;
@@ -59,8 +60,13 @@ static enum compaction_need partition_compaction_need(struct partition *partitio
         return need;
     }
     const int64_t end = int64_min(partition_log_active_base(partition->log), partition_stable_end(partition));
+    const int64_t removable = replica_removable_end(partition, end);
 
-    return replica_removable_end(partition, end) < end ? COMPACTION_LATER : COMPACTION_NOW;
+    /* A busy log may begin a segment during every backup, so it does not wait until one has all of them. */
+    *bound = removable < end ? removable : partition->high_watermark;
+    return removable >= end || partition_log_compaction_need(partition->log, now_ms, *bound) == COMPACTION_NOW
+               ? COMPACTION_NOW
+               : COMPACTION_LATER;
 }
 
 static void replica_set_compact_next(struct replica_set *set);
@@ -132,11 +138,12 @@ static void replica_set_compact_next(struct replica_set *set)
            throttle_wait(&limits->throttle, env_now_ns(set->env)) == 0 && permit_take(set)) {
         struct partition *partition =
             LIST_ENTRY(list_take_first(&set->compaction_queue), struct partition, compaction_link);
+        int64_t bound;
 
-        if (partition_compaction_need(partition, now_ms) == COMPACTION_NOW) {
+        if (partition_compaction_need(partition, now_ms, &bound) == COMPACTION_NOW) {
             set->compaction.map_size = __atomic_load_n(&limits->map_size, __ATOMIC_RELAXED);
             set->compaction.pause_ms = __atomic_load_n(&limits->pause_ms, __ATOMIC_RELAXED);
-            partition_log_compact(partition->log, now_ms, partition->high_watermark, &set->compaction);
+            partition_log_compact(partition->log, now_ms, bound, &set->compaction);
         } else if (partition_last_record_need(partition) == COMPACTION_NOW) {
             partition_check_last_record(partition);
         }
@@ -173,7 +180,7 @@ void compaction_limits_set(struct compaction_limits *limits, const struct topic_
 
 bool replica_set_compact(struct replica_set *set, struct partition *partition, int64_t now_ms)
 {
-    const enum compaction_need need = partition_compaction_need(partition, now_ms);
+    const enum compaction_need need = partition_compaction_need(partition, now_ms, &(int64_t){0});
     const enum compaction_need check = partition_last_record_need(partition);
     /* The check of all partitions finds later deadlines in time. Twice its interval, because a check takes time too. */
     const int64_t until_ms = time_ms_after(now_ms, 2 * (int64_t)(set->options.check_interval_ns / NS_PER_MS));

@@ -105,7 +105,31 @@ static void a_store_that_is_down_only_delays_a_changed_retention(void **state)
     sim_store_faults_set(site->store, &(struct sim_store_faults){.down = true});
     configure(rig, CONFIG_TOPIC, "orders", "retention.ms", SHORT_RETENTION);
     sim_run_for(site->world, 60 * NS_PER_SECOND);
+    assert_int_equal(partition_start_offset(leader_of(rig, "orders")), 0);
+    sim_run_for(site->world, 120 * NS_PER_SECOND);
     assert_int_equal(partition_start_offset(leader_of(rig, "orders")), 7);
+}
+
+/* The store is slow, so that the retention is checked while the copy is made. */
+static void one_backup_has_all_records_of_a_changed_retention(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = &site->old;
+
+    create_topic(rig, "orders", COPIED);
+    configure(rig, CONFIG_TOPIC, "orders", "segment.ms", "1000");
+    produce(rig, 0, 5, 0);
+    sim_run_for(site->world, 3 * SETTLE_NS);
+    produce(rig, 0, 2, 0);
+    sim_store_faults_set(site->store, &(struct sim_store_faults){.refuse_per_million = 300000,
+                                                                 .slow_per_million = 1000000,
+                                                                 .slow_ns = 4 * NS_PER_SECOND});
+    configure(rig, CONFIG_TOPIC, "orders", "retention.ms", SHORT_RETENTION);
+    for (int i = 0; listed(rig, "orders").copies[0].records < 7; i++) {
+        assert_true(i < 1000);
+        assert_int_not_equal(partition_start_offset(leader_of(rig, "orders")), 5);
+        sim_run_for(site->world, 100 * NS_PER_MS);
+    }
 }
 
 /* Sixty checks of the retention remove records, in the minute after a change. */
@@ -164,11 +188,99 @@ static void a_transaction_that_aborts_after_a_trim_is_restored_as_aborted(void *
     expect_outcome_of_trimmed_transaction(*state, false);
 }
 
-static void list_data(struct site *site, struct store_inventory *inventory)
+static struct chosen_copy chosen_for(const struct rig *rig, const char *topic)
+{
+    return tier_chosen_copy(image_of(rig), (struct topic_partition){id_of(rig, topic), 0});
+}
+
+static void a_periodic_backup_names_its_open_transactions(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = &site->old;
+
+    create_topic(rig, "orders", NULL);
+    const int64_t id = begin_transaction(rig);
+
+    produce(rig, 0, 5, id);
+    configure(rig, CONFIG_TOPIC, "orders", COPIED, "true");
+    sim_run_for(site->world, 3 * SETTLE_NS);
+    assert_int_equal(listed(rig, "orders").copies[0].undecided, 0); /* no restore waits for it */
+    restore_newest(rig);
+    assert_int_equal(chosen_for(rig, "old").undecided, 1);
+    assert_int_equal(chosen_for(rig, "old").producer_ids[0], id);
+}
+
+static void list_objects(struct site *site, enum store_kind kind, struct store_inventory *inventory)
 {
     assert_int_equal(store_inventory_load(inventory, sim_store_of(site->store, NULL), &(struct store_call){0},
-                                          copies_of(&site->old, "orders", STORE_KIND_DATA).text),
+                                          copies_of(&site->old, "orders", kind).text),
                      STATUS_OK);
+}
+
+static void a_restore_notices_a_manifest_that_has_vanished(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = orders_with(site, 3);
+    struct store_inventory manifests = {0};
+
+    delete_records(rig, 3);
+    sim_run_for(site->world, SETTLE_NS);
+    list_objects(site, STORE_KIND_MANIFEST, &manifests);
+    assert_int_equal(store_remove(sim_store_of(site->store, NULL), &(struct store_call){0},
+                                  manifests.items[manifests.count - 1].name.text),
+                     STATUS_OK);
+    restore_newest(rig);
+    assert_true(chosen_for(rig, "old").skipped);
+    store_inventory_deinit(&manifests);
+}
+
+static void the_leader_replaces_a_backup_that_a_restore_has_found_damaged(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = orders_with(site, 7);
+    struct store_inventory data = {0};
+
+    configure(rig, CONFIG_TOPIC, "orders", "retention.bytes", "1000000000");
+    sim_run_for(site->world, 3 * SETTLE_NS);
+    list_objects(site, STORE_KIND_DATA, &data);
+    assert_true(sim_store_damage(site->store, data.items[0].name.text, SIM_DAMAGE_FLIPPED, 100));
+    start_restore(rig, "orders", listed(rig, "orders").copies[0].written_ms + 1, "first");
+    sim_run_for(site->world, 5 * SETTLE_NS);
+    assert_true(chosen_for(rig, "first").skipped);
+    delete_records(rig, 7);
+    restore_newest(rig);
+    expect_log(rig, "old", 3, 0, 7);
+    store_inventory_deinit(&data);
+}
+
+static void a_restored_topic_is_not_compacted(void **state)
+{
+    struct rig *rig = orders_with(*state, 1);
+
+    configure(rig, CONFIG_TOPIC, "orders", "cleanup.policy", "compact");
+    restore_newest(rig);
+    assert_true(string_is(image_config(image_of(rig), CONFIG_TOPIC, STRING("old"), STRING("min.compaction.lag.ms")),
+                          "9223372036854775807"));
+}
+
+static void an_undelete_shortens_the_life_of_no_backup(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = orders_with(site, 7);
+    const struct uuid id = id_of(rig, "orders");
+
+    configure(rig, CONFIG_TOPIC, "orders", "remote.backup.retention.ms", "86400000");
+    configure(rig, CONFIG_TOPIC, "orders", "remote.undelete.ms", "15000");
+    delete_records(rig, 7);
+    const int64_t before_ms = listed(rig, "orders").copies[0].written_ms + 1;
+
+    sim_run_for(site->world, SETTLE_NS);
+    ask(rig, to_any_node(), API_DELETE_TOPICS, 5,
+        &(struct delete_topics_request){.topic_names = &rig->topic, .topic_names_count = 1, .timeout_ms = PATIENCE_MS},
+        delete_topics_error);
+    send_change(rig, tier_change_of(TIER_UNDELETE, id));
+    sim_run_for(site->world, 20 * SETTLE_NS);
+    assert_true(tier_kept_copies_expiry(image_of(rig), id_of(rig, "orders")) > before_ms + 86400000);
 }
 
 static void a_damaged_data_object_gives_the_previous_backup(void **state)
@@ -179,19 +291,19 @@ static void a_damaged_data_object_gives_the_previous_backup(void **state)
     struct store_inventory after = {0};
 
     delete_records(rig, 1);
-    list_data(site, &before);
+    list_objects(site, STORE_KIND_DATA, &before);
     sim_run_for(site->world, SETTLE_NS);
     produce(rig, 0, 4, 0);
     delete_records(rig, 7);
     sim_run_for(site->world, SETTLE_NS);
-    list_data(site, &after);
+    list_objects(site, STORE_KIND_DATA, &after);
     assert_true(before.count == 1 && after.count == 2);
     const bool first_is_old = strcmp(after.items[0].name.text, before.items[0].name.text) == 0;
 
     assert_true(sim_store_damage(site->store, after.items[first_is_old ? 1 : 0].name.text, SIM_DAMAGE_FLIPPED, 100));
     restore_newest(rig);
     expect_log(rig, "old", 3, 0, 3);
-    assert_true(tier_chosen_copy(image_of(rig), (struct topic_partition){id_of(rig, "old"), 0}).skipped);
+    assert_true(chosen_for(rig, "old").skipped);
     store_inventory_deinit(&before);
     store_inventory_deinit(&after);
 }
@@ -287,6 +399,12 @@ int main(void)
         TEST(continuous_expiry_causes_few_backups),
         TEST(a_transaction_that_commits_after_a_trim_is_restored_as_committed),
         TEST(a_transaction_that_aborts_after_a_trim_is_restored_as_aborted),
+        TEST(one_backup_has_all_records_of_a_changed_retention),
+        TEST(a_periodic_backup_names_its_open_transactions),
+        TEST(a_restore_notices_a_manifest_that_has_vanished),
+        TEST(the_leader_replaces_a_backup_that_a_restore_has_found_damaged),
+        TEST(a_restored_topic_is_not_compacted),
+        TEST(an_undelete_shortens_the_life_of_no_backup),
         TEST(a_damaged_data_object_gives_the_previous_backup),
         TEST(a_waiting_deletion_spares_a_new_topic_of_the_same_name),
         TEST(a_restore_spares_the_disks_and_is_no_outage),
