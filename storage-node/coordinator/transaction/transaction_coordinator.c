@@ -30,7 +30,6 @@ struct transaction_change {
     struct transaction *transaction;
     struct transaction_wait *wait; /* NULL: no request waits */
     int16_t answer;                /* the error code to return after the commit */
-    int16_t last_epoch;
 };
 
 static int64_t service_now_ms(const struct transaction_service *service)
@@ -199,7 +198,6 @@ static void change_written(void *context, int16_t error)
 
     transaction->view.busy = false;
     if (error == ERROR_NONE && !transactions->left) {
-        transaction->view.last_epoch = change->last_epoch;
         change_committed(transactions, transaction);
     } else if (!transactions->left && transaction->owner != NULL) {
         ending_again(transactions, transaction);
@@ -221,11 +219,8 @@ static void change_write(struct transaction_coordinator *transactions, struct tr
     struct writer key;
     struct writer value;
 
-    *change = (struct transaction_change){.transactions = transactions,
-                                          .transaction = transaction,
-                                          .wait = wait,
-                                          .answer = answer,
-                                          .last_epoch = step->next.last_epoch};
+    *change = (struct transaction_change){
+        .transactions = transactions, .transaction = transaction, .wait = wait, .answer = answer};
     writer_init(&key);
     writer_init(&value);
     transaction_record(transaction->id, &step->next.value, &key, &value);
@@ -356,7 +351,7 @@ static void transactions_tick(void *context)
         trace_info("transaction_timed_out", T_STRING("id", transaction->id),
                    T_INT("producer", transaction->view.value.producer_id));
         step_begin(transactions, &step, &arena, -1);
-        transaction_fence(&transaction->view, &step);
+        transaction_fence(&transaction->view, false, &step);
         change_write(transactions, transaction, &step, NULL, ERROR_NONE);
         arena_deinit(&arena);
     }

@@ -67,13 +67,13 @@ static int16_t begin_with_fresh_id(const struct transaction_view *present, int16
     next->previous_producer_id = present->value.producer_id;
     next->producer_id = step->fresh_id;
     next->producer_epoch = (int16_t)(present->value.producer_id == ID_NONE ? EPOCH_FIRST : 0);
-    step->next.last_epoch = expected;
+    next->last_producer_epoch = expected;
     return ERROR_NONE;
 }
 
 static int16_t begin_unknown(int32_t timeout_ms, struct transaction_step *step)
 {
-    struct transaction_view none = {.last_epoch = EPOCH_NONE};
+    struct transaction_view none = {0};
 
     transaction_log_value_init(&none.value);
     none.value.producer_id = ID_NONE;
@@ -88,16 +88,21 @@ static int16_t begin_next_epoch(const struct transaction_view *present, int16_t 
     struct transaction_log_value *next;
 
     if (expected != EPOCH_NONE && expected != epoch) {
-        /* Accept the previous epoch: this is a retry after a lost response, and no other producer has initialized
-         * since. */
-        return expected == present->last_epoch ? ERROR_NONE : ERROR_PRODUCER_FENCED;
+        if (expected != present->value.last_producer_epoch) {
+            return ERROR_PRODUCER_FENCED;
+        }
+        /* No other producer has initialized since. This is a retry after a lost response, or else the end of a
+         * transaction has bumped the epoch, whose markers carry the present one. */
+        if (present->value.transaction_status == TRANSACTION_EMPTY) {
+            return ERROR_NONE;
+        }
     }
     if (epoch >= EPOCH_LAST) {
         return begin_with_fresh_id(present, expected, timeout_ms, step);
     }
     next = step_begin(step, present, timeout_ms);
     next->producer_epoch = (int16_t)(epoch + 1);
-    step->next.last_epoch = expected;
+    next->last_producer_epoch = expected;
     return ERROR_NONE;
 }
 
@@ -114,8 +119,7 @@ int16_t transaction_begin_producer(const struct transaction_view *present, struc
         /* Accept a retry whose lost response replaced an exhausted producer id, unless another producer has initialized
          * or a transaction has begun since. */
         return producer.id == present->value.previous_producer_id && producer.epoch >= EPOCH_LAST &&
-                       producer.epoch == present->last_epoch &&
-                       present->value.transaction_status != TRANSACTION_ONGOING
+                       producer.epoch == present->value.last_producer_epoch
                    ? ERROR_NONE
                    : ERROR_PRODUCER_FENCED;
     }
@@ -123,7 +127,7 @@ int16_t transaction_begin_producer(const struct transaction_view *present, struc
         if (producer.epoch != EPOCH_NONE && producer.epoch != present->value.producer_epoch) {
             return ERROR_PRODUCER_FENCED;
         }
-        transaction_fence(present, step);
+        transaction_fence(present, producer.epoch == EPOCH_NONE, step);
         return ERROR_CONCURRENT_TRANSACTIONS;
     }
     return begin_next_epoch(present, producer.epoch, timeout_ms, step);
@@ -250,6 +254,7 @@ int16_t transaction_join(const struct transaction_view *present, struct transact
     }
     next->transaction_status = TRANSACTION_ONGOING;
     next->client_transaction_version = version;
+    next->last_producer_epoch = EPOCH_NONE; /* a delayed InitProducerId must not take the epoch that is in use */
     return ERROR_NONE;
 }
 
@@ -293,12 +298,12 @@ static struct transaction_log_value *step_prepare(const struct transaction_view 
     return next;
 }
 
-void transaction_fence(const struct transaction_view *present, struct transaction_step *step)
+void transaction_fence(const struct transaction_view *present, bool replaced, struct transaction_step *step)
 {
     struct transaction_log_value *next = step_prepare(present, false, step);
 
     next->producer_epoch = epoch_after(next->producer_epoch);
-    step->next.last_epoch = EPOCH_NONE;
+    next->last_producer_epoch = (int16_t)(replaced ? EPOCH_NONE : present->value.producer_epoch);
 }
 
 /* EndTxn without an ongoing transaction succeeds only if it repeats the outcome of the last one. */
@@ -347,7 +352,7 @@ static int16_t end_with_next_epoch(const struct transaction_view *present, bool 
     next->next_producer_id = exhausted ? step->fresh_id : ID_NONE;
     next->producer_epoch = epoch_after(next->producer_epoch);
     next->client_transaction_version = 2;
-    step->next.last_epoch = present->value.producer_epoch;
+    next->last_producer_epoch = present->value.producer_epoch;
     return ERROR_NONE;
 }
 
@@ -365,7 +370,7 @@ static void end_with_fresh_id(const struct transaction_view *present, struct tra
     next->previous_producer_id = next->producer_id;
     next->producer_id = step->fresh_id;
     next->producer_epoch = 0;
-    step->next.last_epoch = EPOCH_LAST;
+    next->last_producer_epoch = EPOCH_LAST;
 }
 
 static int16_t end_of_version_2(const struct transaction_view *present, struct transaction_producer producer,
@@ -374,6 +379,10 @@ static int16_t end_of_version_2(const struct transaction_view *present, struct t
     int16_t error;
 
     if (!present->busy && is_sent_again(&present->value, producer)) {
+        /* A retry repeats its outcome, so it is the coordinator that has aborted this transaction. */
+        if (commit && present->value.transaction_status == TRANSACTION_COMPLETE_ABORT) {
+            return ERROR_PRODUCER_FENCED;
+        }
         error = end_again(present->value.transaction_status, commit);
         if (error == ERROR_NONE && present->value.producer_epoch > EPOCH_LAST) {
             end_with_fresh_id(present, step);

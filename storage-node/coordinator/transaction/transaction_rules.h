@@ -32,7 +32,6 @@ enum transaction_state {
 /* The state of a transactional id, as the rules see it. */
 struct transaction_view {
     struct transaction_log_value value; /* the committed record */
-    int16_t last_epoch;                 /* the epoch before the last bump, accepted in a retry; -1: none */
     bool busy;                          /* a state change awaits its commit */
 };
 
@@ -71,8 +70,9 @@ int16_t transaction_end(const struct transaction_view *present, struct transacti
                         int16_t version, struct transaction_step *step);
 /* The id and epoch that the producer must use once `value` is committed. */
 struct transaction_producer transaction_next_producer(const struct transaction_log_value *value);
-/* Aborts an ongoing transaction and fences its producer by bumping the epoch. */
-void transaction_fence(const struct transaction_view *present, struct transaction_step *step);
+/* Aborts an ongoing transaction by bumping the epoch. Unless its producer is `replaced` by another one, it may ask for
+ * a new epoch and go on (KIP-588). */
+void transaction_fence(const struct transaction_view *present, bool replaced, struct transaction_step *step);
 /* Moves from a prepare state to its complete state, once all markers are committed. */
 void transaction_complete(const struct transaction_view *present, struct transaction_step *step);
 

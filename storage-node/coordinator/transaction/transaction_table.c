@@ -54,7 +54,6 @@ struct transaction *transaction_table_make(struct transaction_table *table, stru
     transaction->id = own_string(id);
     transaction->due.place = HEAP_NOWHERE;
     transaction->view.busy = true;
-    transaction->view.last_epoch = -1;
     transaction_log_value_init(&transaction->view.value);
     transaction->view.value.producer_id = -1; /* until its first record is replayed */
     list_init(&transaction->ending);

@@ -77,7 +77,6 @@ static void settle(struct fixture *fixture)
 {
     if (fixture->step.write) {
         replay(fixture, &fixture->step.next.value);
-        transaction_table_find(&fixture->table, STRING(ID))->view.last_epoch = fixture->step.next.last_epoch;
     }
 }
 
@@ -192,6 +191,47 @@ static void a_producer_goes_on_after_an_error(void **state)
     assert_int_equal(begin_as(fixture, 9, 2), ERROR_PRODUCER_FENCED);
 }
 
+/* All state is replayed from the log, so each step also stands for one after a change of the coordinator. */
+static void a_producer_goes_on_after_its_timeout(void **state)
+{
+    struct fixture *fixture = *state;
+
+    assert_int_equal(begin(fixture), ERROR_NONE);
+    for (int16_t version = 1, epoch = 0; version <= 2; version++, epoch += 2) {
+        assert_int_equal(join(fixture, 70, epoch, "a", 0, version), ERROR_NONE);
+        transaction_fence(view(fixture), false, step(fixture));
+        settle(fixture);
+        assert_int_equal(begin_as(fixture, 70, epoch), ERROR_CONCURRENT_TRANSACTIONS);
+        complete(fixture);
+        assert_int_equal(join(fixture, 70, epoch, "a", 0, version), ERROR_PRODUCER_FENCED);
+        assert_int_equal(end(fixture, 70, epoch, true, version), ERROR_PRODUCER_FENCED);
+        for (int attempt = 0; attempt < 2; attempt++) {
+            assert_int_equal(begin_as(fixture, 70, epoch), ERROR_NONE);
+            expect_state(fixture, 70, (int16_t)(epoch + 2), TRANSACTION_EMPTY);
+        }
+    }
+    assert_int_equal(join(fixture, 70, 4, "a", 0, 1), ERROR_NONE);
+    assert_int_equal(end(fixture, 70, 4, true, 1), ERROR_NONE);
+    complete(fixture);
+    assert_int_equal(begin_as(fixture, 70, 2), ERROR_PRODUCER_FENCED); /* a delayed request changes nothing */
+    expect_state(fixture, 70, 4, TRANSACTION_COMPLETE_COMMIT);
+}
+
+static void a_producer_aborts_its_own_transaction_by_asking_for_an_epoch(void **state)
+{
+    struct fixture *fixture = *state;
+
+    assert_int_equal(begin(fixture), ERROR_NONE);
+    assert_int_equal(join(fixture, 70, 0, "a", 0, 1), ERROR_NONE);
+    assert_int_equal(begin_as(fixture, 70, 0), ERROR_CONCURRENT_TRANSACTIONS);
+    complete(fixture);
+    assert_int_equal(begin_as(fixture, 70, 0), ERROR_NONE);
+    assert_int_equal(join(fixture, 70, 2, "a", 0, 1), ERROR_NONE);
+    assert_int_equal(begin(fixture), ERROR_CONCURRENT_TRANSACTIONS); /* another producer */
+    complete(fixture);
+    assert_int_equal(begin_as(fixture, 70, 2), ERROR_PRODUCER_FENCED);
+}
+
 static void each_end_of_version_2_gives_the_next_epoch(void **state)
 {
     struct fixture *fixture = *state;
@@ -273,7 +313,7 @@ static void open_at_last_epoch(struct fixture *fixture, int16_t version)
 
 static void time_out(struct fixture *fixture)
 {
-    transaction_fence(view(fixture), step(fixture));
+    transaction_fence(view(fixture), false, step(fixture));
     settle(fixture);
     expect_state(fixture, 70, INT16_MAX, TRANSACTION_PREPARE_ABORT);
     complete(fixture);
@@ -295,7 +335,7 @@ static void an_abort_after_a_timeout_at_the_last_epoch_gives_a_new_id(void **sta
 
     open_at_last_epoch(fixture, 2);
     time_out(fixture);
-    assert_int_equal(end(fixture, 70, LAST_EPOCH, true, 2), ERROR_INVALID_TXN_STATE);
+    assert_int_equal(end(fixture, 70, LAST_EPOCH, true, 2), ERROR_PRODUCER_FENCED);
     assert_int_equal(join(fixture, 70, INT16_MAX, "a", 0, 2), ERROR_PRODUCER_FENCED);
     fixture->fresh_id = -1;
     assert_int_equal(end(fixture, 70, LAST_EPOCH, false, 2), ERROR_NONE);
@@ -332,8 +372,10 @@ static void a_timeout_at_the_last_epoch_of_version_1_leads_to_a_new_id(void **st
     open_at_last_epoch(fixture, 1);
     time_out(fixture);
     assert_int_equal(end(fixture, 70, LAST_EPOCH, false, 1), ERROR_PRODUCER_FENCED);
-    assert_int_equal(begin(fixture), ERROR_NONE);
-    expect_state(fixture, 71, 0, TRANSACTION_EMPTY);
+    for (int attempt = 0; attempt < 2; attempt++) {
+        assert_int_equal(begin_as(fixture, 70, LAST_EPOCH), ERROR_NONE);
+        expect_state(fixture, 71, 0, TRANSACTION_EMPTY);
+    }
 }
 
 static void the_epoch_of_a_transaction_from_an_earlier_release_does_not_overflow(void **state)
@@ -342,7 +384,7 @@ static void the_epoch_of_a_transaction_from_an_earlier_release_does_not_overflow
 
     open_at_last_epoch(fixture, 2);
     store_as(fixture, INT16_MAX, TRANSACTION_ONGOING);
-    transaction_fence(view(fixture), step(fixture));
+    transaction_fence(view(fixture), false, step(fixture));
     assert_int_equal(fixture->step.next.value.producer_epoch, INT16_MAX);
     assert_int_equal(end(fixture, 70, INT16_MAX, true, 2), ERROR_NONE);
     assert_int_equal(fixture->step.next.value.producer_epoch, INT16_MAX);
@@ -394,7 +436,7 @@ static void what_goes_on_for_too_long_is_due(void **state)
     transaction_table_schedule(&fixture->table, transaction, 5, fixture->wall_ms);
     assert_ptr_equal(transaction_table_next(&fixture->table, &at_ms), transaction);
     assert_int_equal(at_ms, 5 + TIMEOUT_MS);
-    transaction_fence(view(fixture), step(fixture));
+    transaction_fence(view(fixture), false, step(fixture));
     settle(fixture);
     transaction_table_schedule(&fixture->table, transaction, 6, fixture->wall_ms);
     assert_null(transaction_table_next(&fixture->table, &at_ms));
@@ -462,6 +504,8 @@ int test_transactions(void)
     const struct CMUnitTest tests[] = {
         TEST(a_transaction_goes_its_way),
         TEST(who_begins_fences_who_was_there),
+        TEST(a_producer_goes_on_after_its_timeout),
+        TEST(a_producer_aborts_its_own_transaction_by_asking_for_an_epoch),
         TEST(a_producer_goes_on_after_an_error),
         TEST(each_end_of_version_2_gives_the_next_epoch),
         TEST(an_end_that_keeps_the_epoch_has_markers_of_version_1),
