@@ -74,7 +74,7 @@ static void show_member(const struct description *description, const struct cons
 
     consumer_group_describe_response_groups_members_init(row);
     row->member_id = arena_copy_string(arena, member->base.id);
-    row->instance_id = arena_copy_string(arena, member->instance_id);
+    row->instance_id = arena_copy_string(arena, member->base.instance_id);
     row->rack_id = arena_copy_string(arena, member->base.rack_id);
     row->member_epoch = member->base.epoch;
     row->client_id = arena_copy_string(arena, member->base.client_id);

@@ -85,6 +85,7 @@ static void show_member(const struct streams_member *member, struct arena *arena
     streams_group_describe_response_groups_members_init(row);
     row->member_id = arena_copy_string(arena, member->base.id);
     row->member_epoch = member->base.epoch;
+    row->instance_id = arena_copy_string(arena, member->base.instance_id);
     row->rack_id = arena_copy_string(arena, member->base.rack_id);
     row->client_id = arena_copy_string(arena, member->base.client_id);
     row->client_host = arena_copy_string(arena, member->base.client_host);

@@ -58,9 +58,6 @@ static bool is_empty(struct string text)
 /* Rejects the parts of the protocol that no client uses yet. Returns the error message, or null. */
 static struct string heartbeat_unsupported(const struct streams_group_heartbeat_request *body)
 {
-    if (body->instance_id.data != NULL) {
-        return STRING("Streams groups do not support static members yet.");
-    }
     if (body->warmup_tasks_count > 0 || body->task_offsets_count >= 0 || body->task_end_offsets_count >= 0) {
         return STRING("Streams groups do not support warm-up tasks yet.");
     }
@@ -72,10 +69,11 @@ static struct string heartbeat_problem(const struct streams_group_heartbeat_requ
 {
     const bool joins = body->member_epoch == MEMBER_EPOCH_JOIN;
 
-    if (body->group_id.size == 0 || body->member_id.size == 0 || is_empty(body->rack_id)) {
-        return STRING("The group id, member id and rack id must not be empty.");
+    if (body->group_id.size == 0 || body->member_id.size == 0 || is_empty(body->instance_id) ||
+        is_empty(body->rack_id)) {
+        return STRING("The group id, member id, instance id and rack id must not be empty.");
     }
-    if (body->member_epoch < MEMBER_EPOCH_LEAVE) {
+    if (body->member_epoch < MEMBER_EPOCH_AWAY) {
         return STRING("The member epoch is invalid.");
     }
     if (joins != (body->topology != NULL)) {

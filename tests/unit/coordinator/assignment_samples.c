@@ -162,7 +162,7 @@ static void one_group(struct samples *samples, int number, int members)
             const struct string id = arena_copy_string(&samples->arena, member->base.id);
 
             printf("leave %.*s\n", STRING_ARGS(id));
-            send(samples, id, arena_copy_string(&samples->arena, member->instance_id), MEMBER_EPOCH_LEAVE, 0);
+            send(samples, id, arena_copy_string(&samples->arena, member->base.instance_id), MEMBER_EPOCH_LEAVE, 0);
             /* The next one who is heard of has the partitions dealt out. */
             member = any_member(samples);
             send(samples, arena_copy_string(&samples->arena, member->base.id), STRING_NULL, member->base.epoch,

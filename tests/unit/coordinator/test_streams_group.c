@@ -9,6 +9,7 @@
 #include "tests/unit/fixtures/images.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #define CLIENTS 6
 #define PARTS 2
@@ -23,6 +24,8 @@
 struct client {
     char id[16];
     char process[16];
+    const char *instance; /* NULL: it is dynamic */
+    int16_t error;        /* of its last heartbeat */
     bool alive;
     int32_t epoch;
     bool has[TASK_ROLES][PARTS][TASKS];
@@ -292,6 +295,7 @@ static void beat(struct fixture *fixture, struct client *client)
     request.group_id = STRING("g");
     request.member_id = string_of(client->id);
     request.process_id = string_of(client->process);
+    request.instance_id = client->instance != NULL ? string_of(client->instance) : STRING_NULL;
     request.member_epoch = client->epoch;
     request.rebalance_timeout_ms = REBALANCE_MS;
     request.topology = client->epoch == 0 ? fixture->topology : NULL;
@@ -303,8 +307,10 @@ static void beat(struct fixture *fixture, struct client *client)
     step.streams = &fixture->limits;
     streams_group_heartbeat(fixture->group, &request, &who, &response, &fixture->arena, &step);
     write_down(fixture);
-    if (response.error_code != ERROR_NONE) {
-        assert_true(response.error_code == ERROR_UNKNOWN_MEMBER_ID || response.error_code == ERROR_FENCED_MEMBER_EPOCH);
+    client->error = response.error_code;
+    if (response.error_code != ERROR_NONE || request.member_epoch < 0) {
+        assert_true(client->error == ERROR_UNKNOWN_MEMBER_ID || client->error == ERROR_FENCED_MEMBER_EPOCH ||
+                    client->instance != NULL);
         forget(client);
         return;
     }
@@ -370,6 +376,16 @@ static void settle(struct fixture *fixture)
     }
 }
 
+static int stateful_tasks(const struct client *client)
+{
+    int count = 0;
+
+    for (int task = 0; task < TASKS; task++) {
+        count += client->has[TASK_ACTIVE][1][task];
+    }
+    return count;
+}
+
 /* All tasks are worked on, by all alike, and are kept ready where there is another process. */
 static void check_settled(const struct fixture *fixture)
 {
@@ -392,6 +408,9 @@ static void check_settled(const struct fixture *fixture)
             }
         }
         for (int k = 0; k < i; k++) {
+            const struct client *other = &fixture->clients[k];
+
+            assert_true(!client->alive || !other->alive || abs(stateful_tasks(client) - stateful_tasks(other)) <= 1);
             seen |= fixture->clients[k].alive && strcmp(fixture->clients[k].process, client->process) == 0;
         }
         processes += client->alive && !seen ? 1 : 0;
@@ -585,6 +604,57 @@ static void endpoints_are_sent_when_a_task_gains_a_partition(void **state)
     assert_int_equal(client->endpoints[0].active_partitions[1].partitions_count, 2);
 }
 
+static void go_away(struct fixture *fixture, struct client *client)
+{
+    client->epoch = MEMBER_EPOCH_AWAY;
+    beat(fixture, client);
+    assert_int_equal(client->error, ERROR_NONE);
+    client->alive = false;
+}
+
+static void a_static_member_gets_its_tasks_back_after_a_restart(void **state)
+{
+    struct fixture *fixture = *state;
+    struct client *clients = fixture->clients;
+    struct client before[2];
+    struct streams_group_topology_value changed = {.subtopologies_count = 1, .subtopologies = parts};
+
+    maker_add_topic(&fixture->maker, "in", 1, TASKS, 1);
+    maker_add_topic(&fixture->maker, "between", 2, TASKS, 1);
+    maker_add_topic(&fixture->maker, "counts", 3, TASKS, 1);
+    maker_apply(&fixture->maker);
+    clients[0].instance = clients[2].instance = "a";
+    clients[1].instance = "b";
+    for (int i = 0; i < 2; i++) {
+        start(fixture, &clients[i], i);
+        settle(fixture);
+    }
+    check_settled(fixture);
+    memcpy(before, clients, sizeof(before));
+    start(fixture, &clients[2], 2);
+    assert_int_equal(clients[2].error, ERROR_UNRELEASED_INSTANCE_ID);
+    clients[2].alive = false;
+
+    go_away(fixture, &clients[0]);
+    fail_over(fixture);
+    settle(fixture);
+    start(fixture, &clients[0], 0);
+    settle(fixture);
+    for (int i = 0; i < 2; i++) {
+        assert_memory_equal(clients[i].has, before[i].has, sizeof(before[i].has));
+    }
+    beat(fixture, &before[0]);
+    assert_int_equal(before[0].error, ERROR_FENCED_INSTANCE_ID);
+
+    /* A new version of the application does not wait for the sessions of the old one. */
+    go_away(fixture, &clients[0]);
+    go_away(fixture, &clients[1]);
+    fixture->topology = &changed;
+    start(fixture, &clients[0], 0);
+    assert_int_equal(clients[0].error, ERROR_NONE);
+    assert_int_equal(fixture->group->base.member_count, 1);
+}
+
 int test_streams_group(void)
 {
     const struct CMUnitTest tests[] = {
@@ -592,6 +662,7 @@ int test_streams_group(void)
         cmocka_unit_test_setup_teardown(topics_that_are_read_together_need_equal_partitions, setup, teardown),
         cmocka_unit_test_setup_teardown(duplicate_subtopology_ids_are_rejected, setup, teardown),
         cmocka_unit_test_setup_teardown(tasks_go_from_member_to_member, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_static_member_gets_its_tasks_back_after_a_restart, setup, teardown),
         cmocka_unit_test_setup_teardown(tasks_are_sent_again_after_a_lost_response, setup, teardown),
         cmocka_unit_test_setup_teardown(a_changed_endpoint_is_sent_once_although_no_task_moves, setup, teardown),
         cmocka_unit_test_setup_teardown(an_endpoint_epoch_from_before_a_failover_is_outdated, setup, teardown),

@@ -17,6 +17,7 @@ void epoch_group_init(struct epoch_group *group, const struct epoch_kind *kind)
     list_init(&group->changed);
     list_init(&group->departed);
     map_init(&group->by_id);
+    map_init(&group->by_instance);
 }
 
 void epoch_group_deinit(struct epoch_group *group)
@@ -28,6 +29,7 @@ void epoch_group_deinit(struct epoch_group *group)
     }
     epoch_group_clear_departed(group);
     map_deinit(&group->by_id);
+    map_deinit(&group->by_instance);
 }
 
 struct group_status epoch_group_status(const void *state)
@@ -111,8 +113,56 @@ void *epoch_member_need(struct epoch_group *group, struct string id)
     return member;
 }
 
+static bool member_has_instance(const void *value, const void *key)
+{
+    return string_equal(((const struct epoch_member *)value)->instance_id, *(const struct string *)key);
+}
+
+void *epoch_member_find_static(const struct epoch_group *group, struct string instance_id)
+{
+    return instance_id.data == NULL
+               ? NULL
+               : map_find(&group->by_instance, name_hash(instance_id), member_has_instance, &instance_id);
+}
+
+static void member_drop_instance(struct epoch_member *member)
+{
+    if (member != NULL && member->instance_id.data != NULL) {
+        map_remove(&member->group->by_instance, name_hash(member->instance_id), member);
+        (void)set_string(&member->instance_id, STRING_NULL);
+    }
+}
+
+bool epoch_member_set_instance(struct epoch_member *member, struct string instance_id)
+{
+    if (string_equal(member->instance_id, instance_id)) {
+        return false;
+    }
+    member_drop_instance(member);
+    member_drop_instance(epoch_member_find_static(member->group, instance_id));
+    if (instance_id.data != NULL) {
+        (void)set_string(&member->instance_id, instance_id);
+        map_insert(&member->group->by_instance, name_hash(instance_id), member);
+    }
+    return true;
+}
+
+void epoch_member_go_away(struct epoch_member *member, struct member_assignment *assigned)
+{
+    /* The successor restarts at epoch 0, and its commits must not count as older than the assignment. */
+    for (int32_t i = 0; i < assignment_topic_count(assigned); i++) {
+        if (assigned->topics[i].epochs != NULL) {
+            memset(assigned->topics[i].epochs, 0, (size_t)assigned->topics[i].count * sizeof(int32_t));
+        }
+    }
+    member->epoch = MEMBER_EPOCH_AWAY;
+    member->revoke_ms = GROUP_NEVER;
+    epoch_member_changed(member, MEMBER_CHANGE_CURRENT);
+}
+
 void epoch_member_remove(struct epoch_member *member)
 {
+    member_drop_instance(member);
     member->group->kind->release_member(member);
     member_unlink(member);
     list_remove(&member->changed);

@@ -27,6 +27,7 @@
 
 #include "common/base/map.h"
 #include "storage-node/coordinator/group/base/group_ops.h"
+#include "storage-node/coordinator/group/base/member_assignment.h"
 
 /* Member epochs with a special meaning. */
 #define MEMBER_EPOCH_JOIN 0
@@ -54,6 +55,7 @@ struct epoch_member {
     struct list changed; /* in the group's `changed` */
     unsigned changes;    /* flags of enum member_change */
     struct string id;    /* owned, like all strings here */
+    struct string instance_id; /* null: a dynamic member */
     struct string rack_id;
     struct string client_id;
     struct string client_host;
@@ -95,6 +97,7 @@ struct epoch_group {
     int32_t member_count;
     struct list members;
     struct map by_id;
+    struct map by_instance;
     int64_t next_ms; /* monotonic: when to tick next; never later than the earliest deadline */
     /* Changes that are not written yet. */
     struct list changed;  /* of struct epoch_member */
@@ -118,6 +121,12 @@ int16_t epoch_group_check_fetch(const void *state, struct string member_id, int3
  * has only an id, at epoch 0. */
 void *epoch_member_find(const struct epoch_group *group, struct string id);
 void *epoch_member_need(struct epoch_group *group, struct string id);
+/* NULL if no member has the instance id, or that is null. */
+void *epoch_member_find_static(const struct epoch_group *group, struct string instance_id);
+/* Copies the instance id, and takes it from any other member. Returns whether it changed. */
+bool epoch_member_set_instance(struct epoch_member *member, struct string instance_id);
+/* A static member leaves for a restart. It keeps `assigned`, which may be NULL, until its session expires. */
+void epoch_member_go_away(struct epoch_member *member, struct member_assignment *assigned);
 /* Removes and frees the member, and queues its tombstones. */
 void epoch_member_remove(struct epoch_member *member);
 /* Restarts the member at epoch 0 under a new id, as the newest member. Queues tombstones for the old id, and all
@@ -162,6 +171,12 @@ bool heartbeat_reject_unknown(const struct heartbeat_error *error, struct string
 /* Adds a joining member, with all its records pending, unless the group has `size_max` members. */
 void *epoch_group_admit(struct epoch_group *group, struct string id, int32_t size_max,
                         const struct heartbeat_error *error);
+/* The member that a heartbeat is from, which must own the instance id unless that is null. */
+void *epoch_group_identify(const struct epoch_group *group, struct string group_id, struct string member_id,
+                           struct string instance_id, const struct heartbeat_error *error);
+/* A restarted static member takes over from `member` under the new `id`. Unless `released`, that must have left. */
+bool epoch_member_take_over(struct epoch_member *member, struct string id, bool released,
+                            const struct heartbeat_error *error);
 /* Fences a member with a wrong epoch. The previous epoch is accepted, because the response with the new one may have
  * been lost, but only with `owns_only_assigned`: the member reports what it owns, and all of that is still its own. */
 bool epoch_member_check_epoch(const struct epoch_member *member, int32_t epoch, bool owns_only_assigned,

@@ -35,6 +35,34 @@ void *epoch_group_admit(struct epoch_group *group, struct string id, int32_t siz
     return member;
 }
 
+void *epoch_group_identify(const struct epoch_group *group, struct string group_id, struct string member_id,
+                           struct string instance_id, const struct heartbeat_error *error)
+{
+    struct epoch_member *same = epoch_member_find(group, member_id);
+    struct epoch_member *member = instance_id.data != NULL ? epoch_member_find_static(group, instance_id) : same;
+
+    if (member == NULL) {
+        (void)heartbeat_reject_unknown(error, group_id, member_id);
+    } else if (member != same) {
+        (void)heartbeat_reject(error, ERROR_FENCED_INSTANCE_ID,
+                               arena_format(error->arena, "The instance id %.*s is owned by member %.*s.",
+                                            STRING_ARGS(instance_id), STRING_ARGS(member->id)));
+    }
+    return member == same ? member : NULL;
+}
+
+bool epoch_member_take_over(struct epoch_member *member, struct string id, bool released,
+                            const struct heartbeat_error *error)
+{
+    if (member->epoch != MEMBER_EPOCH_AWAY && !released) {
+        return heartbeat_reject(error, ERROR_UNRELEASED_INSTANCE_ID,
+                                arena_format(error->arena, "Member %.*s has not released the instance id %.*s.",
+                                             STRING_ARGS(member->id), STRING_ARGS(member->instance_id)));
+    }
+    epoch_member_replace(member, id);
+    return true;
+}
+
 bool epoch_member_check_epoch(const struct epoch_member *member, int32_t epoch, bool owns_only_assigned,
                               const struct heartbeat_error *error)
 {

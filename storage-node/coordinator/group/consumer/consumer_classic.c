@@ -27,7 +27,7 @@ static struct consumer_member *find_joining(struct consumer_group *group, const 
 {
     const bool unknown = request->member_id.size == 0;
     struct consumer_member *same = epoch_member_find(&group->base, id);
-    struct consumer_member *fixed = consumer_member_find_static(group, request->group_instance_id);
+    struct consumer_member *fixed = epoch_member_find_static(&group->base, request->group_instance_id);
 
     *fresh = false;
     if (request->group_instance_id.data != NULL && !unknown && (fixed == NULL || fixed != same)) {
@@ -55,7 +55,7 @@ static bool update_joining(struct consumer_group *group, struct consumer_member 
 
     consumer_member_set_classic(group, member, request->protocols, request->protocols_count,
                                 request->session_timeout_ms);
-    (void)consumer_member_set_instance(group, member, request->group_instance_id);
+    (void)epoch_member_set_instance(&member->base, request->group_instance_id);
     (void)epoch_member_set_client(&member->base, subscription->rack_id, client->id, client->host);
     member->base.rebalance_timeout_ms =
         request->rebalance_timeout_ms >= 0 ? request->rebalance_timeout_ms : request->session_timeout_ms;
@@ -112,7 +112,7 @@ void consumer_group_join_classic(void *state, const struct join_group_request *r
 static int16_t check_member(const struct consumer_group *group, struct string id, struct string instance_id,
                             int32_t generation, struct consumer_member **member)
 {
-    struct consumer_member *fixed = consumer_member_find_static(group, instance_id);
+    struct consumer_member *fixed = epoch_member_find_static(&group->base, instance_id);
 
     *member = epoch_member_find(&group->base, id);
     if (instance_id.data != NULL && fixed != *member) {
@@ -201,7 +201,7 @@ void consumer_group_leave_classic(void *state, const struct leave_group_request 
     classic_refuse_leave(request, response, arena);
     for (int32_t i = 0; i < request->members_count; i++) {
         const struct leave_group_request_members *row = &request->members[i];
-        struct consumer_member *fixed = consumer_member_find_static(group, row->group_instance_id);
+        struct consumer_member *fixed = epoch_member_find_static(&group->base, row->group_instance_id);
         struct consumer_member *member =
             row->group_instance_id.data != NULL ? fixed : epoch_member_find(&group->base, row->member_id);
 
@@ -254,7 +254,7 @@ static bool take_classic(struct consumer_group *group, const struct classic_grou
     }
     member = epoch_member_need(&group->base, from->id);
     consumer_member_set_classic(group, member, from->protocols, from->protocol_count, from->session_timeout_ms);
-    (void)consumer_member_set_instance(group, member, from->instance_id);
+    (void)epoch_member_set_instance(&member->base, from->instance_id);
     (void)epoch_member_set_client(&member->base, subscription.rack_id, from->client_id, from->client_host);
     (void)consumer_member_set_topics(group, member, subscription.topics, subscription.topic_count);
     member->base.rebalance_timeout_ms = from->rebalance_timeout_ms;
@@ -355,7 +355,7 @@ void consumer_group_to_classic(const struct consumer_group *group, const struct 
         (void)classic_subscription_read(protocol->metadata, step->image, arena, &subscription);
         value->members[value->members_count++] = (struct group_metadata_value_members){
             .member_id = arena_copy_string(arena, member->base.id),
-            .group_instance_id = arena_copy_string(arena, member->instance_id),
+            .group_instance_id = arena_copy_string(arena, member->base.instance_id),
             .client_id = arena_copy_string(arena, member->base.client_id),
             .client_host = arena_copy_string(arena, member->base.client_host),
             .rebalance_timeout = member->base.rebalance_timeout_ms,

@@ -115,22 +115,6 @@ static const struct member_assignment *beat_owned(const struct consumer_group_he
     return assignment_sort(topics, request->topic_partitions_count, arena);
 }
 
-/* A restarted static member inherits its predecessor's partitions. A predecessor that uses the consumer protocol must
- * have left first. */
-static bool beat_replace_member(struct beat *beat, struct string id)
-{
-    if (beat->member->base.epoch != MEMBER_EPOCH_AWAY && beat->member->classic == NULL) {
-        return heartbeat_reject(&beat->error, ERROR_UNRELEASED_INSTANCE_ID,
-                                arena_format(beat->arena, "Member %.*s has not released the instance id %.*s.",
-                                             STRING_ARGS(beat->member->base.id),
-                                             STRING_ARGS(beat->request->instance_id)));
-    }
-    epoch_member_replace(&beat->member->base, id);
-    beat->fresh = true;
-    beat->replaced = true;
-    return true;
-}
-
 static struct string new_member_id(const struct beat *beat)
 {
     char text[UUID_TEXT_SIZE + 1];
@@ -145,28 +129,23 @@ static bool beat_find_member(struct beat *beat)
     const struct string id = request->member_id.size > 0 ? request->member_id : new_member_id(beat);
     struct consumer_member *same = epoch_member_find(&beat->group->base, id);
 
-    beat->member = request->instance_id.data != NULL
-                       ? consumer_member_find_static(beat->group, request->instance_id)
-                       : same;
-    if (beat->member == NULL) {
-        if (!joins) {
-            return heartbeat_reject_unknown(&beat->error, request->group_id, request->member_id);
-        }
+    beat->member =
+        request->instance_id.data != NULL ? epoch_member_find_static(&beat->group->base, request->instance_id) : same;
+    if (joins && beat->member == NULL) {
         beat->fresh = same == NULL;
         beat->member = same != NULL
                            ? same
                            : epoch_group_admit(&beat->group->base, id, beat->step->consumer->size_max, &beat->error);
         return beat->member != NULL;
     }
-    if (beat->member != same) {
-        if (joins && same == NULL) {
-            return beat_replace_member(beat, id);
-        }
-        return heartbeat_reject(&beat->error, ERROR_FENCED_INSTANCE_ID,
-                                arena_format(beat->arena, "The instance id %.*s is owned by member %.*s.",
-                                             STRING_ARGS(request->instance_id), STRING_ARGS(beat->member->base.id)));
+    if (joins && same == NULL) {
+        beat->fresh = beat->replaced = true;
+        /* A member of the classic protocol cannot say that it leaves for a restart. */
+        return epoch_member_take_over(&beat->member->base, id, beat->member->classic != NULL, &beat->error);
     }
-    return epoch_member_check_epoch(&same->base, request->member_epoch,
+    same = epoch_group_identify(&beat->group->base, request->group_id, id, request->instance_id, &beat->error);
+    return same != NULL &&
+           epoch_member_check_epoch(&same->base, request->member_epoch,
                                     beat->owned != NULL && assignment_within(beat->owned, same->assigned),
                                     &beat->error);
 }
@@ -182,7 +161,7 @@ static bool beat_update_member(const struct beat *beat, bool *reads_other)
     bool changed = epoch_member_update(&member->base, request->rack_id, request->rebalance_timeout_ms, beat->client);
 
     if (request->instance_id.data != NULL) {
-        changed |= consumer_member_set_instance(group, member, request->instance_id);
+        changed |= epoch_member_set_instance(&member->base, request->instance_id);
     }
     if (request->server_assignor.data != NULL) {
         changed |= consumer_member_set_assignor(group, member, request->server_assignor);
@@ -237,34 +216,17 @@ static void member_leave_for_now(struct consumer_group *group, struct consumer_m
     struct member_assignment *kept =
         member->assigned != NULL ? assignment_make(member->assigned->topics, member->assigned->count) : NULL;
 
-    /* The member's successor restarts at epoch 0. Reset the assignment epochs, so that its commits for these partitions
-     * pass check_partition. */
-    for (int32_t i = 0; i < assignment_topic_count(kept); i++) {
-        if (kept->topics[i].epochs != NULL) {
-            memset(kept->topics[i].epochs, 0, (size_t)kept->topics[i].count * sizeof(int32_t));
-        }
-    }
+    epoch_member_go_away(&member->base, kept);
     consumer_member_set_assignment(group, member, kept, NULL);
-    member->base.epoch = MEMBER_EPOCH_AWAY;
-    member->base.revoke_ms = GROUP_NEVER;
-    epoch_member_changed(&member->base, MEMBER_CHANGE_CURRENT);
 }
 
 static void beat_leave(struct beat *beat)
 {
     const struct consumer_group_heartbeat_request *request = beat->request;
-    struct consumer_member *same = epoch_member_find(&beat->group->base, request->member_id);
 
-    beat->member = request->instance_id.data != NULL
-                       ? consumer_member_find_static(beat->group, request->instance_id)
-                       : same;
+    beat->member = epoch_group_identify(&beat->group->base, request->group_id, request->member_id,
+                                        request->instance_id, &beat->error);
     if (beat->member == NULL) {
-        (void)heartbeat_reject_unknown(&beat->error, request->group_id, request->member_id);
-        return;
-    }
-    if (beat->member != same) {
-        (void)heartbeat_reject(&beat->error, ERROR_FENCED_INSTANCE_ID,
-                               STRING("The instance id is owned by another member."));
         return;
     }
     if (request->member_epoch == MEMBER_EPOCH_AWAY) {

@@ -37,7 +37,7 @@ struct consumer_limits {
 
 struct consumer_member {
     struct epoch_member base;
-    struct string instance_id; /* owned, like all strings and assignments here; null: a dynamic member */
+    /* All strings and assignments are owned. */
     int32_t topic_count;
     struct string *topics; /* subscribed by name; sorted and distinct; one allocation */
     struct string pattern; /* the subscribed regular expression; null or empty: none */
@@ -67,7 +67,6 @@ struct consumer_pattern {
 struct consumer_group {
     struct epoch_group base;
     int32_t classic_count; /* members that use the classic protocol */
-    struct map by_instance;
     struct map reads;  /* of struct read_topic: the subscribed topics */
     struct map owned;  /* of struct owned_topic: the partitions that are assigned or being revoked */
     struct list patterns;

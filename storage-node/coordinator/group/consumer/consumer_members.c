@@ -249,18 +249,6 @@ void consumer_member_set_assignment(struct consumer_group *group, struct consume
 
 /* --- members --- */
 
-static bool member_has_instance(const void *value, const void *key)
-{
-    return string_equal(((const struct consumer_member *)value)->instance_id, *(const struct string *)key);
-}
-
-struct consumer_member *consumer_member_find_static(const struct consumer_group *group, struct string instance_id)
-{
-    return instance_id.data == NULL
-               ? NULL
-               : map_find(&group->by_instance, name_hash(instance_id), member_has_instance, &instance_id);
-}
-
 static int32_t *assignor_votes(struct consumer_group *group, struct string name)
 {
     for (int i = 0; i < ASSIGNOR_COUNT; i++) {
@@ -288,21 +276,6 @@ bool consumer_member_set_assignor(struct consumer_group *group, struct consumer_
     return set_string(&member->assignor, name);
 }
 
-bool consumer_member_set_instance(struct consumer_group *group, struct consumer_member *member, struct string value)
-{
-    if (string_equal(member->instance_id, value)) {
-        return false;
-    }
-    if (member->instance_id.data != NULL) {
-        map_remove(&group->by_instance, name_hash(member->instance_id), member);
-    }
-    (void)set_string(&member->instance_id, value);
-    if (value.data != NULL) {
-        map_insert(&group->by_instance, name_hash(value), member);
-    }
-    return true;
-}
-
 void consumer_member_set_classic(struct consumer_group *group, struct consumer_member *member,
                                  const struct join_group_request_protocols *protocols, int32_t count,
                                  int32_t session_timeout_ms)
@@ -325,7 +298,6 @@ static void release_member(struct epoch_member *base)
     (void)consumer_member_set_topics(group, member, NULL, 0);
     (void)consumer_member_set_pattern(group, member, STRING_NULL);
     (void)consumer_member_set_assignor(group, member, STRING_NULL);
-    (void)consumer_member_set_instance(group, member, STRING_NULL);
     consumer_member_set_classic(group, member, NULL, 0, 0);
     consumer_member_set_assignment(group, member, NULL, NULL);
     memory_free(member->target);
@@ -351,7 +323,6 @@ void *consumer_group_create(void)
     epoch_group_init(&group->base, &CONSUMER_KIND);
     group->places = 2;
     list_init(&group->patterns);
-    map_init(&group->by_instance);
     map_init(&group->reads);
     map_init(&group->owned);
     return group;
@@ -372,7 +343,6 @@ void consumer_group_destroy(void *state)
     }
     ASSERT(group->owned.count == 0);
     ASSERT(group->reads.count == 0);
-    map_deinit(&group->by_instance);
     map_deinit(&group->reads);
     map_deinit(&group->owned);
     memory_free(group);

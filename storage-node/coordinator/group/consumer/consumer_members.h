@@ -24,11 +24,7 @@ void *consumer_group_create(void);
 void consumer_group_destroy(void *state);
 bool consumer_group_reads(const void *state, struct string topic);
 
-/* Returns NULL if there is no such member. */
-struct consumer_member *consumer_member_find_static(const struct consumer_group *group, struct string instance_id);
-
 /* These setters copy the value and return whether it changed. */
-bool consumer_member_set_instance(struct consumer_group *group, struct consumer_member *member, struct string value);
 bool consumer_member_set_topics(struct consumer_group *group, struct consumer_member *member,
                                 const struct string *topics, int32_t count);
 bool consumer_member_set_pattern(struct consumer_group *group, struct consumer_member *member, struct string text);

@@ -27,7 +27,7 @@ static void encode_member(struct record_writer *record, const struct epoch_membe
         }
         value.classic_member_metadata = &classic;
     }
-    value.instance_id = member->instance_id;
+    value.instance_id = member->base.instance_id;
     value.rack_id = base->rack_id;
     value.client_id = base->client_id;
     value.client_host = base->client_host;

@@ -24,7 +24,6 @@ static bool replay_member(struct consumer_group *group, struct string id, struct
 {
     struct consumer_group_member_metadata_value value;
     struct consumer_member *member;
-    struct consumer_member *other;
 
     consumer_group_member_metadata_value_init(&value);
     consumer_group_member_metadata_value_read(&value, reader, 0);
@@ -32,11 +31,7 @@ static bool replay_member(struct consumer_group *group, struct string id, struct
         return false;
     }
     member = epoch_member_need(&group->base, id);
-    other = consumer_member_find_static(group, value.instance_id);
-    if (other != NULL && other != member) {
-        (void)consumer_member_set_instance(group, other, STRING_NULL);
-    }
-    (void)consumer_member_set_instance(group, member, value.instance_id);
+    (void)epoch_member_set_instance(&member->base, value.instance_id);
     (void)epoch_member_set_client(&member->base, value.rack_id, value.client_id, value.client_host);
     (void)consumer_member_set_topics(group, member, value.subscribed_topic_names, value.subscribed_topic_names_count);
     (void)consumer_member_set_pattern(group, member, value.subscribed_topic_regex);

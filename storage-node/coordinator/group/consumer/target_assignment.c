@@ -244,7 +244,7 @@ static void gather_members(struct target *target)
         struct assign_member *row = &target->assign.members[i];
 
         *row = (struct assign_member){.id = target->members[i]->base.id,
-                                      .instance_id = target->members[i]->instance_id};
+                                      .instance_id = target->members[i]->base.instance_id};
         if (target->assign.alike) {
             row->topics = target->by_name;
             row->topic_count = target->assign.topic_count;

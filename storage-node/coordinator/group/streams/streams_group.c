@@ -78,18 +78,39 @@ static bool owns_only_assigned(const struct streams_tasks *owned, const struct s
            assignment_within(owned->by_role[TASK_STANDBY], member->assigned.by_role[TASK_STANDBY]);
 }
 
+/* A restarted static member inherits its predecessor's tasks. */
+static bool beat_take_over(struct beat *beat)
+{
+    if (!epoch_member_take_over(&beat->member->base, beat->request->member_id, false, &beat->error)) {
+        return false;
+    }
+    /* In another process they may collide with a neighbour's, so it gains them as any new member does. */
+    if (!string_equal(beat->member->process_id, beat->request->process_id)) {
+        streams_tasks_free(&beat->member->assigned);
+    }
+    return true;
+}
+
 static bool beat_find_member(struct beat *beat)
 {
     const struct streams_group_heartbeat_request *request = beat->request;
     struct epoch_group *group = &beat->group->base;
+    struct streams_member *same = epoch_member_find(group, request->member_id);
 
-    beat->member = epoch_member_find(group, request->member_id);
-    if (beat->member != NULL) {
-        return epoch_member_check_epoch(&beat->member->base, request->member_epoch,
+    beat->member = epoch_member_find_static(group, request->instance_id);
+    if (request->member_epoch != MEMBER_EPOCH_JOIN || (same != NULL && beat->member != NULL)) {
+        beat->member =
+            epoch_group_identify(group, request->group_id, request->member_id, request->instance_id, &beat->error);
+        return beat->member != NULL &&
+               epoch_member_check_epoch(&beat->member->base, request->member_epoch,
                                         owns_only_assigned(beat->owned, beat->member), &beat->error);
     }
-    if (request->member_epoch != MEMBER_EPOCH_JOIN) {
-        return heartbeat_reject_unknown(&beat->error, request->group_id, request->member_id);
+    if (beat->member != NULL) {
+        return beat_take_over(beat);
+    }
+    if (same != NULL) {
+        beat->member = same;
+        return true;
     }
     beat->member = epoch_group_admit(group, request->member_id, beat->limits->size_max, &beat->error);
     if (beat->member != NULL && group->member_count == 1 && beat->limits->initial_delay_ms > 0) {
@@ -100,7 +121,18 @@ static bool beat_find_member(struct beat *beat)
 
 /* --- applying the request --- */
 
-/* A group has one topology, which can be replaced only while the group is empty. A topology with an older epoch is
+static bool all_members_are_away(const struct streams_group *group)
+{
+    LIST_EACH(link, &group->base.members)
+    {
+        if (LIST_ENTRY(link, struct epoch_member, link)->epoch != MEMBER_EPOCH_AWAY) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A group has one topology, which can be replaced only while no member runs. A topology with an older epoch is
  * ignored, and its member gets the status STALE_TOPOLOGY. */
 static bool beat_take_topology(const struct beat *beat)
 {
@@ -119,10 +151,13 @@ static bool beat_take_topology(const struct beat *beat)
         streams_topology_destroy(topology);
         return true;
     }
-    if (group->topology != NULL && group->base.member_count > 0) {
+    if (group->topology != NULL && !all_members_are_away(group)) {
         streams_topology_destroy(topology);
         return heartbeat_reject(&beat->error, ERROR_INVALID_REQUEST,
                                 STRING("The group has members with a different topology. Stop them first."));
+    }
+    while (group->topology != NULL && group->base.member_count > 0) {
+        epoch_member_remove(LIST_ENTRY(group->base.members.next, struct epoch_member, link));
     }
     streams_topology_destroy(group->topology);
     streams_plan_destroy(group->plan);
@@ -170,6 +205,9 @@ static bool beat_update_member(const struct beat *beat)
     bool changed = update_tags(beat);
 
     changed |= epoch_member_update(&member->base, request->rack_id, request->rebalance_timeout_ms, beat->client);
+    if (request->instance_id.data != NULL) {
+        changed |= epoch_member_set_instance(&member->base, request->instance_id);
+    }
     if (request->process_id.data != NULL) {
         changed |= set_string(&member->process_id, request->process_id);
     }
@@ -282,27 +320,41 @@ static void group_stop(struct streams_group *group, const struct streams_group_h
     }
 }
 
+/* A shutdown request must not stop the application's next start. */
+static void end_shutdown(struct streams_group *group)
+{
+    if (group->stopper.data != NULL && all_members_are_away(group)) {
+        free_string(group->stopper);
+        group->stopper = STRING_NULL;
+    }
+}
+
 /* Call once for each member that has left or expired. */
 static void on_member_removed(struct streams_group *group)
 {
-    if (group->base.member_count == 0) {
-        free_string(group->stopper); /* a shutdown request must not stop the application's next start */
-        group->stopper = STRING_NULL;
-    }
+    end_shutdown(group);
     group->endpoints_epoch++;
     epoch_group_bump(&group->base);
 }
 
 static void beat_leave(struct beat *beat)
 {
-    beat->member = epoch_member_find(&beat->group->base, beat->request->member_id);
-    if (beat->member == NULL) {
-        (void)heartbeat_reject(&beat->error, ERROR_UNKNOWN_MEMBER_ID, STRING("The member is not in the group."));
+    const struct streams_group_heartbeat_request *request = beat->request;
+    struct streams_member *member = epoch_group_identify(&beat->group->base, request->group_id, request->member_id,
+                                                         request->instance_id, &beat->error);
+
+    if (member == NULL) {
         return;
     }
-    group_stop(beat->group, beat->request);
-    epoch_member_remove(&beat->member->base);
-    on_member_removed(beat->group);
+    group_stop(beat->group, request);
+    if (request->member_epoch == MEMBER_EPOCH_AWAY && member->base.instance_id.data != NULL) {
+        streams_tasks_free(&member->revoking);
+        epoch_member_go_away(&member->base, member->assigned.by_role[TASK_ACTIVE]);
+        end_shutdown(beat->group);
+    } else {
+        epoch_member_remove(&member->base);
+        on_member_removed(beat->group);
+    }
     beat->response->member_id = beat->request->member_id;
     beat->response->member_epoch = beat->request->member_epoch;
 }

@@ -38,7 +38,7 @@ static void encode_member(struct record_writer *record, const struct epoch_membe
     struct streams_group_member_metadata_value value;
 
     streams_group_member_metadata_value_init(&value);
-    value.instance_id = STRING_NULL;
+    value.instance_id = base->instance_id;
     value.rack_id = base->rack_id;
     value.client_id = base->client_id;
     value.client_host = base->client_host;

@@ -20,6 +20,7 @@ static bool replay_member(struct streams_group *group, struct string id, struct 
         tags[i] = (struct streams_tag){value.client_tags[i].key, value.client_tags[i].value};
     }
     member = epoch_member_need(&group->base, id);
+    (void)epoch_member_set_instance(&member->base, value.instance_id);
     (void)epoch_member_set_client(&member->base, value.rack_id, value.client_id, value.client_host);
     (void)set_string(&member->process_id, value.process_id);
     (void)set_string(&member->endpoint_host, value.user_endpoint != NULL ? value.user_endpoint->host : STRING_NULL);

@@ -1,5 +1,6 @@
-/* The sticky task assignor of streams groups. The members' numbers of active tasks differ by at most one. Within that
- * quota, a task goes to:
+/* The sticky task assignor of streams groups. The members' numbers of active tasks differ by at most one, and so do
+ * those of stateful tasks. Each member gets an equal share of every subtopology, and the tasks that are left over are
+ * spread. Within these quotas, a task goes to:
  *
  *     1. its previous active member
  *     2. a previous standby member, which has its state
@@ -7,6 +8,7 @@
  *
  * Then the standbys of stateful tasks go to previous standby members, to the previous active member, and round-robin,
  * always on a process that does not have the task yet. A "seat" is a member's position in the round-robin order. */
+#include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "storage-node/coordinator/group/streams/streams_group.h"
 
@@ -24,7 +26,7 @@ struct seat {
     struct streams_member *member;
     int32_t process; /* the index of its process */
     int32_t rank;    /* its index among the members of its process */
-    int32_t active;
+    int32_t spare;   /* its active tasks beyond the equal shares */
     int32_t standby;
 };
 
@@ -40,6 +42,10 @@ struct assigning {
     int32_t *active;     /* by task: the seat, or NOBODY */
     int32_t standby_count;
     int32_t *standby;    /* by task: `standby_count` seats each */
+    int32_t *held;       /* by subtopology and seat: the number of active tasks */
+    int32_t *spare;      /* by subtopology: the tasks beyond the equal shares that nobody has yet */
+    bool stateful;       /* which subtopologies are being assigned */
+    bool crowded;        /* a member may get a second spare task of one subtopology */
     int32_t next;        /* the next seat in the round-robin */
 };
 
@@ -117,6 +123,26 @@ static int32_t task_number(const struct assigning *assigning, struct uuid id, in
     return NOBODY;
 }
 
+static int32_t part_of(const struct assigning *assigning, int32_t task)
+{
+    int32_t part = 0;
+
+    while (assigning->first[part + 1] <= task) {
+        part++;
+    }
+    return part;
+}
+
+static int32_t part_size(const struct assigning *assigning, int32_t part)
+{
+    return assigning->first[part + 1] - assigning->first[part];
+}
+
+static bool part_has_state(const struct assigning *assigning, int32_t part)
+{
+    return assigning->group->topology->value.subtopologies[part].state_changelog_topics_count > 0;
+}
+
 /* Calls `each` for every task that has the role in a member's previous target. */
 static void each_before(struct assigning *assigning, enum task_role role, struct quota *quota,
                         void (*each)(struct assigning *assigning, int32_t task, int32_t seat, struct quota *quota))
@@ -155,24 +181,87 @@ static bool quota_take(struct quota *quota, int32_t has)
     return has < quota->least;
 }
 
+/* `quota` is that of the spare tasks. */
+static bool add_active(struct assigning *assigning, int32_t part, int32_t task, int32_t seat, struct quota *quota)
+{
+    const int32_t share = part_size(assigning, part) / assigning->seat_count;
+    int32_t *held = &assigning->held[((size_t)part * (size_t)assigning->seat_count) + (size_t)seat];
+
+    if (*held >= share) {
+        if (assigning->spare[part] == 0 || (*held > share && !assigning->crowded) ||
+            !quota_take(quota, assigning->seats[seat].spare)) {
+            return false;
+        }
+        assigning->spare[part]--;
+        assigning->seats[seat].spare++;
+    }
+    ++*held;
+    assigning->active[task] = seat;
+    return true;
+}
+
 static void take_active(struct assigning *assigning, int32_t task, int32_t seat, struct quota *quota)
 {
-    if (assigning->active[task] == NOBODY && quota_take(quota, assigning->seats[seat].active)) {
-        assigning->active[task] = seat;
-        assigning->seats[seat].active++;
+    const int32_t part = part_of(assigning, task);
+
+    if (assigning->active[task] == NOBODY && part_has_state(assigning, part) == assigning->stateful) {
+        (void)add_active(assigning, part, task, seat, quota);
     }
 }
 
+/* Offers each task that has no member to all seats in turn. */
+static void fill_active(struct assigning *assigning, struct quota *quota)
+{
+    for (int32_t part = 0; part < assigning->part_count; part++) {
+        const int32_t end = part_has_state(assigning, part) == assigning->stateful ? assigning->first[part + 1] : 0;
+
+        for (int32_t task = assigning->first[part]; task < end; task++) {
+            for (int32_t tries = 0; assigning->active[task] == NOBODY && tries < assigning->seat_count; tries++) {
+                (void)add_active(assigning, part, task, assigning->next, quota);
+                assigning->next = (assigning->next + 1) % assigning->seat_count;
+            }
+            ASSERT(assigning->active[task] != NOBODY || !assigning->crowded);
+        }
+    }
+}
+
+/* The quota for the spare tasks of the next subtopologies, which counts those that the members already have. */
+static struct quota spare_quota(const struct assigning *assigning)
+{
+    int32_t spare = 0;
+
+    for (int32_t part = 0; part < assigning->part_count; part++) {
+        if (part_has_state(assigning, part) || !assigning->stateful) {
+            spare += part_size(assigning, part) % assigning->seat_count;
+        }
+    }
+    struct quota quota = quota_make(spare, assigning->seat_count);
+
+    for (int32_t seat = 0; seat < assigning->seat_count; seat++) {
+        quota.extra -= assigning->seats[seat].spare > quota.least;
+    }
+    return quota;
+}
+
+/* The stateful tasks come first, because moving them costs more. */
 static void assign_active(struct assigning *assigning)
 {
-    struct quota quota = quota_make(assigning->task_count, assigning->seat_count);
+    const size_t parts = (size_t)assigning->part_count;
 
-    each_before(assigning, TASK_ACTIVE, &quota, take_active);
-    each_before(assigning, TASK_STANDBY, &quota, take_active);
-    for (int32_t task = 0; task < assigning->task_count; task++) {
-        while (assigning->active[task] == NOBODY) {
-            take_active(assigning, task, assigning->next, &quota);
-            assigning->next = (assigning->next + 1) % assigning->seat_count;
+    assigning->held = arena_need(&assigning->arena, parts * (size_t)assigning->seat_count, sizeof(int32_t));
+    assigning->spare = arena_need(&assigning->arena, parts, sizeof(int32_t));
+    for (int32_t part = 0; part < assigning->part_count; part++) {
+        assigning->spare[part] = part_size(assigning, part) % assigning->seat_count;
+    }
+    for (int kind = 0; kind < 2; kind++) {
+        assigning->stateful = kind == 0;
+        struct quota quota = spare_quota(assigning);
+
+        for (int attempt = 0; attempt < 2; attempt++) {
+            assigning->crowded = attempt > 0;
+            each_before(assigning, TASK_ACTIVE, &quota, take_active);
+            each_before(assigning, TASK_STANDBY, &quota, take_active);
+            fill_active(assigning, &quota);
         }
     }
 }
@@ -186,11 +275,6 @@ static bool process_has(const struct assigning *assigning, int32_t task, int32_t
         has = assigning->seats[standby[i]].process == process;
     }
     return has;
-}
-
-static bool part_has_state(const struct assigning *assigning, int32_t part)
-{
-    return assigning->group->topology->value.subtopologies[part].state_changelog_topics_count > 0;
 }
 
 /* Returns false if the task has all its standbys, the seat's process has the task, or the member's quota is full. A
@@ -214,12 +298,7 @@ static bool add_standby(struct assigning *assigning, int32_t task, int32_t seat,
 
 static void take_standby(struct assigning *assigning, int32_t task, int32_t seat, struct quota *quota)
 {
-    int32_t part = 0;
-
-    while (assigning->first[part + 1] <= task) {
-        part++;
-    }
-    if (part_has_state(assigning, part)) {
+    if (part_has_state(assigning, part_of(assigning, task))) {
         (void)add_standby(assigning, task, seat, quota);
     }
 }
@@ -246,7 +325,7 @@ static void assign_standby(struct assigning *assigning)
     int32_t tasks = 0;
 
     for (int32_t part = 0; part < assigning->part_count; part++) {
-        tasks += part_has_state(assigning, part) ? assigning->first[part + 1] - assigning->first[part] : 0;
+        tasks += part_has_state(assigning, part) ? part_size(assigning, part) : 0;
     }
     quota = quota_make(tasks * assigning->standby_count, assigning->seat_count);
     each_before(assigning, TASK_STANDBY, &quota, take_standby);
