@@ -26,6 +26,8 @@ jobs:
           fetch-depth: 0 # the upgrade tests build earlier releases
           persist-credentials: false
       - run: ./check long
+        env:
+          CHECK_EXCUSED: kubernetes # needs control groups of version 1: run it elsewhere before a release
       - if: failure()
         uses: actions/upload-artifact@v7
         with:

@@ -11,6 +11,8 @@ out=$build/replay
 rm -rf "$out"
 mkdir -p "$out/seeds" && python3 -B tests/fuzz/seeds.py "$out/seeds" && "$build/bin/fuzz_seeds" "$out/seeds" || exit 1
 
+# The limit of libFuzzer.
+export ASAN_OPTIONS="${ASAN_OPTIONS:+$ASAN_OPTIONS:}max_allocation_size_mb=2048"
 passed=0
 failed=0
 for target in $(find tests/fuzz -name 'fuzz_*.c' | sed 's|.*/fuzz_||; s|\.c$||' | sort); do

@@ -15,6 +15,7 @@ previous=${MILLRACE_PREVIOUS_IMAGE:+$(realpath "$MILLRACE_PREVIOUS_IMAGE")}
 cd "$(dirname "$0")/../.."
 
 if ! reason=$(tests/kubernetes/testbed.py check 2>&1); then
+    case $reason in "testbed: "*) ;; *) echo "$reason" >&2; exit 1 ;; esac
     echo "kubernetes: skipped (this machine cannot run the cluster: ${reason#testbed: })"
     echo "0 passed, 0 failed, 1 skipped"
     exit 0

@@ -99,6 +99,13 @@ class Parts(Tree):
         self.assertIn("failed: hostile ended early", self.check("hostile", code=1, behaviour=(
             "*hostile/run.sh*) kill -9 $(cut -d ' ' -f 4 /proc/$PPID/stat) ;;")))
 
+    def test_a_killed_subshell_fails_its_part(self) -> None:
+        self.check("gcc", code=1, behaviour="ctest*) kill -9 $PPID ;;")
+
+    def test_wrong_variables_are_refused(self) -> None:
+        for name, value in (("CHECK_SHARE", "9/3"), ("CHECK_SHARE", "2"), ("CHECK_BASE", "orign/main")):
+            self.assertIn(name, self.check("lint", code=2, **{name: value}))
+
     def test_the_cpu_time_of_a_daemon_counts_for_its_part(self) -> None:
         burn = "$REAL_PYTHON -c 'import time\nwhile time.process_time() < 0.5: pass'"
         output = self.check("hostile", behaviour=(
@@ -131,6 +138,19 @@ class Long(Tree):
         shutil.copy(self.root / "check", self.root / "new")
         self.check("long", "hostile")
         self.assertIn("hostile", self.measured())
+
+    def test_only_a_whole_part_is_recorded(self) -> None:
+        self.check("long", "hostile", code=1, behaviour="*packages.sh*) exit 1 ;;")
+        self.check("long", "hostile", HOSTILE_TESTS="x",
+                   behaviour='*hostile/run.sh*) echo "<$HOSTILE_TESTS>" >>build/calls ;;')
+        self.assertIn("<>", self.calls)
+        (self.root / "tests/hostile/run.sh").chmod(0o644)
+        self.check("long", "hostile", code=1)
+
+    def test_a_part_that_could_not_run_fails_unless_it_is_excused(self) -> None:
+        skips = "*kubernetes/run.sh*) echo '0 passed, 0 failed, 1 skipped'; exit ;;"
+        self.check("long", "kubernetes", code=1, behaviour=skips)
+        self.check("long", "kubernetes", behaviour=skips, CHECK_EXCUSED="kubernetes")
 
     def test_parts_cannot_run_without_their_build(self) -> None:
         self.assertIn("could not run: hostile\n", self.check("long", "hostile", code=1, behaviour="ninja*) exit 1 ;;"))

@@ -77,7 +77,7 @@ else()
     sim_seeds(search replicas 1..40)
     sim_seeds(search disks 1..30)
     sim_seeds(search disks 815030006..815030006) # a metadata fetch times out during a stall of its node
-    sim_seeds(search steady 1..60)
+    sim_seeds(search steady 1..60 23..23) # that one has failed once
     sim_seeds(search mirror 1..40)
     sim_seeds(search registry 1..60)
     sim_seeds(search tier 1..40 41..80)
