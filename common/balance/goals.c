@@ -43,23 +43,23 @@ double balance_replica_load(const struct reassignment_row *row, bool leads)
 void planner_step(struct planner *planner, struct reassignment_row *row, int32_t at, struct reassignment_node *to,
                   enum balance_reason reason)
 {
-    const struct balance_step step = {(size_t)(row - planner->plan->rows), row->replicas[at], to->id, reason};
+    struct balance_step step = {.row = (size_t)(row - planner->plan->rows), .from = row->replicas[at], .to = to->id,
+                                .reason = reason};
 
     if (reason == BALANCE_LEADER) {
-        const struct reassignment_storage storage = row->storage[at];
-
-        for (int32_t i = 0; i < row->count; i++) {
+        for (int32_t i = row->count - 1; i > 0; i--) {
             if (row->replicas[i] == step.to) {
-                row->replicas[i] = step.from;
-                row->storage[at] = row->storage[i];
-                row->storage[i] = storage;
+                reassignment_prefer(planner->plan, row, i);
             }
         }
-        row->replicas[at] = step.to;
-        row->changed = true;
     } else {
         reassignment_replace(planner->plan, row, at, to);
     }
+    /* In a small cluster, one node is the only spare for all that the dead one has led. */
+    if (reason == BALANCE_HEAL && at == 0) {
+        (void)reassignment_pass_leadership(planner->plan, row);
+    }
+    step.leader = row->replicas[0];
     buffer_append(&planner->outcome->steps, &step, sizeof(step));
     planner->outcome->step_count++;
     planner->outcome->planned |= BALANCE_GOAL(reason);

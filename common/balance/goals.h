@@ -35,6 +35,7 @@ struct balance_step {
     size_t row; /* its index in the plan; the row has the replicas after the step */
     int32_t from;
     int32_t to;
+    int32_t leader; /* the preferred one after the step */
     enum balance_reason reason;
 };
 

@@ -47,6 +47,7 @@ void reassignment_plan_add_partition(struct reassignment_plan *plan, struct stri
         row->replicas[row->count++] = replicas[i];
         if (node != NULL) {
             node->replicas++;
+            node->leaders += i == 0;
         }
     }
 }
@@ -194,6 +195,7 @@ static void vacate(const struct reassignment_plan *plan, const struct reassignme
 
     if (node != NULL) {
         node->replicas--;
+        node->leaders -= at == 0;
     }
     if (directory != NULL && row->storage[at].added) {
         capacity_release(directory, row->size);
@@ -213,6 +215,7 @@ static void occupy(struct reassignment_row *row, int32_t at, struct reassignment
     row->storage[at] = reassignment_storage_in(node->disks, directory, true);
     row->changed = true;
     node->replicas++;
+    node->leaders += at == 0;
 }
 
 void reassignment_replace(const struct reassignment_plan *plan, struct reassignment_row *row, int32_t at,
@@ -247,6 +250,53 @@ static int largest_first(const void *left, const void *right)
     return (a > b) - (a < b);
 }
 
+void reassignment_prefer(const struct reassignment_plan *plan, struct reassignment_row *row, int32_t at)
+{
+    struct reassignment_node *from = reassignment_plan_node(plan, row->replicas[0]);
+    struct reassignment_node *to = reassignment_plan_node(plan, row->replicas[at]);
+    const struct reassignment_storage storage = row->storage[0];
+
+    row->replicas[0] = to->id;
+    row->replicas[at] = from->id;
+    row->storage[0] = row->storage[at];
+    row->storage[at] = storage;
+    row->changed = true;
+    from->leaders--;
+    to->leaders++;
+}
+
+bool reassignment_pass_leadership(const struct reassignment_plan *plan, struct reassignment_row *row)
+{
+    const struct reassignment_node *from = reassignment_plan_node(plan, row->replicas[0]);
+    int64_t fewest = from != NULL && from->usable ? from->leaders - 1 : 0;
+    int32_t best = 0;
+
+    for (int32_t at = 1; at < row->count; at++) {
+        const struct reassignment_node *node = reassignment_plan_node(plan, row->replicas[at]);
+
+        if (node != NULL && node->usable && node->leaders < fewest) {
+            fewest = node->leaders;
+            best = at;
+        }
+    }
+    if (best > 0) {
+        reassignment_prefer(plan, row, best);
+    }
+    return best > 0;
+}
+
+/* Reorders the replicas of the changed rows, or of `all`. Each step brings two nodes nearer to each other, so this
+ * ends. */
+static void even_out_leaders(struct reassignment_plan *plan, bool all)
+{
+    for (bool passed = true; passed;) {
+        passed = false;
+        for (size_t i = 0; i < plan->row_count; i++) {
+            passed |= (all || plan->rows[i].changed) && reassignment_pass_leadership(plan, &plan->rows[i]);
+        }
+    }
+}
+
 bool reassignment_plan_empty(struct reassignment_plan *plan, int32_t id)
 {
     struct reassignment_node *emptied = reassignment_plan_node(plan, id);
@@ -271,6 +321,7 @@ bool reassignment_plan_empty(struct reassignment_plan *plan, int32_t id)
         }
     }
     memory_free(sorted);
+    even_out_leaders(plan, false);
     return complete;
 }
 
@@ -302,6 +353,11 @@ static void drop(const struct reassignment_plan *plan, struct reassignment_row *
     memmove(&row->replicas[at], &row->replicas[at + 1], (size_t)(row->count - at) * sizeof(row->replicas[0]));
     memmove(&row->storage[at], &row->storage[at + 1], (size_t)(row->count - at) * sizeof(row->storage[0]));
     row->changed = true;
+    struct reassignment_node *next = at == 0 && row->count > 0 ? reassignment_plan_node(plan, row->replicas[0]) : NULL;
+
+    if (next != NULL) {
+        next->leaders++;
+    }
 }
 
 static void drop_leaving(const struct reassignment_plan *plan, struct reassignment_row *row,
@@ -417,6 +473,8 @@ void reassignment_plan_balance(struct reassignment_plan *plan)
             }
         }
     }
+    even_out_leaders(plan, false);
+    even_out_leaders(plan, true);
 }
 
 size_t reassignment_plan_changes(const struct reassignment_plan *plan)

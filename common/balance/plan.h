@@ -20,6 +20,7 @@ struct reassignment_node {
     int32_t id;
     struct string rack; /* empty: none */
     int64_t replicas;   /* including those that the plan assigns to it */
+    int64_t leaders;    /* those of them that are preferred leaders */
     bool usable;        /* it may receive replicas */
     bool dead;          /* its replicas are to be replaced */
     bool expected;      /* it is not usable now, but probably will be again */
@@ -110,17 +111,24 @@ struct reassignment_node *reassignment_find_rack(const struct reassignment_plan 
 void reassignment_replace(const struct reassignment_plan *plan, struct reassignment_row *row, int32_t at,
                           struct reassignment_node *node);
 
+/* Swaps the replica at `at` with the preferred leader. */
+void reassignment_prefer(const struct reassignment_plan *plan, struct reassignment_row *row, int32_t at);
+/* Does that for the replica on the usable node with the fewest leaders, if the preferred leader's has at least two
+ * more. Returns whether it has. */
+bool reassignment_pass_leadership(const struct reassignment_plan *plan, struct reassignment_row *row);
+
 /* Whether the node was added or has replicas. */
 bool reassignment_plan_knows(const struct reassignment_plan *plan, int32_t node);
 /* The next two put racks before room. If no node of the best racks has room for a replica, they choose the one with the
  * most, so that the caller can say what does not fit (capacity_exceeded). */
 
-/* Reassigns all replicas of the node. False if no node can take one of them; the others are still planned. */
+/* Reassigns all replicas of the node, and evens out the preferred leaders of those partitions. False if no node can
+ * take one of them; the others are still planned. */
 bool reassignment_plan_empty(struct reassignment_plan *plan, int32_t node);
 /* Gives each partition `count` replicas. False if there are too few usable nodes for one of them. */
 bool reassignment_plan_replicas(struct reassignment_plan *plan, int32_t count);
 /* Moves replicas that share a rack to racks that their partitions lack. Then evens out the nodes' replica counts to a
- * difference of one, as far as partitions, racks and disks allow. */
+ * difference of one, as far as partitions, racks and disks allow, and their preferred leaders likewise. */
 void reassignment_plan_balance(struct reassignment_plan *plan);
 /* The number of changed rows. */
 size_t reassignment_plan_changes(const struct reassignment_plan *plan);

@@ -73,6 +73,12 @@ static void batch_add(struct batch *batch, const struct survey_step *step, const
             move->replicas[i] = move->replicas[i] == step->from ? step->to : step->from;
         }
     }
+    for (int32_t i = 1; i < move->count; i++) {
+        if (move->replicas[i] == step->leader) {
+            move->replicas[i] = move->replicas[0];
+            move->replicas[0] = step->leader;
+        }
+    }
     trace_info("balancer_move",
                T_STRING("topic", topic_image_name(image_topic_by_id(batch->decision->image, move->topic_id))),
                T_INT("partition", move->partition), T_INT("from_node", step->from), T_INT("to_node", step->to),
@@ -98,6 +104,7 @@ static void undo_needless_healing(struct batch *batch, struct topic_partition ke
         .partition = key,
         .from = first_by_isr(partition, partition->adding, partition->adding_count, false),
         .to = first_by_isr(partition, partition->removing, partition->removing_count, true),
+        .leader = -1,
         .reason = BALANCE_RETURN,
     };
     const struct roster_node *back = roster_find(&batch->balancer->term.roster, step.to);

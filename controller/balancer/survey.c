@@ -374,6 +374,7 @@ static void take_steps(struct survey *survey, const struct reassignment_plan *pl
                                  .target = find_partition(survey->history, key)->target,
                                  .from = steps[i].from,
                                  .to = steps[i].to,
+                                 .leader = steps[i].leader,
                                  .reason = steps[i].reason,
                                  .size = steps[i].reason == BALANCE_LEADER ? 0 : row->size};
     }

@@ -39,6 +39,7 @@ struct survey_step {
     uint32_t target; /* replicas_hash of the partition's target when the step was planned */
     int32_t from;
     int32_t to;
+    int32_t leader; /* the preferred one after the step; -1: whichever is first then */
     enum balance_reason reason;
     int64_t size; /* bytes to copy */
 };

@@ -432,6 +432,57 @@ static void manual_plans_keep_and_restore_racks(void **state)
     reassignment_plan_deinit(&plan);
 }
 
+/* 48 partitions of three replicas lie evenly on the first `used` nodes. */
+static void add_even_rows(struct reassignment_plan *plan, int32_t nodes, int32_t used, float bytes_in)
+{
+    add_nodes(plan, nodes, 48, 0);
+    for (int32_t i = 0; i < 48; i++) {
+        (void)add_row(plan, (const int32_t[]){i % used, (i + 1) % used, (i + 2) % used}, 3, bytes_in, 0);
+    }
+}
+
+/* Ends the plan. */
+static void expect_leaders_up_to(struct reassignment_plan *plan, int most)
+{
+    for (size_t node = 0; node < plan->node_count; node++) {
+        int count = 0;
+
+        for (size_t i = 0; i < plan->row_count; i++) {
+            count += plan->rows[i].replicas[0] == (int32_t)node;
+        }
+        assert_in_range(count, 0, most);
+    }
+    reassignment_plan_deinit(plan);
+}
+
+static void no_plan_gathers_the_leaders_on_one_node(void **state)
+{
+    struct reassignment_plan plan;
+    size_t counts[BALANCE_REASONS];
+
+    (void)state;
+    add_even_rows(&plan, 4, 3, 0);
+    reassignment_plan_balance(&plan);
+    expect_leaders_up_to(&plan, 12);
+    add_even_rows(&plan, 4, 4, 0);
+    assert_true(reassignment_plan_empty(&plan, 0));
+    expect_leaders_up_to(&plan, 16);
+    for (int32_t replicas = 1; replicas <= 4; replicas++) {
+        add_even_rows(&plan, 4, 4, 0);
+        assert_true(reassignment_plan_replicas(&plan, replicas));
+        expect_leaders_up_to(&plan, 12);
+    }
+    for (int busy = 0; busy < 2; busy++) {
+        add_even_rows(&plan, 4, 3, busy ? 1e6F : 0);
+        (void)converge(&plan, counts);
+        expect_leaders_up_to(&plan, 16);
+        add_even_rows(&plan, 4, 4, busy ? 1e6F : 0);
+        kill_node(&plan, 0);
+        (void)converge(&plan, counts);
+        expect_leaders_up_to(&plan, 18);
+    }
+}
+
 static void a_larger_disk_gets_more(void **state)
 {
     struct reassignment_plan plan;
@@ -583,6 +634,7 @@ int main(void)
         cmocka_unit_test(healing_waits_for_a_rack_only_if_that_is_safe_and_can_help),
         cmocka_unit_test(a_drain_places_large_replicas_first_and_shows_what_does_not_fit),
         cmocka_unit_test(manual_plans_keep_and_restore_racks),
+        cmocka_unit_test(no_plan_gathers_the_leaders_on_one_node),
         cmocka_unit_test(a_larger_disk_gets_more),
         cmocka_unit_test(a_large_cluster_converges_with_few_moves_and_then_rests),
         cmocka_unit_test(any_cluster_converges_within_its_limits),

@@ -94,9 +94,9 @@ static void an_unusable_node_gets_nothing(void **state)
     (void)state;
     prepare(&plan, 2, 2);
     reassignment_plan_balance(&plan);
-    assert_int_equal(reassignment_plan_changes(&plan), 0);
     assert_false(reassignment_plan_empty(&plan, 1));
-    assert_int_equal(reassignment_plan_changes(&plan), 0);
+    assert_int_equal(plan.nodes[0].replicas + plan.nodes[1].replicas, 2 * PARTITIONS);
+    assert_int_equal(plan.nodes[1].leaders, PARTITIONS / 2);
     reassignment_plan_deinit(&plan);
 }
 

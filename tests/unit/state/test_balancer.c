@@ -452,7 +452,7 @@ static void a_queued_step_is_dropped_if_its_room_is_gone(void **state)
     prepare_disks(fixture);
     (void)roster_assess(&balancer.term.roster, fixture->image, fixture->config, &balancer.settings, fixture->now_ns);
     for (int32_t i = 0; i < 2; i++) {
-        struct survey_step step = {key_of(fixture, i), replicas_hash(&first, 1), 1, 2, BALANCE_COUNT, 500};
+        struct survey_step step = {key_of(fixture, i), replicas_hash(&first, 1), 1, 2, -1, BALANCE_COUNT, 500};
 
         space_ledger_set_size(&balancer.term.space, fixture->image, step.partition, step.size);
         report_disks(fixture, &balancer.term.roster, 0, 0);
