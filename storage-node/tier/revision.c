@@ -411,6 +411,15 @@ enum status revision_store(struct revision *revision, int32_t last_epoch, struct
 
 /* --- after a restore --- */
 
+static bool is_of_later_epoch(const struct store_name *name, const struct store_name *other)
+{
+    struct store_key key;
+    struct store_key other_key;
+
+    return store_name_parse(string_of(name->text), &key) && store_name_parse(string_of(other->text), &other_key) &&
+           key.epoch > other_key.epoch;
+}
+
 /* Loads the newest manifest, and makes it the base; or else the committed one, if there is one. */
 static enum status revision_load_newest(struct revision *revision, struct store *store, struct store_call *call)
 {
@@ -429,11 +438,18 @@ static enum status revision_load_newest(struct revision *revision, struct store 
         revision->base_name = newest;
         return STATUS_OK;
     }
+    const bool later = status == STATUS_OK && is_of_later_epoch(&newest, &revision->base_name);
+
     manifest_deinit(manifest);
     if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
         return status;
     }
     status = revision_load(revision, store, call);
+    /* The lost history has shortened the log by reversing a mirror, and has then deleted the committed manifest. */
+    if (status == STATUS_NOT_FOUND && later) {
+        revision->base_name = newest;
+        return revision_load(revision, store, call);
+    }
     /* The lost history may have erased other partitions too, but a bucket that is still being filled looks the same. */
     if (status == STATUS_NOT_FOUND && revision->erasing) {
         manifest_advance_start(manifest, revision->base.end_offset);

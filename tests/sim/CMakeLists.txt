@@ -83,6 +83,7 @@ else()
     sim_seeds(search tier 1..40 41..80)
     sim_seeds(search tier 812000698..812000698) # one response makes a damaged follower due, and pauses it
     sim_seeds(search tier 815080804..815080804) # a node needs longer for a metadata snapshot than the log keeps its tail
+    sim_seeds(search tier 815092940..815092940) # the metadata is restored from before the reversal of a tiered mirror
 endif()
 
 # Scenarios as they are written down, and three that must be found wrong, with their place.
