@@ -45,6 +45,7 @@ struct disk_space {
     uint64_t total;  /* bytes */
     uint64_t usable; /* bytes that this process may still write */
     uint64_t volume; /* equal for all paths and processes that share this space; 0: unknown */
+    bool lacks_inodes; /* hardly any further file can be created */
 };
 
 /* What is known of file_sync_below on a file system. */

@@ -225,6 +225,11 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "A log directory is full, and its replicas refuse writes.",
         "grow the disk, delete a topic, reduce retention, or move replicas: millrace move plan TOPIC --from NODE",
         "runbooks/full-disk.md"},
+    [PROBLEM_DISK_WITHOUT_INODES] = {
+        "disk_without_inodes", PROBLEM_UNHEALTHY, PROBLEM_OF_SERVER, 0,
+        "The file system of a log directory has used up its inodes, so no segment can begin.",
+        "find the many small files with du --inodes and delete them, or raise segment.bytes and segment.ms",
+        "runbooks/full-disk.md"},
     [PROBLEM_LOG_DIRECTORY_HUNG] = {
         "log_directory_hung", PROBLEM_UNHEALTHY, PROBLEM_OF_CLUSTER, PROBLEM_NAMES_SUBJECT,
         "The disk of a log directory completes no write.",

@@ -1,5 +1,6 @@
 /* BrokerHeartbeat (KIP-631). That a node was heard of is counted at once and kept in memory; only what changes its
  * state goes through the log. So a quiet cluster of any size writes nothing. */
+#include "common/metadata/directory_states.h"
 #include "common/metadata/restore.h"
 #include "controller/api/api.h"
 #include "controller/balancer/balancer.h"
@@ -59,6 +60,10 @@ void api_decide_heartbeat(const struct decision *decision, struct rpc_request *r
         broker_heartbeat_response_init(response);
         heartbeat_table_note_stall(&machine->heartbeats, body->broker_id, body->broker_epoch, env_now_ns(machine->env));
         note_disks(machine, decision, body);
+        const struct broker_image *broker = image_broker(decision->image, body->broker_id);
+
+        response->keeps_leading =
+            broker != NULL && !broker->fenced && image_node_state(decision->image, body->broker_id) != DIRECTORY_HUNG;
         return;
     }
     broker_table_heartbeat(decision, &machine->heartbeats, env_now_ns(machine->env), request->body, request->response);

@@ -9,6 +9,8 @@
 #define PROBE_IDLE_INTERVAL_MS 3000
 /* Cloud volumes stall for a few seconds now and then. */
 #define HUNG_MS 6000
+/* Longer, because such a sync may have much to write, or wait for a commit of the journal. */
+#define HUNG_SYNC_MS 10000
 #define SLOW_MS 20000
 /* Longer than the back-off of a follower that cannot write. */
 #define REFUSAL_MS 2000
@@ -37,6 +39,9 @@ static void health_note_activity(struct directory_health *health, struct directo
     health->written_per_second += (rate - health->written_per_second) / RATE_SAMPLES;
     health->idle_ms = rate > 0 ? 0 : health->idle_ms + DIRECTORY_SAMPLE_MS;
     health->stuck_ms = stuck ? health->stuck_ms + DIRECTORY_SAMPLE_MS : 0;
+    health->awaited_ms = activity.awaited_ns != 0 && activity.awaited_ns == health->seen.awaited_ns
+                             ? health->awaited_ms + DIRECTORY_SAMPLE_MS
+                             : 0;
     health->refusing_ms = activity.refusals != health->seen.refusals
                               ? REFUSAL_MS
                               : int64_max(health->refusing_ms - DIRECTORY_SAMPLE_MS, 0);
@@ -46,7 +51,8 @@ static void health_note_activity(struct directory_health *health, struct directo
 /* Returns whether the disk is quick at present. */
 static bool health_note_latency(struct directory_health *health)
 {
-    const int64_t pending_us = health->probing ? health->probe_age_ms * 1000 : 0;
+    const int64_t pending_us = 1000 * int64_max(health->probing ? health->probe_age_ms : 0,
+                                                health->awaited_ms >= HUNG_SYNC_MS ? health->awaited_ms : 0);
     const int64_t present_us =
         int64_max(int64_max(pending_us, health->probe_us), (int64_t)(health->seen.backlog_ns / 1000));
     const bool quick = present_us < DIRECTORY_SLOW_US;
@@ -68,7 +74,8 @@ static bool health_lacks_space(const struct directory_health *health, int64_t by
 /* DIRECTORY_HEALTHY: there is none. */
 static enum directory_state health_trouble(const struct directory_health *health)
 {
-    if (health->stuck_ms >= HUNG_MS || (health->state == DIRECTORY_HUNG && health->probe_us / 1000 >= HUNG_MS)) {
+    if (health->stuck_ms >= HUNG_MS || health->awaited_ms >= HUNG_SYNC_MS ||
+        (health->state == DIRECTORY_HUNG && health->probe_us / 1000 >= HUNG_MS)) {
         return DIRECTORY_HUNG;
     }
     if (health->refusing_ms > 0 || health_lacks_space(health, FULL_BYTES((int64_t)health->space.total))) {
@@ -117,7 +124,7 @@ void directory_health_probed(struct directory_health *health, int64_t took_us, s
     health->probing = false;
     health->probe_us = int64_min(took_us, (health->probe_age_ms + DIRECTORY_SAMPLE_MS) * 1000);
     health->space = space;
-    health->low_on_space = health_lacks_space(health, RECOVERED_BYTES((int64_t)space.total));
+    health->low_on_space = space.lacks_inodes || health_lacks_space(health, RECOVERED_BYTES((int64_t)space.total));
     /* A disk that is quick right after a hang has not been slow. */
     if (health->state == DIRECTORY_HUNG && health->probe_us < DIRECTORY_SLOW_US) {
         health->slow_ms = 0;

@@ -5,6 +5,7 @@
  *
  * A probe overwrites one block and syncs it, so its duration is comparable between disks whatever else they write. It
  * passes the node's own queue, so the time that the disk needs for the commits there counts like a probe's duration.
+ * Only a part of a disk may hang, so a loop whose syncs of records have stopped ending counts too.
  * Time is counted in samples, so a pause of the whole process does not look like a disk that hangs. */
 #ifndef CLUSTER_DIRECTORY_HEALTH_H
 #define CLUSTER_DIRECTORY_HEALTH_H
@@ -19,6 +20,7 @@ struct directory_activity {
     uint64_t written;  /* bytes */
     uint64_t syncs;    /* that have completed */
     uint64_t refusals; /* writes that have failed for lack of space */
+    uint64_t awaited_ns; /* no total: the earliest of the loops' in struct disk_load; 0: none waits */
     uint64_t backlog_ns; /* no total: disk_estimate_backlog_ns */
 };
 
@@ -36,6 +38,7 @@ struct directory_health {
     int64_t mean_us;
     int64_t probe_age_ms; /* since the last probe began */
     int64_t stuck_ms;     /* for which a probe has been in flight and no sync has completed */
+    int64_t awaited_ms;   /* for which none of one loop's syncs has ended */
     int64_t slow_ms;      /* grows with slow probes, and shrinks faster with quick ones */
     int64_t refusing_ms;  /* left until the last refusal stops counting */
     int64_t working_ms;   /* of quick probes with free space, since the last trouble */

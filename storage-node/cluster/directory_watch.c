@@ -32,6 +32,7 @@ struct watched_directory {
     _Atomic int64_t written_per_second;
     atomic_bool low_on_space;
     atomic_bool nearly_full;
+    atomic_bool lacks_inodes;
     atomic_bool dropped;
 };
 
@@ -103,11 +104,13 @@ static void watched_publish(struct watched_directory *directory)
     atomic_store(&directory->low_on_space, health->low_on_space);
     atomic_store(&directory->nearly_full,
                  health->space.usable < health->space.total / 100 * DISK_FREE_PERCENT_MIN);
+    atomic_store(&directory->lacks_inodes, health->space.lacks_inodes);
     atomic_store(&directory->state, (int8_t)health->state);
     if (health->state >= DIRECTORY_FULL && !directory->warned) {
         directory->warned = true;
         trace_warn("log_directory_cannot_store", T_TEXT("path", directory->path),
-                   T_TEXT("state", directory_state_name(health->state)));
+                   T_TEXT("state", directory_state_name(health->state)),
+                   T_TEXT("inodes", health->space.lacks_inodes ? "used up" : "free"));
     } else if (health->state == DIRECTORY_HEALTHY && directory->warned) {
         directory->warned = false;
         trace_info("log_directory_recovered", T_TEXT("path", directory->path));
@@ -212,6 +215,14 @@ const char *directory_watch_nearly_full(const struct directory_watch *watch, siz
                    !atomic_load(&directory->dropped)
                ? directory->path
                : NULL;
+}
+
+const char *directory_watch_without_inodes(const struct directory_watch *watch, size_t index)
+{
+    const struct watched_directory *directory = &watch->directories[index];
+
+    ASSERT(index < watch->count);
+    return atomic_load(&directory->lacks_inodes) && !atomic_load(&directory->dropped) ? directory->path : NULL;
 }
 
 void directory_watch_report(const struct directory_watch *watch, struct arena *arena,

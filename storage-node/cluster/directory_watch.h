@@ -31,6 +31,8 @@ void directory_watch_drop(struct directory_watch *watch, size_t directory);
 bool directory_watch_finds_hang(const struct directory_watch *watch);
 /* Its path if less than DISK_FREE_PERCENT_MIN of a directory's disk is free, but it is not full; else NULL. */
 const char *directory_watch_nearly_full(const struct directory_watch *watch, size_t index);
+/* Likewise if its file system has used up its inodes. */
+const char *directory_watch_without_inodes(const struct directory_watch *watch, size_t index);
 /* Whether the directory is full, or will be in a moment. */
 bool directory_watch_lacks_space(const struct directory_watch *watch, size_t index);
 /* Sets `request->disks`, with memory from `arena`. */

@@ -5,6 +5,7 @@
 #include "common/rpc/client/channel.h"
 #include "common/rpc/server/auth/access.h"
 #include "common/trace/trace.h"
+#include "common/wire/error.h"
 #include "storage-node/cluster/controller_list.h"
 #include "storage-node/cluster/directory_watch.h"
 #include "wire/broker_heartbeat.h"
@@ -64,6 +65,7 @@ struct stall_watch {
     struct rpc_channel channel;
     struct rpc_call call;
     bool calling;
+    bool replaced; /* during this stall, the controller has said that other nodes take over */
     uint32_t beat_count;
     struct stall_beat beats[];
 };
@@ -97,7 +99,11 @@ static bool stall_address(void *context, struct rpc_client_options *client)
 static void stall_reported(struct rpc_call *call)
 {
     struct stall_watch *watch = call->context;
+    const struct broker_heartbeat_response *response = call->response;
 
+    if (call->status == STATUS_OK && response->error_code == ERROR_NONE) {
+        watch->replaced = !response->keeps_leading;
+    }
     watch->calling = false;
     rpc_call_deinit(call);
 }
@@ -216,7 +222,8 @@ static void stall_tick(void *context)
     if (stalled) {
         stall_report(watch);
     }
-    stall_set_blocked(watch, lasting && directory_watch_finds_hang(watch->disks));
+    watch->replaced &= stalled;
+    stall_set_blocked(watch, lasting && watch->replaced && directory_watch_finds_hang(watch->disks));
     env_timer_start(watch->env, &watch->timer, STALL_TICK_MS * NS_PER_MS);
 }
 

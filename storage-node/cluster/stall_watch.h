@@ -7,7 +7,8 @@
  * timeouts still apply to a loop that hangs.
  *
  * A loop that a hung disk blocks holds up requests and metadata for the whole node. Clients would wait for their
- * timeouts although other nodes lead, so the watch then closes their connections (decision 96).
+ * timeouts although other nodes lead, so the watch then closes their connections (decision 96). It does not if nobody
+ * can take over, as when all disks hang: producers would only repeat what the node is about to append.
  *
  * Unless stated otherwise, functions belong to the first of the watched loops. */
 #ifndef CLUSTER_STALL_WATCH_H

@@ -357,6 +357,7 @@ static void lap_done(struct env_job *job)
         file_unref(slice->file);
     }
     lap->count = 0;
+    disk_load_count_sync(&round->pace->load, -1, now_ns);
     /* A catch-up gets only a part of the disk, beside work whose bytes are not counted. */
     if (round->class != DISK_CLASS_CATCH_UP && sample.bytes >= 2 * (uint64_t)lap->grant.bytes) {
         sample.kind = DISK_SAMPLE_BACKLOG;
@@ -418,6 +419,7 @@ static void lap_start(struct log_round *round, struct lap_limits limits)
         }
         lap->grant = disk_queue_begin(round->queue, round->class, disk_queue_share(round->queue, round->class));
         lap->began_ns = env_now_ns(round->env);
+        disk_load_count_sync(&round->pace->load, 1, lap->began_ns);
         lap->window = limits.window;
         lap->job = (struct env_job){.work = lap_work, .done = lap_done};
         env_submit_to(round->env, ENV_LANE_SYNC, round->drive, &lap->job);

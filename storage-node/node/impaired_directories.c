@@ -21,7 +21,11 @@ static struct directory_activity node_directory_activity(void *context, size_t d
 
     for (uint32_t i = 0; i < service->shard_count; i++) {
         const struct disk_load *load = &service->shards[i].replicas.paces[directory].load;
+        const uint64_t awaited_ns = load->awaited_ns;
 
+        if (awaited_ns != 0 && (sum.awaited_ns == 0 || awaited_ns < sum.awaited_ns)) {
+            sum.awaited_ns = awaited_ns;
+        }
         sum.written += load->written;
         sum.syncs += load->syncs;
         sum.refusals += load->refusals;

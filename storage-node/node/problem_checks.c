@@ -131,8 +131,12 @@ static void check_free_space(const struct node *node, struct problems *problems)
 {
     for (size_t i = 0; node->directory_watch != NULL && i < directories_count(node->service.directories); i++) {
         const char *path = directory_watch_nearly_full(node->directory_watch, i);
+        const char *crowded = directory_watch_without_inodes(node->directory_watch, i);
 
-        if (path != NULL) {
+        if (crowded != NULL) {
+            problems_add(problems, PROBLEM_DISK_WITHOUT_INODES,
+                         "the disk of %s has no free inodes, so free bytes do not help: delete small files", crowded);
+        } else if (path != NULL) {
             problems_add(problems, PROBLEM_DISK_NEARLY_FULL,
                          "less than %d %% of the disk of %s is free: grow the disk, reduce retention, or move "
                          "partitions",

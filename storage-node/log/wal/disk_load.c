@@ -26,6 +26,16 @@ void disk_load_note_bytes(struct disk_load *load, struct disk_bytes bytes, uint6
     atomic_store_explicit(&load->written, load->total.written, memory_order_relaxed);
 }
 
+void disk_load_count_sync(struct disk_load *load, int change, uint64_t now_ns)
+{
+    if (load != NULL) {
+        load->syncing += (uint32_t)change;
+        if (change < 0 || load->syncing == 1) {
+            atomic_store_explicit(&load->awaited_ns, load->syncing > 0 ? now_ns | 1 : 0, memory_order_relaxed);
+        }
+    }
+}
+
 void disk_load_add_rates(const struct disk_load *load, uint64_t now_ns, struct disk_bytes *per_second)
 {
     if (now_ns < load->ended_ns + (2 * LOAD_PERIOD_NS)) {

@@ -120,6 +120,7 @@ static void frame_end(struct wal_writer *writer, enum status status)
     const uint64_t start = atomic_exchange(&group->file_end, writer->file.end);
     const bool filled = start < wal_file_limit(wal) && writer->file.end >= wal_file_limit(wal);
 
+    disk_load_count_sync(wal->options.load, -1, env_now_ns(wal->options.env));
     if (status == STATUS_OK) {
         ASSERT(writer->file.end > start + writer->size);
     } else if (status == STATUS_NO_SPACE || status == STATUS_NO_DESCRIPTORS) {
@@ -220,6 +221,7 @@ static void frame_start(struct wal_writer *writer)
     }
     writer->mean_size = (writer->mean_size * (MEAN_FRAMES - 1) + writer->size) / MEAN_FRAMES;
     writer->began_ns = env_now_ns(wal->options.env);
+    disk_load_count_sync(wal->options.load, 1, writer->began_ns);
     writer->alone = writer_queue(writer) != NULL && disk_queue_is_empty(writer_queue(writer));
     writer->extends = file->end + wal_padded(WAL_FRAME_HEADER_SIZE + writer->size) > file->size;
     if (loop_may_submit(writer)) {

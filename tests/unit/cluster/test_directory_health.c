@@ -99,6 +99,20 @@ static void a_disk_hangs_only_if_no_sync_completes(void **state UNUSED)
     assert_in_range(seconds_until(&disk, DIRECTORY_HEALTHY, QUICK_MS), 10, 13);
 }
 
+static void a_sync_that_never_ends_is_a_hang_although_probes_pass(void **state UNUSED)
+{
+    struct model disk = started(GIB, QUICK_MS);
+
+    disk.step.syncs = 1; /* of another loop */
+    for (disk.activity.awaited_ns = 1; disk.activity.awaited_ns < 5; disk.activity.awaited_ns++) {
+        assert_int_equal(run(&disk, 9, QUICK_MS), DIRECTORY_HEALTHY);
+    }
+    assert_in_range(seconds_until(&disk, DIRECTORY_HUNG, QUICK_MS), 10, 11);
+    assert_true(disk.health.latency_us >= 10000000); /* the controller compares that with other disks */
+    disk.activity.awaited_ns = 0;
+    assert_in_range(seconds_until(&disk, DIRECTORY_HEALTHY, QUICK_MS), 10, 13);
+}
+
 static void a_disk_whose_every_sync_hangs_stays_hung(void **state UNUSED)
 {
     struct model disk = started(GIB, QUICK_MS);
@@ -190,6 +204,7 @@ int main(void)
         cmocka_unit_test(a_start_proves_nothing),
         cmocka_unit_test(short_stalls_and_pauses_are_no_trouble),
         cmocka_unit_test(a_disk_hangs_only_if_no_sync_completes),
+        cmocka_unit_test(a_sync_that_never_ends_is_a_hang_although_probes_pass),
         cmocka_unit_test(a_disk_whose_every_sync_hangs_stays_hung),
         cmocka_unit_test(a_disk_is_slow_if_it_stays_so),
         cmocka_unit_test(a_disk_that_needs_long_for_its_backlog_is_slow),

@@ -505,6 +505,16 @@ groups:
           summary: '{{ $labels.millrace_cluster }}: A log directory is full, and its replicas refuse writes.'
           description: 'grow the disk, delete a topic, reduce retention, or move replicas: millrace move plan TOPIC --from NODE'
           runbook: 'runbooks/full-disk.md'
+      - alert: MillraceDiskWithoutInodes
+        expr: '(max without (name, severity) (millrace_problem{name="disk_without_inodes", severity="unhealthy"})) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info'
+        for: 1m
+        labels:
+          severity: critical
+          problem: disk_without_inodes
+        annotations:
+          summary: '{{ $labels.millrace_cluster }}: {{ $labels.instance }}: The file system of a log directory has used up its inodes, so no segment can begin.'
+          description: 'find the many small files with du --inodes and delete them, or raise segment.bytes and segment.ms'
+          runbook: 'runbooks/full-disk.md'
       - alert: MillraceLogDirectoryHung
         expr: 'max by (millrace_cluster, millrace_cluster_id) ((max without (name, severity) (millrace_problem{name="log_directory_hung", severity="unhealthy"})) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info)'
         for: 1m
