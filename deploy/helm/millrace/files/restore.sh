@@ -56,9 +56,14 @@ set_aside() {
     echo "restore: the old metadata is now in $aside"
 }
 
+# The previous step ends before its controller listens.
 need_controller() {
-    [ -n "$(find_running 9093 "$CONTROLLER_PODS")" ] ||
-        refuse "no controller runs: run recover --yes or backup --yes in one controller's pod first"
+    until_s=$(($(date +%s) + 15))
+    while [ -z "$(find_running 9093 "$CONTROLLER_PODS")" ]; do
+        [ "$(date +%s)" -lt "$until_s" ] ||
+            refuse "no controller runs: run recover --yes or backup --yes in one controller's pod first"
+        sleep 1
+    done
 }
 
 is_released() { [ "$(cat "$RESTORE_MARK" 2>/dev/null)" = "$RESTORE_NAME" ]; }
