@@ -25,6 +25,9 @@ void partition_log_note_skipped_head(struct partition_log *log)
 {
     char path[DISK_PATH_MAX];
 
+    if (partition_log_first_present(log) == log->log_start) {
+        return;
+    }
     log_file_path(&log->files, SKIPPED_FILE_NAME, path);
     if (path_probe(log->files.disk, path, FILE_WRITE | FILE_CREATE) == STATUS_OK) {
         log_mark_dirty(log, DIRTY_NAMES);

@@ -9,7 +9,8 @@
 int64_t partition_log_first_present(const struct partition_log *log);
 /* Whether a suspect segment is being verified, so that more records may soon be found missing. */
 bool partition_log_checks_suspect(const struct partition_log *log);
-/* Call before the missing first records are given up, so that recovery keeps their segments if they are put back. */
+/* Call before the log start rises. If the first records are missing, recovery will keep their segments should they be
+ * put back. */
 void partition_log_note_skipped_head(struct partition_log *log);
 /* Writes an empty batch that takes the log end offset up to `end`. Fails like partition_log_flush. */
 MUST_USE enum status partition_log_skip_to(struct partition_log *log, int64_t end, int32_t leader_epoch);

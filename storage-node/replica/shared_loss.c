@@ -39,7 +39,6 @@ static bool loss_move_start(struct partition *partition, int64_t offset)
     if (offset <= partition_log_start_offset(partition->log)) {
         return false;
     }
-    partition_log_note_skipped_head(partition->log);
     (void)!partition_log_delete_before(partition->log, offset, offset); /* maintenance deletes what is left */
     const bool moved = partition_log_start_offset(partition->log) == offset;
 

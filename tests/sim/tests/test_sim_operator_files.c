@@ -300,9 +300,8 @@ static void check(struct rig *rig, bool lost)
     assert_null(sim_failure(stage_world(rig->stage)));
 }
 
-static void run_seed(uint64_t seed, bool trace)
+static struct rig *rig_create(uint64_t seed, bool trace)
 {
-    static bool (*const faults[])(struct rig *rig) = {delete_oldest, delete_oldest, delete_newest, copy_in_two_passes};
     static const char *const node_settings[] = {"log.dirs=/data/a", "log.flush.offset.checkpoint.interval.ms=1000",
                                                 "log.scrub.interval.ms=20000", NULL};
     const char *const settings[] = {"segment.ms=2000", seed % 2 ? "min.insync.replicas=2" : NULL, NULL};
@@ -325,6 +324,14 @@ static void run_seed(uint64_t seed, bool trace)
         .kind = ERRAND_CREATE_TOPIC, .partitions = 1, .replicas = (int16_t)rig->nodes, .settings = settings});
     write_segments(rig, SEGMENTS);
     rig->topic_id = topic_image_id(image_topic_by_name(peek_image(rig->cluster), STRING(TOPIC)));
+    return rig;
+}
+
+static void run_seed(uint64_t seed, bool trace)
+{
+    static bool (*const faults[])(struct rig *rig) = {delete_oldest, delete_oldest, delete_newest, copy_in_two_passes};
+    struct rig *rig = rig_create(seed, trace);
+
     for (int step = 0; step < STEPS; step++) {
         const bool lost = faults[draw(rig, ARRAY_COUNT(faults))](rig);
 
@@ -345,10 +352,47 @@ static void the_rest_of_a_log_is_served(void **state)
     }
 }
 
+static void count_set_aside(void *count, const char *name, enum disk_kind kind)
+{
+    (void)kind;
+    *(int *)count += strstr(name, TAIL_DIRECTORY_ENDING) != NULL;
+}
+
+static void every_replica_sets_aside_what_is_put_back_with_its_hidden_files(void **state)
+{
+    struct rig *rig = rig_create(1, false);
+
+    (void)state;
+    end_all(rig, STOP);
+    copy_on_all(rig, rig->directory, "/data/saved");
+    for (unsigned i = 0; i < rig->nodes; i++) {
+        const struct log_files files = files_on(rig, i);
+
+        assert_int_equal(segment_remove_part(&files, 0, SEGMENT_LOG, ""), STATUS_OK);
+    }
+    start_all(rig);
+    stage_run_for(rig->stage, TIMEOUT_NS);
+    end_all(rig, STOP);
+    copy_on_all(rig, "/data/saved", rig->directory);
+    start_all(rig);
+    stage_run_for(rig->stage, SETTLE_NS);
+    for (unsigned i = 0; i < rig->nodes; i++) {
+        int count = 0;
+
+        assert_int_equal(disk_list(files_on(rig, i).disk, "/data/a", count_set_aside, &count), STATUS_OK);
+        assert_int_equal(count, 1);
+    }
+    stage_destroy(rig->stage);
+    memory_free(rig);
+}
+
 int main(int argc, char **argv)
 {
     uint64_t seeds[] = {argc > 2 ? strtoull(argv[1], NULL, 10) : 1, argc > 1 ? strtoull(argv[argc - 1], NULL, 10) : 24};
-    const struct CMUnitTest tests[] = {cmocka_unit_test_prestate(the_rest_of_a_log_is_served, seeds)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_prestate(the_rest_of_a_log_is_served, seeds),
+        cmocka_unit_test(every_replica_sets_aside_what_is_put_back_with_its_hidden_files),
+    };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
