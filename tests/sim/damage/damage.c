@@ -1,4 +1,5 @@
 /* See damage.h. */
+#include "storage-node/replica/set/replica_repair.h"
 #include "tests/sim/damage/damage.h"
 
 #include "common/base/ids.h"
@@ -451,6 +452,29 @@ static bool is_behind(const struct damage *damage, const struct incident *incide
     return end < committed_elsewhere(damage, incident, row);
 }
 
+struct repair_search {
+    const struct partition *replica;
+    bool skipped_head;
+};
+
+static void note_skipped_head(void *context, const struct partition *partition, const struct repair_report *report)
+{
+    struct repair_search *search = context;
+
+    search->skipped_head |= partition == search->replica && report->state == REPAIR_LOST &&
+                            report->damage.to > 0 && report->damage.to <= partition->log->log_start;
+}
+
+/* First records that no replica has leave a notice until the node restarts (docs/damage.md). Retention may have deleted
+ * them, which a leader forgets when it crashes after losing its start mark. The ledger finds any real loss. */
+static bool reports_repair(const struct partition *replica)
+{
+    struct repair_search search = {.replica = replica};
+
+    replica_set_each_repair(replica->set, note_skipped_head, &search);
+    return replica->repair.own != NULL && !search.skipped_head;
+}
+
 static const char *incident_pending(const struct damage *damage, struct incident *incident,
                                     const struct partition_image *row)
 {
@@ -473,7 +497,7 @@ static const char *incident_pending(const struct damage *damage, struct incident
         count_situations(damage, incident, replica, row);
         return defect;
     }
-    if (partition_log_damage(log, NULL) || replica->repair.own != NULL || replica->lacks) {
+    if (partition_log_damage(log, NULL) || reports_repair(replica) || replica->lacks) {
         return "it reports damage";
     }
     if (!ids_have(row->isr, row->isr_count, id) || replica->role.partition_epoch != row->partition_epoch) {

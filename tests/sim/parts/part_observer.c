@@ -172,7 +172,7 @@ static const struct question questions[] = {
     CONSUMER(ERROR_INVALID_REGULAR_EXPRESSION, .subscribed_topic_regex = TEXT("(")),
     STREAMS(ERROR_GROUP_ID_NOT_FOUND, .member_epoch = 5),
     STREAMS(ERROR_INVALID_REQUEST, .member_epoch = 0),
-    STREAMS(ERROR_INVALID_REQUEST, .member_epoch = 5, .instance_id = TEXT("static")),
+    STREAMS(ERROR_GROUP_ID_NOT_FOUND, .member_epoch = 5, .instance_id = TEXT("static")),
     STREAMS(ERROR_STREAMS_INVALID_TOPOLOGY, .topology = &forbidden_topology),
 };
 

@@ -16,6 +16,7 @@
 #include "tests/sim/queues/queue_meetings.h"
 #include "tests/sim/situations.h"
 #include "tests/sim/thresholds.h"
+#include "tests/sim/world/world.h"
 
 #define PRODUCERS 2
 #define CONSUMERS_MAX 6
@@ -30,6 +31,7 @@
 #define OVERDUE_RECORDS (3 * QUEUE_SHORT_SEARCH)
 /* Longer than the last fetch and the longest lock, after which a leader forgets a member. */
 #define OVERDUE_DELAY_MS 3500
+#define DISTANT_NS (50 * NS_PER_MS)
 #define SEEK_RECORDS 12
 #define SEEK_DELAY_MOST_MS 3000
 #define SLOW_RECORDS_MAX 4
@@ -110,7 +112,8 @@ static bool queues_configure(struct scene *scene, void *state)
         group->committed_only = draw(scene, 0, 1) == 0;
         group->dead_letters = draw(scene, 0, 3) > 0;
         group->paced = draw(scene, 0, 1) == 0;
-        group->lock_ms = draw(scene, 1000, 2000);
+        /* A lock begins before the node has replicated it, so distant nodes leave nothing of a short one. */
+        group->lock_ms = draw(scene, scene->world->layout.distance_most_ns > DISTANT_NS ? 2000 : 1000, 2000);
         group->backoff_ms = draw(scene, 0, 1) * draw(scene, 100, 600);
         group->backoff_max_ms = draw(scene, 600, 1500);
         group->attempts_max = (int16_t)draw(scene, 2, 10);

@@ -103,7 +103,8 @@ static void audit_take_letters(void *context, const struct batch_header *header,
     struct audit *audit = context;
     struct record record;
 
-    while (header->base_offset < audit->end && record_next(records, &record) == STATUS_OK) {
+    /* A leader may write a no-op marker to any partition. */
+    while (!header->control && header->base_offset < audit->end && record_next(records, &record) == STATUS_OK) {
         audit_take_letter(audit, &record);
     }
 }
