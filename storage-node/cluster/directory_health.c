@@ -11,6 +11,7 @@
 #define HUNG_MS 6000
 /* Longer, because such a sync may have much to write, or wait for a commit of the journal. */
 #define HUNG_SYNC_MS 10000
+#define HUNG_SYNC_PROBES 20
 #define SLOW_MS 20000
 /* Longer than the back-off of a follower that cannot write. */
 #define REFUSAL_MS 2000
@@ -48,6 +49,12 @@ static void health_note_activity(struct directory_health *health, struct directo
     health->seen = activity;
 }
 
+/* One such sync may cover several files, each of which takes as long as a probe on a slow disk. */
+static bool health_sync_hangs(const struct directory_health *health)
+{
+    return health->awaited_ms >= HUNG_SYNC_MS + (HUNG_SYNC_PROBES * health->probe_us / 1000);
+}
+
 /* Returns whether the disk is quick at present. */
 static bool health_note_latency(struct directory_health *health)
 {
@@ -74,7 +81,7 @@ static bool health_lacks_space(const struct directory_health *health, int64_t by
 /* DIRECTORY_HEALTHY: there is none. */
 static enum directory_state health_trouble(const struct directory_health *health)
 {
-    if (health->stuck_ms >= HUNG_MS || health->awaited_ms >= HUNG_SYNC_MS ||
+    if (health->stuck_ms >= HUNG_MS || health_sync_hangs(health) ||
         (health->state == DIRECTORY_HUNG && health->probe_us / 1000 >= HUNG_MS)) {
         return DIRECTORY_HUNG;
     }
