@@ -56,8 +56,9 @@ static enum broker_state next_state(const struct decision *decision, const struc
                                     const struct broker_image *broker, const struct broker_heartbeat_request *request)
 {
     const struct heartbeat *row = heartbeat_table_find(heartbeats, broker->id);
-    const bool want_fence =
-        request->want_fence || (request->blocked && disk_reports_fence_blocked(decision->image, broker));
+    /* One that is far behind would go on leading in stale epochs, and refuse its producers. */
+    const bool want_fence = request->want_fence || (row != NULL && row->behind) ||
+                            (request->blocked && disk_reports_fence_blocked(decision->image, broker));
 
     if (broker->fenced) {
         if (request->want_shut_down) {
@@ -163,6 +164,7 @@ void broker_table_heartbeat(const struct decision *decision, struct heartbeat_ta
     /* Nobody has read what is not there yet, whatever they say. */
     heartbeat_table_touch(heartbeats, broker->id, broker->epoch,
                           request->current_metadata_offset < end ? request->current_metadata_offset : end, now_ns);
+    heartbeat_table_note_progress(heartbeats, broker->id, end, now_ns);
     heartbeat_table_expect(heartbeats, broker->id, request->interval_ms);
     heartbeat_table_note_address(heartbeats, request);
     if (broker->in_controlled_shutdown && !leads(decision->image, broker->id)) {

@@ -6,6 +6,7 @@
 #include "common/base/ids.h"
 #include "common/base/memory.h"
 #include "common/env/env.h"
+#include "common/trace/trace.h"
 #include "wire/broker_heartbeat.h"
 
 #include <stdio.h>
@@ -111,6 +112,35 @@ void heartbeat_table_touch(struct heartbeat_table *table, int32_t broker_id, int
     row_end_silence(table, row, now_ns);
     if (metadata_offset > row->metadata_offset) {
         row->metadata_offset = metadata_offset;
+    }
+}
+
+static bool most_others_keep_up(const struct heartbeat_table *table, const struct heartbeat *row, uint64_t now_ns)
+{
+    size_t current = 0;
+
+    for (const struct heartbeat *other = table->rows; other < table->rows + table->count; other++) {
+        current += other != row && !other->behind && now_ns < other->awaited_ns + (HEARTBEAT_BEHIND_NS / 4);
+    }
+    return 2 * current > table->count - 1;
+}
+
+void heartbeat_table_note_progress(struct heartbeat_table *table, int32_t broker_id, int64_t last_offset,
+                                   uint64_t now_ns)
+{
+    struct heartbeat *row = row_find(table, broker_id);
+
+    ASSERT(row != NULL);
+    const uint64_t waited_ns = now_ns - row->awaited_ns;
+
+    if (row->awaited_ns == 0 || row->metadata_offset >= row->awaited_offset) {
+        row->behind &= waited_ns > HEARTBEAT_BEHIND_NS / 4;
+        row->awaited_offset = last_offset;
+        row->awaited_ns = now_ns;
+    } else if (!row->behind && waited_ns >= HEARTBEAT_BEHIND_NS && most_others_keep_up(table, row, now_ns)) {
+        row->behind = true;
+        trace_warn("node_far_behind", T_INT("broker", broker_id), T_INT("offset", row->metadata_offset),
+                   T_INT("last_offset", last_offset));
     }
 }
 

@@ -25,6 +25,9 @@ struct broker_heartbeat_response;
 /* The limit of the heartbeat's lists. Further suspects wait until these are fenced or heard of. */
 #define HEARTBEAT_SUSPECTS_MAX 128
 
+/* Long enough for a snapshot of a large cluster to cross a slow link. */
+#define HEARTBEAT_BEHIND_NS UINT64_C(60000000000)
+
 /* Of one log directory, as in `disks` of BrokerHeartbeat. */
 struct disk_measurement {
     int64_t latency_us;
@@ -51,6 +54,9 @@ struct heartbeat {
     uint64_t reconnect_ns;    /* how long it may need to replace its connection, as it reports; 0: unknown */
     bool abandoned;           /* with lost_ns: the node has probably closed the connection itself, and still runs */
     int64_t metadata_offset;  /* last one it said it has read, -1 if it has not said */
+    int64_t awaited_offset;   /* the metadata log's last one at `awaited_ns`; renewed when the node has read it */
+    uint64_t awaited_ns;
+    bool behind;              /* see heartbeat_table_note_progress */
     int64_t shutdown_offset;  /* what others must have read before it may go; -1: not leaving */
     bool strays_adopted;      /* after a restore: every partition that it has on disk lists it as a replica */
     bool assumed;             /* it was there when this controller became active, which has not heard of it yet */
@@ -84,6 +90,10 @@ void heartbeat_table_restart(struct heartbeat_table *table, const struct image *
 /* The node was heard of. A new epoch starts a new row. */
 void heartbeat_table_touch(struct heartbeat_table *table, int32_t broker_id, int64_t epoch, int64_t metadata_offset,
                            uint64_t now_ns);
+/* Updates `behind` after heartbeat_table_touch; `last_offset` is the metadata log's. A node is behind once it lacks
+ * records that are HEARTBEAT_BEHIND_NS old while most others keep up, and until it keeps up again. */
+void heartbeat_table_note_progress(struct heartbeat_table *table, int32_t broker_id, int64_t last_offset,
+                                   uint64_t now_ns);
 /* The node promises a heartbeat at least every `interval_ms`; 0 or less: it does not say. The row must exist. */
 void heartbeat_table_expect(struct heartbeat_table *table, int32_t broker_id, int32_t interval_ms);
 /* Keeps `address_pending` and a valid `machine_name` of a heartbeat. The row must exist. */

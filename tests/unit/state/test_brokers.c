@@ -273,6 +273,44 @@ static void a_silent_node_is_fenced_and_leads_again_when_it_returns(void **state
     }
 }
 
+/* Each node reports once a second, and those up to `stuck` have read only up to `offset`. */
+static void beat_for(struct fixture *fixture, int seconds, int32_t stuck, int64_t offset)
+{
+    struct broker_heartbeat_request request;
+    struct broker_heartbeat_response response;
+
+    broker_heartbeat_request_init(&request);
+    for (int second = 0; second < seconds; second++) {
+        fixture->now_ns += HEARTBEAT_BEHIND_NS / 60;
+        for (request.broker_id = 1; request.broker_id <= 3; request.broker_id++) {
+            request.broker_epoch = image_broker(fixture->image, request.broker_id)->epoch;
+            request.current_metadata_offset = request.broker_id <= stuck ? offset : image_offset(fixture->image);
+            broker_table_heartbeat(decide(fixture), &fixture->heartbeats, fixture->now_ns, &request, &response);
+            if (fixture->records.count > 0) {
+                commit(fixture);
+            }
+        }
+    }
+}
+
+static void only_a_node_that_alone_stays_far_behind_is_fenced(void **state)
+{
+    struct fixture *fixture = *state;
+
+    start_nodes(fixture, 3);
+    const int64_t offset = image_offset(fixture->image);
+
+    (void)register_node(fixture, 4, 0);
+    beat_for(fixture, 100, 3, offset);
+    assert_false(image_broker(fixture->image, 1)->fenced);
+    beat_for(fixture, 2, 1, offset);
+    assert_true(image_broker(fixture->image, 1)->fenced);
+    beat_for(fixture, 100, 1, offset);
+    assert_true(image_broker(fixture->image, 1)->fenced);
+    beat_for(fixture, 3, 0, 0);
+    assert_false(image_broker(fixture->image, 1)->fenced);
+}
+
 static void a_new_active_controller_gives_every_node_a_whole_session(void **state)
 {
     struct fixture *fixture = *state;
@@ -476,6 +514,7 @@ int run_broker_tests(void)
         TEST(a_new_incarnation_starts_fenced_and_its_partitions_wait_for_it),
         TEST(a_stale_epoch_is_told_so),
         TEST(a_silent_node_is_fenced_and_leads_again_when_it_returns),
+        TEST(only_a_node_that_alone_stays_far_behind_is_fenced),
         TEST(a_new_active_controller_gives_every_node_a_whole_session),
         TEST(a_node_that_leads_leaves_when_others_know_of_it),
         TEST(a_node_that_leads_nothing_leaves_at_once),
