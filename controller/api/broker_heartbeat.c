@@ -9,6 +9,9 @@
 #include "controller/state/restore.h"
 #include "wire/broker_heartbeat.h"
 
+/* Several heartbeats long, so that a lost response or metadata that is still on its way does no harm. */
+#define SILENCE_TOLD_NS (5 * NS_PER_SECOND)
+
 /* With the last of them an unclean election may be due. */
 static void note_log_ends(struct machine *machine, const struct broker_heartbeat_request *body)
 {
@@ -82,6 +85,9 @@ void api_decide_heartbeat(const struct decision *decision, struct rpc_request *r
             machine_names_refresh(machine);
         }
         response->records_disks = true;
+        if (env_now_ns(machine->env) - machine->silence_ns < SILENCE_TOLD_NS) {
+            response->silence_offset = machine->silence_offset;
+        }
         API_LIST_CONTROLLERS(request, response);
     }
     sessions_arm(machine);

@@ -170,6 +170,9 @@ struct machine {
         uint64_t commits;   /* batches decided here, ... */
         uint64_t commit_ns; /* ... and how long they took all together */
     } tally;
+    /* The last node that was fenced without closing its connection: when, and the metadata offset afterwards. */
+    uint64_t silence_ns;
+    int64_t silence_offset;
 };
 
 /* Opens the quorum in options->quorum.directory, which may block on the disk. On failure handler->fatal was called and

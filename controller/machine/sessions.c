@@ -33,6 +33,10 @@ static void session_ended(struct machine_write *write, enum status status)
     trace_warn("broker_fenced", T_INT("broker", ended->broker_id), T_TEXT("why", fence_reason(ended)),
                T_STATUS("status", status));
     machine->tally.silent_nodes += ended->silent && status == STATUS_OK ? 1 : 0;
+    if (status == STATUS_OK && (ended->silent || !ended->disconnected)) {
+        machine->silence_ns = env_now_ns(machine->env);
+        machine->silence_offset = image_offset(machine->image);
+    }
     memory_free(ended);
     if (machine->active) {
         sessions_arm(machine);

@@ -1,12 +1,17 @@
 /* What the node does when it hears the controller, or when the controller or another node may be silent. */
 #include "common/base/memory.h"
 #include "common/rpc/client/channel.h"
+#include "common/rpc/server/reconnection.h"
+#include "common/trace/trace.h"
 #include "storage-node/cluster/alter_partition_sender.h"
 #include "storage-node/cluster/directory_watch.h"
 #include "storage-node/cluster/stall_watch.h"
 #include "storage-node/node/node_private.h"
 #include "storage-node/peer/peer_probe.h"
 #include "wire/broker_heartbeat.h"
+
+#define RECONNECTION_TURNS 3
+#define RECONNECTION_TURN_NS NS_PER_SECOND
 
 /* The nodes that the controller knows to be running. */
 struct stalled_nodes {
@@ -37,6 +42,38 @@ static void stalled_nodes_free(struct broadcast *broadcast)
     broadcast_destroy(broadcast);
 }
 
+/* The nodes take turns, so that a client always has another connection than the silent one on which to ask. */
+static uint64_t reconnection_delay_ns(const struct shard *shard)
+{
+    uint64_t rank = 0;
+
+    for (size_t i = 0; i < image_broker_count(shard->image); i++) {
+        const struct broker_image *broker = image_broker_at(shard->image, i);
+
+        rank += !broker->fenced && broker->id < shard->node_id;
+    }
+    return rank % RECONNECTION_TURNS * RECONNECTION_TURN_NS;
+}
+
+static void shard_reconnect_clients(struct shard *shard, struct broadcast *broadcast)
+{
+    if (shard->image != NULL) {
+        rpc_server_reconnect_clients(shard->server, reconnection_delay_ns(shard));
+    }
+    broadcast_done(shard, broadcast);
+}
+
+/* The clients must get metadata with the new leaders, so the node waits for that first. */
+static void node_hear_of_silence(struct node *node, int64_t offset)
+{
+    if (offset > node->silence_offset && node->image != NULL && image_offset(node->image) >= offset &&
+        !node->stop_round_started && config_boolean(node->service.config, "broker.silence.reconnect.enable")) {
+        node->silence_offset = offset;
+        trace_info("clients_reconnect", T_INT("metadata_offset", offset));
+        shard_broadcast(&node->service, shard_reconnect_clients, broadcast_destroy, NULL);
+    }
+}
+
 void node_heard_controller(void *context, const struct broker_heartbeat_response *response)
 {
     struct node *node = context;
@@ -50,6 +87,7 @@ void node_heard_controller(void *context, const struct broker_heartbeat_response
         memcpy(stalled->ids, response->stalled_nodes, size);
         shard_broadcast(&node->service, shard_hear_stalled, stalled_nodes_free, stalled);
     }
+    node_hear_of_silence(node, response->silence_offset);
     if (node->stall_watch != NULL) {
         stall_watch_set_controller(node->stall_watch, response->pace_ms > 0 ? controller_link_active(link) : NULL,
                                    controller_link_broker_epoch(link));

@@ -80,6 +80,7 @@ struct node {
     struct env_timer checkpoint_timer;
     bool checkpointing;
     _Atomic bool set_aside_listed; /* `strays` includes all that were set aside; any shard clears it */
+    int64_t silence_offset;        /* of the last heartbeat response that has made the clients reconnect */
     _Atomic bool disks_recorded;   /* the last controller heard keeps the states of log directories up to date */
     bool restore_judged;   /* missed_restore.c: this process has set aside what has missed the restore */
     uint64_t checkpoints;        /* that were begun */

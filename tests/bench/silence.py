@@ -8,13 +8,11 @@ of its own, and node 3 in a second one behind a bridge.
                           and the time until both other nodes name new leaders for all partitions that it led.
     silence.py busy       saturates cores and disk and pauses one server after another for 500 ms. Fails if a
                           partition has changed its leader or a node was fenced.
-    silence.py clients    stops node 3 once, and prints the longest wait of producers with different settings.
     silence.py idle       the CPU time of the idle servers; compare with --set broker.silence.timeout.ms=0.
 """
 import argparse
 import contextlib
 import importlib
-import itertools
 import os
 import random
 import shutil
@@ -34,18 +32,16 @@ TOPIC, VICTIM = "silence", 3
 PAUSE_S = 0.5
 RECOVERY_S = 120
 LIMITS_MS = {"followed": 1500, "led": 2500}
-LIBRDKAFKA = ([], ["socket.timeout.ms=3000"], ["request.timeout.ms=3000"], ["topic.metadata.refresh.interval.ms=1000"])
-JAVA = ([], ["request.timeout.ms=3000"])
 
 
 def parse():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("mode", choices=["rounds", "busy", "clients", "idle"])
+    parser.add_argument("mode", choices=["rounds", "busy", "idle"])
     parser.add_argument("--build", default=os.path.join(failover.ROOT, "build", "release"))
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--events", nargs="*", choices=["stopped", "cut", "machine"], default=["stopped", "cut"])
     parser.add_argument("--partitions", type=int, default=300)
-    parser.add_argument("--seconds", type=float, help="duration of busy (600), clients (70) or idle (20)")
+    parser.add_argument("--seconds", type=float, help="duration of busy (600) or idle (20)")
     parser.add_argument("--no-cpu-load", action="store_true", help="busy: other work saturates the cores")
     parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE", help="a setting of the nodes")
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
@@ -66,7 +62,7 @@ class Bench:
         os.environ["MILLRACE_BIN"] = os.path.join(os.path.abspath(options.build), "bin")
         sys.path[:0] = [os.path.join(failover.ROOT, "tests", name) for name in ("conformance", "hostile")]
         self.lib = types.SimpleNamespace(**{name: importlib.import_module(name) for name in (
-            "batch", "clients", "cluster", "processes", "topics", "wire")})
+            "batch", "cluster", "processes", "topics", "wire")})
         self.options, self.stack = options, stack
         self.folder = tempfile.mkdtemp(prefix="silence-", dir=os.path.join(failover.ROOT, "build"))
         stack.callback(shutil.rmtree, self.folder, ignore_errors=True)
@@ -202,27 +198,6 @@ class Bench:
               f"{len(silent)} verdicts of silence, {len(stalls)} stalled loops, slowest write {slowest_ms:.0f} ms",
               *fenced, *silent, *stalls, sep="\n")
         return elections == 0 and not fenced
-
-    def clients(self):
-        self.restore_leaders()
-        script = os.path.join(failover.ROOT, "tests", "conformance", "clients", "load_librdkafka.py")
-        kinds = itertools.chain(
-            (("librdkafka", [self.lib.clients.venv_python(), "-B", script, "write"], each) for each in LIBRDKAFKA),
-            (("java", [*self.lib.clients.java("client"), "Load"], each) for each in JAVA))
-        writers = {}
-        for number, (kind, words, settings) in enumerate(kinds):
-            process = subprocess.Popen([*words, self.cluster.bootstrap, TOPIC, "6", "100", f"writer-{number}",
-                                        os.devnull, *settings], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                       stderr=subprocess.DEVNULL, text=True)
-            self.stack.callback(end, process)
-            writers[f"{kind} {' '.join(settings) or 'defaults'}"] = process
-        time.sleep(20)  # the JVMs start, and every producer connects to every node
-        self.victim.signal(signal.SIGSTOP)
-        time.sleep(self.options.seconds or 70)
-        self.revive()  # a producer that is still waiting thus reports the whole duration
-        for name, process in writers.items():
-            print(f"{name}: {process.communicate(timeout=RECOVERY_S)[0].strip()}", flush=True)
-        return True
 
     def idle(self):
         def cpu_ms():

@@ -67,8 +67,8 @@ def venv_python():
 
 
 # Our programs by the pom whose jars they are compiled against.
-SOURCES = {'client': ('RoundTrip', 'Load', 'Follow', 'Member', 'MessageCheck', 'Remade', 'ShareWorker', 'SignIn',
-                      'Transact'),
+SOURCES = {'client': ('RoundTrip', 'Load', 'Follow', 'Member', 'MessageCheck', 'Pulse', 'Remade', 'ShareWorker',
+                      'SignIn', 'Transact'),
            'avro': ('AvroCheck', 'avro/AvroVerdicts'),
            'tools': ('ToolRunner', 'MessageCheck', 'AssignmentCheck', 'SignIn'), 'apps': ('WordCount', 'Translate')}
 
@@ -143,8 +143,8 @@ def go_minor():
 
 
 def go_program():
-    sources = ('main.go', 'member.go', 'server_side.go', 'server_side_older.go', 'share.go', 'sign_in.go',
-               'transact.go')
+    sources = ('main.go', 'member.go', 'pulse.go', 'server_side.go', 'server_side_older.go', 'share.go',
+               'sign_in.go', 'transact.go')
     return go_build('go', 'go-roundtrip', sources, 'go.mod' if go_minor() >= 26 else 'older.mod')
 
 

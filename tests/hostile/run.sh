@@ -4,7 +4,7 @@
 # `N passed, N failed, N skipped`.
 #
 #   tests/hostile/run.sh [PART...]    peers wide disk moves stop pauses clocks dead lost dirs faults power damage files
-#                                     kafka verdicts; default: all
+#                                     kafka verdicts silent; default: all
 #   tests/hostile/run.sh --share K/N  every Nth part, beginning with the Kth
 #   tests/hostile/run.sh PART/STEP... [--chain] [--repeat N]    single tests: see tests/harness/README.md
 #

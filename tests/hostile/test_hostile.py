@@ -8,7 +8,7 @@ from processes import memory_directory
 from suite import ROOT
 
 PARTS = {'peers': 'peers', 'wide': 'peers_wide', 'disk': 'full_disk', 'verdicts': 'verdicts',
-         'moves': 'moves', 'stop': 'slow_stop',
+         'moves': 'moves', 'stop': 'slow_stop', 'silent': 'silent_node',
          'pauses': 'pauses', 'clocks': 'clocks', 'dead': 'dead_disks',
          'lost': 'lost_records', 'dirs': 'log_dirs', 'faults': 'faults', 'power': 'power_cuts',
          'damage': 'damage', 'files': 'operator_files', 'kafka': 'in_kafkas_place'}

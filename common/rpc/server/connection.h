@@ -9,6 +9,7 @@
 #include "common/rpc/server/muted_input.h"
 #include "common/rpc/server/quota/throttling.h"
 #include "common/rpc/server/receive_block.h"
+#include "common/rpc/server/reconnection.h"
 #include "common/rpc/server/server.h"
 
 /* With others waiting for receive memory, a half frame that keeps some of it must grow within this time, and all in all
@@ -92,6 +93,10 @@ struct rpc_server {
     struct rpc_server_stats stats; /* but for `receive_bytes`, which `blocks` counts */
     uint64_t last_serial;
     struct env_timer idle_timer;
+    struct env_timer reconnection_timer;
+    uint64_t reconnection_ns; /* when the turns of the last rpc_server_reconnect_clients begin; 0: never */
+    uint64_t repetition_ns;   /* when the second turns begin; 0: none are due */
+    size_t reconnections_per_tick;
     struct env_timer stall_timer; /* runs while connections starve */
     struct env_timer retry_timer; /* some starve after others were resumed */
     struct env_timer trim_timer;  /* runs while large receive blocks are kept */
@@ -167,6 +172,7 @@ struct rpc_connection {
     void *session;
     void (*session_gone)(void *session);
     struct rpc_usage usage;
+    struct rpc_reconnection reconnection;
     struct rpc_throttle throttle;
     struct rpc_muted_input input;
 };

@@ -15,6 +15,7 @@
  * announced. */
 #include "common/base/assert.h"
 #include "common/rpc/server/image_request.h"
+#include "common/rpc/server/reconnection.h"
 #include "common/wire/error.h"
 #include "storage-node/server/fetch/fetch.h"
 #include "storage-node/server/fetch/fetch_handlers.h"
@@ -316,6 +317,11 @@ void handle_fetch(struct rpc_request *request)
 
     if (body->replica_id >= 0 || body->replica_state.replica_id >= 0) {
         handle_replica_fetch(request);
+        return;
+    }
+    if (rpc_fetch_takes_prompt(request)) {
+        response->error_code = ERROR_FETCH_SESSION_TOPIC_ID_ERROR;
+        rpc_request_complete(request);
         return;
     }
     fetch = arena_need(&request->arena, 1, sizeof(*fetch));

@@ -14,7 +14,9 @@
 #include "common/batch/record_batch.h"
 #include "common/metadata/topic_name.h"
 #include "common/rpc/server/auth/access.h"
+#include "common/rpc/server/error_response.h"
 #include "common/rpc/server/image_request.h"
+#include "common/rpc/server/reconnection.h"
 #include "common/wire/error.h"
 #include "storage-node/hot_keys/key_sampler.h"
 #include "storage-node/schemas/schema_check.h"
@@ -690,7 +692,20 @@ static void produce_plan(struct rpc_request *request, const struct image *image)
     rpc_request_run_on(request, request->env, produce_dispatch);
 }
 
+/* A node counts as paused lately for 2 s, so a connection of this age was opened before the pause ended. */
+#define OLDER_THAN_PAUSE_NS (2 * NS_PER_SECOND)
+
 void handle_produce(struct rpc_request *request)
 {
+    const struct shard *shard = shard_of_request(request);
+    const uint64_t now_ns = env_now_ns(shard->env);
+
+    /* The producer may have sent what waits in the socket to a new leader too. This node could lead again, or
+     * relay to that leader, and would append those records a second time. */
+    if (shard->service->paused_lately != NULL && shard->service->paused_lately(shard->service, now_ns) &&
+        rpc_request_drop_backlog(request, now_ns - OLDER_THAN_PAUSE_NS)) {
+        rpc_refuse(request, ERROR_NOT_LEADER_OR_FOLLOWER, "the node has been paused, and may no longer lead");
+        return;
+    }
     rpc_request_look(request, shard_of_request(request)->image, request->named, produce_plan);
 }

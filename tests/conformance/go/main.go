@@ -5,6 +5,7 @@
 //	roundtrip member BOOTSTRAP GROUP TOPIC ASSIGNOR [INSTANCE]
 //	roundtrip transact BOOTSTRAP write|read|copy ...      as java/Transact.java
 //	roundtrip share BOOTSTRAP GROUP TOPIC CONSUMERS WORK_MS
+//	roundtrip pulse consume|produce BOOTSTRAP TOPIC NAME   as java/Pulse.java
 package main
 
 import (
@@ -261,6 +262,8 @@ func main() {
 		err = transact(os.Args[2:])
 	case "share":
 		err = share(os.Args[2:])
+	case "pulse":
+		err = pulse(os.Args[2], os.Args[3], os.Args[4], os.Args[5])
 	case "sign_in":
 		err = signIn(os.Args[2:])
 	default:
