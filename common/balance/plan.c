@@ -250,6 +250,18 @@ static int largest_first(const void *left, const void *right)
     return (a > b) - (a < b);
 }
 
+/* By partition first, so that steps which end once the nodes are even touch each topic alike. */
+static int compare_rows(const void *left, const void *right)
+{
+    const struct reassignment_row *a = *(const struct reassignment_row *const *)left;
+    const struct reassignment_row *b = *(const struct reassignment_row *const *)right;
+
+    if (a->partition != b->partition) {
+        return a->partition < b->partition ? -1 : 1;
+    }
+    return string_compare(a->topic, b->topic);
+}
+
 void reassignment_prefer(const struct reassignment_plan *plan, struct reassignment_row *row, int32_t at)
 {
     struct reassignment_node *from = reassignment_plan_node(plan, row->replicas[0]);
@@ -289,12 +301,15 @@ bool reassignment_pass_leadership(const struct reassignment_plan *plan, struct r
  * ends. */
 static void even_out_leaders(struct reassignment_plan *plan, bool all)
 {
+    struct reassignment_row **sorted = sort_rows(plan, compare_rows);
+
     for (bool passed = true; passed;) {
         passed = false;
         for (size_t i = 0; i < plan->row_count; i++) {
-            passed |= (all || plan->rows[i].changed) && reassignment_pass_leadership(plan, &plan->rows[i]);
+            passed |= (all || sorted[i]->changed) && reassignment_pass_leadership(plan, sorted[i]);
         }
     }
+    memory_free(sorted);
 }
 
 bool reassignment_plan_empty(struct reassignment_plan *plan, int32_t id)
@@ -373,17 +388,6 @@ static void drop_leaving(const struct reassignment_plan *plan, struct reassignme
     row->changed = false;
 }
 
-static int compare_rows(const void *left, const void *right)
-{
-    const struct reassignment_row *a = *(const struct reassignment_row *const *)left;
-    const struct reassignment_row *b = *(const struct reassignment_row *const *)right;
-
-    if (a->partition != b->partition) {
-        return a->partition < b->partition ? -1 : 1;
-    }
-    return string_compare(a->topic, b->topic);
-}
-
 void reassignment_plan_assume_finished(struct reassignment_plan *plan, const struct reassignment_in_progress *running,
                                        size_t count)
 {
@@ -446,6 +450,7 @@ struct reassignment_node *reassignment_find_rack(const struct reassignment_plan 
 
 void reassignment_plan_balance(struct reassignment_plan *plan)
 {
+    struct reassignment_row **sorted = sort_rows(plan, compare_rows);
     bool moved = true;
 
     for (size_t i = 0; i < plan->row_count; i++) {
@@ -459,7 +464,7 @@ void reassignment_plan_balance(struct reassignment_plan *plan)
     while (moved) {
         moved = false;
         for (size_t i = 0; i < plan->row_count; i++) {
-            struct reassignment_row *row = &plan->rows[i];
+            struct reassignment_row *row = sorted[i];
 
             for (int32_t j = 0; j < row->count; j++) {
                 const struct reassignment_node *from = reassignment_plan_node(plan, row->replicas[j]);
@@ -473,6 +478,7 @@ void reassignment_plan_balance(struct reassignment_plan *plan)
             }
         }
     }
+    memory_free(sorted);
     even_out_leaders(plan, false);
     even_out_leaders(plan, true);
 }

@@ -483,6 +483,28 @@ static void no_plan_gathers_the_leaders_on_one_node(void **state)
     }
 }
 
+static void a_new_node_leads_some_of_each_topic(void **state)
+{
+    static const char *const topics[] = {"a", "b", "c", "d"};
+    struct reassignment_plan plan;
+    int led[4] = {0};
+
+    (void)state;
+    add_nodes(&plan, 4, 48, 0);
+    for (int32_t i = 0; i < 48; i++) {
+        reassignment_plan_add_partition(&plan, string_of(topics[i / 12]), i % 12,
+                                        (const int32_t[]){i % 3, (i + 1) % 3, (i + 2) % 3}, 3);
+    }
+    reassignment_plan_balance(&plan);
+    for (size_t i = 0; i < 48; i++) {
+        led[i / 12] += plan.rows[i].replicas[0] == 3;
+    }
+    for (size_t i = 0; i < 4; i++) {
+        assert_in_range(led[i], 2, 4);
+    }
+    reassignment_plan_deinit(&plan);
+}
+
 static void a_larger_disk_gets_more(void **state)
 {
     struct reassignment_plan plan;
@@ -635,6 +657,7 @@ int main(void)
         cmocka_unit_test(a_drain_places_large_replicas_first_and_shows_what_does_not_fit),
         cmocka_unit_test(manual_plans_keep_and_restore_racks),
         cmocka_unit_test(no_plan_gathers_the_leaders_on_one_node),
+        cmocka_unit_test(a_new_node_leads_some_of_each_topic),
         cmocka_unit_test(a_larger_disk_gets_more),
         cmocka_unit_test(a_large_cluster_converges_with_few_moves_and_then_rests),
         cmocka_unit_test(any_cluster_converges_within_its_limits),
