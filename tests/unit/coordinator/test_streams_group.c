@@ -612,6 +612,21 @@ static void go_away(struct fixture *fixture, struct client *client)
     client->alive = false;
 }
 
+static void a_second_process_gets_its_share_of_the_spare_stateful_tasks(void **state)
+{
+    struct fixture *fixture = *state;
+
+    maker_add_topic(&fixture->maker, "in", 1, TASKS, 1);
+    maker_add_topic(&fixture->maker, "between", 2, TASKS, 1);
+    maker_add_topic(&fixture->maker, "counts", 3, TASKS, 1);
+    maker_apply(&fixture->maker);
+    for (int i = 0; i < 5; i++) {
+        start(fixture, &fixture->clients[i], i < 2 ? 0 : 1);
+        settle(fixture);
+    }
+    assert_int_equal(stateful_tasks(&fixture->clients[0]) + stateful_tasks(&fixture->clients[1]), 3);
+}
+
 static void a_static_member_gets_its_tasks_back_after_a_restart(void **state)
 {
     struct fixture *fixture = *state;
@@ -662,6 +677,7 @@ int test_streams_group(void)
         cmocka_unit_test_setup_teardown(topics_that_are_read_together_need_equal_partitions, setup, teardown),
         cmocka_unit_test_setup_teardown(duplicate_subtopology_ids_are_rejected, setup, teardown),
         cmocka_unit_test_setup_teardown(tasks_go_from_member_to_member, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_second_process_gets_its_share_of_the_spare_stateful_tasks, setup, teardown),
         cmocka_unit_test_setup_teardown(a_static_member_gets_its_tasks_back_after_a_restart, setup, teardown),
         cmocka_unit_test_setup_teardown(tasks_are_sent_again_after_a_lost_response, setup, teardown),
         cmocka_unit_test_setup_teardown(a_changed_endpoint_is_sent_once_although_no_task_moves, setup, teardown),

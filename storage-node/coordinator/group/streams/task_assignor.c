@@ -1,6 +1,6 @@
 /* The sticky task assignor of streams groups. The members' numbers of active tasks differ by at most one, and so do
  * those of stateful tasks. Each member gets an equal share of every subtopology, and the tasks that are left over are
- * spread. Within these quotas, a task goes to:
+ * spread over members and processes. Within these quotas, a task goes to:
  *
  *     1. its previous active member
  *     2. a previous standby member, which has its state
@@ -26,6 +26,7 @@ struct seat {
     struct streams_member *member;
     int32_t process; /* the index of its process */
     int32_t rank;    /* its index among the members of its process */
+    int32_t peers;   /* the members of its process, including itself */
     int32_t spare;   /* its active tasks beyond the equal shares */
     int32_t standby;
 };
@@ -44,8 +45,9 @@ struct assigning {
     int32_t *standby;    /* by task: `standby_count` seats each */
     int32_t *held;       /* by subtopology and seat: the number of active tasks */
     int32_t *spare;      /* by subtopology: the tasks beyond the equal shares that nobody has yet */
+    int32_t *spared;     /* by subtopology and process: the tasks beyond the equal shares that it has */
     bool stateful;       /* which subtopologies are being assigned */
-    bool crowded;        /* a member may get a second spare task of one subtopology */
+    bool crowded;        /* a member, or its process, may get more than its share of a subtopology's spare tasks */
     int32_t next;        /* the next seat in the round-robin */
 };
 
@@ -83,6 +85,9 @@ static void gather_seats(struct assigning *assigning)
 
         seats[i].process = seats[i - 1].process + (neighbour ? 0 : 1);
         seats[i].rank = neighbour ? seats[i - 1].rank + 1 : 0;
+    }
+    for (int32_t i = count - 1; i >= 0; i--) {
+        seats[i].peers = i + 1 < count && seats[i + 1].rank > 0 ? seats[i + 1].peers : seats[i].rank + 1;
     }
     qsort(seats, (size_t)count, sizeof(*seats), by_turn);
     assigning->seats = seats;
@@ -188,12 +193,17 @@ static bool add_active(struct assigning *assigning, int32_t part, int32_t task, 
     int32_t *held = &assigning->held[((size_t)part * (size_t)assigning->seat_count) + (size_t)seat];
 
     if (*held >= share) {
-        if (assigning->spare[part] == 0 || (*held > share && !assigning->crowded) ||
-            !quota_take(quota, assigning->seats[seat].spare)) {
+        struct seat *taker = &assigning->seats[seat];
+        int32_t *spared = &assigning->spared[((size_t)part * (size_t)assigning->seat_count) + (size_t)taker->process];
+        const int64_t all = part_size(assigning, part) % assigning->seat_count;
+        const bool has_share = *held > share || (int64_t)*spared * assigning->seat_count >= all * taker->peers;
+
+        if (assigning->spare[part] == 0 || (has_share && !assigning->crowded) || !quota_take(quota, taker->spare)) {
             return false;
         }
         assigning->spare[part]--;
-        assigning->seats[seat].spare++;
+        taker->spare++;
+        ++*spared;
     }
     ++*held;
     assigning->active[task] = seat;
@@ -249,6 +259,7 @@ static void assign_active(struct assigning *assigning)
     const size_t parts = (size_t)assigning->part_count;
 
     assigning->held = arena_need(&assigning->arena, parts * (size_t)assigning->seat_count, sizeof(int32_t));
+    assigning->spared = arena_need(&assigning->arena, parts * (size_t)assigning->seat_count, sizeof(int32_t));
     assigning->spare = arena_need(&assigning->arena, parts, sizeof(int32_t));
     for (int32_t part = 0; part < assigning->part_count; part++) {
         assigning->spare[part] = part_size(assigning, part) % assigning->seat_count;
