@@ -45,6 +45,7 @@ def parse():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--build", default=os.path.join(run.ROOT, "build", "release"))
     parser.add_argument("--connections", type=int, default=2000)
+    parser.add_argument("--returns", action="store_true", help="the node continues after 12 s, instead of never")
     parser.set_defaults(loops=None, scratch=None)
     return parser.parse_args()
 
@@ -110,7 +111,8 @@ def measure(bench, enabled):
         stack.callback(silent.send_signal, signal.SIGCONT)
         time.sleep(settle_s)
         p99 = [f"{value:.1f}" for value in watch(healthy[0][0], silent)]
-        silent.send_signal(signal.SIGCONT)
+        if bench.options.returns:
+            silent.send_signal(signal.SIGCONT)
         print(f"broker.silence.reconnect.enable={enabled}: {crowd.result()} of {count} connections were closed")
         print(f"  p99 of each second, ms: {' '.join(p99[:BEFORE_S])} | silent: {' '.join(p99[BEFORE_S:])}")
         print(f"  {ledger.communicate()[0].strip()}", flush=True)

@@ -1,5 +1,4 @@
 /* See damage.h. */
-#include "storage-node/replica/set/replica_repair.h"
 #include "tests/sim/damage/damage.h"
 
 #include "common/base/ids.h"
@@ -8,6 +7,7 @@
 #include "storage-node/log/log_damage.h"
 #include "storage-node/log/log_state.h"
 #include "storage-node/node/node.h"
+#include "storage-node/replica/set/replica_repair.h"
 #include "tests/sim/checkers/excuses.h"
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/clients/mover.h"
@@ -462,11 +462,12 @@ static void note_skipped_head(void *context, const struct partition *partition, 
     struct repair_search *search = context;
 
     search->skipped_head |= partition == search->replica && report->state == REPAIR_LOST &&
-                            report->damage.to > 0 && report->damage.to <= partition->log->log_start;
+                            report->damage.to > 0 && report->damage.kind == DAMAGE_MISSING &&
+                            report->damage.from <= partition->log->log_start;
 }
 
 /* First records that no replica has leave a notice until the node restarts (docs/damage.md). Retention may have deleted
- * them, which a leader forgets when it crashes after losing its start mark. The ledger finds any real loss. */
+ * them, which a leader forgets with its start mark, or they were never committed. The ledger finds any real loss. */
 static bool reports_repair(const struct partition *replica)
 {
     struct repair_search search = {.replica = replica};
