@@ -46,8 +46,9 @@ struct stall_watch {
     const struct directory_watch *disks;
     atomic_bool blocked; /* written by the watch's loop */
     struct stall_target handed; /* travels with the first beat: the first watched loop has it while that is pending */
-    _Atomic uint64_t ticked_ns;  /* this and the next are written by the watch's loop; 0: never */
+    _Atomic uint64_t ticked_ns;  /* this and the next two are written by the watch's loop; 0: never */
     _Atomic uint64_t resumed_ns; /* the first tick after the last pause */
+    _Atomic uint64_t pause_ns;   /* how long that was */
     /* The target of stall_watch_report_hang. Either loop skips its access while the other has the lock, because both
      * repeat it. */
     atomic_bool fallback_locked;
@@ -65,7 +66,7 @@ struct stall_watch {
     struct rpc_channel channel;
     struct rpc_call call;
     bool calling;
-    bool replaced; /* during this stall, the controller has said that other nodes take over */
+    bool replaced; /* during this stall, the controller has said that other nodes take over, or has ended */
     uint32_t beat_count;
     struct stall_beat beats[];
 };
@@ -106,6 +107,15 @@ static void stall_reported(struct rpc_call *call)
     }
     watch->calling = false;
     rpc_call_deinit(call);
+}
+
+/* A blocked node cannot find the successor of a controller that has ended, which will fence it. A timeout proves
+ * nothing, because the controller's disk may hang too. */
+static void stall_channel_closed(void *context, enum rpc_channel_state was, enum status why)
+{
+    struct stall_watch *watch = context;
+
+    watch->replaced |= was == RPC_CHANNEL_CONNECTING && why != STATUS_TIMEOUT;
 }
 
 static void stall_report(void *context)
@@ -155,14 +165,14 @@ static bool stall_tick_is_late(const struct stall_watch *watch, uint64_t now_ns)
 }
 
 /* Another loop may run before the watch's first tick after a pause. That tick writes `resumed_ns` first. */
-bool stall_watch_paused_lately(const struct stall_watch *watch, uint64_t now_ns)
+uint64_t stall_watch_recent_pause_ns(const struct stall_watch *watch, uint64_t now_ns)
 {
-    if (stall_tick_is_late(watch, now_ns)) {
-        return true;
-    }
-    const uint64_t resumed_ns = atomic_load(&watch->resumed_ns);
+    const uint64_t ticked_ns = atomic_load(&watch->ticked_ns);
 
-    return resumed_ns != 0 && now_ns < resumed_ns + PAUSE_CATCH_UP_NS;
+    if (ticked_ns != 0 && now_ns > ticked_ns + PAUSE_NS) {
+        return now_ns - ticked_ns;
+    }
+    return now_ns < atomic_load(&watch->resumed_ns) + PAUSE_CATCH_UP_NS ? atomic_load(&watch->pause_ns) : 0;
 }
 
 bool stall_watch_is_blocked(const struct stall_watch *watch)
@@ -191,6 +201,7 @@ static void stall_tick(void *context)
     bool lasting = false;
 
     if (stall_tick_is_late(watch, now_ns)) {
+        atomic_store(&watch->pause_ns, now_ns - atomic_load(&watch->ticked_ns));
         atomic_store(&watch->resumed_ns, now_ns);
         trace_warn("process_stood_still",
                    T_UINT("ms", ((now_ns - atomic_load(&watch->ticked_ns)) / NS_PER_MS) - STALL_TICK_MS));
@@ -271,6 +282,7 @@ struct stall_watch *stall_watch_create(struct env *env, struct env *const *loops
                                        const struct directory_watch *disks)
 {
     static const struct rpc_channel_options CHANNEL = {.client_id = RPC_FORWARD_NODE_CLIENT_ID,
+                                                       .closed = stall_channel_closed,
                                                        .connect_timeout_ms = STALL_CALL_TIMEOUT_MS,
                                                        .response_size_max = STALL_RESPONSE_MAX,
                                                        .address = stall_address,

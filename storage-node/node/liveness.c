@@ -128,9 +128,9 @@ void node_report_disks(void *context, struct arena *arena, struct broker_heartbe
     request->blocked = node_is_blocked(node);
 }
 
-static bool node_paused_lately(const struct service *service, uint64_t now_ns)
+static uint64_t node_recent_pause_ns(const struct service *service, uint64_t now_ns)
 {
-    return stall_watch_paused_lately(CONTAINER_OF(service, struct node, service)->stall_watch, now_ns);
+    return stall_watch_recent_pause_ns(CONTAINER_OF(service, struct node, service)->stall_watch, now_ns);
 }
 
 void node_create_watch(struct node *node)
@@ -141,6 +141,6 @@ void node_create_watch(struct node *node)
         node_watch_directories(node);
         node->stall_watch =
             stall_watch_create(options->watch_env, options->envs, options->env_count, node->id, node->directory_watch);
-        node->service.paused_lately = node_paused_lately;
+        node->service.recent_pause_ns = node_recent_pause_ns;
     }
 }

@@ -209,7 +209,7 @@ bool node_probe(void *context, int32_t id);
 void node_heard_controller(void *context, const struct broker_heartbeat_response *response);
 void node_left_controller(void *context);
 void node_report_disks(void *context, struct arena *arena, struct broker_heartbeat_request *request);
-/* Starts both watches and sets service.paused_lately, if there is a loop for them. */
+/* Starts both watches and sets service.recent_pause_ns, if there is a loop for them. */
 void node_create_watch(struct node *node);
 /* See stall_watch_is_blocked. */
 bool node_is_blocked(const struct node *node);

@@ -4,9 +4,9 @@ reconnects at once when it is closed. Meanwhile a bystander, whose connection st
 requests, and a plain librdkafka producer writes numbered records, whose duplicates are counted."""
 import argparse
 import collections
-import concurrent.futures
 import contextlib
 import importlib
+import multiprocessing
 import os
 import resource
 import selectors
@@ -57,8 +57,8 @@ def listeners(fleet, number):
     return [listener.split("//")[1] for listener in line.strip().split(",")]
 
 
-def hold_crowd(addresses, authority, seconds):
-    """Returns how many connections were closed."""
+def hold_crowd(addresses, authority, seconds, results):
+    """Puts 0 into the queue when all are connected, and `seconds` later the number of connections that were closed."""
     context, selector = ssl.create_default_context(cafile=authority), selectors.DefaultSelector()
 
     def connect(address):
@@ -68,16 +68,17 @@ def hold_crowd(addresses, authority, seconds):
         connection.ask("Metadata", topics=None)
         selector.register(connection.socket, selectors.EVENT_READ, connection)
 
-    until, closed = time.monotonic() + seconds, 0
     for address in addresses:
         connect(address)
+    until, closed = time.monotonic() + seconds, 0
+    results.put(closed)
     while time.monotonic() < until:
         for key, _ in selector.select(0.1):
             selector.unregister(key.fileobj)
             key.data.close()
             connect(key.data.address)
             closed += 1
-    return closed
+    results.put(closed)
 
 
 def watch(address, silent):
@@ -98,13 +99,15 @@ def measure(bench, enabled):
     def path(name):
         return os.path.join(bench.scratch, name)
 
-    settle_s, count = 15, bench.options.connections
+    settle_s, count, results = 3, bench.options.connections, multiprocessing.Queue()
     fleet = replicas.Fleet(bench, [f"broker.silence.reconnect.enable={enabled}"], keystore=path("server.pem"))
-    with fleet, concurrent.futures.ProcessPoolExecutor(1) as pool, contextlib.ExitStack() as stack:
+    with fleet, contextlib.ExitStack() as stack:
         fleet.create("ledger", 6, ["min.insync.replicas=2"])
         healthy, silent = [listeners(fleet, number) for number in (1, 2)], fleet.processes[-1]
         seconds = settle_s + BEFORE_S + AFTER_S
-        crowd = pool.submit(hold_crowd, [healthy[i % 2][1] for i in range(count)], path("authority.pem"), seconds)
+        multiprocessing.Process(target=hold_crowd, daemon=True, args=(
+            [healthy[i % 2][1] for i in range(count)], path("authority.pem"), seconds, results)).start()
+        results.get(timeout=300)
         ledger = subprocess.Popen([kafka_fleet.clients.venv_python(), "-c", LEDGER, healthy[0][0], str(seconds)],
                                   stdout=subprocess.PIPE, text=True)
         stack.callback(run.stop, ledger)
@@ -113,7 +116,7 @@ def measure(bench, enabled):
         p99 = [f"{value:.1f}" for value in watch(healthy[0][0], silent)]
         if bench.options.returns:
             silent.send_signal(signal.SIGCONT)
-        print(f"broker.silence.reconnect.enable={enabled}: {crowd.result()} of {count} connections were closed")
+        print(f"broker.silence.reconnect.enable={enabled}: {results.get(timeout=300)} of {count} were closed")
         print(f"  p99 of each second, ms: {' '.join(p99[:BEFORE_S])} | silent: {' '.join(p99[BEFORE_S:])}")
         print(f"  {ledger.communicate()[0].strip()}", flush=True)
 

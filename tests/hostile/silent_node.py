@@ -98,6 +98,7 @@ def backlog_of_a_pause(cluster):
         paused.signal(signal.SIGSTOP)
         stack.callback(paused.signal, signal.SIGCONT)
         wait_for_nodes(connect(stack, cluster.nodes[0]), 2)
+        time.sleep(NOTICE_SECONDS)
         for _ in range(BACKLOG):
             send_record(producer, 'moving', -1)
         paused.signal(signal.SIGCONT)

@@ -272,17 +272,22 @@ void produce_item_resumed(struct produce_item *item)
     scatter_part_release(&item->part->base);
 }
 
+static uint64_t produce_recent_pause_ns(const struct shard *shard)
+{
+    const struct service *service = shard->service;
+
+    return service->recent_pause_ns != NULL ? service->recent_pause_ns(service, env_now_ns(shard->env)) : 0;
+}
+
 /* A leader that was replaced during a pause finds requests in its sockets before it learns of that, and would
  * acknowledge records that it is about to truncate. So acks=1 then waits for the commit too, if one is possible. */
 static bool produce_awaits_commit(const struct produce_part *part, const struct partition *partition)
 {
-    const struct service *service = part->shard->service;
-
     if (part->produce->acks != 1) {
         return part->produce->acks == -1;
     }
-    return service->paused_lately != NULL && service->paused_lately(service, env_now_ns(part->shard->env)) &&
-           part->produce->timeout_ms > 0 && partition->role.isr_count > 1 && !partition_lacks_replicas(partition);
+    return produce_recent_pause_ns(part->shard) > 0 && part->produce->timeout_ms > 0 && partition->role.isr_count > 1 &&
+           !partition_lacks_replicas(partition);
 }
 
 /* A topic that the schema registry manages takes only the batches that a node has decided on from its whole log. */
@@ -692,18 +697,19 @@ static void produce_plan(struct rpc_request *request, const struct image *image)
     rpc_request_run_on(request, request->env, produce_dispatch);
 }
 
-/* A node counts as paused lately for 2 s, so a connection of this age was opened before the pause ended. */
-#define OLDER_THAN_PAUSE_NS (2 * NS_PER_SECOND)
+/* After a shorter pause the metadata has listed the node throughout, so no client has given up its requests. A
+ * connection of this age was also opened before the pause ended. */
+#define ABANDONING_PAUSE_NS (3 * NS_PER_SECOND)
 
 void handle_produce(struct rpc_request *request)
 {
     const struct shard *shard = shard_of_request(request);
-    const uint64_t now_ns = env_now_ns(shard->env);
 
     /* The producer may have sent what waits in the socket to a new leader too. This node could lead again, or
      * relay to that leader, and would append those records a second time. */
-    if (shard->service->paused_lately != NULL && shard->service->paused_lately(shard->service, now_ns) &&
-        rpc_request_drop_backlog(request, now_ns - OLDER_THAN_PAUSE_NS)) {
+    if (produce_recent_pause_ns(shard) >= ABANDONING_PAUSE_NS &&
+        config_boolean(shard->service->config, "broker.silence.reconnect.enable") &&
+        rpc_request_drop_backlog(request, env_now_ns(shard->env) - ABANDONING_PAUSE_NS)) {
         rpc_refuse(request, ERROR_NOT_LEADER_OR_FOLLOWER, "the node has been paused, and may no longer lead");
         return;
     }
