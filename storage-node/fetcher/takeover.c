@@ -82,11 +82,12 @@ bool takeover_keeps_tail(struct fetch_state *follow, const struct fetch_response
         return false;
     }
     const bool committed = cut < partition->high_watermark;
-    /* After a crash the high watermark is that of the last checkpoint, so later records may be committed too. */
-    const bool longer = result->diverging_epoch.unconfirmed && cut == result->diverging_epoch.end_offset &&
-                        is_comparable(partition, cut, result->log_start_offset);
-    const bool joins = same_epoch && cut >= required && (committed || longer || continues);
     const bool electable = is_electable(follow);
+    /* After a crash the high watermark is that of the last checkpoint, so later records may be committed too. An
+     * electable replica needs no comparison, because its election is clean whatever the leader has. */
+    const bool longer = result->diverging_epoch.unconfirmed && cut == result->diverging_epoch.end_offset &&
+                        (electable || is_comparable(partition, cut, result->log_start_offset));
+    const bool joins = same_epoch && cut >= required && (committed || longer || continues);
     /* Catching up would end the eligibility of a replica that can take over. That one may never return. */
     const bool waits = partition->role.has_eligible && now_ns - since_ns < partition->host->replica_lag_ns;
 

@@ -74,6 +74,7 @@ else()
     sim_seeds(search cluster 1..50 51..100 101..150 151..200 201..250 251..300)
     sim_seeds(search cluster 815094671..815094671) # one sync of a slow disk takes more than 10 s
     sim_seeds(search cluster 815095599..815095599) # a leader skips first records that were never committed
+    sim_seeds(search cluster 815095177..815095177) # a leader that has lost its tail has no earlier record either
     sim_seeds(search queues 1..40)
     sim_seeds(search queues 947000041..947000041) # distant nodes, and one consumer with order per key
     sim_seeds(search fleet 1..30)
