@@ -5,6 +5,7 @@
  *
  * A deletion that waits for a backup is decided again until that has ended. */
 #include "controller/api/api.h"
+#include "controller/store/keeper.h"
 
 #include "common/base/assert.h"
 #include "common/base/integers.h"
@@ -204,8 +205,10 @@ static void begin(struct api_pending *pending)
     }
     if (pending->kind->timeout_ms != NULL) {
         pending->backup_wait.waiting = false;
-        pending->backup_wait.waited_ms =
-            request->pins.waited_ms + (int64_t)((env_now_ns(machine->env) - request->received_ns) / NS_PER_MS);
+        /* In a rolling restart a leader may not upload until the controller confirms it. That time does not count. */
+        pending->backup_wait.waited_ms = int64_min(
+            request->pins.waited_ms + (int64_t)((env_now_ns(machine->env) - request->received_ns) / NS_PER_MS),
+            store_keeper_trusted_ms(machine->keeper));
         pending->backup_wait.topic_ids = request->pins.offset > 0 ? request->pins.ids : (struct bytes){0};
         pending->decision.backup_wait = &pending->backup_wait;
     }

@@ -1,14 +1,16 @@
-"""A controller whose shutdown waits for the store. Its HTTP listener and console outlive its part in the quorum."""
+"""A controller whose shutdown waits for the store. Its HTTP listener and console outlive its part in the quorum.
+After its next start, it waits before it lets a restarted node upload."""
 import contextlib
 import fcntl
 import signal
 import socket
+import subprocess
 import time
 
 from api_client import Api
 from cluster import wait_until
 from ports import free_port
-from processes import Cluster
+from processes import BIN, Cluster
 from stores import Folder
 from suite import HANG_SECONDS, expect
 
@@ -59,5 +61,31 @@ def console_outlives_quorum(suite):
             cluster.stop()
 
 
+def deletion_awaits_confirmation(suite):
+    def cli(*words, text=''):
+        return subprocess.run([f'{BIN}/millrace', *words, '--bootstrap', cluster.bootstrap], input=text, text=True,
+                              capture_output=True, check=False, timeout=HANG_SECONDS)
+
+    with Folder(suite.memory) as store:
+        cluster = Cluster(suite, 'restarts', settings=store.settings, below=suite.memory,
+                          controller_settings=store.settings).start()
+        try:
+            wait_until('the topic', HANG_SECONDS,
+                       lambda: cli('topic', 'create', 'orders', '--config=remote.backup.enable=true').returncode == 0)
+            expect('the exit code of a backup', 0, cli('store', 'backup').returncode)
+            for server in cluster.servers:
+                server.stop()
+                server.start()
+                cluster.wait_ready()
+            expect('the exit code of produce', 0, cli('produce', 'orders', text='lamp\n').returncode)
+            for words in (('topic', 'delete', 'orders', '--yes'), ('topic', 'undelete', 'orders')):
+                done = cli(*words)
+                expect(f'the exit code after {done.stderr}', 0, done.returncode)
+            expect('the records', 'lamp\n', cli('consume', 'orders', '--exit', '--quiet').stdout)
+        finally:
+            cluster.stop()
+
+
 def run(suite):
     suite.test('the console answers until the controller has stopped', console_outlives_quorum, suite)
+    suite.test('a deletion right after a rolling restart still gets its backup', deletion_awaits_confirmation, suite)

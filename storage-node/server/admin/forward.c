@@ -110,7 +110,9 @@ static void forward_retry_or_fail(struct service *service, struct rpc_request *r
     struct forward_wait *wait = request->handler_state;
     struct env *env = service->shards[0].env;
     const uint64_t heard_ns = controller_link_heard_ns(service->link);
-    const uint64_t since_ns = heard_ns < request->received_ns ? heard_ns : request->received_ns;
+    /* A deletion that waits for its backup is no sign of a failover, and has until FORWARD_TIMEOUT_MS. */
+    const uint64_t since_ns =
+        heard_ns < request->received_ns || request->pins.offset > 0 ? heard_ns : request->received_ns;
 
     if (is_retried(request) && heard_ns > 0 && env_now_ns(env) < since_ns + FORWARD_FAILOVER_NS &&
         has_time_left(request, env_now_ns(env))) {
