@@ -48,6 +48,8 @@ bool tier_may_upload(const struct shard *shard);
 const char *tier_store_problem(const struct shard *shard);
 /* Why that confirmation is lacking for longer than a start explains; static. NULL: it is not. */
 const char *tier_ownership_problem(const struct shard *shard);
+/* Whether uploads wait only for that confirmation, as they do for up to 21 s in a rolling restart. */
+bool tier_awaits_confirmation(const struct shard *shard);
 /* Zero until the node knows its cluster. */
 struct uuid tier_cluster_id(const struct shard *shard);
 

@@ -61,31 +61,42 @@ def console_outlives_quorum(suite):
             cluster.stop()
 
 
-def deletion_awaits_confirmation(suite):
+def undo_deletion(cli):
+    cli('topic', 'delete', 'orders', '--yes')
+    cli('topic', 'undelete', 'orders')
+    return 'orders'
+
+
+def undo_trim(cli):
+    printed = cli('topic', 'empty', 'orders', '--yes').stderr
+    cli('topic', 'restore', *printed.partition('topic restore')[2].partition('\n')[0].split())
+    return 'orders-old'
+
+
+def removal_awaits_confirmation(suite, make_and_undo):
     def cli(*words, text=''):
         return subprocess.run([f'{BIN}/millrace', *words, '--bootstrap', cluster.bootstrap], input=text, text=True,
                               capture_output=True, check=False, timeout=HANG_SECONDS)
 
     with Folder(suite.memory) as store:
-        cluster = Cluster(suite, 'restarts', settings=store.settings, below=suite.memory,
+        cluster = Cluster(suite, make_and_undo.__name__, settings=store.settings, below=suite.memory,
                           controller_settings=store.settings).start()
         try:
             wait_until('the topic', HANG_SECONDS,
-                       lambda: cli('topic', 'create', 'orders', '--config=remote.backup.enable=true').returncode == 0)
+                       lambda: cli('topic', 'create', 'orders', '--config=remote.backup.enable=true',
+                                   '--config=remote.backup.retention.ms=1d').returncode == 0)
             expect('the exit code of a backup', 0, cli('store', 'backup').returncode)
             for server in cluster.servers:
                 server.stop()
                 server.start()
                 cluster.wait_ready()
             expect('the exit code of produce', 0, cli('produce', 'orders', text='lamp\n').returncode)
-            for words in (('topic', 'delete', 'orders', '--yes'), ('topic', 'undelete', 'orders')):
-                done = cli(*words)
-                expect(f'the exit code after {done.stderr}', 0, done.returncode)
-            expect('the records', 'lamp\n', cli('consume', 'orders', '--exit', '--quiet').stdout)
+            expect('the records', 'lamp\n', cli('consume', make_and_undo(cli), '--exit', '--quiet').stdout)
         finally:
             cluster.stop()
 
 
 def run(suite):
     suite.test('the console answers until the controller has stopped', console_outlives_quorum, suite)
-    suite.test('a deletion right after a rolling restart still gets its backup', deletion_awaits_confirmation, suite)
+    for name, make_and_undo in (('deletion', undo_deletion), ('trim', undo_trim)):
+        suite.test(f'a {name} right after restarts gets its backup', removal_awaits_confirmation, suite, make_and_undo)

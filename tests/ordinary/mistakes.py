@@ -50,7 +50,8 @@ def forget_until_now(team):
 
 
 def emptied_topic(team):
-    words = printed_command(team.primary.attempt('topic', 'empty', TRANSACTIONAL, '--yes'), 'topic restore')
+    done = team.primary.attempt('topic', 'empty', TRANSACTIONAL, '--yes', seconds=60)
+    words = printed_command(done, 'topic restore')
     starts = start_offsets(team.primary)
 
     def undo():

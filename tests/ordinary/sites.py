@@ -85,8 +85,8 @@ class Site(Cluster):
     def json(self, *words):
         return json.loads(self.run(*words, '-o', 'json'))
 
-    def attempt(self, *words):
-        return subprocess.run(self.command_line(words, 10), capture_output=True, text=True, check=False,
+    def attempt(self, *words, seconds=10):
+        return subprocess.run(self.command_line(words, seconds), capture_output=True, text=True, check=False,
                               timeout=HANG_SECONDS, env=clean_environment())
 
     def run_until_done(self, *words, accepts=lambda output: True):

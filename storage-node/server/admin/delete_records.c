@@ -17,6 +17,7 @@
 #include "storage-node/server/admin/admin_handlers.h"
 #include "storage-node/server/admin/log_start_sender.h"
 #include "storage-node/server/shard/scatter.h"
+#include "storage-node/tier/tier.h"
 #include "wire/delete_records.h"
 
 /* The interval at which the high watermark and the followers are polled. */
@@ -37,6 +38,7 @@ struct deletion {
     bool begun;     /* `offset` and the leader epoch in `change` are set */
     bool deferred;  /* it is left to the second round */
     bool has_copies; /* the topic is backed up, and the backup has not ended yet */
+    uint64_t excused_ns; /* of the request's age: for so long the node was not yet allowed to upload */
     struct trim_backup backup;
 };
 
@@ -115,7 +117,8 @@ static enum backup_outcome deletion_poll_backup(struct shard *shard, const struc
     return outcome;
 }
 
-/* Returns whether the item is visited again. A store that is down, or slow, never prevents the deletion. */
+/* Returns whether the deletion must not go on yet; without item->retry_ns, the request has timed out. A store that is
+ * down, or slow, never prevents the deletion. */
 static bool deletion_await_backup(struct shard *shard, const struct rpc_request *request, struct scatter_item *item,
                                   const struct partition *partition)
 {
@@ -126,7 +129,12 @@ static bool deletion_await_backup(struct shard *shard, const struct rpc_request 
     if (deletion_poll_backup(shard, request, deletion, partition) != BACKUP_PENDING) {
         return false;
     }
-    if (!deletion_wait(shard, request, item, (uint64_t)limit_ms * NS_PER_MS)) {
+    if (tier_awaits_confirmation(shard)) {
+        deletion->excused_ns = env_now_ns(shard->env) - request->received_ns;
+        (void)deletion_wait(shard, request, item, timeout_ns_of(request));
+        return true;
+    }
+    if (!deletion_wait(shard, request, item, deletion->excused_ns + ((uint64_t)limit_ms * NS_PER_MS))) {
         deletion->has_copies = false;
         deletion->answer->backup_gap = STRING("the backup did not finish in time");
     }
@@ -175,8 +183,11 @@ static int16_t deletion_continue(struct shard *shard, struct scatter *scatter, s
     if (error == ERROR_NONE) {
         error = deletion_await_commit(shard, scatter->request, item, partition);
     }
-    if (error != ERROR_NONE || item->retry_ns > 0 || deletion_await_backup(shard, scatter->request, item, partition)) {
+    if (error != ERROR_NONE || item->retry_ns > 0) {
         return error;
+    }
+    if (deletion_await_backup(shard, scatter->request, item, partition)) {
+        return item->retry_ns > 0 ? ERROR_NONE : ERROR_REQUEST_TIMED_OUT;
     }
     if (partition_is_tiered(partition) && deletion->offset > partition_start_offset(partition)) {
         deletion->answer->backup_gap = STRING("a tiered topic has no earlier copies");
