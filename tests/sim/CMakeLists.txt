@@ -78,6 +78,7 @@ else()
     sim_seeds(search queues 1..40)
     sim_seeds(search queues 947000041..947000041) # distant nodes, and one consumer with order per key
     sim_seeds(search fleet 1..30)
+    sim_seeds(search fleet 815095945..815095945) # an eligible follower takes over from a leader with an older directory
     sim_seeds(search replicas 1..40)
     sim_seeds(search disks 1..30)
     sim_seeds(search disks 815030006..815030006) # a metadata fetch times out during a stall of its node
