@@ -60,8 +60,10 @@ struct program {
     bool stopping;
 };
 
+/* A thread writes the log, so its lines could otherwise follow the reason for the exit and hide it. */
 static int complain(const char *text, int code)
 {
+    (void)trace_flush();
     fprintf(stderr, "millrace-controller: %s\n", text);
     return code;
 }
