@@ -345,8 +345,7 @@ class Secured(RegistryCluster):
             with (self.local / 'controller-101.properties').open('a') as file:
                 print(*lines, sep='\n', file=file)
             self.restart('controller', 101)
-            log = (self.local / 'controller-101.log').read_text()
-            api = Client(int(re.findall(r'event=http_listening .*port=(\d+)', log)[-1]), self.context)
+            api = Client(self.await_port('controller-101', 'http_listening'), self.context)
             api.headers['Content-Type'] = 'application/json'
             return api
 

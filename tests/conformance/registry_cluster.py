@@ -18,6 +18,11 @@ MEDIA_TYPE = 'application/vnd.schemaregistry.v1+json'
 PASSWORD = 'hidden-7e41'  # of every user
 
 
+def is_listening(port):
+    """Asks the kernel, because a connection would count against the listener's limits."""
+    return f':{port:04X} 00000000:0000 0A ' in pathlib.Path('/proc/net/tcp').read_text()
+
+
 def record(name='R', *fields, **members):
     """The body for an Avro record. A field is a dictionary, or the name of an int, which has a default after a `?`."""
     fields = [each if isinstance(each, dict) else
@@ -118,8 +123,16 @@ class RegistryCluster(LoadedCluster):
     def log(self, node):
         return (self.local / f'node-{node}.log').read_text()
 
+    def await_port(self, server, event):
+        """The port in the server's latest `event`. A thread writes the log, so a server can answer before that line is
+        in the file, which then still ends with the closed port of an earlier start."""
+        def open_port():
+            ports = re.findall(rf'event={event} .*port=(\d+)', (self.local / f'{server}.log').read_text())
+            return ports and is_listening(int(ports[-1])) and int(ports[-1])
+        return wait_until(f'{event} in the log of {server}', HANG_SECONDS, open_port)
+
     def client(self, node=1, user=None, password=PASSWORD, token=None):
-        port = int(re.findall(r'event=registry_listening .*port=(\d+)', self.log(node))[-1])
+        port = self.await_port(f'node-{node}', 'registry_listening')
         basic = user and 'Basic ' + base64.b64encode(f'{user}:{password}'.encode()).decode()
         return Client(port, self.context, f'Bearer {token}' if token else basic)
 

@@ -189,7 +189,7 @@ class Tiering(TieredCluster):
         intact = self.store.get(name)
         self.store.put(name, intact[:500] + b'y' + intact[501:])
         self.await_storage_error('damaged', 0)
-        expect_in('the logs', 'event=remote_object_damaged', self.logs())
+        wait_until('the event in the logs', HANG_SECONDS, lambda: 'event=remote_object_damaged' in self.logs())
         self.store.put(name, intact)
         self.expect_written('damaged')
 

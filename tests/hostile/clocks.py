@@ -44,7 +44,7 @@ class Clocks:
             shim.set_clock(seconds)
 
     def fenced(self):
-        return len(self.controller.says('fenced')) + len(self.node.says('fenced'))
+        return len(self.controller.says('broker_fenced')) + len(self.node.says('node_fenced'))
 
     def jump(self, seconds):
         fenced = self.fenced()

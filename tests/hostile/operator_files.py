@@ -157,7 +157,7 @@ def backup_with_a_later_coordinator(suite, next_is_open):
             client.retry('the commit', client.end_transaction, producer, True)
         client.write(['one'], ['committed', 'plain'])
         client.retry('the records', client.read, 'one')
-        expect('a warning', True, bool(cluster.victim.says('transaction_marker_lost')))
+        wait_until('a warning', HANG_SECONDS, lambda: cluster.victim.says('transaction_marker_lost'))
 
 
 def backup_copied_over_the_files(suite):

@@ -20,6 +20,7 @@ import time
 from pages import ROOT, check_or_write, sources, table
 
 sys.path.append(str(ROOT / 'tests' / 'conformance'))
+from cluster import wait_until  # noqa: E402
 from ports import cluster_port  # noqa: E402
 from suite import WATCH  # noqa: E402
 
@@ -100,6 +101,11 @@ class Cluster:
             sys.exit(f'millrace {" ".join(words)}: exit code {done.returncode}\n{done.stdout}{done.stderr}')
         return done.stdout
 
+    def logs_after_listening(self):
+        """The logs, or None until both servers have logged whether their HTTP listener has opened."""
+        logs = [path.read_text() for path in pathlib.Path(self.directory).glob('.local/*.log')]
+        return ''.join(logs) if all(re.search('event=http_(not_)?listening', log) for log in logs) else None
+
     def start(self):
         """Returns the HTTP port of each server. `dev up` avoids taken ports for the Kafka listeners only."""
         for _ in range(3):
@@ -109,7 +115,7 @@ class Cluster:
                      '--set', 'schema.registry.listener=https://127.0.0.1:0',
                      '--set', 'sasl.member.alternate.password=a-problem-to-export',
                      '--set-controller', f'audit.log.file={self.directory}/controller')
-            logs = ''.join(path.read_text() for path in pathlib.Path(self.directory).glob('.local/*.log'))
+            logs = wait_until('the HTTP listeners in the logs', SECONDS, self.logs_after_listening)
             ports = dict(re.findall(r'from=(\w+)-\d+ event=http_listening .*port=(\d+)', logs))
             if len(ports) == 2:
                 return {server: int(port) for server, port in ports.items()}
