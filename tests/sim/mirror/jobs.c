@@ -86,6 +86,9 @@ static void heartbeat_done(void *context, const void *body)
     if (!caller_retries(&worker->caller, (int16_t)(response != NULL ? response->error_code : CALLER_NO_RESPONSE)) &&
         response != NULL) {
         worker->member_epoch = response->error_code == ERROR_NONE ? response->member_epoch : 0;
+        if (response->assignment != NULL) {
+            worker->assigned = response->assignment->topic_partitions_count > 0;
+        }
         worker->heartbeat_ns = sim_now_ns(worker->jobs->pair->world) + HEARTBEAT_NS;
     }
 }
@@ -245,6 +248,7 @@ static void worker_act(void *context)
     if (worker->era != jobs->era) {
         worker->era = jobs->era;
         worker->member_epoch = 0;
+        worker->assigned = false;
         worker->session_epoch = 0;
         snprintf(worker->member, sizeof(worker->member), "worker-%u", jobs->era);
     }
@@ -254,7 +258,8 @@ static void worker_act(void *context)
     if (!jobs->resting && !jobs->finishing && jobs->count < JOBS_MAX &&
         caller_chance(&worker->caller, PRODUCE_ONE_IN)) {
         worker_send(worker, topic);
-    } else if (worker->member_epoch == 0 || sim_now_ns(jobs->pair->world) >= worker->heartbeat_ns) {
+    } else if (worker->member_epoch == 0 || !worker->assigned ||
+               sim_now_ns(jobs->pair->world) >= worker->heartbeat_ns) {
         worker_heartbeat(worker);
     } else {
         worker_fetch(worker, topic);

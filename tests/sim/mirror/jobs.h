@@ -32,6 +32,7 @@ struct job_worker {
     unsigned era; /* of its membership */
     char member[JOBS_MEMBER_SIZE];
     int32_t member_epoch;
+    bool assigned;         /* before that, the coordinator may initialize the partition's state again */
     uint64_t heartbeat_ns; /* when the next is due */
     int32_t session_node;
     int32_t session_epoch;
