@@ -627,6 +627,22 @@ static void a_second_process_gets_its_share_of_the_spare_stateful_tasks(void **s
     assert_int_equal(stateful_tasks(&fixture->clients[0]) + stateful_tasks(&fixture->clients[1]), 3);
 }
 
+static void a_process_with_a_thread_for_each_stateful_task_gives_some_up(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct client *clients = fixture->clients;
+
+    maker_add_topic(&fixture->maker, "in", 1, 3, 1);
+    maker_add_topic(&fixture->maker, "between", 2, 3, 1);
+    maker_add_topic(&fixture->maker, "counts", 3, 3, 1);
+    maker_apply(&fixture->maker);
+    for (int i = 0; i < 6; i++) {
+        start(fixture, &fixture->clients[i], i / 3);
+        settle(fixture);
+    }
+    assert_int_equal(stateful_tasks(&clients[3]) + stateful_tasks(&clients[4]) + stateful_tasks(&clients[5]), 1);
+}
+
 static void a_static_member_gets_its_tasks_back_after_a_restart(void **state)
 {
     struct fixture *fixture = *state;
@@ -678,6 +694,7 @@ int test_streams_group(void)
         cmocka_unit_test_setup_teardown(duplicate_subtopology_ids_are_rejected, setup, teardown),
         cmocka_unit_test_setup_teardown(tasks_go_from_member_to_member, setup, teardown),
         cmocka_unit_test_setup_teardown(a_second_process_gets_its_share_of_the_spare_stateful_tasks, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_process_with_a_thread_for_each_stateful_task_gives_some_up, setup, teardown),
         cmocka_unit_test_setup_teardown(a_static_member_gets_its_tasks_back_after_a_restart, setup, teardown),
         cmocka_unit_test_setup_teardown(tasks_are_sent_again_after_a_lost_response, setup, teardown),
         cmocka_unit_test_setup_teardown(a_changed_endpoint_is_sent_once_although_no_task_moves, setup, teardown),
