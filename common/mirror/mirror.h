@@ -181,6 +181,12 @@ size_t mirror_topic_count(const struct image *image);
 struct string mirror_topic_name_at(const struct image *image, size_t index);
 /* One look-up. MIRROR_NONE: an ordinary topic, or none. */
 enum mirror_state mirror_topic_state(const struct image *image, struct string name);
+
+static inline bool mirror_topic_is_read_only(const struct image *image, struct string name)
+{
+    return mirror_is_read_only((int8_t)mirror_topic_state(image, name));
+}
+
 /* False, with the defaults in *topic, if the state is MIRROR_NONE. Leaves `partitions` empty. */
 bool mirror_topic_find(const struct image *image, struct string name, struct mirror_topic *topic);
 /* Whether a mirror's writers should retry: it is being promoted, or a failed promotion may soon be repeated. */

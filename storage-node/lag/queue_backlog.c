@@ -76,7 +76,7 @@ void queue_rows_read(const struct share_table *table, const struct image *image,
             const struct queue_row row = {
                 .position = position_of_stored(share, now_ms, arena),
                 .leader = partition.leader,
-                .mirrored = mirror_is_read_only((int8_t)mirror_topic_state(image, topic_image_name(topic)))};
+                .mirrored = mirror_topic_is_read_only(image, topic_image_name(topic))};
 
             buffer_append(rows, &row, sizeof(row));
         }

@@ -58,7 +58,7 @@ static void scan_add(void *context, struct string group, const struct committed_
     if (image_topic_by_name(image, topic->name) == NULL) {
         return;
     }
-    const bool mirrored = mirror_is_read_only((int8_t)mirror_topic_state(image, topic->name)) &&
+    const bool mirrored = mirror_topic_is_read_only(image, topic->name) &&
                           !copied_offsets_is_own(image, topic->name, offset);
 
     scan_append(context, (struct lag_row){.group = group,

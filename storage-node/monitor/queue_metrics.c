@@ -100,7 +100,7 @@ static void queue_add_letters(const struct image *image, const struct map *led, 
     const struct topic_image *topic = name.size > 0 ? image_topic_by_name(image, name) : NULL;
 
     /* The letters in a mirror are the source's, and only there can anybody act on them. */
-    if (topic == NULL || mirror_is_read_only((int8_t)mirror_topic_state(image, name))) {
+    if (topic == NULL || mirror_topic_is_read_only(image, name)) {
         return;
     }
     for (int32_t i = 0; i < topic_image_partition_count(topic); i++) {

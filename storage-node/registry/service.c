@@ -31,7 +31,7 @@ static const char *service_read_only_reason(const struct image *image)
                    ? NULL
                    : "a mirror link selects " SCHEMAS_TOPIC "; if the source lacks it, exclude it from the link";
     }
-    if (mirror_is_read_only((int8_t)mirror_topic_state(image, name))) {
+    if (mirror_topic_is_read_only(image, name)) {
         return SCHEMAS_TOPIC " is a mirror; register at the source, or promote it";
     }
     return topic_is_managed_by_registry(image, name) ? NULL : UNADOPTED;

@@ -72,7 +72,7 @@ static void list_settings(struct request *request, struct server_id server, enum
         .resources = &resource, .resources_count = 1, .include_synonyms = true, .include_documentation = true};
     const struct api_call call = {API_DESCRIBE_CONFIGS, 4, false, &body, description_outcome};
     const bool of_mirror =
-        type == CONFIG_TOPIC && mirror_is_read_only((int8_t)mirror_topic_state(request->loop.image, name));
+        type == CONFIG_TOPIC && mirror_topic_is_read_only(request->loop.image, name);
     struct table *table = table_create(request->scratch, &setting_rows);
     const struct describe_configs_response *response;
     struct outcome outcome;

@@ -243,7 +243,7 @@ size_t mirror_table_size(const struct image *image, const struct incremental_alt
 
 struct string mirror_table_refusal(const struct decision *decision, struct string topic, const char *consequence)
 {
-    if (decision->mirroring || !mirror_is_read_only((int8_t)mirror_topic_state(decision->image, topic))) {
+    if (decision->mirroring || !mirror_topic_is_read_only(decision->image, topic)) {
         return STRING_NULL;
     }
     return arena_format(decision->arena, "Topic '%.*s' is a mirror. Until it is promoted, %s.", STRING_ARGS(topic),

@@ -88,7 +88,7 @@ static void delete_one(const struct deletion *deletion, const struct target *tar
     row->name = topic_image_name(target->topic);
     row->topic_id = topic_image_id(target->topic);
     /* A mirror of _schemas is only a copy, and deleting it is the remedy for most stops. */
-    const bool copy = mirror_is_read_only((int8_t)mirror_topic_state(decision->image, row->name));
+    const bool copy = mirror_topic_is_read_only(decision->image, row->name);
     const struct string protection = !copy && topic_is_managed_by_registry(decision->image, row->name)
                                          ? STRING(REGISTRY_MANAGED_TEXT)
                                          : topic_policy_protection(deletion->policy, row->name, decision->arena);

@@ -57,7 +57,7 @@ bool copied_offsets_may_replace(const struct image *image, const struct group_of
     const struct committed_offset *stored = replaced_offset(offsets, topic, partition);
     const struct topic_image *present = image_topic_by_name(image, topic);
 
-    if (present == NULL || !mirror_is_read_only((int8_t)mirror_topic_state(image, topic))) {
+    if (present == NULL || !mirror_topic_is_read_only(image, topic)) {
         return false;
     }
     if (stored == NULL || stored->offset < 0 || !committed_offset_is_for(stored, topic_image_id(present))) {

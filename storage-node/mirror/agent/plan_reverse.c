@@ -69,7 +69,7 @@ static void plan_topic(struct round *round, const struct mirror_topic_view *thei
     row->name = name;
     row->source_id = theirs->stored->id;
     row->source_epoch = row->cut_epoch = theirs->stored->own_epoch;
-    row->mirrored = mirror_is_read_only((int8_t)mirror_topic_state(round->image, name));
+    row->mirrored = mirror_topic_is_read_only(round->image, name);
     if (refusal != NULL) {
         row->refusal = string_of(refusal);
         return;

@@ -63,7 +63,7 @@ static int16_t alter_copy_error(const struct group_request *group, const struct 
     for (int32_t i = 0; i < body->topics_count; i++) {
         const struct image *image = group->route.call.shard->image;
 
-        if (!mirror_is_read_only((int8_t)mirror_topic_state(image, body->topics[i].topic_name))) {
+        if (!mirror_topic_is_read_only(image, body->topics[i].topic_name)) {
             return ERROR_INVALID_UPDATE_VERSION;
         }
     }

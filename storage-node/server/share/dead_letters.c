@@ -287,7 +287,7 @@ static const char *target_find(const struct share_partition *share, struct targe
                    ? target_create(share, user, reason)
                    : "it does not exist";
     }
-    if (mirror_is_read_only((int8_t)mirror_topic_state(shard->image, name))) {
+    if (mirror_topic_is_read_only(shard->image, name)) {
         return "it is a mirror, and is read-only until it is promoted";
     }
     topic_config_effective(&sources, &effective);
