@@ -208,6 +208,19 @@ static inline struct store_name copies_of(const struct rig *rig, const char *top
     return store_folder_of_kind(&location, kind);
 }
 
+static inline int32_t leader_id(const struct rig *rig, const char *topic)
+{
+    struct partition_image row;
+
+    assert_true(peek_row(rig->scene.cluster, id_of(rig, topic), 0, &row));
+    return row.leader;
+}
+
+static inline const struct partition *leader_of(const struct rig *rig, const char *topic)
+{
+    return peek_replica(rig->scene.cluster, leader_id(rig, topic), id_of(rig, topic), 0);
+}
+
 static inline struct copy_list listed(const struct rig *rig, const char *topic)
 {
     return tier_copy_list(image_of(rig), (struct topic_partition){id_of(rig, topic), 0});

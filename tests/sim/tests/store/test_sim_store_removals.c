@@ -18,19 +18,6 @@ static int setup_hourly(void **state)
     return setup_with(state, settings);
 }
 
-static int32_t leader_id(const struct rig *rig, const char *topic)
-{
-    struct partition_image row;
-
-    assert_true(peek_row(rig->scene.cluster, id_of(rig, topic), 0, &row));
-    return row.leader;
-}
-
-static const struct partition *leader_of(const struct rig *rig, const char *topic)
-{
-    return peek_replica(rig->scene.cluster, leader_id(rig, topic), id_of(rig, topic), 0);
-}
-
 /* A topic with one periodic backup, which lacks its records. */
 static struct rig *orders_with(struct site *site, int32_t records)
 {

@@ -25,14 +25,6 @@ static uint64_t stored_bytes(const struct site *site, const char *topic, enum st
     return bytes;
 }
 
-static const struct partition *leader_of(const struct rig *rig, const char *topic)
-{
-    struct partition_image row;
-
-    assert_true(peek_row(rig->scene.cluster, id_of(rig, topic), 0, &row));
-    return peek_replica(rig->scene.cluster, row.leader, id_of(rig, topic), 0);
-}
-
 static const struct delete_topics_response_responses *delete_by_name(struct rig *rig, int16_t version)
 {
     const struct delete_topics_request request = {
