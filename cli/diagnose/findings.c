@@ -17,7 +17,6 @@
 #define SKEW_WARNING_MS 2000
 /* The default of log.message.timestamp.after.max.ms. */
 #define SKEW_ERROR_MS 3600000
-/* As in the generated alert. */
 #define DISK_REPORTED_BYTES_PER_SECOND 100000
 #define OPEN_FILES_MIN 16384
 #define CONNECTIONS_USED_MAX 0.8
