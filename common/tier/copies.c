@@ -22,15 +22,20 @@ int64_t whole_copy_object_digest(const char *name)
     return (int64_t)(hash_string(string_of(name)) >> 1) | 1;
 }
 
-static bool copy_is_complete(const struct whole_copy_search *search, const struct manifest *manifest)
+bool whole_copy_has_object(const struct manifest *manifest, int64_t digest)
 {
-    const int64_t damaged = search->filter.damaged_object;
+    for (uint32_t i = 0; i < manifest->objects.count && digest != 0; i++) {
+        if (whole_copy_object_digest(manifest->objects.entries[i].name.text) == digest) {
+            return true;
+        }
+    }
+    return false;
+}
 
+static bool copy_is_complete(const struct store_inventory *inventory, const struct manifest *manifest)
+{
     for (uint32_t i = 0; i < manifest->objects.count; i++) {
-        const struct object_entry *entry = &manifest->objects.entries[i];
-
-        if (!inventory_has_object(search->inventory, entry) ||
-            (damaged != 0 && whole_copy_object_digest(entry->name.text) == damaged)) {
+        if (!inventory_has_object(inventory, &manifest->objects.entries[i])) {
             return false;
         }
     }
@@ -55,7 +60,8 @@ enum status whole_copy_next(struct whole_copy_search *search, struct store *stor
             search->skipped = 0; /* those were written later still */
             continue;
         }
-        if (status == STATUS_OK && copy_is_complete(search, manifest)) {
+        if (status == STATUS_OK && copy_is_complete(search->inventory, manifest) &&
+            !whole_copy_has_object(manifest, search->filter.damaged_object)) {
             return STATUS_OK;
         }
         manifest_deinit(manifest);

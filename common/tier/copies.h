@@ -12,6 +12,8 @@ bool whole_copy_is_automatic(struct string topic);
 
 /* A positive number that stands for the object with this name. */
 int64_t whole_copy_object_digest(const char *name);
+/* Whether the copy has the object with this digest; false for 0. */
+bool whole_copy_has_object(const struct manifest *manifest, int64_t digest);
 
 /* Which copies count; all zero: all complete ones. */
 struct whole_copy_filter {

@@ -3,6 +3,7 @@
 
 #include "common/base/integers.h"
 #include "common/base/memory.h"
+#include "common/env/env.h"
 
 #include <stdlib.h>
 
@@ -121,7 +122,7 @@ static void merge_rounds(const struct partition_copy *copies, size_t count, int3
         if (i > 0 && copy.written_ms >= point.before_ms &&
             (copy.written_ms - point.before_ms > ROUND_PAUSE_MS || state->round == round ||
              (loss && !round_has_loss))) {
-            point.kept_ms = copy.written_ms + int64_min(retention_ms, INT64_MAX - copy.written_ms);
+            point.kept_ms = time_ms_after(copy.written_ms, retention_ms);
             buffer_append(points, &point, sizeof(point));
             round++;
             round_has_loss = false;

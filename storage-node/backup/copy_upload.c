@@ -568,10 +568,7 @@ static void upload_begun(struct store_task *task, enum status status)
                                     (long long)upload->previous.end_offset - 1));
         return;
     }
-    for (uint32_t i = 0; i < upload->previous.objects.count && upload->damaged_object != 0; i++) {
-        upload->distrusts |=
-            whole_copy_object_digest(upload->previous.objects.entries[i].name.text) == upload->damaged_object;
-    }
+    upload->distrusts |= whole_copy_has_object(&upload->previous, upload->damaged_object);
     upload_rewind(upload, partition);
     if (!differs && !upload->distrusts && needed_end == upload->previous.end_offset) {
         upload_extend(upload, partition);

@@ -157,20 +157,21 @@ static void stall_take_target(struct stall_watch *watch, const struct stall_targ
     }
 }
 
-static bool stall_tick_is_late(const struct stall_watch *watch, uint64_t now_ns)
+/* The time since the last tick, if that is long enough to be a pause; else 0. */
+static uint64_t stall_pause_ns(const struct stall_watch *watch, uint64_t now_ns)
 {
     const uint64_t ticked_ns = atomic_load(&watch->ticked_ns);
 
-    return ticked_ns != 0 && now_ns > ticked_ns + PAUSE_NS;
+    return ticked_ns != 0 && now_ns > ticked_ns + PAUSE_NS ? now_ns - ticked_ns : 0;
 }
 
 /* Another loop may run before the watch's first tick after a pause. That tick writes `resumed_ns` first. */
 uint64_t stall_watch_recent_pause_ns(const struct stall_watch *watch, uint64_t now_ns)
 {
-    const uint64_t ticked_ns = atomic_load(&watch->ticked_ns);
+    const uint64_t pause_ns = stall_pause_ns(watch, now_ns);
 
-    if (ticked_ns != 0 && now_ns > ticked_ns + PAUSE_NS) {
-        return now_ns - ticked_ns;
+    if (pause_ns > 0) {
+        return pause_ns;
     }
     return now_ns < atomic_load(&watch->resumed_ns) + PAUSE_CATCH_UP_NS ? atomic_load(&watch->pause_ns) : 0;
 }
@@ -197,14 +198,14 @@ static void stall_tick(void *context)
 {
     struct stall_watch *watch = context;
     const uint64_t now_ns = env_now_ns(watch->env);
+    const uint64_t pause_ns = stall_pause_ns(watch, now_ns);
     bool stalled = false;
     bool lasting = false;
 
-    if (stall_tick_is_late(watch, now_ns)) {
-        atomic_store(&watch->pause_ns, now_ns - atomic_load(&watch->ticked_ns));
+    if (pause_ns > 0) {
+        atomic_store(&watch->pause_ns, pause_ns);
         atomic_store(&watch->resumed_ns, now_ns);
-        trace_warn("process_stood_still",
-                   T_UINT("ms", ((now_ns - atomic_load(&watch->ticked_ns)) / NS_PER_MS) - STALL_TICK_MS));
+        trace_warn("process_stood_still", T_UINT("ms", (pause_ns / NS_PER_MS) - STALL_TICK_MS));
     }
     atomic_store(&watch->ticked_ns, now_ns);
     for (uint32_t i = 0; i < watch->beat_count; i++) {

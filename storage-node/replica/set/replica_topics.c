@@ -71,8 +71,10 @@ void replica_set_configure(struct replica_set *set, struct uuid topic_id, int32_
     set->validating_topics += topic_config_validates_schemas(config);
     topic->config = *config;
     topic->log = *log;
-    if (topic->policy != policy_of(log)) {
-        topic->policy = policy_of(log);
+    const int64_t policy = policy_of(log);
+
+    if (topic->policy != policy) {
+        topic->policy = policy;
         topic->policy_ns = env_now_ns(set->env);
         topic->policy_changed = true;
     }

@@ -713,5 +713,5 @@ void handle_produce(struct rpc_request *request)
         rpc_refuse(request, ERROR_NOT_LEADER_OR_FOLLOWER, "the node has been paused, and may no longer lead");
         return;
     }
-    rpc_request_look(request, shard_of_request(request)->image, request->named, produce_plan);
+    rpc_request_look(request, shard->image, request->named, produce_plan);
 }
