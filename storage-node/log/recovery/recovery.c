@@ -589,8 +589,9 @@ static bool recovery_found_abort(void *found, const struct txn_index_entry *entr
 }
 
 /* In a file copy of a running node, the active segment can be newer than both its aborted transaction index and the
- * checksum of that. Entries are only appended, so the index is complete if it has the last abort that was replayed. */
-static void recovery_check_last_abort(struct partition_log *log)
+ * checksum of that. Entries are only appended, so the index is complete if it has the last abort that was replayed.
+ * Returns whether it must be rebuilt. */
+static bool recovery_check_last_abort(struct partition_log *log)
 {
     const struct completed_transaction *completed = log->transactions.completed;
     struct txn_index *index = &log_active(log)->aborted;
@@ -601,7 +602,7 @@ static void recovery_check_last_abort(struct partition_log *log)
         end--;
     }
     if (end == 0 || completed[end - 1].marker_offset < index->base_offset || index->state != TXN_INDEX_INTACT) {
-        return;
+        return false;
     }
     if (index->count == 0 ||
         txn_index_walk(&log->files, index, 0, completed[end - 1].marker_offset, recovery_found_abort, &found) !=
@@ -609,6 +610,7 @@ static void recovery_check_last_abort(struct partition_log *log)
         !found) {
         index->state = TXN_INDEX_DAMAGED;
     }
+    return index->state == TXN_INDEX_DAMAGED;
 }
 
 /* Rebuilds the producer state, and the aborted transaction indexes of the segments that were walked. */
@@ -634,10 +636,15 @@ static enum status recovery_producers(struct recovery *recovery)
     for (size_t i = recovery->first_walked; i < log->segment_count && status == STATUS_OK; i++) {
         status = log_renew_aborted(log, log->segments[i]);
     }
-    if (status == STATUS_OK && recovery->first_walked >= log->segment_count) {
-        recovery_check_last_abort(log);
-    }
+    const bool lacks_abort =
+        status == STATUS_OK && recovery->first_walked >= log->segment_count && recovery_check_last_abort(log);
+
     status = status == STATUS_OK ? log_reindex(log) : status;
+    /* That is no damage either. If compaction has removed a transaction's records, a replay from a snapshot still finds
+     * its abort, but an earlier recovery that replayed the whole log did not. */
+    if (lacks_abort && log->integrity.reindexed > 0) {
+        log->integrity.reindexed--;
+    }
     if (!recovery->options->clean) {
         log->integrity.reindexed = 0; /* no damage: a crash can come between the writes of an index and its checksum */
     }
