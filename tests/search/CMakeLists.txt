@@ -6,6 +6,10 @@ list(TRANSFORM rules PREPEND ${CMAKE_SOURCE_DIR}/)
 millrace_program(test_replication_search SOURCES absent.c checks.c main.c product.c steps.c ${rules}
     LINK wire base)
 target_compile_options(test_replication_search PRIVATE -ffunction-sections)
+if(MILLRACE_FUZZ)
+    # The fuzzer's table of program counters refers to every function, so the linker could drop none.
+    target_compile_options(test_replication_search PRIVATE -fno-sanitize=fuzzer-no-link)
+endif()
 target_link_options(test_replication_search PRIVATE LINKER:--gc-sections)
 
 add_test(NAME replication_search_small COMMAND test_replication_search small)
