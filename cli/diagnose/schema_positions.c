@@ -16,13 +16,16 @@ static const struct reviewed_version *report_subject(const struct reviewed_versi
     if (worst->is_record) {
         findings_add(findings, SEVERITY_WARNING, "schema_positions",
                      "its producers, and those of schemas that import it, get new ids when they restart, which moves "
-                     "keys; first read upgrades.md",
+                     "keys; first read CHANGELOG.md on 0.7.0",
                      "in version %d of the subject %.*s, the message %.*s follows a map, so clients may read records "
                      "of that type as another message",
                      worst->version, STRING_ARGS(worst->subject), STRING_ARGS(worst->ambiguous_message));
     } else if (worst->ambiguous_message.data != NULL) {
-        findings_add(findings, SEVERITY_OK, "schema_positions", NULL,
-                     "the subject %.*s keeps its ids, which is right unless %.*s is itself sent as a record",
+        findings_add(findings, SEVERITY_WARNING, "schema_positions",
+                     "before you register its next version, declare the nested messages before the maps in the .proto "
+                     "file; see registry-reference.md",
+                     "the subject %.*s keeps its ids, but %.*s follows a map, so generated classes will not find the "
+                     "file's next version, and producers that import it may be denied",
                      STRING_ARGS(worst->subject), STRING_ARGS(worst->ambiguous_message));
     }
     return next;

@@ -1,12 +1,14 @@
 /* The schema in a request's body. */
 #include "common/schema/registry/pass.h"
 
+#include "common/base/integers.h"
 #include "common/json/json_text.h"
 
 #include <stdlib.h>
 
 /* Of the JSON of a schema's metadata, and of its rules. */
 #define ANNOTATION_BYTES_MAX (64U << 10)
+#define VERSION_PROPERTY "confluent:version"
 
 static struct string candidate_key_of(const struct json_value *item)
 {
@@ -148,7 +150,22 @@ static struct string candidate_merge_metadata(const struct pass *pass, struct st
     return candidate_sorted(pass, pass_parse(pass, arena_format(pass->arena, "{%s}", members.data)));
 }
 
-/* Clients send 0 or -1 for "none". */
+struct string candidate_metadata_of_version(const struct pass *pass, const struct candidate *candidate, int32_t number)
+{
+    const struct string merged = candidate->merged;
+
+    /* Confluent's registry records a version's number in this property, so an inherited one would be false. */
+    if (candidate->entry.metadata.data != NULL ||
+        registry_member(registry_member(pass_parse(pass, merged), "properties"), VERSION_PROPERTY) == NULL) {
+        return merged;
+    }
+    const struct string text = arena_format(pass->arena, "%.*s,\"properties\":{\"" VERSION_PROPERTY "\":\"%d\"}}",
+                                            (int)merged.size - 1, merged.data, number);
+
+    return candidate_sorted(pass, pass_parse(pass, text));
+}
+
+/* 0 if the member is absent. */
 static int32_t candidate_read_number(struct pass *pass, const char *name)
 {
     const struct json_value *value = registry_member(pass->body, name);
@@ -157,7 +174,7 @@ static int32_t candidate_read_number(struct pass *pass, const char *name)
     if (value != NULL && !registry_parse_int32(value->kind == JSON_STRING ? value->text : value->source, &number)) {
         pass_fail(pass, REGISTRY_BAD_REQUEST, "\"%s\" must be an integer below 2^31.", name);
     }
-    return number > 0 ? number : 0;
+    return number;
 }
 
 static int candidate_compare_references(const void *a, const void *b)
@@ -221,8 +238,11 @@ bool candidate_read(struct pass *pass, bool lenient, struct candidate *candidate
                                                         "\"tags\" maps them to lists, and \"sensitive\" is a list.");
     }
     definition->guid = UUID_ZERO;
-    definition->id = candidate_read_number(pass, "id");
+    definition->id = (int32_t)int64_max(candidate_read_number(pass, "id"), 0); /* clients send -1 for none */
     candidate->version = candidate_read_number(pass, "version");
+    if (candidate->version < SCHEMA_VERSION_LATEST) {
+        pass_fail(pass, REGISTRY_INVALID_VERSION, "\"version\" must be a version's number, or -1 for the latest.");
+    }
     candidate->entry.metadata = candidate_read_annotation(pass, "metadata");
     candidate->merged = candidate_merge_metadata(pass, candidate->entry.metadata);
     candidate->entry.rules = candidate_read_annotation(pass, "ruleSet");

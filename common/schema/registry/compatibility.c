@@ -135,6 +135,21 @@ static void verdict_write_list(struct json_writer *json, const char *name, const
     json_end_array(json);
 }
 
+/* A pipeline registers the file, but the classes that are generated from it count the entries of its maps. */
+static void verdict_check_positions(struct verdict *verdict, struct pass *pass, const struct candidate *candidate)
+{
+    const struct analysis_question question = {.kind = ANALYSIS_PRINT, .form = SCHEMA_FORM_AMBIGUITY};
+    const struct analysis *first = pass_analyze(pass, question, &candidate->entry, NULL);
+
+    if (first != NULL && first->status == STATUS_OK && first->text.size > 0) {
+        const struct string text = arena_format(
+            pass->arena, "the message %.*s follows a map, so generated classes need a version of their own; declare "
+                         "nested messages before the maps", STRING_ARGS(first->text));
+
+        verdict_add(verdict, pass, NULL, (struct analysis_finding){.text = text, .warning = true});
+    }
+}
+
 void route_check(struct pass *pass)
 {
     const int32_t number = pass->number.data != NULL ? pass_version_number(pass) : 0;
@@ -150,6 +165,9 @@ void route_check(struct pass *pass)
 
     if (valid) {
         verdict_reach(&verdict, pass, &candidate, only);
+        if (candidate.entry.definition.type == SCHEMA_PROTOBUF && pass_flag(pass, "warnings")) {
+            verdict_check_positions(&verdict, pass, &candidate);
+        }
     } else if (pass->error == REGISTRY_INVALID_SCHEMA && pass_flag(pass, "verbose")) {
         verdict = (struct verdict){.reasons = {pass->message}, .reason_count = 1}; /* as in Confluent's registry */
         pass->error = 0;

@@ -10,11 +10,14 @@ enum likeness {
     LIKE_EQUAL,
 };
 
+/* Which versions match although their messages have other positions. */
+enum displaced { DISPLACED_NONE, DISPLACED_OF_OLD_RELEASE, DISPLACED_ALL };
+
 struct match_search {
     const struct candidate *candidate;
     enum schema_form form; /* an identity */
     bool deleted;          /* deleted versions count too */
-    bool of_old_release;   /* so do the versions of 0.6.0 with any positions */
+    enum displaced displaced;
 };
 
 /* Serializers differ in whether they register the files that every Protobuf compiler has. */
@@ -99,10 +102,10 @@ static enum likeness match_likeness(struct pass *pass, const struct match_search
                                                    pass_identity(pass, entry, SCHEMA_FORM_NORMALIZED_IDENTITY)) {
         likeness = match_fits(pass, candidate, entry) ? LIKE_WITHOUT_OPTIONS : UNLIKE;
     }
-    if (likeness == UNLIKE || match_has_positions(pass, candidate, entry)) {
+    if (likeness == UNLIKE || search->displaced == DISPLACED_ALL || match_has_positions(pass, candidate, entry)) {
         return likeness;
     }
-    if (search->of_old_release) {
+    if (search->displaced == DISPLACED_OF_OLD_RELEASE) {
         return records_keep_entries_in_place(pass, entry) ? likeness : UNLIKE;
     }
     return !version->deleted && match_keeps_old_id(pass, candidate, entry) ? likeness : UNLIKE;
@@ -172,22 +175,31 @@ static enum schema_form match_form(const struct candidate *candidate)
 
 const struct schema_version *match_find(struct pass *pass, const struct candidate *candidate, bool deleted)
 {
-    return match_search(pass, &(struct match_search){candidate, match_form(candidate), deleted, false});
+    return match_search(pass, &(struct match_search){candidate, match_form(candidate), deleted, DISPLACED_NONE});
 }
 
 const struct schema_version *match_find_loosely(struct pass *pass, const struct candidate *candidate, bool deleted)
 {
     const struct schema_version *found = match_find(pass, candidate, deleted);
+    const struct match_search loose = {candidate, SCHEMA_FORM_LOOSE_IDENTITY, deleted, DISPLACED_NONE};
 
-    return found != NULL || pass_is_stopped(pass)
-               ? found
-               : match_search(pass, &(struct match_search){candidate, SCHEMA_FORM_LOOSE_IDENTITY, deleted, false});
+    return found != NULL || pass_is_stopped(pass) ? found : match_search(pass, &loose);
 }
 
 bool match_corrects_positions(struct pass *pass, const struct candidate *candidate)
 {
-    return candidate->entry.definition.type == SCHEMA_PROTOBUF &&
-           match_search(pass, &(struct match_search){candidate, match_form(candidate), false, true}) != NULL;
+    const struct match_search search = {candidate, match_form(candidate), false, DISPLACED_OF_OLD_RELEASE};
+
+    return candidate->entry.definition.type == SCHEMA_PROTOBUF && match_search(pass, &search) != NULL;
+}
+
+const struct schema_version *match_find_displaced(struct pass *pass, const struct candidate *candidate)
+{
+    const struct match_search search = {candidate, match_form(candidate), false, DISPLACED_ALL};
+    const struct schema_version *found =
+        candidate->entry.definition.type == SCHEMA_PROTOBUF ? match_search(pass, &search) : NULL;
+
+    return found != NULL && !match_has_positions(pass, candidate, found->entry) ? found : NULL;
 }
 
 bool match_equals(struct pass *pass, const struct candidate *candidate, const struct schema_entry *entry)

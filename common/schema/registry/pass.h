@@ -37,7 +37,7 @@ struct pass {
 struct candidate {
     struct schema_entry entry; /* without versions and identities */
     struct string merged;      /* the metadata of a new version: its own or the inherited, and the config's */
-    int32_t version;           /* that the request asks for; 0: none */
+    int32_t version;           /* that the request asks for; 0: none; SCHEMA_VERSION_LATEST: the latest, or the next */
     bool normalize;
 };
 
@@ -97,6 +97,8 @@ uint64_t pass_identity(struct pass *pass, const struct schema_entry *entry, enum
 bool candidate_read(struct pass *pass, bool lenient, struct candidate *candidate);
 /* Whether clients can read this as a schema's metadata. It may be NULL. */
 bool candidate_metadata_is_valid(const struct json_value *metadata);
+/* The metadata of the new version with this number. */
+struct string candidate_metadata_of_version(const struct pass *pass, const struct candidate *candidate, int32_t number);
 /* The rules of a new version: the latest one's, or else an adopted config's. Fails the pass if it brings others. */
 struct string candidate_inherit_rules(struct pass *pass, const struct candidate *candidate);
 /* Whether the metadata and the rules agree. They count only if the candidate has them. */
@@ -115,6 +117,8 @@ const struct schema_version *match_find(struct pass *pass, const struct candidat
 const struct schema_version *match_find_loosely(struct pass *pass, const struct candidate *candidate, bool deleted);
 /* Whether version 0.6.0 took the candidate for one of the subject's versions, whatever their positions. */
 bool match_corrects_positions(struct pass *pass, const struct candidate *candidate);
+/* The subject's live version that would match the candidate if positions did not count, or NULL. */
+const struct schema_version *match_find_displaced(struct pass *pass, const struct candidate *candidate);
 bool match_equals(struct pass *pass, const struct candidate *candidate, const struct schema_entry *entry);
 /* Whether the positions that the candidate's sender writes name the same messages in the stored schema. */
 bool match_has_positions(struct pass *pass, const struct candidate *candidate, const struct schema_entry *entry);

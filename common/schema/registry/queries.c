@@ -194,6 +194,9 @@ void route_list_schemas(struct pass *pass)
 {
     struct version_list list = version_list_of(pass);
 
+    if (pass_parameter(pass, "ruleType", 0).size > 0) {
+        pass_fail(pass, REGISTRY_BAD_REQUEST, "The parameter ruleType is not supported.");
+    }
     pass->aliases = pass_flag(pass, "aliases") ? settings_list_aliases(pass) : NULL;
     version_list_offer_all(&list, pass, pass_flag(pass, "latestOnly"));
     version_list_respond(&list, pass, order_by_version, row_schema);

@@ -4,6 +4,11 @@
 /* A failed look-up searches so many of the newest versions for the nearest. */
 #define NEAREST_VERSIONS 20
 
+static bool mentions(struct string text, const char *word)
+{
+    return memmem(text.data, text.size, word, strlen(word)) != NULL;
+}
+
 static void registration_refuse_tags(struct pass *pass)
 {
     static const char *const MEMBERS[] = {"schemaTagsToAdd", "schemaTagsToRemove"};
@@ -15,6 +20,41 @@ static void registration_refuse_tags(struct pass *pass)
             pass_fail(pass, REGISTRY_INVALID_SCHEMA, "%s is not supported: put the tags into the schema.", MEMBERS[i]);
         }
     }
+}
+
+/* Confluent's registry would copy the latest version's tags into the new one. Rules find their fields by tags, so a
+ * version without them could end an encryption. */
+static void registration_refuse_propagation(struct pass *pass)
+{
+    const struct json_value *asked = registry_member(pass->body, "propagateSchemaTags");
+    const struct schema_version *latest = schema_table_version(pass->table, pass->subject, SCHEMA_VERSION_LATEST);
+
+    if (asked == NULL || !asked->truth || latest == NULL) {
+        return;
+    }
+    const struct string text = latest->entry->definition.text;
+
+    if (mentions(text, "confluent:tags") || (mentions(text, "_meta)") && mentions(text, "tags"))) {
+        pass_fail(pass, REGISTRY_INVALID_SCHEMA,
+                  "propagateSchemaTags is not supported: put the tags of version %d into the schema, and omit it.",
+                  latest->version);
+    }
+}
+
+/* Adds to a refusal that the request differs from `displaced` only in the positions of its messages. */
+static void registration_explain_positions(struct pass *pass, const struct candidate *candidate,
+                                           const struct schema_version *displaced)
+{
+    if (displaced == NULL || pass->error == 0) {
+        return;
+    }
+    pass->message = arena_format(
+        pass->arena,
+        "%.*s Version %d (id %d) differs only in that its nested messages have other positions: a map is declared "
+        "before them, and clients disagree on whether maps count. Declare the nested messages before the maps in the "
+        ".proto file and generate the class again, or let the producer register a version of its own%s.",
+        STRING_ARGS(pass->message), displaced->version, displaced->entry->definition.id,
+        candidate->normalize ? "" : ", or set normalize.schemas=true in Java");
 }
 
 /* The schema to store in the mode IMPORT, or NULL. Its text stays as it is, and with it the GUID. */
@@ -49,13 +89,13 @@ static const struct schema_entry *registration_find_text(struct pass *pass, cons
 }
 
 /* The schema to store in the mode READWRITE, or NULL. */
-static const struct schema_entry *registration_create(struct pass *pass, struct candidate *candidate)
+static const struct schema_entry *registration_create(struct pass *pass, struct candidate *candidate, int32_t number)
 {
     struct schema_entry *entry = &candidate->entry;
     struct schema_entry stored = *entry;
 
     /* A new version inherits both, or it would end the encryption that a rule asks for. */
-    stored.metadata = candidate->merged;
+    stored.metadata = candidate_metadata_of_version(pass, candidate, number);
     stored.rules = candidate_inherit_rules(pass, candidate);
     const struct schema_entry *same = registration_find_text(pass, candidate, &stored);
     /* A stored text is not judged again. */
@@ -81,8 +121,7 @@ static const struct schema_entry *registration_create(struct pass *pass, struct 
         return same;
     }
     /* Only for a new subject: deleting the old version is how an operator gets one with the right positions. */
-    if (same == NULL && schema_table_newest(pass->table, pass->subject) == NULL &&
-        memmem(text.data, text.size, "map_entry", strlen("map_entry")) != NULL) {
+    if (same == NULL && schema_table_newest(pass->table, pass->subject) == NULL && mentions(text, "map_entry")) {
         same = match_old_text(pass, candidate);
     }
     entry->definition.text = text;
@@ -108,15 +147,37 @@ static void registration_add(struct pass *pass, struct candidate *candidate, boo
     } else if (number > INT32_MAX || (!importing && number != next)) {
         pass_fail(pass, REGISTRY_INVALID_SCHEMA, "Version is not one more than previous version, or exceeds 2^31-1.");
     }
-    const struct schema_version version = {
-        .subject = pass->subject,
-        .version = (int32_t)number,
-        .entry = importing ? registration_import(pass, candidate) : registration_create(pass, candidate)};
+    registration_refuse_propagation(pass);
+    struct schema_version version = {.subject = pass->subject, .version = (int32_t)number};
 
+    version.entry =
+        importing ? registration_import(pass, candidate) : registration_create(pass, candidate, version.version);
     if (version.entry != NULL && !pass_is_stopped(pass)) {
         records_put_version(pass, &version);
         pass_write_schema(pass, version.entry, &version);
     }
+}
+
+/* The version that a registration returns without adding one, or NULL. */
+static const struct schema_version *registration_find(struct pass *pass, struct candidate *candidate)
+{
+    const struct schema_version *latest = schema_table_version(pass->table, pass->subject, SCHEMA_VERSION_LATEST);
+    const int32_t id = candidate->entry.definition.id;
+    struct candidate sought = *candidate;
+
+    /* This is how a team returns to an earlier schema: unless it is the latest version, it becomes the next. */
+    if (candidate->version == SCHEMA_VERSION_LATEST) {
+        candidate->version = 0;
+        sought.version = latest != NULL ? latest->version : 0;
+    }
+    /* Karapace drops options of a schema, and its producers must still work where nothing can be added. */
+    const struct schema_version *found =
+        (pass->state->read_only != NULL ? match_find_loosely : match_find)(pass, &sought, false);
+
+    return found != NULL && (id == SCHEMA_ID_NONE || id == found->entry->definition.id) &&
+                   match_owns_id(pass, found->entry)
+               ? found
+               : NULL;
 }
 
 void route_register(struct pass *pass)
@@ -129,18 +190,28 @@ void route_register(struct pass *pass)
     if (!pass_authorize_registration(pass, false) || !candidate_read(pass, importing, &candidate)) {
         return;
     }
-    const int32_t id = candidate.entry.definition.id;
-    /* Karapace drops options of a schema, and its producers must still work where nothing can be added. */
-    const struct schema_version *found =
-        (pass->state->read_only != NULL ? match_find_loosely : match_find)(pass, &candidate, false);
+    const struct schema_version *found = registration_find(pass, &candidate);
 
-    if (found != NULL && (id == SCHEMA_ID_NONE || id == found->entry->definition.id) &&
-        match_owns_id(pass, found->entry)) {
+    if (found != NULL) {
         pass_write_schema(pass, found->entry, found);
-    } else if (!pass_is_stopped(pass) && pass_authorize_registration(pass, true) && settings_allow_change(pass) &&
-               records_have_room(pass)) {
+        return;
+    }
+    const struct schema_version *displaced = match_find_displaced(pass, &candidate);
+
+    if (!pass_is_stopped(pass) && pass_authorize_registration(pass, true) && settings_allow_change(pass) &&
+        records_have_room(pass)) {
         registration_add(pass, &candidate, importing);
     }
+    registration_explain_positions(pass, &candidate, displaced);
+}
+
+/* Whether the stored schema's text is the requested one, apart from what the request asks to ignore. */
+static bool look_up_has_same_text(struct pass *pass, const struct candidate *candidate,
+                                  const struct schema_entry *entry, const struct analysis *differences)
+{
+    return differences->count == 0 ||
+           (candidate->normalize && pass_identity(pass, &candidate->entry, SCHEMA_FORM_NORMALIZED_IDENTITY) ==
+                                        pass_identity(pass, entry, SCHEMA_FORM_NORMALIZED_IDENTITY));
 }
 
 static void look_up_fail(struct pass *pass, const struct candidate *candidate)
@@ -149,7 +220,13 @@ static void look_up_fail(struct pass *pass, const struct candidate *candidate)
     const struct schema_version *version = schema_table_newest(pass->table, pass->subject);
     const struct schema_version *nearest = NULL;
     const struct analysis *least = NULL;
+    const struct schema_version *displaced = match_find_displaced(pass, candidate);
 
+    if (displaced != NULL) {
+        pass_fail(pass, REGISTRY_NO_SCHEMA, "Schema not found.");
+        registration_explain_positions(pass, candidate, displaced);
+        return;
+    }
     for (size_t i = 0; version != NULL && i < NEAREST_VERSIONS; i++, version = schema_version_older(version)) {
         const struct analysis *each = version->entry->definition.type == candidate->entry.definition.type
                                           ? pass_analyze(pass, question, &candidate->entry, version->entry)
@@ -167,12 +244,9 @@ static void look_up_fail(struct pass *pass, const struct candidate *candidate)
     }
     const char *other = nearest->deleted ? "it is deleted" : "its references, metadata or rules differ";
 
-    if (!match_has_positions(pass, candidate, nearest->entry)) {
-        other = "its nested messages have other positions, because it declares the entries of maps differently; let "
-                "the producer register its schema once, or set normalize.schemas=true in Java";
-    }
     pass_fail(pass, REGISTRY_NO_SCHEMA, "Schema not found. The nearest is version %d (id %d): %s.", nearest->version,
-              nearest->entry->definition.id, least->count > 0 ? least->text.data : other);
+              nearest->entry->definition.id,
+              look_up_has_same_text(pass, candidate, nearest->entry, least) ? other : least->text.data);
 }
 
 void route_look_up(struct pass *pass)

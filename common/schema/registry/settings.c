@@ -27,6 +27,7 @@ struct config_change {
     const char *level;
     const char *policy;
     const struct json_value *verbatim[ARRAY_COUNT(VERBATIM) + 1]; /* the last is always NULL */
+    const struct json_value *request; /* each of its members replaces the stored one, or removes it */
 };
 
 static const struct json_value *settings_stored(const struct pass *pass, enum schema_record_kind kind,
@@ -148,6 +149,21 @@ static size_t config_index_of(struct string name)
     return index;
 }
 
+static bool config_is_level(struct string name)
+{
+    return string_is(name, "compatibility") || string_is(name, LEVEL);
+}
+
+static bool config_is_changed(const struct config_change *change, struct string name)
+{
+    const struct json_value *each = change->request != NULL ? change->request->first : NULL;
+
+    while (each != NULL && !(config_is_level(name) ? config_is_level(each->name) : string_equal(each->name, name))) {
+        each = each->next;
+    }
+    return each != NULL || (change->level != NULL && config_is_level(name));
+}
+
 /* Writes the change, and the other members of `stored`, which may be NULL. */
 static void config_write(const struct pass *pass, struct json_writer *json, const char *level_name,
                          struct config_change change, const struct json_value *stored)
@@ -165,10 +181,7 @@ static void config_write(const struct pass *pass, struct json_writer *json, cons
         }
     }
     for (const struct json_value *each = stored != NULL ? stored->first : NULL; each != NULL; each = each->next) {
-        if (each->kind != JSON_NULL && !string_is(each->name, "subject") &&
-            !(change.level != NULL && string_is(each->name, LEVEL)) &&
-            !(change.policy != NULL && string_is(each->name, POLICY)) &&
-            change.verbatim[config_index_of(each->name)] == NULL) {
+        if (each->kind != JSON_NULL && !string_is(each->name, "subject") && !config_is_changed(&change, each->name)) {
             json_name(json, arena_copy_string(pass->arena, each->name).data);
             json_verbatim(json, each->source);
         }
@@ -189,9 +202,18 @@ void route_get_config(struct pass *pass)
     json_end_object(&pass->json);
 }
 
+/* Whether the value of an unsupported setting asks for what the registry does anyway. */
+static bool config_is_default(const struct json_value *setting)
+{
+    if (string_is(setting->name, "validateNewSchemas")) {
+        return setting->truth;
+    }
+    return !setting->truth && setting->text.size == 0 && setting->first == NULL && setting->kind != JSON_NUMBER;
+}
+
 static struct config_change config_read_change(struct pass *pass)
 {
-    struct config_change change = {0};
+    struct config_change change = {.request = pass->body};
 
     for (const struct json_value *each = pass->body->first; each != NULL; each = each->next) {
         const size_t index = config_index_of(each->name);
@@ -199,7 +221,7 @@ static struct config_change config_read_change(struct pass *pass)
         if (each->kind == JSON_NULL) {
             continue;
         }
-        if (string_is(each->name, "compatibility") || string_is(each->name, LEVEL)) {
+        if (config_is_level(each->name)) {
             change.level = settings_word(each, LEVELS);
             if (change.level == NULL) {
                 pass_fail(pass, REGISTRY_INVALID_LEVEL,
@@ -211,7 +233,7 @@ static struct config_change config_read_change(struct pass *pass)
         } else if (index < ARRAY_COUNT(VERBATIM) && each->kind == VERBATIM[index].kind &&
                    each->source.size <= SETTING_BYTES_MAX && candidate_metadata_is_valid(each)) {
             change.verbatim[index] = each;
-        } else if (each->truth || each->text.size > 0 || each->first != NULL || each->kind == JSON_NUMBER) {
+        } else if (!config_is_default(each)) {
             pass_fail(pass, REGISTRY_INVALID_LEVEL,
                       "The setting \"%.*s\" or its value is not supported. There are compatibility, normalize, "
                       POLICY " (STRICT or LENIENT), compatibilityGroup, alias, defaultMetadata and overrideMetadata, "

@@ -229,6 +229,115 @@ static void only_a_copy_in_the_mode_import_is_not_judged(void **state)
     assert_string_equal(get(registry, "/subjects/s/versions"), "[1,2]");
 }
 
+static void every_refusal_that_positions_cause_names_the_maps(void **state)
+{
+    static const char *const REMEDY = "Declare the nested messages before the maps";
+    struct memory_registry *registry = *state;
+
+    assert_int_equal(id_for(registry, "s/versions", "PROTOBUF", PART_AFTER_MAP), 1);
+    assert_int_equal(id_for(registry, "s/versions", "PROTOBUF", PART_AFTER_MAP "message Added {}"), 2);
+    assert_mentions(text_member(registry, post(registry, "s", "PROTOBUF", PART_AFTER_ENTRY, ""), "message"), REMEDY);
+    assert_mentions(text_member(registry, post(registry, "s/versions", "PROTOBUF", PART_AFTER_ENTRY, ""), "message"),
+                    REMEDY);
+    assert_int_equal(registry->status, 409);
+    request(registry, "PUT", "/mode/s", "{\"mode\":\"READONLY\"}");
+    assert_mentions(text_member(registry, post(registry, "s/versions", "PROTOBUF", PART_AFTER_ENTRY, ""), "message"),
+                    REMEDY);
+    /* The remedy works. */
+    assert_int_equal(id_for(registry, "s", "PROTOBUF",
+                            EVENT("repeated .Event.LabelsEntry labels = 1;" PART ENTRY("LabelsEntry"))), 1);
+}
+
+static void a_normalized_look_up_does_not_blame_the_order_of_fields(void **state)
+{
+    static const char *const REORDERED =
+        EVENT("string id = 2; repeated .Event.LabelsEntry labels = 1;" ENTRY("LabelsEntry") "message Created {}");
+    struct memory_registry *registry = *state;
+
+    assert_int_equal(id_for(registry, "class/versions", "PROTOBUF", REORDERED), 1);
+    assert_int_equal(id_for(registry, "s/versions?normalize=true", "PROTOBUF",
+                            EVENT("string id = 2; map<string, string> labels = 1; message Created {}")), 2);
+    const struct json_value *refusal = post(registry, "s?normalize=true", "PROTOBUF", as_python_sends(registry, 1), "");
+
+    assert_mentions(text_member(registry, refusal, "message"), "a map is declared before them");
+    refusal = post(registry, "s?normalize=true", "PROTOBUF", REORDERED, ",'metadata':{'properties':{'a':'b'}}");
+    assert_mentions(text_member(registry, refusal, "message"), "metadata or rules differ");
+}
+
+static void a_check_warns_of_a_message_after_a_map(void **state)
+{
+    static const char *const TARGET = "/compatibility/subjects/s/versions?warnings=true";
+    const struct json_value *verdict =
+        request(*state, "POST", TARGET, schema_object(*state, "PROTOBUF", PART_AFTER_MAP, ""));
+
+    assert_true(json_find(verdict, "is_compatible")->truth);
+    assert_true(string_starts_with(json_find(verdict, "warnings")->first->text, STRING("the message Event.Created")));
+    verdict = request(*state, "POST", TARGET,
+                      schema_object(*state, "PROTOBUF", EVENT(PART "map<string, string> labels = 1;"), ""));
+    assert_null(json_find(verdict, "warnings")->first);
+}
+
+static void version_minus_one_makes_an_earlier_schema_the_latest(void **state)
+{
+    struct memory_registry *registry = *state;
+
+    request(registry, "PUT", "/config", "{\"compatibility\":\"NONE\"}");
+    assert_int_equal(id_for(registry, "s/versions", "AVRO", MONEY("'int'")), 1);
+    assert_int_equal(id_for(registry, "s/versions", "AVRO", MONEY("'long'")), 2);
+    for (int repeated = 0; repeated < 2; repeated++) {
+        const struct json_value *added = post(registry, "s/versions", "AVRO", MONEY("'int'"), ",'version':-1,'id':-1");
+
+        assert_int_equal(schema_member_int32(added, "version"), 3);
+        assert_int_equal(schema_member_int32(added, "id"), 1); /* so keys stay in their partitions */
+    }
+    assert_string_equal(get(registry, "/subjects/s/versions"), "[1,2,3]");
+    post(registry, "s/versions", "AVRO", MONEY("'long'"), ",'version':-2");
+    assert_int_equal(registry->status, 422);
+    /* The level still applies. */
+    request(registry, "PUT", "/config", "{\"compatibility\":\"FULL\"}");
+    post(registry, "s/versions", "AVRO", MONEY("'long'"), ",'version':-1");
+    assert_int_equal(registry->status, 409);
+}
+
+static void an_inherited_version_property_has_the_new_number(void **state)
+{
+    post(*state, "s/versions", "AVRO", MONEY("'int'"), ",'metadata':{'properties':{'confluent:version':'1','a':'b'}}");
+    assert_int_equal(id_for(*state, "s/versions", "AVRO", MONEY("'long'")), 2);
+    assert_mentions(get(*state, "/subjects/s/versions/2"), "{\"a\":\"b\",\"confluent:version\":\"2\"}");
+    assert_int_equal(id_for(*state, "s/versions", "AVRO", MONEY("'long'")), 2);
+}
+
+static void null_removes_a_setting_and_leaves_the_others(void **state)
+{
+    struct memory_registry *registry = *state;
+
+    append_record(registry, with_quotes(registry, "{'keytype':'CONFIG','subject':'s','magic':0}"),
+                  with_quotes(registry, "{'compatibilityLevel':'NONE','normalize':true,'alias':'t',"
+                                        "'compatibilityPolicy':'LENIENT','validateFields':true}"));
+    request(registry, "PUT", "/config/s",
+            with_quotes(registry, "{'compatibility':null,'alias':null,'compatibilityPolicy':null,"
+                                  "'validateFields':false}"));
+    assert_string_equal(get(registry, "/config/s"), "{\"compatibilityLevel\":\"BACKWARD\",\"normalize\":true}");
+    request(registry, "PUT", "/config", "{\"compatibility\":\"FULL\",\"compatibilityLevel\":null}");
+    assert_mentions(get(registry, "/config/s"), "FULL");
+}
+
+static void what_the_registry_would_not_do_is_refused(void **state)
+{
+    static const char *const PROPAGATE = ",'propagateSchemaTags':true";
+    struct memory_registry *registry = *state;
+
+    request(registry, "PUT", "/config", "{\"validateNewSchemas\":false}");
+    assert_int_equal(registry->status, 422);
+    request(registry, "GET", "/schemas?ruleType=ENCRYPT", "");
+    assert_int_equal(registry->status, 400);
+    post(registry, "s/versions", "AVRO", MONEY("'int'"), PROPAGATE);
+    post(registry, "s/versions", "AVRO", MONEY("'int','confluent:tags':['PII']"), PROPAGATE);
+    assert_int_equal(registry->status, 200);
+    post(registry, "s/versions", "AVRO", MONEY("'long'"), PROPAGATE);
+    assert_int_equal(registry->status, 422);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -244,6 +353,13 @@ int main(void)
         TEST(the_descriptors_of_0_6_0_stay_and_are_reviewed),
         TEST(a_review_lists_what_cannot_be_served),
         TEST(only_a_copy_in_the_mode_import_is_not_judged),
+        TEST(every_refusal_that_positions_cause_names_the_maps),
+        TEST(a_normalized_look_up_does_not_blame_the_order_of_fields),
+        TEST(a_check_warns_of_a_message_after_a_map),
+        TEST(version_minus_one_makes_an_earlier_schema_the_latest),
+        TEST(an_inherited_version_property_has_the_new_number),
+        TEST(null_removes_a_setting_and_leaves_the_others),
+        TEST(what_the_registry_would_not_do_is_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
