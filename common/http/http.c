@@ -8,7 +8,6 @@
 #include "common/http/https.h"
 #include "common/http/slots.h"
 #include "common/http/workers.h"
-#include "common/tls/identity.h"
 #include "common/trace/trace.h"
 
 #include <errno.h>
@@ -48,7 +47,7 @@ struct http_server {
     bool exclusive;
     size_t held; /* by the bodies of requests and responses; of the listener's thread */
     /* With TLS: */
-    char *identity; /* PEM, which `daemon` borrows */
+    struct https_keys keys; /* which `daemon` borrows */
     struct buffer priorities;
     pthread_t renewer;
     sem_t stopping;
@@ -526,9 +525,10 @@ static uint16_t port_of(int descriptor)
                                                : ((const struct sockaddr_in *)(const void *)&address)->sin_port);
 }
 
-/* With TLS if `identity` is not NULL. NULL on failure. */
-static struct MHD_Daemon *daemon_start(struct http_server *server, char *identity)
+/* With TLS if `keys` has an identity. NULL on failure. */
+static struct MHD_Daemon *daemon_start(struct http_server *server, const struct https_keys *keys)
 {
+    char *identity = keys->identity;
     const struct http_options *options = &server->options;
     const int descriptor = fcntl(server->descriptor, F_DUPFD_CLOEXEC, 0);
     struct MHD_OptionItem items[] = {
@@ -540,6 +540,7 @@ static struct MHD_Daemon *daemon_start(struct http_server *server, char *identit
         {identity != NULL ? MHD_OPTION_HTTPS_MEM_KEY : MHD_OPTION_END, 0, identity},
         {MHD_OPTION_HTTPS_MEM_CERT, 0, identity},
         {MHD_OPTION_HTTPS_PRIORITIES, 0, server->priorities.data},
+        {keys->authorities != NULL ? MHD_OPTION_HTTPS_MEM_TRUST : MHD_OPTION_END, 0, keys->authorities},
         {MHD_OPTION_END, 0, NULL},
     };
 
@@ -573,44 +574,43 @@ static void daemon_stop(struct http_server *server)
     }
 }
 
-/* The library cannot replace the certificate of a running daemon. `*refused` is the last identity that it did not
- * accept, which is not tried again. */
-static void renew(struct http_server *server, char **refused)
+/* The library cannot replace the certificates of a running daemon. `*refused` has the last keys that it did not
+ * accept, which are not tried again. */
+static void renew(struct http_server *server, struct https_keys *refused)
 {
-    char *identity = tls_identity_pem(server->options.tls);
+    struct https_keys keys = https_keys_read(&server->options);
 
-    if (identity != NULL && strcmp(identity, server->identity) != 0 &&
-        (*refused == NULL || strcmp(identity, *refused) != 0)) {
-        char **kept = &server->identity;
+    if (keys.identity != NULL && !https_keys_equal(&keys, &server->keys) && !https_keys_equal(&keys, refused)) {
+        struct https_keys *kept = &server->keys;
 
         daemon_stop(server);
-        server->daemon = daemon_start(server, identity);
+        server->daemon = daemon_start(server, &keys);
         if (server->daemon == NULL) {
             trace_error("certificate_refused", T_TEXT("listener", "HTTP"), T_STATUS("why", STATUS_TLS_FAILED),
                         T_TEXT("instead", "the previous certificate stays in use"));
             kept = refused;
         }
-        tls_identity_free(*kept);
-        *kept = identity;
+        https_keys_deinit(kept);
+        *kept = keys;
     } else {
-        tls_identity_free(identity);
+        https_keys_deinit(&keys);
     }
     if (server->daemon == NULL) {
-        server->daemon = daemon_start(server, server->identity);
+        server->daemon = daemon_start(server, &server->keys);
     }
 }
 
 static void *renewer_run(void *context)
 {
     struct http_server *server = context;
-    char *refused = NULL;
+    struct https_keys refused = {0};
     struct timespec next;
 
     for (;;) {
         clock_gettime(CLOCK_MONOTONIC, &next);
         next.tv_sec += RENEWAL_SECONDS;
         if (sem_clockwait(&server->stopping, CLOCK_MONOTONIC, &next) == 0) {
-            tls_identity_free(refused);
+            https_keys_deinit(&refused);
             return NULL;
         }
         renew(server, &refused);
@@ -620,8 +620,8 @@ static void *renewer_run(void *context)
 static enum status start_with_tls(struct http_server *server)
 {
     https_write_priorities(&server->options, &server->priorities);
-    server->identity = tls_identity_pem(server->options.tls);
-    server->daemon = server->identity != NULL ? daemon_start(server, server->identity) : NULL;
+    server->keys = https_keys_read(&server->options);
+    server->daemon = server->keys.identity != NULL ? daemon_start(server, &server->keys) : NULL;
     if (server->daemon == NULL) {
         return STATUS_TLS_FAILED;
     }
@@ -635,7 +635,7 @@ static void server_free(struct http_server *server)
     http_workers_destroy(server->pages);
     http_slots_destroy(server->slots);
     close(server->descriptor);
-    tls_identity_free(server->identity);
+    https_keys_deinit(&server->keys);
     buffer_deinit(&server->priorities);
     sem_destroy(&server->stopping);
     memory_free(server);
@@ -671,7 +671,7 @@ enum status http_server_start(const struct http_options *options, struct http_se
     } else if (options->tls != NULL) {
         status = start_with_tls(server);
     } else {
-        server->daemon = daemon_start(server, NULL);
+        server->daemon = daemon_start(server, &server->keys);
         status = server->daemon != NULL ? STATUS_OK : STATUS_BUSY;
     }
     if (status != STATUS_OK) {

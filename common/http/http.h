@@ -63,7 +63,7 @@ struct http_options {
     bool tls_1_2; /* the version is allowed */
     bool tls_1_3;
     bool tls_suites_listed;     /* only the cipher suites of `tls` are allowed, instead of the library's defaults */
-    bool asks_for_certificates; /* of clients, which may decline */
+    bool asks_for_certificates; /* of clients, which may decline; it names the CAs of the truststore of `tls` */
     /* On the server's thread, one request at a time. */
     void (*handle)(void *context, const struct http_request *request, struct http_response *answer);
     void *context;

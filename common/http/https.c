@@ -5,6 +5,31 @@
 
 #include <gnutls/gnutls.h>
 
+struct https_keys https_keys_read(const struct http_options *options)
+{
+    struct https_keys keys = {.identity = tls_identity_pem(options->tls),
+                              .authorities = options->asks_for_certificates ? tls_authorities_pem(options->tls) : NULL};
+
+    if (keys.authorities != NULL && keys.authorities[0] == '\0') {
+        tls_identity_free(keys.authorities);
+        keys.authorities = NULL;
+    }
+    return keys;
+}
+
+bool https_keys_equal(const struct https_keys *a, const struct https_keys *b)
+{
+    return string_equal(string_of(a->identity), string_of(b->identity)) &&
+           string_equal(string_of(a->authorities), string_of(b->authorities));
+}
+
+void https_keys_deinit(struct https_keys *keys)
+{
+    tls_identity_free(keys->identity);
+    tls_identity_free(keys->authorities);
+    *keys = (struct https_keys){0};
+}
+
 void https_write_priorities(const struct http_options *options, struct buffer *text)
 {
     bool tls_1_2 = !options->tls_suites_listed;

@@ -20,22 +20,47 @@ static bool write_identity(SSL *ssl, BIO *out)
     return written;
 }
 
-char *tls_identity_pem(struct tls *tls)
+static bool write_authorities(SSL *ssl, BIO *out)
+{
+    if (sk_X509_NAME_num(SSL_get_client_CA_list(ssl)) <= 0) {
+        return true;
+    }
+    STACK_OF(X509) *authorities = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(SSL_get_SSL_CTX(ssl)));
+    bool written = authorities != NULL;
+
+    for (int i = 0; written && i < sk_X509_num(authorities); i++) {
+        written = PEM_write_bio_X509(out, sk_X509_value(authorities, i)) == 1;
+    }
+    sk_X509_pop_free(authorities, X509_free);
+    return written;
+}
+
+static char *pem_of(struct tls *tls, bool (*write_part)(SSL *ssl, BIO *out))
 {
     SSL *ssl = tls_new_session(tls, true);
     BIO *out = BIO_new(BIO_s_secmem());
     char *pem = NULL;
 
-    if (ssl != NULL && out != NULL && write_identity(ssl, out)) {
+    if (ssl != NULL && out != NULL && write_part(ssl, out)) {
         char *data;
         const long size = BIO_get_mem_data(out, &data);
 
-        pem = memory_copy_text(data, (size_t)size);
+        pem = memory_copy_text(size > 0 ? data : "", (size_t)size);
     }
     BIO_free(out);
     SSL_free(ssl);
     ERR_clear_error();
     return pem;
+}
+
+char *tls_identity_pem(struct tls *tls)
+{
+    return pem_of(tls, write_identity);
+}
+
+char *tls_authorities_pem(struct tls *tls)
+{
+    return pem_of(tls, write_authorities);
 }
 
 void tls_identity_free(char *pem)

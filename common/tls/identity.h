@@ -7,6 +7,9 @@
 /* The current private key, unencrypted, and the certificate chain as one zero-terminated PEM text, whatever the format
  * of the keystore. `tls` must accept connections. On any thread. NULL: OpenSSL has no memory left. */
 char *tls_identity_pem(struct tls *tls);
+/* The certificates of the CAs that the listener names to its clients, likewise. It is empty if the listener trusts the
+ * system's CAs. */
+char *tls_authorities_pem(struct tls *tls);
 /* Overwrites and frees such a text. NULL is allowed. */
 void tls_identity_free(char *pem);
 

@@ -252,6 +252,7 @@ def run(suite):
                          cluster.changes_and_denials_are_audited, cluster.teams_keep_their_subjects,
                          cluster.only_readers_of_real_dead_letters_get_their_schemas,
                          cluster.restart_with_certificates_suites_and_a_prefix, cluster.certificates_log_in,
+                         cluster.the_registry_names_its_authority,
                          cluster.only_listed_cipher_suites_work, cluster.a_prefix_separates_tokens_from_users,
                          cluster.a_new_prefix_ends_the_console_sessions_of_tokens):
                 test(step)

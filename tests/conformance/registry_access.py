@@ -309,6 +309,15 @@ class Secured(RegistryCluster):
         self.client(2).check((read, Error(40101, 'log in')))
         client('/O=Shop/CN=Describe', *signed, node=3).check((read, Error(40101, 'listener.name.http.ssl.client.auth')))
 
+    def the_registry_names_its_authority(self):
+        """Java chooses among the keys of a keystore by these names."""
+        authority, address = self.local / 'tls/authority.pem', f'127.0.0.1:{self.client(2).port}'
+        subject = subprocess.check_output(['openssl', 'x509', '-noout', '-subject', '-in', authority],
+                                          text=True).removeprefix('subject=')
+        said = subprocess.run(['openssl', 's_client', '-connect', address], input='', text=True, capture_output=True,
+                              timeout=120, check=False).stdout
+        expect_in('the handshake', f'Acceptable client certificate CA names\n{subject}', said)
+
     def only_listed_cipher_suites_work(self):
         for suite, expected in (('ECDHE-ECDSA-AES256-GCM-SHA384', True), ('ECDHE-ECDSA-AES128-GCM-SHA256', False),
                                 ('ECDHE-ECDSA-AES256-SHA', False)):
