@@ -880,7 +880,7 @@ const struct command command_table[] = {
     {"profile rm", "PROFILE", 1, 1, "Remove a named profile", NULL, profile_rm_options, NULL, profile_rm_command},
     {"upgrade", "", 0, 0, "Raise feature levels to the highest that all servers support",
      "Run this after upgrading all controllers and nodes. Afterwards, servers of the previous release can\n"
-     "no longer join the cluster.",
+     "no longer join the cluster. The exit code is 1 if a server of an earlier release holds a level back.",
      upgrade_options, upgrade_examples, upgrade_command},
     {"store backup", "", 0, 0, "Back up the metadata, group offsets and topics to the store now, and wait for it",
      "The exit code is 1 if the backup makes no progress for --timeout.", NULL, NULL, store_backup_command},

@@ -84,6 +84,23 @@ static void compare_servers(struct features *features)
     }
 }
 
+/* If a release was installed but no server was restarted, all servers agree, and only this command knows more. */
+static void expect_own_levels(struct features *features)
+{
+    for (int i = 0; i < features->count; i++) {
+        if (features->list[i].level < features->list[i].newest) {
+            return;
+        }
+    }
+    for (int i = 0; i < features->count; i++) {
+        const struct feature_support *own = feature_support_find(features->list[i].name);
+
+        if (own != NULL && own->level_max > features->list[i].newest) {
+            features->list[i].newest = own->level_max;
+        }
+    }
+}
+
 /* Returns whether there are any. */
 static bool name_earlier_releases(const struct features *features)
 {
@@ -373,8 +390,15 @@ int upgrade_command(struct cli *cli)
     }
     if (query_controllers(cli, server, &features) && query_all(cli, server, CLUSTER_NODES, "node", &features)) {
         compare_servers(&features);
-        code = raise_levels(cli, server, &features, name_earlier_releases(&features));
+        expect_own_levels(&features);
+        const bool held_back = name_earlier_releases(&features);
+
+        code = raise_levels(cli, server, &features, held_back);
         print_features(cli, &features);
+        if (held_back && code == EXIT_DONE && !arguments_has(&cli->arguments, "dry-run")) {
+            cli_error("the upgrade is incomplete: servers of an earlier release hold levels back");
+            code = EXIT_FAILED;
+        }
     }
     arena_deinit(&features.arena);
     reply_deinit(&reply);

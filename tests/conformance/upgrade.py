@@ -203,7 +203,8 @@ class FromRelease2(LoadedCluster):
         features = {row['name']: row for row in json.loads(self.run('upgrade', '--dry-run', '-o', 'json'))['features']}
         for name in ('metadata.version', 'share.version'):  # Release 2 does not know the second.
             expect(f'the servers that hold {name} back', [earlier], features[name]['held_back_by'])
-        expect_in('millrace upgrade beside release 2', 'metadata.version 31 31', ' '.join(self.run('upgrade').split()))
+        expect_in('millrace upgrade beside release 2', 'the upgrade is incomplete', self.refusal('upgrade'))
+        expect_in('the levels', 'metadata.version 31 31', ' '.join(self.run('upgrade', '--dry-run').split()))
         self.refusal(*QUOTA, '--timeout', '5')
         self.expect_no_wal()
 
