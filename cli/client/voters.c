@@ -76,11 +76,11 @@ void quorum_report_list(const struct describe_quorum_response_reports *report, s
         .name = arena_format(list->arena, "controller %d", report->controller_id), .node_id = -1};
 
     for (int32_t i = 0; i < report->problems_count; i++) {
-        problem_list_add(list, &reporter,
-                         &(struct describe_cluster_response_problems){.name = report->problems[i].name,
-                                                                      .severity = report->problems[i].severity,
-                                                                      .message = report->problems[i].message,
-                                                                      .server_id = -1});
+        const struct describe_quorum_response_reports_problems *each = &report->problems[i];
+        const struct describe_cluster_response_problems problem = {
+            .name = each->name, .severity = each->severity, .message = each->message, .server_id = each->server_id};
+
+        problem_list_add(list, &reporter, &problem);
     }
 }
 

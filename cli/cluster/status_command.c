@@ -46,6 +46,7 @@ struct health {
     bool partial;      /* the user may not describe the cluster */
     struct partition_totals totals;
     struct partition_counts counts;
+    struct releases_seen releases;
     int64_t unreported; /* controllers that are online, and whose problems are unknown */
     char cluster_id[64];
     char cluster_name[CLUSTER_NAME_MAX + 1]; /* "": none */
@@ -87,8 +88,8 @@ static void take_cluster(const struct describe_cluster_response *body, struct he
 
 static void probe_controller(struct probe *probe, struct server *server)
 {
-    static const struct describe_cluster_request problems = {.endpoint_type = CLUSTER_CONTROLLERS,
-                                                             .include_problems = true};
+    static const struct describe_cluster_request problems = {
+        .endpoint_type = CLUSTER_CONTROLLERS, .include_problems = true, .include_self = true};
     static const struct describe_cluster_request leader = {.endpoint_type = CLUSTER_CONTROLLERS, .include_self = true};
 
     probe->server = server;
@@ -108,7 +109,8 @@ static struct probe *probe_controllers(struct session *session, const struct add
 
 static struct probe *probe_nodes(struct session *session, const struct describe_cluster_response *cluster)
 {
-    static const struct describe_cluster_request problems = {.endpoint_type = CLUSTER_NODES, .include_problems = true};
+    static const struct describe_cluster_request problems = {
+        .endpoint_type = CLUSTER_NODES, .include_problems = true, .include_self = true};
     static const struct describe_log_dirs_request directories = {.topics_count = 0}; /* no partitions */
     struct probe *probes = memory_alloc_zero((size_t)cluster->brokers_count + 1, sizeof(*probes));
 
@@ -150,6 +152,9 @@ static void collect_problems(struct probe *probe, int32_t node_id, struct health
     if (body != NULL) {
         problem_list_add_response(&health->problems, &reporter, body);
         integrity_totals_add(&health->integrity, body);
+        if (body->self_count > 0) {
+            releases_seen_add(&health->releases, &health->arena, body->self->version, reporter.name);
+        }
     } else if (probe->problems.call.status != STATUS_UNSUPPORTED) {
         problems_add(&health->observed, node_id >= 0 ? PROBLEM_NODE_UNREACHABLE : PROBLEM_CONTROLLER_UNREACHABLE,
                      "%.*s does not report its state (%s)", STRING_ARGS(reporter.name),
@@ -829,6 +834,7 @@ static enum look_result look(struct cli *cli, struct session *session, bool prin
     health.observed = problem_list_sink(&health.problems);
     buffer_init(&health.mirrors);
     look_at_servers(session, &health);
+    problems_add_releases(&health.observed, &health.releases);
     if (cli->cluster_id[0] != '\0' && health.cluster_id[0] != '\0' && strcmp(cli->cluster_id, health.cluster_id) != 0) {
         problems_add(&health.observed, PROBLEM_WRONG_SERVER,
                      "the servers do not belong to cluster %s, which %s specifies", cli->cluster_id, cli->servers_from);

@@ -26,6 +26,7 @@ struct doctor {
     struct session *session;
     struct findings findings;
     struct inventory inventory;
+    struct releases_seen releases;
     bool has_store;  /* a node has settings for one */
     bool sees_setup; /* a node has shown its setup, which needs DescribeConfigs on the cluster */
 };
@@ -215,6 +216,7 @@ static void check_state(struct doctor *doctor, struct member *member)
         findings_add(findings, SEVERITY_OK, "connection", NULL, "it responds at %s", member->server->name);
         if (self != NULL) {
             judge_self(findings, self, sent_ms, env_wall_ms(doctor->session->env));
+            releases_seen_add(&doctor->releases, &findings->arena, self->version, string_of(member->name));
             doctor->sees_setup |= self->setup_count > 0;
         } else {
             findings_add(findings, SEVERITY_UNCHECKED, "clock", NULL,
@@ -240,14 +242,32 @@ static void check_member(struct doctor *doctor, struct member *member, const cha
     struct reply reply = {.done = false};
 
     doctor->findings.subject = member->name;
-    if (member->fenced) {
-        findings_add_problem(&doctor->findings, PROBLEM_NODE_FENCED, "fenced",
-                             "it is fenced: the controllers receive no heartbeats from it");
-    } else if (judge_advertised_host(&doctor->findings, member->server->address.host, bootstrap_host) &&
-               greet(doctor, member->server, member->role, true, &reply) != NULL) {
+    if (!member->fenced && judge_advertised_host(&doctor->findings, member->server->address.host, bootstrap_host) &&
+        greet(doctor, member->server, member->role, true, &reply) != NULL) {
         check_state(doctor, member);
     }
     reply_deinit(&reply);
+}
+
+/* After the controllers have reported their problems, which tell a node that waits from a silent one. */
+static void check_members_together(struct doctor *doctor)
+{
+    struct findings *findings = &doctor->findings;
+    struct problem_list list = {.arena = &findings->arena};
+    struct problems problems = problem_list_sink(&list);
+
+    for (size_t i = 0; i < doctor->inventory.count; i++) {
+        const struct member *member = &doctor->inventory.members[i];
+
+        findings->subject = member->name;
+        if (member->fenced && !findings_have_problem(findings, PROBLEM_NODE_AWAITS_ADDRESS, member->id)) {
+            findings_add_problem(findings, PROBLEM_NODE_FENCED, "fenced",
+                                 "it is fenced: the controllers receive no heartbeats from it");
+        }
+    }
+    findings->subject = "cluster";
+    problems_add_releases(&problems, &doctor->releases);
+    findings_add_list(findings, "releases", &list);
 }
 
 /* Whether one of the given controllers responds, and `server` is none of the voters that it lists. */
@@ -633,6 +653,7 @@ int doctor_command(struct cli *cli)
         findings_add(&doctor.findings, SEVERITY_UNCHECKED, "production", NULL,
                      "no node has described the quorum, the mirrors and the uploads");
     }
+    check_members_together(&doctor);
     if (cli->nodes.count == 0) {
         doctor.findings.subject = "nodes";
         findings_add(&doctor.findings, SEVERITY_UNCHECKED, "bootstrap", "add --bootstrap", "no address is given");

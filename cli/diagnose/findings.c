@@ -41,7 +41,8 @@ static struct finding *append_finding(struct findings *findings, enum severity s
                                 .check = check,
                                 .subject = arena_copy_string(&findings->arena, string_of(findings->subject)),
                                 .message = arena_copy_string(&findings->arena, message),
-                                .advice = advice};
+                                .advice = advice,
+                                .server_id = -1};
     *findings->last = finding;
     findings->last = &finding->next;
     findings->counts[severity]++;
@@ -115,6 +116,7 @@ void findings_add_list(struct findings *findings, const char *check, const struc
             finding = append_finding(findings, severity_of_problem(findings, problem->severity, problem->kind), check,
                                      NULL, problem->message);
             finding->problem = arena_copy_string(&findings->arena, problem->name);
+            finding->server_id = problem->subject.server_id;
         }
         /* The command's own finding replaces the same one from a server, because scripts match its check. */
         finding->check = check;
@@ -123,6 +125,16 @@ void findings_add_list(struct findings *findings, const char *check, const struc
         /* A server's message has the remedy in it. */
         finding->advice = !reported && problem->kind != NULL ? problem->kind->remedy : NULL;
     }
+}
+
+bool findings_have_problem(const struct findings *findings, enum problem_id id, int32_t server_id)
+{
+    const struct finding *each = findings->first;
+
+    while (each != NULL && !(each->server_id == server_id && string_is(each->problem, problem_kind(id)->name))) {
+        each = each->next;
+    }
+    return each != NULL;
 }
 
 bool finding_is_required_check(const struct finding *finding)

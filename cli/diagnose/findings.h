@@ -20,6 +20,7 @@ struct finding {
     struct string message; /* may hold a server's text */
     const char *advice;    /* NULL: none */
     struct string problem; /* its name in the table of problems; null: a check that only `doctor` makes */
+    int32_t server_id;     /* that a listed problem is about; -1: none */
 };
 
 struct findings {
@@ -42,6 +43,8 @@ void findings_add_problem(struct findings *findings, enum problem_id id, const c
 /* Adds the problems of a list, except those that are there already: every server reports the log directories of all
  * nodes, and a node gives notice of some things that `doctor` has measured itself. */
 void findings_add_list(struct findings *findings, const char *check, const struct problem_list *list);
+/* Whether a list has added this problem about this server. */
+bool findings_have_problem(const struct findings *findings, enum problem_id id, int32_t server_id);
 /* Whether the finding is of a check that could not be made, and that production requires. */
 bool finding_is_required_check(const struct finding *finding);
 /* Whether somebody has to act on the finding. */

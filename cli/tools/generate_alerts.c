@@ -60,6 +60,19 @@ static const struct rule recordings[] = {
 #define STORE_REMEDY "see the cause: millrace doctor"
 #define ALERT(name, expression, duration, severity, summary, remedy)                                                   \
     {name, expression, duration, severity, summary, remedy, NULL, NULL}
+#define OUTDATED_SERVERS PER_CLUSTER("count", "millrace_problem{name=\"restart_pending\"}")
+/* Kubernetes' discovery drops the target of a pod without an address, so nothing is left to which SERVER_INFO applies.
+ * The name is the chart's default. */
+#define VANISHED_CLUSTERS                                                                                              \
+    "label_join(group by (namespace, kafka_cluster) (last_over_time("                                                  \
+    "millrace_build_info{namespace!=\"\", kafka_cluster!=\"\"}[24h])) unless on (namespace, kafka_cluster) up, "       \
+    "\"millrace_cluster\", \".\", \"kafka_cluster\", \"namespace\")"
+/* Where kube-state-metrics runs, it shows the releases that were uninstalled or scaled to zero. */
+#define CONTROLLER_SETS "kube_statefulset_replicas{statefulset=~\".*-controller\"}"
+#define REMOVED_CLUSTERS                                                                                               \
+    "label_replace(last_over_time(" CONTROLLER_SETS "[25h]) unless on (namespace, statefulset) " CONTROLLER_SETS       \
+    " > 0, \"kafka_cluster\", \"$1\", \"statefulset\", \"(.*)-controller\") "                                          \
+    "and on () up{job=\"kube-state-metrics\"} == 1"
 /* An alert for each series of a server. */
 #define SERVER_ALERT(name, expression, ...) ALERT(name, WITH_CLUSTER(expression), __VA_ARGS__)
 
@@ -67,6 +80,14 @@ static const struct rule recordings[] = {
 static const struct rule alerts[] = {
     {"MillraceDown", WITH_CLUSTER("up == 0"), "2m", "critical", "{{ $labels.instance }} does not respond",
      "check that the process is running, and read its log", .page = "runbooks/dead-host.md"},
+    {"MillraceClusterGone", VANISHED_CLUSTERS " unless on (namespace, kafka_cluster) (" REMOVED_CLUSTERS ")", "5m",
+     "critical", "Prometheus finds no pod of the cluster",
+     "see why its pods are pending or missing: kubectl describe; for a cluster that you have removed, this alert ends "
+     "after a day", .page = "kubernetes.md"},
+    /* An update that is in progress keeps lowering the count. */
+    {"MillraceRestartPending", OUTDATED_SERVERS " >= max_over_time(" OUTDATED_SERVERS "[30m:1m])", "30m", "warning",
+     "{{ $value }} servers do not run what their deployment describes", "restart the servers in turn",
+     .page = "kubernetes.md#restarting-the-servers"},
     SERVER_ALERT("MillraceRestarts", "changes(process_start_time_seconds[15m]) > 2", "0m", "warning",
                  "{{ $labels.instance }} restarts repeatedly", "see its log for the cause of the exits"),
     {"MillraceDiskFull", WITH_CLUSTER("millrace_disk_usable_bytes / millrace_disk_size_bytes < 0.15"), "5m", "warning",

@@ -50,6 +50,9 @@ static const struct config_definition identity_rows[] = {
     CONFIG_INT32("advertised.listeners.delay.ms", MS, OWN, "0", 0, 600000,
                  "Time after the start during which DNS may still give this server's earlier address. The server is "
                  "not ready meanwhile, and a node stays fenced unless a partition needs it."),
+    CONFIG_TEXT("restart.notice.file", OWN, NULL, NULL,
+                "File that a deployment creates while this server runs outdated programs or settings. The server then "
+                "reports the notice restart_pending. Choose a file system in memory, such as /run."),
     CONFIG_WORD("log.format", OWN, "logfmt", log_formats,
                 "Format of the server log, which is written to standard error."),
     CONFIG_WORD("log.level", OWN, "info", log_levels, "Minimum severity of the lines written to the server log."),

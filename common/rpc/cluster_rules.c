@@ -1,6 +1,7 @@
 /* See cluster_rules.h. */
 #include "common/rpc/cluster_rules.h"
 
+#include "common/base/buffer.h"
 #include "common/base/ids.h"
 #include "common/config/addresses.h"
 #include "common/config/cluster/topic_config.h"
@@ -165,6 +166,48 @@ void problems_add_metadata(struct problems *problems, const struct image *image,
         partition_counts_add_topic(&counts, image, config, image_topic_at(image, i));
     }
     problems_add_partitions(problems, &counts);
+}
+
+struct release_seen {
+    struct release_seen *next;
+    struct string version;
+    struct string server; /* the first that runs it */
+    size_t others;
+};
+
+void releases_seen_add(struct releases_seen *seen, struct arena *arena, struct string version, struct string server)
+{
+    struct release_seen **at = &seen->first;
+
+    while (*at != NULL && !string_equal((*at)->version, version)) {
+        at = &(*at)->next;
+    }
+    if (*at != NULL) {
+        (*at)->others++;
+        return;
+    }
+    *at = arena_need(arena, 1, sizeof(**at));
+    **at = (struct release_seen){.version = arena_copy_string(arena, version),
+                                 .server = arena_copy_string(arena, server)};
+}
+
+void problems_add_releases(struct problems *problems, const struct releases_seen *seen)
+{
+    struct buffer text = {0};
+
+    if (seen->first == NULL || seen->first->next == NULL) {
+        return;
+    }
+    for (const struct release_seen *each = seen->first; each != NULL; each = each->next) {
+        buffer_append_format(&text, "%s%.*s on %.*s", text.size > 0 ? ", " : "", STRING_ARGS(each->version),
+                             STRING_ARGS(each->server));
+        if (each->others > 0) {
+            buffer_append_format(&text, " and %zu more", each->others);
+        }
+    }
+    problems_add(problems, PROBLEM_RELEASES_DIFFER, "the servers run different releases (%.*s)", (int)text.size,
+                 (const char *)text.data);
+    buffer_deinit(&text);
 }
 
 static bool voter_age_is_recent(int64_t age_ms)

@@ -11,6 +11,7 @@
 struct describe_quorum_response;
 struct describe_quorum_response_topics_partitions;
 struct partition_image;
+struct release_seen;
 struct topic_image;
 
 /* In ascending order of severity. */
@@ -56,6 +57,15 @@ void problems_add_fenced_node(struct problems *problems, int32_t id);
 void problems_add_no_nodes(struct problems *problems);
 /* Finds fenced nodes, the lack of any, and the problems of partitions in the metadata. Visits every partition. */
 void problems_add_metadata(struct problems *problems, const struct image *image, const struct config *config);
+
+/* The releases that the servers report. All zero: none yet. */
+struct releases_seen {
+    struct release_seen *first;
+};
+
+/* Counts a server, which is named as in "node 1". Both texts are copied into `arena`. */
+void releases_seen_add(struct releases_seen *seen, struct arena *arena, struct string version, struct string server);
+void problems_add_releases(struct problems *problems, const struct releases_seen *seen);
 
 /* A voter as the active controller sees it. A negative age means never. */
 struct voter_progress {

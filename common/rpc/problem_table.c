@@ -9,6 +9,11 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "start it, or check whether its process hangs or its machine is cut off, and see its log for no_controller; "
         "if it is gone for good: millrace node remove",
         "runbooks/dead-host.md"},
+    [PROBLEM_NODE_AWAITS_ADDRESS] = {
+        "node_awaits_address", PROBLEM_NOTICE, PROBLEM_OF_CLUSTER, PROBLEM_DURING_RESTART | PROBLEM_NAMES_SUBJECT,
+        "A node runs, but stays fenced while DNS may still give its earlier address.",
+        "wait until its advertised.listeners.delay.ms has passed",
+        "replication.md#servers-that-change-their-address"},
     [PROBLEM_NO_NODES] = {
         "no_nodes", PROBLEM_UNHEALTHY, PROBLEM_OF_CLUSTER, 0,
         "No storage node is registered.",
@@ -54,6 +59,16 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "A server and the machine that runs the command disagree about the time by more than two seconds.",
         "synchronize both clocks by NTP: timestamps, retention, tokens and certificates depend on them",
         "troubleshooting.md"},
+    [PROBLEM_RESTART_PENDING] = {
+        "restart_pending", PROBLEM_NOTICE, PROBLEM_OF_SERVER, 0,
+        "A server does not run the image or the settings that its deployment describes.",
+        "unless an update is in progress, restart the servers in turn",
+        "kubernetes.md#restarting-the-servers"},
+    [PROBLEM_RELEASES_DIFFER] = {
+        "releases_differ", PROBLEM_NOTICE, PROBLEM_OF_CLIENT, 0,
+        "The servers run different releases.",
+        "finish the upgrade, or take it back",
+        "upgrades.md"},
     [PROBLEM_UPGRADE_PENDING] = {
         "upgrade_pending", PROBLEM_NOTICE, PROBLEM_OF_SERVER, 0,
         "All nodes support a feature level that is not in use yet.",
@@ -459,27 +474,27 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "schemas_missing", PROBLEM_NOTICE, PROBLEM_OF_SERVER, 0,
         "A topic has schema validation, but the topic _schemas does not exist, so its records are refused.",
         "start a registry that stores its schemas there, or turn the validation off",
-        "schemas.md"},
+        "schema-registry.md"},
     [PROBLEM_SCHEMAS_UNREADABLE] = {
         "schemas_unreadable", PROBLEM_NOTICE, PROBLEM_OF_SERVER, 0,
         "The topic _schemas cannot be read, so new schema ids get a retriable error.",
         "see its partition: millrace topic describe _schemas",
-        "schemas.md"},
+        "schema-registry.md"},
     [PROBLEM_SCHEMAS_NOT_COMPACTED] = {
         "schemas_not_compacted", PROBLEM_NOTICE, PROBLEM_OF_SERVER, 0,
         "The cleanup.policy of _schemas is not just compact, so schemas can be lost.",
         "run: millrace config set topic _schemas cleanup.policy=compact",
-        "schemas.md"},
+        "schema-registry.md"},
     [PROBLEM_SCHEMAS_NOT_BACKED_UP] = {
         "schemas_not_backed_up", PROBLEM_NOTICE, PROBLEM_OF_SERVER, 0,
         "The topic _schemas is not copied to the store, so records could not be decoded after a restore.",
         "run: millrace config set topic _schemas remote.backup.enable=true",
-        "schemas.md"},
+        "schema-registry.md"},
     [PROBLEM_SCHEMAS_PARTITIONED] = {
         "schemas_partitioned", PROBLEM_NOTICE, PROBLEM_OF_SERVER, 0,
         "The topic _schemas has several partitions, but only the first is read.",
         "move the schemas to a topic with one partition",
-        "schemas.md"},
+        "schema-registry.md"},
 };
 
 const struct problem_kind *problem_kind(enum problem_id id)

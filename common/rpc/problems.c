@@ -5,6 +5,7 @@
 #include "common/base/format.h"
 #include "common/config/cluster/cluster_acls.h"
 #include "common/config/members.h"
+#include "common/env/disk.h"
 #include "common/metadata/restore.h"
 #include "common/metrics/exposition.h"
 #include "common/rpc/verdict.h"
@@ -144,6 +145,18 @@ void problems_add_restore(struct problems *problems, const struct image *image)
                                            "log.remote.undelete.ms after the claim");
     } else if (!uuid_is_zero(image_former_cluster_at(image, 0)) && !image_old_cluster_is_gone(image)) {
         problems_add(problems, PROBLEM_OLD_CLUSTER_KEPT, "%s", explain_old_cluster(image));
+    }
+}
+
+void problems_add_restart(struct problems *problems, const struct config *config, struct disk *disk)
+{
+    const char *path = config_string(config, "restart.notice.file");
+    uint64_t size;
+
+    if (path != NULL && disk_file_size(disk, path, &size) == STATUS_OK) {
+        problems_add(problems, PROBLEM_RESTART_PENDING,
+                     "the server does not run what its deployment describes: unless an update is in progress, restart "
+                     "the servers in turn (Updating, in kubernetes.md)");
     }
 }
 

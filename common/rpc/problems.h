@@ -21,6 +21,7 @@
 struct audit_log;
 struct config;
 struct describe_cluster_response;
+struct disk;
 struct exposition;
 struct image;
 struct problem_list;
@@ -60,6 +61,8 @@ void problems_add_audit(struct problems *problems, struct audit_log *log);
  * settings for ACLs differ. */
 void problems_add_security(struct problems *problems, const struct config *config, const struct image *image,
                            bool controller);
+/* The notice that restart.notice.file exists. That is one look at a name, which should be in memory. */
+void problems_add_restart(struct problems *problems, const struct config *config, struct disk *disk);
 /* The notices about deletions that wait for the operator after a restore. */
 void problems_add_restore(struct problems *problems, const struct image *image);
 

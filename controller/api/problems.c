@@ -176,6 +176,28 @@ static void check_stuck_directories(const struct machine *machine, struct proble
     }
 }
 
+/* Others may be unable to reach such a node, so only this controller can tell it from a dead one. */
+static void check_waiting_nodes(const struct machine *machine, struct problems *problems)
+{
+    const struct heartbeat_table *table = &machine->heartbeats;
+
+    for (const struct heartbeat *row = table->rows; row < table->rows + table->count; row++) {
+        const struct broker_image *node = row->address_pending ? image_broker(machine->image, row->broker_id) : NULL;
+        const uint64_t silent_ns = env_now_ns(machine->env) - row->contact_ns;
+
+        if (node == NULL || !node->fenced || node->epoch != row->epoch || silent_ns >= table->session_timeout_ns) {
+            continue;
+        }
+        const int64_t left_ms = row->address_delay_ms - (int64_t)(silent_ns / NS_PER_MS);
+        const struct string left =
+            left_ms > 0 ? arena_format(problems->arena, " another %d s", (int)((left_ms + 999) / 1000)) : STRING("");
+
+        problems_add_about(problems, PROBLEM_NODE_AWAITS_ADDRESS, (struct problem_subject){.server_id = row->broker_id},
+                           "node %d runs and waits%s, until DNS gives its new address: it returns by itself",
+                           row->broker_id, left.data);
+    }
+}
+
 static void check_store(const struct machine *machine, struct problems *problems)
 {
     const struct store_keeper_status status = store_keeper_status(machine->keeper);
@@ -198,6 +220,7 @@ static void check_controller(const struct machine *machine, struct problems *pro
     problems_add_certificates(problems, machine->options.keystore, env_wall_ms(machine->env));
     problems_add_key_sets(problems, machine->options.credentials);
     problems_add_connections(problems, machine->options.gate);
+    problems_add_restart(problems, machine->options.config, machine->env->disk);
     api_find_quorum_problems(machine, problems);
     check_quorum(machine, problems);
     check_listed_voters(machine, problems);
@@ -205,6 +228,7 @@ static void check_controller(const struct machine *machine, struct problems *pro
     if (machine->active) {
         problems_add_directories(problems, machine->image);
         check_stuck_directories(machine, problems);
+        check_waiting_nodes(machine, problems);
     }
     check_store(machine, problems);
     if (machine->balancer != NULL) {

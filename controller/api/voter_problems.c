@@ -30,7 +30,8 @@ static void add_voter_report(struct rpc_request *request, int32_t id, const stru
         report->problems[i] = (struct describe_quorum_response_reports_problems){
             .name = arena_copy_string(&request->arena, found->problems[i].name),
             .severity = found->problems[i].severity,
-            .message = arena_copy_string(&request->arena, found->problems[i].message)};
+            .message = arena_copy_string(&request->arena, found->problems[i].message),
+            .server_id = found->problems[i].server_id};
     }
 }
 

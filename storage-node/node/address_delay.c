@@ -25,6 +25,11 @@ bool address_delay_is_pending(const struct address_delay *delay, uint64_t now_ns
     return now_ns < delay->end_ns;
 }
 
+int32_t address_delay_left_ms(const struct address_delay *delay, uint64_t now_ns)
+{
+    return now_ns < delay->end_ns ? (int32_t)((delay->end_ns - now_ns + NS_PER_MS - 1) / NS_PER_MS) : 0;
+}
+
 static bool another_node_serves(const struct image *image, int32_t node_id)
 {
     for (size_t i = 0; i < image_broker_count(image); i++) {

@@ -31,6 +31,8 @@ struct address_delay_view {
 void address_delay_init(struct address_delay *delay, const struct config *config, uint64_t now_ns);
 /* Whether the delay has not passed yet. The node is not ready then, and gets no preferred election. */
 bool address_delay_is_pending(const struct address_delay *delay, uint64_t now_ns);
+/* Rounded up; 0 once the delay has passed. */
+int32_t address_delay_left_ms(const struct address_delay *delay, uint64_t now_ns);
 /* Whether the node is to stay fenced. Visits the node's partitions once for each image. */
 bool address_delay_holds(struct address_delay *delay, const struct address_delay_view *view);
 

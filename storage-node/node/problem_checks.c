@@ -167,6 +167,7 @@ void node_find_problems(struct service *service, struct problems *problems)
     problems_add_certificates(problems, node->security, env_wall_ms(node->env));
     problems_add_key_sets(problems, node->logins);
     problems_add_connections(problems, &node->gate);
+    problems_add_restart(problems, node->options.config, node->env->disk);
     check_controllers(node, problems);
     node_check_directories(node, problems);
     check_free_space(node, problems);

@@ -32,7 +32,8 @@ void node_report_address(void *context, struct broker_heartbeat_request *request
     const char *machine = config_string(node->options.config, MACHINE_NAME_KEY);
 
     request->want_fence = node_is_held(node, node->image);
-    request->address_pending = address_delay_is_pending(&node->address_delay, env_now_ns(node->env));
+    request->address_delay_ms = address_delay_left_ms(&node->address_delay, env_now_ns(node->env));
+    request->address_pending = request->address_delay_ms > 0;
     if (machine != NULL && !request->brief) {
         request->machine_name = string_of(machine);
     }

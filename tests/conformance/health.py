@@ -135,6 +135,39 @@ def a_server_is_not_ready_before_its_address_has_spread():
             cluster.dev('down')
 
 
+def a_node_that_waits_is_not_called_silent():
+    """The same cluster shows the notice restart_pending, which the Helm chart causes before such a wait."""
+    def findings():
+        done = subprocess.run([MILLRACE, '-b', cluster.bootstrap, 'doctor', '-o', 'json'], capture_output=True,
+                              text=True, timeout=SECONDS, check=False)
+        return {each['problem']: each['message'] for each in json.loads(done.stdout)['findings']}
+
+    with tempfile.TemporaryDirectory(prefix='health-', dir=BUILD) as folder:
+        cluster, outdated = Cluster(directory=os.path.join(folder, 'cluster')), pathlib.Path(folder, 'outdated')
+        try:
+            command([MILLRACE, 'dev', 'up', '--dir', cluster.directory, '--nodes', '2', '--controllers', '1',
+                     '--port', str(cluster_port()), '--set', f'restart.notice.file={outdated}',
+                     '--set', 'min.insync.replicas=1'], UP_SECONDS)
+            command([MILLRACE, '-b', cluster.bootstrap, 'topic', 'create', 'held', '-p', '2', '-r', '2'], SECONDS)
+            expect('a notice without the file', False, 'restart_pending' in problems_of(cluster)[1])
+            outdated.touch()
+            expect('a notice with the file', True, 'restart_pending' in problems_of(cluster)[1])
+            cluster.kill('node', 2)
+            wait_until('a fenced node', SECONDS, lambda: 'node_fenced' in findings())
+            with subprocess.Popen([f'{MILLRACE}-node', '--config', f'{cluster.directory}/node-2.properties', '--set',
+                                   'advertised.listeners.delay.ms=600000'], cwd=cluster.directory,
+                                  stderr=subprocess.DEVNULL) as node:
+                try:
+                    wait_until('a node that waits', SECONDS, lambda: 'node_awaits_address' in findings())
+                    expect('doctor calls it silent', False, 'node_fenced' in findings())
+                    expect_in('status', 'runs and waits another ', problems_of(cluster)[1]['node_awaits_address'])
+                finally:
+                    node.kill()
+            wait_until('a node that has died meanwhile', SECONDS, lambda: 'node_fenced' in findings())
+        finally:
+            cluster.dev('down')
+
+
 def await_voters(cluster, online):
     """With the address of one controller, and with that of a node only."""
     def ask(*words):
@@ -297,7 +330,7 @@ def run(suite):
     for test in (check_reports_all_problems, check_names_keys_without_effect, check_opens_key_files,
                  loops_fit_the_open_file_limit, default_http_ports_do_not_collide, quorum_asks_for_a_majority,
                  nodes_at_one_address_are_unhealthy, commands_ask_the_servers_side_by_side,
-                 a_server_is_not_ready_before_its_address_has_spread,
+                 a_server_is_not_ready_before_its_address_has_spread, a_node_that_waits_is_not_called_silent,
                  unclean_election.records_lost_to_an_election_can_be_produced_again,
                  unclean_election.records_set_aside_need_no_transaction_index):
         suite.test(test.__name__, test)

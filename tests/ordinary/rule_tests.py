@@ -122,6 +122,33 @@ def servers_are_missed_under_any_job():
     scenario.run()
 
 
+def a_cluster_without_targets_is_missed():
+    """The pods of two clusters vanish. kube-state-metrics shows that one of them was uninstalled."""
+    scenario = Scenario(last=30)
+    for name, end in (('pending', 10), ('uninstalled', 10), ('running', 31)):
+        labels = {'job': 'millrace', 'instance': name, 'namespace': 'shop', 'kafka_cluster': name}
+        for metric in ('up', 'millrace_build_info'):
+            scenario.add(selector(metric, labels), [1] * end + [None])
+        scenario.add(selector('kube_statefulset_replicas', {'namespace': 'shop', 'statefulset': f'{name}-controller'}),
+                     [3] * (end if name == 'uninstalled' else 31) + [None])
+    scenario.add(selector('up', {'job': 'kube-state-metrics'}), [1] * 31)
+    scenario.firing(14, ever=True)
+    scenario.firing(30, ('ClusterGone', 'pending.shop'), ever=True)
+    scenario.run()
+
+
+def outdated_servers_raise_an_alert_unless_an_update_goes_on():
+    scenario = Scenario(last=70)
+    for number in range(3):
+        for name, end in (('skipped', 71), ('slow', 20 * (number + 1))):
+            Server(scenario, f'{name}-{number}', name).exports(
+                'millrace_problem', lambda minute, end=end: 1 if minute < end else None, name='restart_pending',
+                severity='notice')
+    scenario.firing(29, ever=True)
+    scenario.firing(70, ('RestartPending', 'skipped'), ever=True)
+    scenario.run()
+
+
 def a_rolling_upgrade_raises_nothing():
     """Each controller is down for a minute and returns with this release. Later each gets a name in the same way."""
     scenario = Scenario(last=40)
@@ -253,5 +280,6 @@ def a_standby_leaves_its_copies_to_the_primary():
 
 ALL = [clusters_are_told_apart, servers_are_missed_under_any_job, a_rolling_upgrade_raises_nothing,
        each_problem_raises_its_alert, old_servers_keep_their_alerts, nodes_alone_report_missing_replicas,
-       stalled_groups_are_found, a_stall_outlasts_its_coordinator, a_standby_leaves_its_copies_to_the_primary]
+       stalled_groups_are_found, a_stall_outlasts_its_coordinator, a_standby_leaves_its_copies_to_the_primary,
+       a_cluster_without_targets_is_missed, outdated_servers_raise_an_alert_unless_an_update_goes_on]
 BY_NAME = {test.__name__: test for test in ALL}

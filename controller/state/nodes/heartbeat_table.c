@@ -150,6 +150,7 @@ void heartbeat_table_note_address(struct heartbeat_table *table, const struct br
 
     ASSERT(row != NULL);
     row->address_pending = request->address_pending;
+    row->address_delay_ms = request->address_delay_ms;
     if (machine_name_is_valid(request->machine_name)) {
         memcpy(row->machine_name, request->machine_name.data, request->machine_name.size);
         row->machine_name[request->machine_name.size] = '\0';

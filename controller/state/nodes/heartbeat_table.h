@@ -63,6 +63,7 @@ struct heartbeat {
     bool paced;               /* it was asked to keep HEARTBEAT_PACE_MS */
     bool silent;              /* the controller and all witnesses have lost it, which has ended its session */
     bool address_pending;     /* its last heartbeat said that others may be unable to reach it yet */
+    int32_t address_delay_ms; /* for how much longer, as of that heartbeat; 0: unknown */
     char machine_name[MACHINE_NAME_MAX + 1]; /* empty: unknown */
     int32_t missed_count;
     int32_t missed[HEARTBEAT_SUSPECTS_MAX]; /* the nodes that its last heartbeat reported as silent, ascending */
@@ -96,7 +97,7 @@ void heartbeat_table_note_progress(struct heartbeat_table *table, int32_t broker
                                    uint64_t now_ns);
 /* The node promises a heartbeat at least every `interval_ms`; 0 or less: it does not say. The row must exist. */
 void heartbeat_table_expect(struct heartbeat_table *table, int32_t broker_id, int32_t interval_ms);
-/* Keeps `address_pending` and a valid `machine_name` of a heartbeat. The row must exist. */
+/* Keeps the address delay and a valid `machine_name` of a heartbeat. The row must exist. */
 void heartbeat_table_note_address(struct heartbeat_table *table, const struct broker_heartbeat_request *request);
 /* The node reports that it is running, although one of its loops stands still. That ends its silence, but does not
  * renew its session. Ignored unless this registration has a row. */

@@ -1,4 +1,4 @@
-/* Gives up the damaged records of a log that has no intact replica (docs/salvage.md). The caller holds the lock of the
+/* Gives up the damaged records of a log that has no intact replica (docs/damage.md). The caller holds the lock of the
  * log directory, and the log is `settled`: a write-ahead log could not be replayed into a rewritten segment. */
 #ifndef LOG_LOG_SALVAGE_H
 #define LOG_LOG_SALVAGE_H

@@ -205,6 +205,22 @@ static void a_voter_may_stop_if_a_majority_remains_in_sync(void **state)
     assert_int_equal(voter_restart_of(NULL, 1).verdict, VOTER_RESTART_NO_LEADER);
 }
 
+static void only_different_releases_are_a_notice(void **state)
+{
+    struct releases_seen seen = {0};
+
+    (void)state;
+    releases_seen_add(&seen, &list_arena, STRING("0.8.0"), STRING("node 1"));
+    releases_seen_add(&seen, &list_arena, STRING("0.8.0"), STRING("node 2"));
+    problems_add_releases(&observed, &seen);
+    assert_null(list.first);
+    releases_seen_add(&seen, &list_arena, STRING("0.7.0"), STRING("node 3"));
+    problems_add_releases(&observed, &seen);
+    assert_true(problem_list_is_healthy(&list));
+    assert_true(string_is(list.first->message,
+                          "the servers run different releases (0.8.0 on node 1 and 1 more, 0.7.0 on node 3)"));
+}
+
 #define LIST_TEST(test) cmocka_unit_test_setup_teardown(test, begin_list, end_list)
 
 int main(void)
@@ -216,6 +232,7 @@ int main(void)
         LIST_TEST(replicas_that_are_being_added_need_not_be_in_sync),
         cmocka_unit_test(a_list_full_of_notices_still_takes_an_unhealthy_problem),
         LIST_TEST(silent_and_lagging_voters_are_reasons),
+        LIST_TEST(only_different_releases_are_a_notice),
         cmocka_unit_test(a_voter_may_stop_if_a_majority_remains_in_sync),
     };
 

@@ -16,6 +16,24 @@ groups:
           summary: '{{ $labels.millrace_cluster }}: {{ $labels.instance }} does not respond'
           description: 'check that the process is running, and read its log'
           runbook: 'runbooks/dead-host.md'
+      - alert: MillraceClusterGone
+        expr: 'label_join(group by (namespace, kafka_cluster) (last_over_time(millrace_build_info{namespace!="", kafka_cluster!=""}[24h])) unless on (namespace, kafka_cluster) up, "millrace_cluster", ".", "kafka_cluster", "namespace") unless on (namespace, kafka_cluster) (label_replace(last_over_time(kube_statefulset_replicas{statefulset=~".*-controller"}[25h]) unless on (namespace, statefulset) kube_statefulset_replicas{statefulset=~".*-controller"} > 0, "kafka_cluster", "$1", "statefulset", "(.*)-controller") and on () up{job="kube-state-metrics"} == 1)'
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.millrace_cluster }}: Prometheus finds no pod of the cluster'
+          description: 'see why its pods are pending or missing: kubectl describe; for a cluster that you have removed, this alert ends after a day'
+          runbook: 'kubernetes.md'
+      - alert: MillraceRestartPending
+        expr: 'count by (millrace_cluster, millrace_cluster_id) ((millrace_problem{name="restart_pending"}) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info) >= max_over_time(count by (millrace_cluster, millrace_cluster_id) ((millrace_problem{name="restart_pending"}) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info)[30m:1m])'
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.millrace_cluster }}: {{ $value }} servers do not run what their deployment describes'
+          description: 'restart the servers in turn'
+          runbook: 'kubernetes.md#restarting-the-servers'
       - alert: MillraceRestarts
         expr: '(changes(process_start_time_seconds[15m]) > 2) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info'
         for: 0m
