@@ -16,6 +16,7 @@ from host import ROOT, WORK, Host, as_steps, read, wait_for, write
 host = Host(WORK)
 plane = ControlPlane(host)
 helm = plane.helm
+STEPS = ("start", "drain", "roll", "remove")
 
 
 def teardown_module() -> None:
@@ -314,7 +315,7 @@ def gives_every_pod_the_values_of_its_role():
                 "nodeSelector": {"pool": name}, "extraVolumes": [{"name": name, "emptyDir": {}}],
                 "extraVolumeMounts": [{"name": name, "mountPath": "/extra"}]}
 
-    roles = {"controller": "controllers", "node": "nodes", "drain": "hooks", "remove": "hooks", "roll": "hooks"}
+    roles = {"controller": "controllers", "node": "nodes"} | dict.fromkeys(STEPS, "hooks")
     values = {name: role(name) for name in roles.values()} | {"commonLabels": {"team": "shop"}, "nameOverride": "mr"}
     items = render(values)
     plane.tool("kubectl", "create", "--dry-run=server", "-f", "-", input=yaml.safe_dump_all(items.values()))
@@ -337,8 +338,55 @@ def mounts_the_token_in_servers_only_on_request():
     def mounting(values):
         return {name for name, pod in pod_templates(values).items() if pod["spec"]["automountServiceAccountToken"]}
 
-    assert mounting({}) == {"kafka-drain", "kafka-remove", "kafka-roll"}
+    assert mounting({}) == {f"kafka-{step}" for step in STEPS}
     assert mounting({"automountServiceAccountToken": True}) - mounting({}) == {"kafka-controller", "kafka-node"}
+
+
+def gives_the_hooks_the_resources_of_a_controller():
+    """A quota or a LimitRange that admits the controllers then admits the hooks."""
+    resources = {"requests": {"cpu": "1", "memory": "1Gi"}, "limits": {"cpu": "2", "memory": "1Gi"}}
+    pods = pod_templates({"controllers": {"resources": resources}})
+    assert all(pods[f"kafka-{step}"]["spec"]["containers"][0]["resources"] == resources for step in STEPS)
+
+
+def gives_every_job_a_deadline():
+    def deadlines(values):
+        items = render(values)
+        assert items["CronJob", "kafka-restart"]["spec"]["jobTemplate"]["spec"] == items["Job", "kafka-roll"]["spec"]
+        return [items["Job", f"kafka-{step}"]["spec"]["activeDeadlineSeconds"] for step in STEPS]
+
+    assert deadlines({}) == [600, 11400, 2400, 780]
+    assert deadlines({"nodes": {"replicas": 700}, "hooks": {"deadlineSeconds": {"start": 60}}}) == [
+        60, 1266000, 211500, 21690]
+
+
+def checks_after_the_pull_secret_and_before_the_servers():
+    """By Argo CD's phases and waves. A Secret of the same application is in wave 0 of the phase Sync."""
+    def order(values):
+        notes = {key: item["metadata"].get("annotations") or {} for key, item in render(values).items()}
+        return [(notes[key].get("argocd.argoproj.io/hook", "Sync"), notes[key].get("argocd.argoproj.io/sync-wave", "0"))
+                for key in (("Job", "kafka-start"), ("Job", "kafka-drain"), ("StatefulSet", "kafka-node"),
+                            ("ConfigMap", "kafka-nodes"), ("Job", "kafka-roll"))]
+
+    private = {"image": BASE["image"] | {"pullSecrets": [{"name": "registry"}]}}
+    assert order(private) == order({"hooks": {"preSync": False}}) == [("Sync", wave) for wave in "01222"]
+    assert order({}) == order(private | {"hooks": {"preSync": True}}) == [
+        ("PreSync", "-1"), ("PreSync", "0"), *[("Sync", "0")] * 3]
+
+
+def names_the_revision_that_each_pod_should_have():
+    def revisions(values):
+        items = render(values)
+        data = items["ConfigMap", "kafka-nodes"]["data"]
+        wanted = {key.removeprefix("revision-"): value for key, value in data.items() if key != "addresses"}
+        for name, revision in wanted.items():
+            variables = items["StatefulSet", name]["spec"]["template"]["spec"]["containers"][0]["env"]
+            assert {"name": "REVISION", "value": revision} in variables
+        return wanted
+
+    before, after = revisions({}), revisions({"nodes": {"config": {"num.loops": 1}}})
+    assert before["kafka-controller"] == after["kafka-controller"] and before["kafka-node"] != after["kafka-node"]
+    assert set(revisions(Servers.values(updateZone="a"))) == {"kafka-controller", "kafka-node-a"}
 
 
 def scaling_changes_no_pod():
@@ -364,6 +412,9 @@ def keeps_the_nodes_of_a_servers_profile_current():
     try:
         wait_for("the profile", lambda: os.path.exists(profile) and "bootstrap=a:9092,service:9092\n" in read(profile))
         assert "controllers=" in read(profile) and os.stat(profile).st_mode & 0o077 == 0
+        for revision, outdated in (("other", True), (variables["REVISION"], False)):
+            write(f"{folder}/revision-{variables['POD_NAME']}", revision)
+            wait_for("the notice", lambda outdated=outdated: os.path.exists(f"{folder}/outdated") == outdated)
     finally:
         os.killpg(server.pid, signal.SIGKILL)
         server.wait()
@@ -507,6 +558,13 @@ def repairs_a_cluster_whose_pods_need_each_other():
         wait_for("all pods to go", lambda: not set(release.uids().values()) & set(release.known.values()))
 
 
+def gives_up_before_the_deadline_and_says_why():
+    release = Servers("deadline")
+    release.report(release.A, running=False, ready=False)
+    with release.hook("roll", release.values() | {"hooks": {"deadlineSeconds": {"roll": 2}}}) as hook:
+        assert hook.wait(60) == 1 and release.log().endswith(f"roll is 2): {release.A} is down\n")
+
+
 def checks_the_cluster_before_a_change():
     def refusal(values):
         with release.hook("drain", values) as hook:
@@ -548,4 +606,6 @@ test_all = as_steps(host, [
     mounts_the_token_in_servers_only_on_request, rolls_only_what_the_cluster_can_spare, repairs_broken_pods_in_any_zone,
     stops_at_an_unreachable_pod_and_rolls_it_back, keeps_a_pod_that_has_worked_while_the_change_does_not,
     repairs_a_cluster_whose_pods_need_each_other, checks_the_cluster_before_a_change,
-    keeps_the_nodes_of_a_servers_profile_current])
+    keeps_the_nodes_of_a_servers_profile_current, gives_the_hooks_the_resources_of_a_controller,
+    gives_every_job_a_deadline, checks_after_the_pull_secret_and_before_the_servers,
+    names_the_revision_that_each_pod_should_have, gives_up_before_the_deadline_and_says_why])

@@ -49,7 +49,7 @@ def argo_sync(release):
 
 
 def test_argo_cd_installs_and_updates(testbed):
-    with Release("argo") as release:
+    with Release("argo", {"image": {"pullSecrets": [{"name": "registry"}]}}) as release:
         argo_sync(release)
         before = release.uids()
         assert len(before) == 6

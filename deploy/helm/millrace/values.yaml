@@ -98,11 +98,17 @@ nodes:
   extraVolumes: []
   extraVolumeMounts: []
 
-# The Jobs that drain nodes and replace pods in an upgrade or rollback.
+# The Jobs that check a change, drain nodes and replace pods in an upgrade or rollback.
 hooks:
-  # If empty, they request 10m of a processor and 64Mi.
+  # Seconds after which each Job fails. By default 600, and more for each server: start nothing, drain 1800, roll 300,
+  # remove 30. For example {roll: 7200}.
+  deadlineSeconds: {}
+  # Whether Argo CD runs the checks before all other objects of its application. By default it does, unless
+  # image.pullSecrets is set: the checks then follow sync wave 0, which may create that Secret, and the servers are in
+  # wave 2.
+  preSync: null
+  # If empty, these three are those of the controllers, so that quotas and limit ranges admit both alike.
   resources: {}
-  # If empty, these two are those of the controllers.
   nodeSelector: {}
   tolerations: []
   affinity: {}

@@ -93,6 +93,8 @@ replace_one() {
         { [ $((2 * $(count controller '[a-z]+' settled))) -gt "$(count controller '[a-z]+' '[a-z]+')" ] && evict node; }
 }
 
+# At the Job's deadline, Kubernetes deletes this pod with its log. So the hook ends a little earlier, with the reason.
+end=$(($(date +%s) + DEADLINE * 9 / 10))
 reported='' working=''
 while :; do
     # This also ends a Job that was left over when its account was deleted with the release.
@@ -104,6 +106,10 @@ while :; do
     if ! replace_one && [ "$waits" != "$reported" ]; then
         echo "waiting: ${waits#; }"
         reported=$waits
+    fi
+    if [ "$(date +%s)" -ge "$end" ]; then
+        echo "giving up (hooks.deadlineSeconds.roll is $DEADLINE): ${waits#; }" >&2
+        exit 1
     fi
     sleep 5
 done

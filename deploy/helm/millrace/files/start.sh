@@ -44,7 +44,16 @@ update_profile() (
         sed "s/^bootstrap=.*/bootstrap=$addresses,$BOOTSTRAP/" "$profile" >"$profile.new" &&
         mv "$profile.new" "$profile"
 )
-while sleep 10; do update_profile || true; done &
+# Kubernetes replaces no outdated pod, and reports none. The server does, while this file exists.
+export KAFKA_RESTART_NOTICE_FILE=/tmp/outdated
+compare_revisions() {
+    wanted=$(cat "/etc/millrace/nodes/revision-${POD_NAME%-*}" 2>/dev/null) || wanted=$REVISION
+    if [ "$wanted" = "$REVISION" ]; then rm -f /tmp/outdated; else touch /tmp/outdated; fi
+}
+while sleep 10; do
+    update_profile || true
+    compare_revisions || true
+done &
 
 if [ -n "${RESTORE_NAME:-}" ]; then
     export RESTORE_MARK=/var/lib/kafka/data/.restore

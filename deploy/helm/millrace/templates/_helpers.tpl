@@ -94,6 +94,23 @@ app.kubernetes.io/instance: {{ include "millrace.name" . }}
 {{ with .Values.restore }}{{ if and .name (not .finished) }}true{{ end }}{{ end }}
 {{- end }}
 
+{{- /* Not empty if Argo CD runs the checks in waves of its phase Sync. In PreSync they could not use a pull Secret that
+the same application creates. */}}
+{{- define "millrace.inWaves" -}}
+{{- $preSync := (.Values.hooks | default dict).preSync }}
+{{- if ternary (not $preSync) .Values.image.pullSecrets (kindIs "bool" $preSync) }}true{{ end }}
+{{- end }}
+
+{{- /* The annotations of every object that must not change before the checks have passed, as JSON. Argo CD prunes in the
+reverse order of the waves, which could stop a zone's nodes before they are drained. */}}
+{{- define "millrace.afterChecks" -}}
+{{- if include "millrace.inWaves" . -}}
+{"argocd.argoproj.io/sync-wave": "2", "argocd.argoproj.io/sync-options": "PruneLast=true"}
+{{- else -}}
+{}
+{{- end }}
+{{- end }}
+
 {{- /* Kubernetes expands $(NAME) in commands and arguments; $$ stands for one dollar sign. */}}
 {{- define "millrace.literal" -}}
 {{ replace "$" "$$" . | quote }}
@@ -130,7 +147,7 @@ spec:
     {{- /* Argo CD runs a hook before its first sync, which may be the one that creates the Secrets. */}}
     {{- range $folder, $secret := include "millrace.secrets" .root | fromYaml }}
     - name: {{ $folder }}
-      secret: {secretName: {{ quote $secret }}, defaultMode: 288{{ if eq (toString $.step) "drain" }}, optional: true{{ end }}}
+      secret: {secretName: {{ quote $secret }}, defaultMode: 288{{ if has $.step (list "start" "drain") }}, optional: true{{ end }}}
     {{- end }}
     {{- range .role.extraVolumes }}
     - {{ toJson . }}

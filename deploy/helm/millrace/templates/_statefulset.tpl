@@ -1,5 +1,5 @@
-{{- /* A StatefulSet of servers. Takes root, component (controller or node), role (its values) and set (name,
-replicas, firstId and perhaps zone). */}}
+{{- /* A StatefulSet of servers. Takes root, component (controller or node), role (its values), set (name,
+replicas, firstId and perhaps zone) and revision (a digest of its pods' template). */}}
 {{- define "millrace.statefulSet" -}}
 {{- $root := .root }}
 {{- $values := $root.Values }}
@@ -37,6 +37,9 @@ metadata:
   annotations:
     millrace/first-id: {{ .set.firstId | quote }}
     millrace/cluster-id: {{ $values.clusterId | quote }}
+    {{- range $key, $value := include "millrace.afterChecks" $root | fromJson }}
+    {{ $key }}: {{ quote $value }}
+    {{- end }}
 spec:
   serviceName: {{ $name }}-pods
   replicas: {{ int .set.replicas }}
@@ -95,6 +98,7 @@ spec:
             - name: NODE_ADDRESSES
               valueFrom: {configMapKeyRef: {name: {{ $name }}-nodes, key: addresses, optional: true}}
             - {name: ADDRESS_DELAY, value: {{ include "millrace.addressDelay" $root | quote }}}
+            - {name: REVISION, value: {{ .revision | quote }}}
             - {name: FIRST_ID, value: {{ .set.firstId | quote }}}
             - {name: CLUSTER_ID, value: {{ $values.clusterId | quote }}}
             {{- /* Not arguments: an image of 0.6.0 ignores an unknown variable, but refuses an unknown key. */}}

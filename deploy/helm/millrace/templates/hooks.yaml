@@ -1,21 +1,27 @@
-{{- /* drain runs before an upgrade or rollback; remove and then roll run after it. They run every time, because a
-rendering cannot know the release that it will replace. They would disturb a restore, which has none.
+{{- /* start and drain run before an upgrade or rollback; remove and then roll run after it. They run every time, because
+a rendering cannot know the release that it will replace. They would disturb a restore, which has none.
 
 Argo CD starts PostSync hooks only once all pods are healthy. So roll, which repairs pods, is a part of its Sync. */}}
 {{- if not (include "millrace.restoring" .) }}
 {{- $name := include "millrace.name" . }}
+{{- $inWaves := include "millrace.inWaves" . }}
+{{- $before := dict "helm" "pre-upgrade,pre-rollback" "argo" (ternary "PreSync" "Sync" (empty $inWaves)) "account" "drain" }}
 {{- $steps := dict
-    "drain" (dict "helm" "pre-upgrade,pre-rollback" "argo" "PreSync" "account" "drain" "scripts" (list "kubernetes" "check" "scale"))
-    "remove" (dict "helm" "post-upgrade,post-rollback" "argo" "PostSync" "account" "roll" "scripts" (list "kubernetes" "check" "scale"))
-    "roll" (dict "helm" "post-install,post-upgrade,post-rollback" "argo" "Sync" "account" "roll" "scripts" (list "kubernetes" "roll")) }}
+    "start" (merge (dict "weight" -1 "wave" 0 "perServer" 0 "scripts" (list "started")) $before)
+    "drain" (merge (dict "weight" 0 "wave" 1 "perServer" 1800 "scripts" (list "kubernetes" "check" "scale")) $before)
+    "remove" (dict "helm" "post-upgrade,post-rollback" "argo" "PostSync" "account" "roll"
+        "weight" 0 "wave" 0 "perServer" 30 "scripts" (list "kubernetes" "check" "scale"))
+    "roll" (dict "helm" "post-install,post-upgrade,post-rollback" "argo" "Sync" "account" "roll"
+        "weight" 0 "wave" 2 "perServer" 300 "scripts" (list "kubernetes" "roll")) }}
 {{- $role := deepCopy (.Values.hooks | default dict) }}
-{{- $defaults := pick .Values.controllers "nodeSelector" "tolerations" }}
-{{- range $key, $value := set $defaults "resources" (dict "requests" (dict "cpu" "10m" "memory" "64Mi")) }}
+{{- range $key, $value := pick .Values.controllers "nodeSelector" "tolerations" "resources" }}
 {{- $_ := set $role $key (get $role $key | default $value) }}
 {{- end }}
-{{- $labels := dict "app.kubernetes.io/name" "millrace-hook" "app.kubernetes.io/instance" $name }}
+{{- $servers := add (include "millrace.nodeIds" . | splitList " " | len) .Values.controllers.replicas }}
 
 {{- range $step, $hook := $steps }}
+{{- $deadline := get ($role.deadlineSeconds | default dict) $step | default (add 600 (mul $servers $hook.perServer)) }}
+{{- range $key, $value := dict "root" $ "role" $role "step" $step "deadline" (int $deadline) }}{{ $_ := set $hook $key $value }}{{ end }}
 ---
 apiVersion: batch/v1
 kind: Job
@@ -24,38 +30,29 @@ metadata:
   labels: {{ include "millrace.labels" $ }}
   annotations:
     helm.sh/hook: {{ $hook.helm }}
+    helm.sh/hook-weight: {{ quote $hook.weight }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     helm.sh/hook-output-log-policy: hook-failed
     argocd.argoproj.io/hook: {{ $hook.argo }}
+    argocd.argoproj.io/sync-wave: {{ ternary $hook.weight $hook.wave (empty $inWaves) | quote }}
     argocd.argoproj.io/hook-delete-policy: BeforeHookCreation,HookSucceeded
 spec:
-  backoffLimit: 0
-  # If its machine is drained, the Job continues on another.
-  podFailurePolicy:
-    rules:
-      - {action: Ignore, onPodConditions: [{type: DisruptionTarget, status: "True"}]}
-  template:
-    {{- include "millrace.pod" (dict "root" $ "role" $role "labels" $labels "step" $step) | nindent 4 }}
-      serviceAccountName: {{ $role.serviceAccountName | default (print $name "-" $hook.account) | quote }}
-      restartPolicy: Never
-      terminationGracePeriodSeconds: 1
-      nodeSelector: {{ toJson $role.nodeSelector }}
-      affinity: {{ $role.affinity | default dict | toJson }}
-      containers:
-        - {{ include "millrace.container" (dict "root" $ "role" $role "scripts" $hook.scripts) | indent 10 | trim }}
-          args: [{{ $step }}]
-          env:
-            {{- include "millrace.environment" $ | nindent 12 }}
-            - {name: NAMESPACE, value: {{ quote $.Release.Namespace }}}
-            - {name: INSTANCE, value: {{ quote $name }}}
-            - {name: IMAGE, value: {{ include "millrace.image" $ | quote }}}
-            - {name: NODE_ADDRESSES, value: {{ include "millrace.nodeAddresses" $ | quote }}}
-            - {name: NODE_IDS, value: {{ include "millrace.nodeIds" $ | quote }}}
-            - {name: NODE_PODS, value: {{ include "millrace.nodePods" $ | quote }}}
-            - {name: ADDRESS_DELAY, value: {{ include "millrace.addressDelay" $ | quote }}}
-            - {name: MIN_READY, value: {{ int $.Values.minReadySeconds | quote }}}
-            - {name: UPDATE_ZONE, value: {{ quote $.Values.nodes.updateZone }}}
+  {{- include "millrace.job" $hook | nindent 2 }}
 {{- end }}
+---
+# Never runs by itself. It is the template for: kubectl create job --from=cronjob/{{ $name }}-restart
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: {{ $name }}-restart
+  labels: {{ include "millrace.labels" . }}
+  annotations: {{ include "millrace.afterChecks" . }}
+spec:
+  suspend: true
+  schedule: "@yearly"
+  jobTemplate:
+    spec:
+      {{- include "millrace.job" $steps.roll | nindent 6 }}
 
 {{- /* The account of drain is a hook, because it is needed before anything else is applied. That of roll is not,
 because roll continues after Helm has timed out and has deleted its other hooks. */}}
@@ -73,7 +70,7 @@ metadata:
   {{- if eq $account "drain" }}
   annotations:
     helm.sh/hook: {{ $steps.drain.helm }}
-    helm.sh/hook-weight: "-1"
+    helm.sh/hook-weight: "-2"
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     argocd.argoproj.io/hook: {{ $steps.drain.argo }}
     argocd.argoproj.io/hook-delete-policy: BeforeHookCreation,HookSucceeded

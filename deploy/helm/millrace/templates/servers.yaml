@@ -1,18 +1,33 @@
 {{- include "millrace.validate" . }}
 {{- $controllers := dict "name" (print (include "millrace.name" .) "-controller") "replicas" .Values.controllers.replicas }}
 {{- $_ := set $controllers "firstId" 0 }}
-{{- $manifests := list (include "millrace.statefulSet"
-    (dict "root" . "component" "controller" "role" .Values.controllers "set" $controllers)) }}
+{{- $sets := list (dict "root" . "component" "controller" "role" .Values.controllers "set" $controllers) }}
 {{- range include "millrace.nodeSets" . | fromYamlArray }}
-{{- $manifests = append $manifests (include "millrace.statefulSet"
-    (dict "root" $ "component" "node" "role" $.Values.nodes "set" .)) }}
+{{- $sets = append $sets (dict "root" $ "component" "node" "role" $.Values.nodes "set" .) }}
 {{- end }}
 
 {{- $wanted := list }}
-{{- range $manifests }}
-{{- $wanted = append $wanted (fromYaml .) }}
-{{- . }}
+{{- $data := dict "addresses" (include "millrace.nodeAddresses" .) }}
+{{- range $sets }}
+{{- $template := (include "millrace.statefulSet" (set . "revision" "") | fromYaml).spec.template }}
+{{- $manifest := include "millrace.statefulSet" (set . "revision" (toJson $template | sha256sum | trunc 16)) }}
+{{- $wanted = append $wanted (fromYaml $manifest) }}
+{{- $manifest }}
+{{- /* The nodes that updateZone holds back are meant to differ. */}}
+{{- if or (eq .component "controller") (has $.Values.nodes.updateZone (list "" .set.zone)) }}
+{{- $_ := set $data (print "revision-" .set.name) .revision }}
 {{- end }}
+{{- end }}
+---
+# What running servers learn without a restart: the nodes' addresses for the millrace command, and the revision that the
+# pods of each StatefulSet should have.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "millrace.name" . }}-nodes
+  labels: {{ include "millrace.labels" . }}
+  annotations: {{ include "millrace.afterChecks" . }}
+data: {{ toJson $data }}
 {{- $volumes := dict "root" . "existing" (include "millrace.existing" . | fromJson) "wanted" $wanted }}
 {{- include "millrace.validateVolumes" $volumes }}
 {{- include "millrace.volumeRecord" $volumes }}
@@ -24,6 +39,7 @@ kind: PodDisruptionBudget
 metadata:
   name: {{ include "millrace.name" $ }}-{{ . }}
   labels: {{ include "millrace.labels" $ }}
+  annotations: {{ include "millrace.afterChecks" $ }}
 spec:
   maxUnavailable: 1
   selector:

@@ -41,15 +41,6 @@ spec:
   ports:
     - {name: registry, port: 8081, targetPort: registry}
     {{- end }}
----
-# For the millrace command in the servers' pods. In their template, this list would replace every pod when a node is added.
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: {{ include "millrace.name" . }}-nodes
-  labels: {{ include "millrace.labels" . }}
-data:
-  addresses: {{ include "millrace.nodeAddresses" . | quote }}
 
 {{- $external := .Values.external }}
 {{- if $external.type }}
@@ -62,7 +53,7 @@ kind: Service
 metadata:
   name: {{ include "millrace.name" $ }}-external-{{ $id }}
   labels: {{ include "millrace.labels" $ }}
-  annotations: {{ toJson $external.annotations | replace "{id}" (toString $id) }}
+  annotations: {{ merge (include "millrace.afterChecks" $ | fromJson) $external.annotations | toJson | replace "{id}" (toString $id) }}
 spec:
   type: {{ $external.type }}
   {{- with $external.loadBalancerSourceRanges }}
