@@ -27,7 +27,7 @@ name=millrace-${version##* }
 DESTDIR=$work cmake --install "$build" --prefix /usr/local >/dev/null
 mv "$work/usr/local" "$work/$name"
 deploy/release/bundle.sh "$build" "$work/$name" 2.34 >/dev/null # the glibc of Red Hat 9
-cp -R README.md SECURITY.md docs "$work/$name/share/doc/millrace"
+cp -R README.md CHANGELOG.md SECURITY.md docs "$work/$name/share/doc/millrace"
 
 archive=$name-linux-$(uname -m).tar.gz
 tar -c -z -f "$work/$archive" -C "$work" --sort=name --owner=0 --group=0 --mode=u+w,go=rX \

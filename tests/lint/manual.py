@@ -92,7 +92,8 @@ def violations(root: pathlib.Path) -> Iterator[str]:
     yield from (f'docs/README.md: does not list {name}' for name in names if name not in listed)
     if count_words([readme]) > README_WORDS_MAX:
         yield f'README.md: {count_words([readme])} words, but at most {README_WORDS_MAX} are allowed'
-    for page in [readme, *(page for folder in SOURCE_FOLDERS for page in sorted(root.glob(f'{folder}/**/*.md')))]:
+    patterns = ['*.md', *(f'{folder}/**/*.md' for folder in SOURCE_FOLDERS)]
+    for page in (page for pattern in patterns for page in sorted(root.glob(pattern))):
         if 'node_modules' not in page.parts:
             yield from (f'{page.relative_to(root)}: {problem}' for problem in broken_links(page))
     commands, metrics = sections(read(root / 'docs/commands.md')), read(root / 'docs/metrics.md')
