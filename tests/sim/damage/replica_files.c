@@ -262,6 +262,14 @@ static bool read_error_may_hit_only_copy(const struct target *target, const stru
            !complete && at / SIM_PAGE_SIZE == target->size / SIM_PAGE_SIZE;
 }
 
+/* A start takes zeros that end where a batch does for a hole that the write-ahead log has left, and sets later records
+ * aside. Promises 1 and 7 cover that only if another replica has them. */
+static bool zeros_may_cost_only_copy(const struct target *target, const struct file_damage *damage, uint64_t to)
+{
+    return damage->fault == FAULT_ZEROS && damage->file == REPLICA_ACTIVE_SEGMENT && damage->commits_alone &&
+           to == target->size;
+}
+
 static bool target_add_flaw(struct target *target, struct file_damage *damage, struct prng *prng)
 {
     struct sim_flaw flaw = {.kind = FLAW_FLIP, .from = prng_below(prng, target->size)};
@@ -283,7 +291,8 @@ static bool target_add_flaw(struct target *target, struct file_damage *damage, s
         flaw.kind = damage->fault == FAULT_ZEROS ? FLAW_ZEROS : FLAW_UNREADABLE;
         flaw.from -= flaw.from % block;
         flaw.to = flaw.from + block < target->size ? flaw.from + block : target->size;
-        if (is_zero(target->inode, flaw.from, flaw.to) || read_error_may_hit_only_copy(target, damage, flaw.from)) {
+        if (is_zero(target->inode, flaw.from, flaw.to) || read_error_may_hit_only_copy(target, damage, flaw.from) ||
+            zeros_may_cost_only_copy(target, damage, flaw.to)) {
             return false;
         }
     }
