@@ -28,7 +28,24 @@ static bool match_is_built_in(const struct schema_definition *definition, struct
             string_starts_with(name, STRING("confluent/")));
 }
 
-static bool match_has_references(const struct schema_definition *all, const struct schema_definition *some)
+/* After a subject has returned to an earlier schema, two of its versions have it, and producers name either. */
+static bool match_is_same_reference(const struct pass *pass, const struct schema_reference *a,
+                                    const struct schema_reference *b)
+{
+    if (!string_equal(a->name, b->name) || !string_equal(a->subject, b->subject)) {
+        return false;
+    }
+    if (a->version == b->version) {
+        return true;
+    }
+    const struct schema_version *first = schema_table_version(pass->table, a->subject, a->version);
+    const struct schema_version *second = schema_table_version(pass->table, b->subject, b->version);
+
+    return first != NULL && second != NULL && first->entry == second->entry;
+}
+
+static bool match_has_references(const struct pass *pass, const struct schema_definition *all,
+                                 const struct schema_definition *some)
 {
     bool found = true;
 
@@ -37,10 +54,7 @@ static bool match_has_references(const struct schema_definition *all, const stru
 
         found = match_is_built_in(some, wanted->name);
         for (size_t j = 0; j < all->reference_count && !found; j++) {
-            const struct schema_reference *each = &all->references[(i + j) % all->reference_count];
-
-            found = each->version == wanted->version && string_equal(each->name, wanted->name) &&
-                    string_equal(each->subject, wanted->subject);
+            found = match_is_same_reference(pass, &all->references[(i + j) % all->reference_count], wanted);
         }
     }
     return found;
@@ -51,8 +65,8 @@ static bool match_fits(const struct pass *pass, const struct candidate *candidat
 {
     const struct schema_definition *own = &candidate->entry.definition;
 
-    return own->type == entry->definition.type && match_has_references(own, &entry->definition) &&
-           match_has_references(&entry->definition, own) && candidate_annotations_fit(pass, candidate, entry);
+    return own->type == entry->definition.type && match_has_references(pass, own, &entry->definition) &&
+           match_has_references(pass, &entry->definition, own) && candidate_annotations_fit(pass, candidate, entry);
 }
 
 static bool match_is_exact(const struct pass *pass, const struct candidate *candidate, const struct schema_entry *entry)

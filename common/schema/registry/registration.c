@@ -4,9 +4,15 @@
 /* A failed look-up searches so many of the newest versions for the nearest. */
 #define NEAREST_VERSIONS 20
 
-static bool mentions(struct string text, const char *word)
+static size_t mentions(struct string text, const char *word)
 {
-    return memmem(text.data, text.size, word, strlen(word)) != NULL;
+    const char *end = text.data + text.size;
+    size_t count = 0;
+
+    for (const char *at = text.data; (at = memmem(at, (size_t)(end - at), word, strlen(word))) != NULL; at++) {
+        count++;
+    }
+    return count;
 }
 
 static void registration_refuse_tags(struct pass *pass)
@@ -22,21 +28,26 @@ static void registration_refuse_tags(struct pass *pass)
     }
 }
 
+/* Protobuf has tags in the options confluent.field_meta and its siblings. */
+static size_t count_tags(const struct schema_definition *definition)
+{
+    if (definition->type != SCHEMA_PROTOBUF) {
+        return mentions(definition->text, "confluent:tags");
+    }
+    return mentions(definition->text, "_meta)") > 0 ? mentions(definition->text, "tags") : 0;
+}
+
 /* Confluent's registry would copy the latest version's tags into the new one. Rules find their fields by tags, so a
  * version without them could end an encryption. */
-static void registration_refuse_propagation(struct pass *pass)
+static void registration_refuse_propagation(struct pass *pass, const struct candidate *candidate)
 {
     const struct json_value *asked = registry_member(pass->body, "propagateSchemaTags");
     const struct schema_version *latest = schema_table_version(pass->table, pass->subject, SCHEMA_VERSION_LATEST);
 
-    if (asked == NULL || !asked->truth || latest == NULL) {
-        return;
-    }
-    const struct string text = latest->entry->definition.text;
-
-    if (mentions(text, "confluent:tags") || (mentions(text, "_meta)") && mentions(text, "tags"))) {
+    if (asked != NULL && asked->truth && latest != NULL &&
+        count_tags(&latest->entry->definition) > count_tags(&candidate->entry.definition)) {
         pass_fail(pass, REGISTRY_INVALID_SCHEMA,
-                  "propagateSchemaTags is not supported: put the tags of version %d into the schema, and omit it.",
+                  "propagateSchemaTags is not supported: put the tags of version %d into the schema.",
                   latest->version);
     }
 }
@@ -121,7 +132,7 @@ static const struct schema_entry *registration_create(struct pass *pass, struct 
         return same;
     }
     /* Only for a new subject: deleting the old version is how an operator gets one with the right positions. */
-    if (same == NULL && schema_table_newest(pass->table, pass->subject) == NULL && mentions(text, "map_entry")) {
+    if (same == NULL && schema_table_newest(pass->table, pass->subject) == NULL && mentions(text, "map_entry") > 0) {
         same = match_old_text(pass, candidate);
     }
     entry->definition.text = text;
@@ -147,7 +158,7 @@ static void registration_add(struct pass *pass, struct candidate *candidate, boo
     } else if (number > INT32_MAX || (!importing && number != next)) {
         pass_fail(pass, REGISTRY_INVALID_SCHEMA, "Version is not one more than previous version, or exceeds 2^31-1.");
     }
-    registration_refuse_propagation(pass);
+    registration_refuse_propagation(pass, candidate);
     struct schema_version version = {.subject = pass->subject, .version = (int32_t)number};
 
     version.entry =

@@ -202,9 +202,12 @@ void route_get_config(struct pass *pass)
     json_end_object(&pass->json);
 }
 
-/* Whether the value of an unsupported setting asks for what the registry does anyway. */
+/* Whether the setting is an unsupported one, whose value asks for what the registry does anyway. */
 static bool config_is_default(const struct json_value *setting)
 {
+    if (string_is(setting->name, POLICY) || config_index_of(setting->name) < ARRAY_COUNT(VERBATIM)) {
+        return false;
+    }
     if (string_is(setting->name, "validateNewSchemas")) {
         return setting->truth;
     }

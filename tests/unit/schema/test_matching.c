@@ -336,6 +336,23 @@ static void what_the_registry_would_not_do_is_refused(void **state)
     assert_int_equal(registry->status, 200);
     post(registry, "s/versions", "AVRO", MONEY("'long'"), PROPAGATE);
     assert_int_equal(registry->status, 422);
+    post(registry, "s/versions", "AVRO", MONEY("'long','confluent:tags':['PII']"), PROPAGATE);
+    assert_int_equal(registry->status, 200);
+    request(registry, "PUT", "/config", "{\"normalize\":\"\"}");
+    assert_int_equal(registry->status, 422);
+}
+
+static void an_importer_keeps_its_id_when_the_import_returns_to_its_version(void **state)
+{
+    request(*state, "PUT", "/config", "{\"compatibility\":\"NONE\"}");
+    assert_int_equal(id_for(*state, "money/versions", "AVRO", MONEY("'int'")), 1);
+    post(*state, "s/versions", "AVRO", ORDER("'Money'"), TO_MONEY);
+    assert_int_equal(id_for(*state, "money/versions", "AVRO", MONEY("'long'")), 3);
+    post(*state, "money/versions", "AVRO", MONEY("'int'"), ",'version':-1");
+    const struct json_value *found = post(*state, "s/versions", "AVRO", ORDER("'Money'"),
+                                          ",'references':[{'name':'Money','subject':'money','version':3}]");
+
+    assert_int_equal(schema_member_int32(found, "id"), 2);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -360,6 +377,7 @@ int main(void)
         TEST(an_inherited_version_property_has_the_new_number),
         TEST(null_removes_a_setting_and_leaves_the_others),
         TEST(what_the_registry_would_not_do_is_refused),
+        TEST(an_importer_keeps_its_id_when_the_import_returns_to_its_version),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
