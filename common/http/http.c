@@ -526,7 +526,7 @@ static uint16_t port_of(int descriptor)
 }
 
 /* With TLS if `keys` has an identity. NULL on failure. */
-static struct MHD_Daemon *daemon_start(struct http_server *server, const struct https_keys *keys)
+static struct MHD_Daemon *daemon_try(struct http_server *server, const struct https_keys *keys)
 {
     char *identity = keys->identity;
     const struct http_options *options = &server->options;
@@ -555,6 +555,20 @@ static struct MHD_Daemon *daemon_start(struct http_server *server, const struct 
                             server->port, NULL, NULL, http_handle, server, MHD_OPTION_URI_LOG_CALLBACK, exchange_create,
                             server, MHD_OPTION_NOTIFY_COMPLETED, exchange_destroy, server, MHD_OPTION_NOTIFY_CONNECTION,
                             count_connection, server, MHD_OPTION_ARRAY, items, MHD_OPTION_END);
+}
+
+/* GnuTLS refuses some certificates that OpenSSL accepts. The authorities' names only help clients to choose a key. */
+static struct MHD_Daemon *daemon_start(struct http_server *server, const struct https_keys *keys)
+{
+    struct MHD_Daemon *daemon = daemon_try(server, keys);
+
+    if (daemon == NULL && keys->authorities != NULL) {
+        daemon = daemon_try(server, &(struct https_keys){.identity = keys->identity});
+        if (daemon != NULL) {
+            trace_warn("authorities_not_named", T_TEXT("why", "GnuTLS cannot read a certificate of the truststore"));
+        }
+    }
+    return daemon;
 }
 
 static void daemon_stop(struct http_server *server)
